@@ -19,9 +19,10 @@ use crate::requests::{
 /// Settings of both brokers: what is deleted leaves the disk soon.
 const SETTINGS: [&str; 1] = ["log.segment.delete.delay.ms=1000"];
 
-/// Our binary, as it is released.
+/// Our binary, as it is released; or the one that `HIGHWATER_BINARY` names.
 pub(crate) fn highwater() -> Kind {
-    Kind::Highwater(target().join("release/highwater"))
+    let named = std::env::var_os("HIGHWATER_BINARY");
+    Kind::Highwater(named.map_or_else(|| target().join("release/highwater"), PathBuf::from))
 }
 
 /// Kafka, where there is a Java.

@@ -129,7 +129,7 @@ fn until_committed(bootstrap: &str, expected: Option<i64>) -> Result<(), Failure
     }
 }
 
-/// Whoever looks for a coordinator first creates the topic of all commits.
+/// A client that looks for a coordinator first creates the topic of all commits.
 fn find_coordinator(bootstrap: &str) -> Result<(), Failure> {
     let end = Instant::now() + LIMIT;
     loop {

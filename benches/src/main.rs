@@ -11,12 +11,14 @@ mod compaction;
 mod document;
 mod figures;
 mod floor;
+mod kafka;
 mod measure;
 mod memory;
 mod micro;
 mod pairs;
 mod report;
 mod requests;
+mod scale;
 mod start;
 
 use std::process::ExitCode;
@@ -24,10 +26,14 @@ use std::process::ExitCode;
 use conformance::Failure;
 
 const USAGE: &str =
-    "usage: cargo xtask bench one-broker | cluster | compaction | commits | micro | pairs N | start | memory | burst HOST:PORT
+    "usage: cargo xtask bench kafka | scale | one-broker | cluster | compaction | commits | micro | pairs N | start | memory | burst HOST:PORT
+  kafka [--quick] [ROW …]
+               three brokers beside three of Kafka, with real clients; a full run rewrites its tables in docs/performance.md
+  scale [one PARTITIONS | three PARTITIONS | clients | terabyte]
+               many partitions, connections and groups, and a large log; without a word, all of them
   one-broker   everything of one broker, with a report
   cluster      three brokers: produce with acks=all beside a floor and Kafka, idle, and the start of dev; written there too
-  compaction [UPDATES KEYS PER_SECOND] [highwater | kafka]
+  compaction [UPDATES KEYS PER_SECOND VALUE_BYTES] [highwater | kafka]
                updates of many keys while their topic is compacted; 10 million of 100,000 keys by default
   commits      from the start of a broker until it has read a million commits of groups
   micro        loops over codec, checksum, append and read
@@ -50,6 +56,8 @@ fn main() -> ExitCode {
 
 fn run(arguments: &[&str]) -> Result<(), Failure> {
     match arguments {
+        ["kafka", words @ ..] => kafka::run(words),
+        ["scale", words @ ..] => scale::run(words),
         ["one-broker", date] => report::one_broker(date),
         ["cluster", date] => cluster::run(date),
         ["compaction", words @ ..] => compacted(words),
@@ -96,11 +104,13 @@ fn compacted(words: &[&str]) -> Result<(), Failure> {
             updates: 10_000_000,
             keys: 100_000,
             rate: 40_000,
+            value_bytes: 1000,
         },
-        Ok([updates, keys, rate]) if *rate > 0 => compaction::Load {
+        Ok([updates, keys, rate @ (1..), value_bytes @ (8..)]) => compaction::Load {
             updates: *updates,
             keys: *keys,
             rate: *rate,
+            value_bytes: *value_bytes,
         },
         _ => return Err(USAGE.to_owned()),
     };

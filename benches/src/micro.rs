@@ -6,6 +6,8 @@ use std::time::Instant;
 
 use bytes::Bytes;
 use conformance::{Failure, target};
+use environment::Clock;
+use environment_os::{OsClock, OsDisk, OsEntropy};
 use partition_log::{
     ClusterIdentity, FileCache, LeaderBatch, LogConfig, LogDirectory, PartitionLog, ReadRequest,
 };
@@ -15,8 +17,6 @@ use protocol::messages::produce::ProduceRequest;
 use protocol::{Request, decode_request, decode_request_header};
 use records::{AppendLimits, Batch};
 use types::{BrokerId, LeaderEpoch, Offset, PartitionIndex, TopicName, TopicPartition};
-use world::Clock;
-use world_os::{OsClock, OsDisk, OsEntropy};
 
 use crate::figures::median;
 use crate::requests::{

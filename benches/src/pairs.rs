@@ -16,7 +16,7 @@ const BURST_PASSES: usize = 4;
 /// Written and removed before anything is measured, so that the memory behind the page cache has been used.
 const WARM_BYTES: usize = 2 << 30;
 /// The same before each burst: a virtual machine pays several times the price of a write for memory that it touches for the
-/// first time, and whoever comes first would pay for all.
+/// first time, and the side that comes first would pay for all.
 const WARM_BURST_BYTES: usize = 320 << 20;
 /// Bursts of each side that do not count.
 const WARM_ROUNDS: usize = 2;

@@ -72,7 +72,7 @@ pub(crate) fn one_broker(date: &str) -> Result<(), Failure> {
          the same processors.\n\n\
          Processor time is what the broker's process used (its own and the system's for it); kernel threads that write to \
          the disk later count for nobody. The floor is a program that makes the same system calls and is no broker: \
-         receive, checksum, write at the end of a file whose room is reserved ahead, answer; `sendfile` for reads, \
+         receive, checksum, write at the end of a file whose space is reserved ahead, answer; `sendfile` for reads, \
          with the send buffer that brokers have by default. One client sends produce requests of one uncompressed batch of \
          64 records (64 KB), acks=1, five ahead of the answers, \
          to one partition; then it reads what was written by fetch requests of 1 MB from the page cache. Each round is a \
@@ -160,7 +160,7 @@ fn goals(pairs: &Pairs, starts: &Starts, memory: Resident, load: &str) -> Vec<Go
         },
         at_most,
         unit,
-        // A time is that of the whole machine, whoever else uses it.
+        // A time is that of the whole machine, with its other users.
         reason: if unit == " ms" {
             format!("measured under load averages of {load}")
         } else {

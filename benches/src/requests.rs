@@ -7,6 +7,7 @@ use codec::{Records, Text};
 use conformance::Failure;
 use conformance::wire::Connection;
 use protocol::encode_request;
+use protocol::messages::api_versions::ApiVersionsRequest;
 use protocol::messages::create_topics::{CreatableTopic, CreateTopicsRequest};
 use protocol::messages::delete_topics::DeleteTopicsRequest;
 use protocol::messages::fetch::{FetchPartition, FetchRequest, FetchTopic};
@@ -14,6 +15,7 @@ use protocol::messages::metadata::{MetadataRequest, MetadataRequestTopic};
 use protocol::messages::produce::{PartitionProduceData, ProduceRequest, TopicProduceData};
 use protocol::{ErrorCode, Request};
 use records::BatchBuilder;
+use rustix::process::{Resource, getrlimit, setrlimit};
 use types::{Offset, Timestamp};
 
 /// Size of the batch in every produce request.
@@ -27,12 +29,24 @@ pub(crate) const PRODUCE_VERSION: i16 = 9;
 pub(crate) const FETCH_VERSION: i16 = 12;
 pub(crate) const METADATA_VERSION: i16 = 9;
 
-/// An uncompressed batch of exactly [`BATCH_BYTES`].
-pub(crate) fn batch() -> Bytes {
+/// The time for a new record.
+pub(crate) fn now() -> Timestamp {
     let since = SystemTime::now()
         .duration_since(UNIX_EPOCH)
         .unwrap_or_default();
-    let now = Timestamp(i64::try_from(since.as_millis()).unwrap_or(0));
+    Timestamp(i64::try_from(since.as_millis()).unwrap_or(0))
+}
+
+/// A batch of one record without a key.
+pub(crate) fn single_record(value: &[u8]) -> Bytes {
+    let mut builder = BatchBuilder::new(Offset(0));
+    builder.append(now(), None, Some(value), &[]);
+    builder.build()
+}
+
+/// An uncompressed batch of exactly [`BATCH_BYTES`].
+pub(crate) fn batch() -> Bytes {
+    let now = now();
     let build = |last: usize| {
         let mut builder = BatchBuilder::new(Offset(0));
         for number in 0..BATCH_RECORDS {
@@ -201,4 +215,17 @@ pub(crate) fn delete_topic(bootstrap: &str, topic: &str) -> Result<(), Failure> 
         ..DeleteTopicsRequest::default()
     };
     Connection::open(bootstrap)?.call(4, &request).map(drop)
+}
+
+/// So many connections, spread over the brokers. Each has had an answer.
+pub(crate) fn connections(bootstrap: &str, count: usize) -> Result<Vec<Connection>, Failure> {
+    let mut files = getrlimit(Resource::Nofile);
+    files.current = files.maximum;
+    setrlimit(Resource::Nofile, files).map_err(|error| error.to_string())?;
+    let open = |address| {
+        let mut connection = Connection::open(address)?;
+        connection.call(0, &ApiVersionsRequest::default())?;
+        Ok(connection)
+    };
+    bootstrap.split(',').cycle().take(count).map(open).collect()
 }

@@ -25,7 +25,7 @@ func monotonic() int64 {
 	return now.Nano()
 }
 
-// history writes lines that the room `history` reads: what a client asked for, and what came of it.
+// history writes lines that the crate `history` reads: what a client asked for, and what came of it.
 type history struct {
 	*lines
 	file *os.File

@@ -29,6 +29,8 @@
 //	                                         prints what was committed, and expects so many records
 //	client login|login-sarama BOOTSTRAP MECHANISM USER PASSWORD
 //	                                         logs in, and prints IN or REFUSED
+//	client write-as|write-as-sarama BOOTSTRAP USER PASSWORD TOPIC
+//	                                         writes a record, and prints ALLOWED or REFUSED
 //	client smoke BOOTSTRAP PREFIX            the few of them that every change must pass
 package main
 
@@ -100,6 +102,10 @@ func main() {
 		err = login(bootstrap, os.Args[3:])
 	case "login-sarama":
 		err = loginSarama(bootstrap, os.Args[3:])
+	case "write-as":
+		err = writeAs(bootstrap, os.Args[3:])
+	case "write-as-sarama":
+		err = writeAsSarama(bootstrap, os.Args[3:])
 	case "checks":
 		checks(bootstrap, name, false)
 	case "smoke":
@@ -114,6 +120,11 @@ func main() {
 }
 
 func client(bootstrap string, options ...kgo.Opt) (*kgo.Client, error) {
+	protection, err := protected()
+	if err != nil {
+		return nil, err
+	}
+	options = append(options, protection...)
 	return kgo.NewClient(append(options, kgo.SeedBrokers(strings.Split(bootstrap, ",")...))...)
 }
 

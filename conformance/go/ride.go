@@ -69,7 +69,7 @@ func (l *lines) close() {
 	l.out.Flush()
 }
 
-// ride writes a record to partition 0 at a steady pace until its input ends, and reads them back beside that where it is told to.
+// ride writes a record to partition 0 at a steady pace until its input ends, and reads them back beside that on request.
 //
 //	A SEQ OFFSET SENT_US ACKED_US    a record was acknowledged
 //	R SEQ                            a record was read

@@ -22,10 +22,10 @@ func saramaConfig(patient bool) *sarama.Config {
 	config.Net.MaxOpenRequests = 1
 	config.Producer.Return.Successes = true
 	config.Consumer.Offsets.Initial = sarama.OffsetOldest
-	// As by default, connections that end are not told: the library dials again by itself. What Consume returns is.
+	// As by default, connections that end are not reported: the library dials again by itself. What Consume returns is.
 	config.Consumer.Return.Errors = false
 	if patient {
-		// It makes room for every retry at once: enough for several minutes.
+		// It makes space for every retry at once: enough for several minutes.
 		config.Producer.Retry.Max = 10_000
 		config.Producer.Retry.Backoff = 20 * time.Millisecond
 		config.Metadata.Retry.Max = 1000

@@ -20,7 +20,7 @@ import org.apache.kafka.common.serialization.ByteArraySerializer;
  *
  * <pre>Chaos BOOTSTRAP TOPIC RECORDS_PER_SECOND BYTES PRODUCER PARTITIONS HISTORY</pre>
  *
- * A rate of 0 is as fast as it goes. The lines of the history are those of the room {@code history}.
+ * A rate of 0 is as fast as it goes. The lines of the history are those of the crate {@code history}.
  */
 public final class Chaos {
     private static final AtomicBoolean OVER = new AtomicBoolean();

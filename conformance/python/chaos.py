@@ -3,7 +3,7 @@ leaves a history of both.
 
     chaos.py BOOTSTRAP TOPIC RECORDS_PER_SECOND BYTES PRODUCER PARTITIONS HISTORY
 
-A rate of 0 is as fast as it goes. The lines of the history are those of the room `history`.
+A rate of 0 is as fast as it goes. The lines of the history are those of the crate `history`.
 """
 
 import sys
@@ -92,7 +92,7 @@ def main():
             f'{head(at, client, seq)},"invoke":{{"send":{{"topic":"{topic}","partition":{partition},"acks":-1,"idempotent":true,'
             f'"producer":{number},"first":{seq},"count":1}}}}}}\n'
         )
-        # Deliveries are told from within this; it is cheap, and the pace needs them told in time.
+        # Deliveries are reported from within this; it is cheap, and the pace needs them reported in time.
         producer.poll(0)
 
     begun, sent = time.monotonic(), 0

@@ -1,6 +1,8 @@
 """Logs in, and prints IN or REFUSED.
 
     login.py confluent|kafka-python BOOTSTRAP MECHANISM USER PASSWORD
+
+The password of OAUTHBEARER is a token.
 """
 
 import sys
@@ -18,18 +20,25 @@ def confluent():
         if error.code() == KafkaError._AUTHENTICATION:
             refused.append(error)
 
+    if mechanism == "OAUTHBEARER":
+        import time
+
+        secret = {"oauth_cb": lambda _: (password, time.time() + 3600)}
+    else:
+        secret = {"sasl.username": user, "sasl.password": password}
     admin = AdminClient(
         {
             "bootstrap.servers": bootstrap,
             "security.protocol": "SASL_PLAINTEXT",
             "sasl.mechanism": mechanism,
-            "sasl.username": user,
-            "sasl.password": password,
             "error_cb": on_error,
+            **secret,
         }
     )
+    # It asks for its token here.
+    admin.poll(1)
     try:
-        admin.list_topics(timeout=10)
+        admin.list_topics(timeout=5)
         return True
     except Exception:
         admin.poll(1)
@@ -57,13 +66,23 @@ def kafka_python():
 
     logging.getLogger("kafka").addHandler(Refusals())
 
+    if mechanism == "OAUTHBEARER":
+        from kafka.net.sasl.oauth import AbstractTokenProvider
+
+        class Token(AbstractTokenProvider):
+            def token(self):
+                return password
+
+        secret = {"sasl_oauth_token_provider": Token()}
+    else:
+        secret = {"sasl_plain_username": user, "sasl_plain_password": password}
+
     def connect():
         KafkaAdminClient(
             bootstrap_servers=bootstrap,
             security_protocol="SASL_PLAINTEXT",
             sasl_mechanism=mechanism,
-            sasl_plain_username=user,
-            sasl_plain_password=password,
+            **secret,
         ).list_topics()
         outcome.append(True)
         settled.set()

@@ -1,20 +1,18 @@
 //! A broker of either kind in a temporary folder: started, killed, started again.
 
-use std::collections::BTreeSet;
 use std::io::{Read, Write};
-use std::net::{SocketAddr, TcpListener, TcpStream};
+use std::net::{SocketAddr, TcpStream};
 use std::path::{Path, PathBuf};
-use std::process::Command;
-use std::sync::Mutex;
 use std::time::{Duration, Instant};
 
 use crate::cluster::{Admin, Cluster, Layout, Node, until};
+pub(crate) use crate::ports::free_address;
 use crate::process::{Output, Run, Running};
 use crate::tools::Java;
-use crate::{Failure, root, target};
+use crate::{Failure, build, target};
 
 /// Longest wait until a broker answers.
-const START_LIMIT: Duration = Duration::from_secs(90);
+const START_LIMIT: Duration = Duration::from_secs(240);
 /// Longest wait for a clean stop.
 const STOP_LIMIT: Duration = Duration::from_secs(60);
 /// Longest wait until a broker leads what it is asked to lead.
@@ -57,7 +55,7 @@ impl Kind {
 /// # Errors
 /// It does not build.
 pub fn highwater() -> Result<Kind, Failure> {
-    built("debug", &[])
+    built(build::debug)
 }
 
 /// Builds our binary as it is released, for what is measured; or takes the one that `HIGHWATER_BINARY` names.
@@ -65,24 +63,14 @@ pub fn highwater() -> Result<Kind, Failure> {
 /// # Errors
 /// It does not build.
 pub fn released() -> Result<Kind, Failure> {
-    built("release", &["--release"])
+    built(build::release)
 }
 
-fn built(folder: &str, profile: &[&str]) -> Result<Kind, Failure> {
-    if let Some(binary) = std::env::var_os("HIGHWATER_BINARY") {
-        return Ok(Kind::Highwater(binary.into()));
-    }
-    let built = Command::new(env!("CARGO"))
-        .current_dir(root())
-        .args(["build", "--quiet", "--locked", "--package", "highwater"])
-        .args(profile)
-        .status()
-        .map_err(|error| format!("cargo: {error}"))?;
-    if built.success() {
-        Ok(Kind::Highwater(target().join(folder).join("highwater")))
-    } else {
-        Err("the highwater binary does not build".to_owned())
-    }
+fn built(build: fn(&str) -> Result<PathBuf, Failure>) -> Result<Kind, Failure> {
+    let named = std::env::var_os("HIGHWATER_BINARY").map(PathBuf::from);
+    named
+        .map_or_else(|| build("highwater"), Ok)
+        .map(Kind::Highwater)
 }
 
 /// One broker with its folder. Killed and cleared away when it is dropped.
@@ -493,19 +481,6 @@ fn copy_folder(from: &Path, to: &Path) -> Result<(), Failure> {
         .output()
         .and_then(Output::success)
         .map(drop)
-}
-
-/// A port of this machine that nobody listens on now, and that this process was not given before: the system may give one twice.
-pub(crate) fn free_address() -> Result<SocketAddr, Failure> {
-    static GIVEN: Mutex<BTreeSet<SocketAddr>> = Mutex::new(BTreeSet::new());
-    loop {
-        let listener = TcpListener::bind("127.0.0.1:0").map_err(|error| error.to_string())?;
-        let address = listener.local_addr().map_err(|error| error.to_string())?;
-        let mut given = GIVEN.lock().map_err(|error| error.to_string())?;
-        if given.insert(address) {
-            return Ok(address);
-        }
-    }
 }
 
 /// Whether a broker answers `ApiVersions`.

@@ -207,7 +207,7 @@ fn fetch_at(stage: &mut Stage, ahead: i32, expected: ErrorCode) -> Result<(), Fa
     let request = stage.fetch((-1, -1), stage.view.leader_epoch + ahead);
     let address = stage.cluster.node(0)?.bootstrap();
     if stage.view.leader_epoch + ahead < 0 {
-        // The first epoch is 0, and -1 says that the client knows none: one election makes room.
+        // The first epoch is 0, and -1 says that the client knows none: one election makes space.
         stage.cluster.admin().reassign(TOPIC, &[(0, &[1, 0, 2])])?;
         stage.cluster.admin().elect_preferred(TOPIC, &[0])?;
         stage.view = stage

@@ -4,6 +4,8 @@
 //! what needs it is skipped. Nothing is installed system-wide. Processes are ended by their id.
 
 pub mod brokers;
+pub mod budgets;
+pub mod build;
 pub mod chaos;
 pub mod checks;
 pub mod cluster;
@@ -18,8 +20,10 @@ pub mod mission;
 pub mod packages;
 pub mod partition;
 pub mod permissions;
+mod ports;
 pub mod process;
 pub mod programs;
+pub mod quotas;
 pub mod real_data;
 pub mod released;
 pub mod report;
@@ -29,6 +33,7 @@ pub mod smoke;
 pub mod takeover;
 pub mod third_party;
 pub mod tools;
+pub mod transactor;
 pub mod upgrade;
 pub mod wire;
 pub mod znodes;

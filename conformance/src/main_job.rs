@@ -11,7 +11,7 @@ use std::time::{Duration, Instant};
 
 use crate::brokers::Kind;
 use crate::checks::Clients;
-use crate::cluster::{Cluster, Layout, NewTopic, until};
+use crate::cluster::{Cluster, Layout, NewTopic, Security, until};
 use crate::goal::{Goal, Verdict};
 use crate::mission::Store;
 use crate::process::Running;
@@ -34,7 +34,7 @@ const HELD: f64 = 0.95;
 const GAP_US: u64 = 1_000_000;
 /// Replicas of what is written.
 const COPIES: u64 = 3;
-/// What of the room that they want is wanted beside it: for the rate that was measured first, indexes, and what brokers keep
+/// What of the space that they want is wanted beside it: for the rate that was measured first, indexes, and what brokers keep
 /// free.
 const BESIDE_PARTS: u64 = 5;
 const WHOLE_LIMIT: Duration = Duration::from_secs(90);
@@ -133,9 +133,9 @@ impl Stream {
     fn start(cluster: &Cluster, clients: &Clients, rate: u64, name: &str) -> Result<Self, Failure> {
         let go = clients.go.as_ref().map_err(ToString::to_string)?;
         let texts = tools::data_set().map_err(|missing| missing.to_string())?;
-        let run = go
-            .run()
-            .args(["stream", &cluster.bootstrap(), name, &rate.to_string()])
+        let run = cluster
+            .client(go.run().args(["stream"]))
+            .args([name, &rate.to_string()])
             .args(texts);
         let (running, input) =
             run.start_fed(&cluster.folder().join(format!("stream-{name}.log")))?;
@@ -165,11 +165,12 @@ impl Stream {
 /// The cluster does not come up or does not recover, or a client is missing.
 pub fn run(
     (kind, store): (&Kind, Store),
+    security: Security,
     clients: &Clients,
     time: Duration,
     rate: Option<u64>,
 ) -> Result<Vec<Goal>, Failure> {
-    let mut cluster = Cluster::start(kind, &layout(store))?;
+    let mut cluster = Cluster::start(kind, &layout(store).secured(security))?;
     let (rate, how) = match rate {
         Some(rate) => (rate, format!("{:.1} MB/s, as given", megabytes(rate))),
         None => {
@@ -183,7 +184,7 @@ pub fn run(
         }
     };
     println!("open loop at {how}");
-    has_room(rate.saturating_mul(time.as_secs()), &target())?;
+    has_space(rate.saturating_mul(time.as_secs()), &target())?;
     let place = NewTopic::placed(TOPIC, &[&[0, 1, 2]]).with("min.insync.replicas", "2");
     cluster.admin().create(&place)?;
     let stream = Stream::start(&cluster, clients, rate, TOPIC)?;
@@ -224,7 +225,7 @@ pub fn run(
 }
 
 /// Nodes whose disk is full leave the in-sync set and stay away, which is not what is to be shown.
-fn has_room(bytes: u64, place: &Path) -> Result<(), Failure> {
+fn has_space(bytes: u64, place: &Path) -> Result<(), Failure> {
     let error = |why: String| format!("{}: {why}", place.display());
     let disk = rustix::fs::statvfs(place).map_err(|why| error(why.to_string()))?;
     let free = disk.f_bavail.saturating_mul(disk.f_frsize);
@@ -233,7 +234,7 @@ fn has_room(bytes: u64, place: &Path) -> Result<(), Failure> {
     if free < needed {
         let (needed, free) = (megabytes(needed), megabytes(free));
         let why = format!(
-            "{COPIES} replicas want {needed:.0} MB and {free:.0} MB are free: make room, or take a smaller --rate"
+            "{COPIES} replicas want {needed:.0} MB and {free:.0} MB are free: make space, or take a smaller --rate"
         );
         return Err(error(why));
     }
@@ -513,9 +514,9 @@ fn read_back(cluster: &mut Cluster, clients: &Clients, sent: Digest) -> Result<V
             })?;
         let mut got = Digest::EMPTY;
         let count = sent.lines().to_string();
-        let run = go
-            .run()
-            .args(["consume", &cluster.bootstrap(), TOPIC, &count]);
+        let run = cluster
+            .client(go.run().args(["consume"]))
+            .args([TOPIC, &count]);
         let read = run
             .limit_seconds(READ_LIMIT_SECONDS)
             .lines(|line| got.add(line));
@@ -572,9 +573,9 @@ mod tests {
     #[test]
     fn a_disk_that_is_too_small_is_refused_at_once() {
         let here = std::env::temp_dir();
-        has_room(0, &here).expect("nothing needs no room");
-        let refused = has_room(u64::MAX, &here).expect_err("no disk is that large");
-        assert!(refused.to_string().contains("make room"), "{refused}");
+        has_space(0, &here).expect("nothing needs no space");
+        let refused = has_space(u64::MAX, &here).expect_err("no disk is that large");
+        assert!(refused.to_string().contains("make space"), "{refused}");
     }
 
     #[test]

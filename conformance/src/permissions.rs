@@ -1,4 +1,6 @@
-//! What clients may do: one program asks Kafka and Highwater for the same things, with the same ACLs.
+//! What clients may do: one program asks Kafka and Highwater for the same things, with the same ACLs. Other libraries ask for little.
+
+mod clients;
 
 use crate::Failure;
 use crate::brokers::{Broker, Kind};
@@ -36,7 +38,9 @@ pub fn answers(kind: &Kind, java: &Java) -> Result<Vec<String>, Failure> {
         "User:bob".to_owned(),
     ]);
     let printed = run.limit_seconds(900).output().and_then(Output::success)?;
-    Ok(printed.text().lines().map(str::to_owned).collect())
+    let mut answers: Vec<_> = printed.text().lines().map(str::to_owned).collect();
+    answers.extend(clients::answers(&broker, java)?);
+    Ok(answers)
 }
 
 /// The settings of a Java client who is this user.

@@ -3,7 +3,7 @@
 use std::ffi::OsStr;
 use std::io::{BufRead, BufReader, Read, Write};
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command, ExitStatus, Stdio};
+use std::process::{Child, ChildStdin, ChildStdout, Command, ExitStatus, Stdio};
 use std::thread;
 use std::time::{Duration, Instant};
 
@@ -245,7 +245,7 @@ impl Run {
     ///
     /// # Errors
     /// As [`Run::start`].
-    pub fn start_fed(mut self, log: &Path) -> Result<(Running, std::process::ChildStdin), Failure> {
+    pub fn start_fed(mut self, log: &Path) -> Result<(Running, ChildStdin), Failure> {
         let file =
             std::fs::File::create(log).map_err(|error| format!("{}: {error}", log.display()))?;
         let copy = file.try_clone().map_err(|error| error.to_string())?;
@@ -259,6 +259,53 @@ impl Run {
             },
             stdin,
         ))
+    }
+
+    /// Starts a program that answers each line of its input with a line. Its errors go to a file.
+    ///
+    /// # Errors
+    /// As [`Run::start`].
+    pub fn start_dialogue(mut self, log: &Path) -> Result<Dialogue, Failure> {
+        let file = std::fs::File::options().create(true).append(true).open(log);
+        let file = file.map_err(|error| format!("{}: {error}", log.display()))?;
+        self.command
+            .stdin(Stdio::piped())
+            .stdout(Stdio::piped())
+            .stderr(file);
+        let mut child = self.command.spawn().map_err(|error| error.to_string())?;
+        Ok(Dialogue {
+            input: child.stdin.take().ok_or("no standard input")?,
+            output: BufReader::new(child.stdout.take().ok_or("no standard output")?),
+            running: Running {
+                child,
+                log: log.to_owned(),
+            },
+        })
+    }
+}
+
+/// A running program that answers lines; killed when this is dropped.
+#[derive(Debug)]
+pub struct Dialogue {
+    input: ChildStdin,
+    output: BufReader<ChildStdout>,
+    running: Running,
+}
+
+impl Dialogue {
+    /// Sends a line and waits for the answer.
+    ///
+    /// # Errors
+    /// The program has ended.
+    pub fn ask(&mut self, line: &str) -> Result<String, Failure> {
+        let mut answer = String::new();
+        match writeln!(self.input, "{line}").and_then(|()| self.output.read_line(&mut answer)) {
+            Ok(1..) => Ok(answer.trim_end().to_owned()),
+            _ => Err(format!(
+                "no answer to \"{line}\": {}",
+                self.running.log_text()
+            )),
+        }
     }
 }
 

@@ -1,6 +1,8 @@
 //! A cluster of Kafka 3.9 in ZooKeeper is filled, stopped, taken over by one command, and goes on as brokers of ours on the same
 //! ensemble and directories. So is one that was killed.
 
+mod clients;
+
 use std::time::Duration;
 
 use crate::Failure;
@@ -60,6 +62,14 @@ struct Takeover<'a> {
     kafka: &'a Java,
     kcat: &'a Kcat,
     cluster: Cluster,
+}
+
+/// Takes a Kafka over that has ACLs, users and quotas.
+///
+/// # Errors
+/// As [`run`].
+pub fn run_with_clients(ours: &Kind, kafka: &Java) -> Result<Vec<Outcome>, Failure> {
+    clients::run(ours, kafka)
 }
 
 /// Fills a Kafka, ends it in order, and takes it over step by step; then another one that is killed.

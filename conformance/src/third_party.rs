@@ -175,8 +175,8 @@ mod tests {
         assert!(fits("s: a*", "s: abc") && fits("s: *b*", "s: abc") && fits("s: abc", "s: abc"));
         assert!(!fits("s: b*", "s: abc") && !fits("s: ab", "s: abc") && !fits("s: *b", "s: abc"));
         assert_eq!(
-            not_served("java-tools: quota-alter", 1),
-            Some("client quotas")
+            not_served("java-tools: share-consumer", 1),
+            Some("share groups")
         );
         assert_eq!(not_served("java-tools: topic-create", 1), None);
     }

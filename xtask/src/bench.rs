@@ -1,25 +1,23 @@
-//! `cargo xtask bench`: the figures, by programs built as they are released.
+//! `cargo xtask bench`: the figures, of the broker as it is released.
 
 use std::process::Command;
 
-use conformance::{root, target};
+use conformance::brokers::released;
+use conformance::{build, root};
 
 use crate::conform::today;
 
 /// Builds our binary and the benches, and runs what was asked for.
 pub(crate) fn run(arguments: &[String]) -> Result<(), String> {
-    let built = Command::new(env!("CARGO"))
-        .current_dir(root())
-        .args(["build", "--quiet", "--locked", "--release"])
-        .args(["--package", "highwater", "--package", "highwater-benches"])
-        .status()
-        .map_err(|error| format!("cargo: {error}"))?;
-    if !built.success() {
-        return Err("the broker or the benches do not build".to_owned());
-    }
-    let mut command = Command::new(target().join("release/highwater-benches"));
-    command.current_dir(root()).args(arguments);
+    released()?;
     let first = arguments.first().map(String::as_str);
+    // The other benches measure the broker's process alone.
+    let build = match first {
+        Some("one-broker" | "micro") => build::release,
+        _ => build::debug,
+    };
+    let mut command = Command::new(build("highwater-benches")?);
+    command.current_dir(root()).args(arguments);
     if matches!(first, Some("one-broker" | "cluster")) {
         command.arg(today());
     }

@@ -2,7 +2,8 @@
 
 use conformance::brokers::{Kind, released};
 use conformance::checks::Clients;
-use conformance::failover::{Client, Results, Row, measure, rows};
+use conformance::cluster::Security;
+use conformance::failover::{Client, Results, Row, layout, measure, rows};
 use conformance::goal::{Goal, Verdict};
 use conformance::mission::Store;
 use conformance::tools;
@@ -15,6 +16,7 @@ struct Choice {
     ours: bool,
     kafka: bool,
     store: Store,
+    security: Security,
     /// Repetitions of a row on ours, and on Kafka, where they are not the row's own.
     times: Option<usize>,
     kafka_times: Option<usize>,
@@ -25,14 +27,14 @@ struct Choice {
 impl Choice {
     /// How often a row is measured; zero where it is not.
     fn times(&self, row: Row, client: Client, is_ours: bool) -> usize {
-        let (wanted, told) = match is_ours {
+        let (wanted, given) = match is_ours {
             true => (self.ours, self.times),
             false => (self.kafka, self.kafka_times),
         };
         // Who leads is asked of brokers there, not of a client.
         let is_measured = row != Row::ManyPartitions || client == Client::Eager;
         match wanted && is_measured {
-            true => told.unwrap_or(row.times(client, is_ours)),
+            true => given.unwrap_or(row.times(client, is_ours)),
             false => 0,
         }
     }
@@ -54,18 +56,14 @@ pub(crate) fn run(arguments: &[String]) -> Result<(), String> {
         let java = java.map_err(|missing| missing.to_string())?;
         kinds.push(Kind::Kafka(java));
     }
-    let mut results = Results::load(choice.store);
+    let mut results = Results::load(choice.store, choice.security);
     let failed = measure_all(&choice, &kinds, &clients, &mut results)?;
     let made = format!(
         "Made on {} with {}.",
         today(),
         clients.versions().join("; ")
     );
-    let name = match choice.store {
-        Store::Quorum => "failover.md",
-        Store::Zookeeper => "failover-zookeeper.md",
-    };
-    write_report(name, &results.document(&made))?;
+    write_report(&format!("{}.md", results.name()), &results.document(&made))?;
     let goals = goals(&choice, &results);
     for goal in &goals {
         println!("{goal}");
@@ -111,6 +109,7 @@ fn measure_all(
     results: &mut Results,
 ) -> Result<Vec<&'static str>, String> {
     let mut failed = Vec::new();
+    let layout = layout(choice.store).secured(choice.security);
     let pairs = choice.rows.iter().flat_map(|row| {
         let clients = choice.clients.iter();
         clients.map(move |client| (*row, *client))
@@ -122,7 +121,7 @@ fn measure_all(
                 continue;
             }
             let what = format!("{}, {}, {}", kind.name(), row.says(), client.name());
-            match measure(row, (kind, choice.store), clients, client, times) {
+            match measure(row, (kind, &layout), clients, client, times) {
                 Ok(measured) => {
                     println!("{what}: {measured}");
                     for error in measured.errors().iter().take(3) {
@@ -153,7 +152,7 @@ fn choose(arguments: &[String]) -> Result<Choice, String> {
     let usage = || {
         let names: Vec<&str> = all.iter().map(|row| row.name()).collect();
         format!(
-            "usage: cargo xtask failover [--store quorum|zookeeper] [--with-kafka | --only-kafka] [--times N] [--kafka-times N] [--client eager|default] \
+            "usage: cargo xtask failover [--store quorum|zookeeper] [--secure] [--with-kafka | --only-kafka] [--times N] [--kafka-times N] [--client eager|default] \
              [ROW …]\nrows: {}",
             names.join(" ")
         )
@@ -162,6 +161,7 @@ fn choose(arguments: &[String]) -> Result<Choice, String> {
         ours: true,
         kafka: false,
         store,
+        security: Security::Plaintext,
         times: None,
         kafka_times: None,
         clients: vec![Client::Eager, Client::Default],
@@ -180,6 +180,7 @@ fn choose(arguments: &[String]) -> Result<Choice, String> {
                 Some("quorum" | "zookeeper") => {}
                 _ => return Err(usage()),
             },
+            "--secure" => choice.security = Security::SaslSsl,
             "--with-kafka" => choice.kafka = true,
             "--only-kafka" => (choice.ours, choice.kafka) = (false, true),
             "--times" => choice.times = Some(number()?),

@@ -5,8 +5,8 @@ mod codegen;
 mod conform;
 mod evidence;
 mod failover;
-mod floors;
 mod fuzz;
+mod layers;
 mod mutants;
 mod simulate;
 mod steps;
@@ -31,7 +31,7 @@ const USAGE: &str = "usage: cargo xtask COMMAND
                          histories of whole clusters, a seed for each; with --seed that one, shrunk if it breaks a promise
   conformance riders [--with-kafka | --only-kafka] [CLIENT …]
                          five clients over kills and restarts; all of them write a report
-  conformance main-job [--store quorum|zookeeper] [--seconds N] [--rate BYTES_PER_SECOND]
+  conformance main-job [--store quorum|zookeeper] [--secure] [--seconds N] [--rate BYTES_PER_SECOND]
                          real text over minutes of kills, stops and pauses
   conformance chaos [--all | --rest] [--kafka] [--minutes N] [--rate RECORDS_PER_SECOND | --measure] [CASE …]
                          clusters that are hurt while three clients write and read
@@ -39,6 +39,7 @@ const USAGE: &str = "usage: cargo xtask COMMAND
                          transfers in transactions of three clients while brokers are killed: the sum never changes
   conformance permissions
                          what a client may do by some hundred rules, against Kafka's answers
+  conformance quotas     the rates that quotas leave to clients and new replicas, beside Kafka's
   conformance programs [--only highwater|kafka] [NAME …]
                          what people run beside Kafka, with a worker and a broker killed
   conformance differential [--minutes N] [--seed S [--steps N,N,…]] [--brokers one|three|separate]
@@ -54,13 +55,13 @@ const USAGE: &str = "usage: cargo xtask COMMAND
   conformance interop    our broker among Kafka's, and Kafka's under our controller
   conformance zookeeper | takeover
                          our znodes beside those of a Kafka 3.9, and a Kafka 3.9 that is taken over
-  failover [--store quorum|zookeeper] [--with-kafka | --only-kafka] [--times N] [ROW …]
+  failover [--store quorum|zookeeper] [--secure] [--with-kafka | --only-kafka] [--times N] [ROW …]
                          how long a producer waits when something breaks
   mutants [NUMBER | WORD …]
                          bugs planted in a copy of the tree, and what of the simulation finds each
   fuzz [--seconds N | --inputs N | --for-ever] [--from N] [TARGET …]
                          damaged input for every parser
-  bench one-broker | cluster | compaction | commits | micro | pairs N | start | memory
+  bench kafka [--quick] | scale | one-broker | cluster | compaction | commits | micro | pairs N | start | memory
                          figures
   evidence one-broker | cluster | zookeeper | proof [--resume]
                          runs what shows that something does its job; reports are in target/reports";

@@ -4,20 +4,12 @@ use std::process::{Command, Stdio};
 
 /// Builds the simulator and hands the arguments on; what it prints is seen as it comes.
 pub(crate) fn run(arguments: &[String]) -> Result<(), String> {
-    let status = Command::new(env!("CARGO"))
+    let status = Command::new(conformance::build::debug("sim")?)
         .current_dir(conformance::root())
-        .args([
-            "run",
-            "--quiet",
-            "--locked",
-            "--package",
-            "highwater-simulator",
-        ])
-        .args(["--bin", "sim", "--"])
         .args(arguments)
         .stdin(Stdio::null())
         .status()
-        .map_err(|error| format!("cargo: {error}"))?;
+        .map_err(|error| format!("sim: {error}"))?;
     if status.success() {
         Ok(())
     } else {

@@ -21,8 +21,8 @@ const BANNED_ENDINGS: [&str; 7] = [
     "Manager", "Util", "Utils", "Helper", "Common", "Impl", "Base",
 ];
 
-/// Rooms whose code decides or encodes and does nothing else: the same input gives the same output, on any machine.
-const PURE: [&str; 14] = [
+/// Crates whose code decides or encodes and does nothing else: the same input gives the same output, on any machine.
+const PURE: [&str; 15] = [
     "types",
     "codec",
     "records",
@@ -37,6 +37,7 @@ const PURE: [&str; 14] = [
     "group-core",
     "transaction-core",
     "authorizer-core",
+    "quota-core",
 ];
 
 /// What they may not know: clocks, threads, files, sockets, chance, and an order that is not the same in every run.
@@ -122,8 +123,8 @@ fn is_pure(path: &str) -> bool {
     let rest = path
         .strip_prefix("crates/")
         .and_then(|rest| rest.split_once("/src/"));
-    rest.is_some_and(|(room, file)| {
-        PURE.contains(&room) && !file.contains("tests/") && !file.ends_with("tests.rs")
+    rest.is_some_and(|(package, file)| {
+        PURE.contains(&package) && !file.contains("tests/") && !file.ends_with("tests.rs")
     })
 }
 
@@ -384,7 +385,7 @@ mod tests {
     }
 
     #[test]
-    fn a_room_without_a_world_knows_no_clock() {
+    fn a_crate_without_an_environment_knows_no_clock() {
         let text =
             "//! A.\n// No HashMap here.\nuse std::time::Instant;\n#[cfg(test)]\nuse std::fs;\n";
         let rules = |path| {
@@ -395,7 +396,7 @@ mod tests {
         };
         assert_eq!(rules("crates/group-core/src/a.rs"), ["purity"]);
         assert_eq!(rules("crates/group-core/tests/a.rs"), [""; 0]);
-        assert_eq!(rules("crates/world-os/src/a.rs"), [""; 0]);
+        assert_eq!(rules("crates/environment-os/src/a.rs"), [""; 0]);
     }
 
     #[test]

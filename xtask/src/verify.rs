@@ -3,12 +3,13 @@
 use std::fs;
 
 use conformance::brokers::highwater;
+use conformance::process::Run;
 use conformance::report::{Outcome, Tally};
 use conformance::smoke::manual::{self, Choice};
-use conformance::{root, smoke};
+use conformance::{budgets, build, root, smoke};
 
-use crate::steps::{Steps, cargo, cargo_with};
-use crate::{codegen, floors, structure, tidy};
+use crate::steps::{Steps, cargo, cargo_with, git};
+use crate::{codegen, layers, mutants, structure, tidy};
 
 /// Something that can fail.
 type Step = fn() -> Result<(), String>;
@@ -30,19 +31,57 @@ const SCHEDULES: [&str; 10] = [
     "--nocapture",
 ];
 
-/// Seconds of new seeds.
-const SIMULATED_FOR: &str = "120";
+const LINTS: [&str; 8] = [
+    "clippy",
+    "--quiet",
+    "--workspace",
+    "--all-targets",
+    "--locked",
+    "--",
+    "-D",
+    "warnings",
+];
+
+/// All tests but those in documentation comments: there are none, and rustdoc would read every crate to see that.
+const TESTS: [&str; 7] = [
+    "test",
+    "--workspace",
+    "--locked",
+    "--no-fail-fast",
+    "--lib",
+    "--bins",
+    "--tests",
+];
+
+/// About two minutes on two cores.
+const HISTORIES: &str = "150";
+const SIMULATION_SECONDS_MAX: u64 = 1800;
+
+/// Each commit that changes the crates gets new seeds, and the same ones on every machine.
+fn first_seed() -> Result<u64, String> {
+    let hash: String = git(&["rev-parse", "HEAD:crates"])?
+        .chars()
+        .take(12)
+        .collect();
+    u64::from_str_radix(&hash, 16).map_err(|error| format!("git printed {hash}: {error}"))
+}
 
 fn simulate() -> Result<(), String> {
-    let arguments = [
-        "run",
-        "--quiet",
-        "--locked",
-        "--package",
-        "highwater-simulator",
-    ];
-    let histories = ["--bin", "sim", "--", "--seconds", SIMULATED_FOR];
-    cargo(&[&arguments[..], &histories[..]].concat()).map(drop)
+    let from = first_seed()?.to_string();
+    let run = Run::new(build::debug("sim")?).args(["--from", &from, "--histories", HISTORIES]);
+    // From ten minutes on the simulator demands that every fault happens.
+    let run = run.args(["--minutes", "9"]);
+    let output = run.limit_seconds(SIMULATION_SECONDS_MAX).output()?;
+    output
+        .is_success()
+        .then_some(())
+        .ok_or_else(|| output.all())
+}
+
+/// Selects the whole workspace, as the tests do: one package alone would have other features, and be built again.
+fn decode_mutants() -> Result<(), String> {
+    let arguments = ["test", "--workspace", "--locked", "--test", "hostile"];
+    cargo_with(&arguments, &[("HIGHWATER_MUTANTS", MUTANTS)]).map(drop)
 }
 
 /// Runs it; with names, only the steps that have one of them in theirs.
@@ -50,12 +89,13 @@ pub(crate) fn run(only: &[String]) -> Result<(), String> {
     let wanted =
         |name: &str| only.is_empty() || only.iter().any(|word| name.contains(word.as_str()));
     let mut steps = Steps::new();
-    let quick: [(&str, Step); 6] = [
+    let quick: [(&str, Step); 7] = [
         ("format", || {
             cargo(&["fmt", "--all", "--", "--check", "-l"]).map(drop)
         }),
-        ("floors", floors::check),
+        ("layers", layers::check),
         ("tidy", || tidy::check().and(structure::check())),
+        ("places of planted bugs", mutants::check),
         ("generated code is fresh", || {
             codegen::run(&["--check".to_owned()])
         }),
@@ -68,39 +108,19 @@ pub(crate) fn run(only: &[String]) -> Result<(), String> {
         }
     }
     if wanted("lints") {
-        let arguments = [
-            "clippy",
-            "--quiet",
-            "--workspace",
-            "--all-targets",
-            "--locked",
-            "--",
-            "-D",
-            "warnings",
-        ];
-        steps.step("lints", || cargo(&arguments).map(drop));
+        steps.step("lints", || cargo(&LINTS).map(drop));
     }
     if wanted("tests") {
         let mut counted = Tally::default();
         steps.step("tests", || {
-            let printed = cargo(&["test", "--workspace", "--locked", "--no-fail-fast"]);
+            let printed = cargo(&TESTS);
             counted = count_tests(printed.as_ref().unwrap_or_else(|text| text));
             printed.map(drop)
         });
         steps.count(counted);
     }
     if wanted("mutants") {
-        steps.step("decoder mutants", || {
-            let arguments = [
-                "test",
-                "--package",
-                "highwater-protocol",
-                "--locked",
-                "--test",
-                "hostile",
-            ];
-            cargo_with(&arguments, &[("HIGHWATER_MUTANTS", MUTANTS)]).map(drop)
-        });
+        steps.step("decoder mutants", decode_mutants);
     }
     if wanted("schedules") {
         try_orders(&mut steps);
@@ -110,6 +130,13 @@ pub(crate) fn run(only: &[String]) -> Result<(), String> {
     }
     if wanted("manual") {
         gather(&mut steps, "manual", examples());
+    }
+    if wanted("budgets") {
+        gather(
+            &mut steps,
+            "budgets",
+            highwater().map(|kind| budgets::check(&kind)),
+        );
     }
     if wanted("smoke") {
         gather(&mut steps, "smoke", smoke::run());

@@ -66,7 +66,11 @@ const AVOID_IN_MESSAGES: &[(&str, &str)] = &[
 ];
 
 /// Crates whose texts no user reads.
-const NOT_FOR_USERS: &[&str] = &["crates/history/", "crates/simulator/", "crates/world-sim/"];
+const NOT_FOR_USERS: &[&str] = &[
+    "crates/history/",
+    "crates/simulator/",
+    "crates/environment-sim/",
+];
 
 /// Files that only tests compile.
 const FOR_TESTS: &[&str] = &["/tests/", "/tests.rs", "/scenarios", "/schedules/"];
@@ -94,10 +98,15 @@ const ALLOWED: &[(&str, &str, &str)] = &[
         "was just decided",
         "an assertion",
     ),
-    ("replica-core/src/marks.rs", "{self:?}", "an assertion"),
+    ("replica-core/src/offsets.rs", "{self:?}", "an assertion"),
     (
         "settings/src/setting.rs",
         "{number:?}",
+        "a fraction with its point, as Java writes it",
+    ),
+    (
+        "zookeeper/znodes/entities.rs",
+        "{value:?}",
         "a fraction with its point, as Java writes it",
     ),
     ("cli/cluster.rs", "a store that the brokers", IN_JSON),

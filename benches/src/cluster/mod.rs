@@ -81,6 +81,16 @@ fn measure() -> Result<Costs, Failure> {
     Ok(costs)
 }
 
+/// Processor seconds per GB of a floor with two followers, for each of so many bursts.
+pub(crate) fn floor_costs(bursts: usize) -> Result<Vec<f64>, Failure> {
+    let (floor, batch) = (Side::floor()?, batch());
+    let burst = |_| {
+        warm_memory(WARM_BURST_BYTES)?;
+        floor.burst("floor", &batch, BURST_BYTES)
+    };
+    (0..bursts).map(burst).collect()
+}
+
 /// Bursts against Kafka until they do not get cheaper; how many.
 fn warm(kafka: &Side, batch: &Bytes) -> Result<usize, Failure> {
     let mut warmth = Warmth::new();

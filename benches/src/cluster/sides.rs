@@ -59,10 +59,7 @@ impl Side {
     fn processes(&self) -> Vec<u32> {
         match self {
             Self::Floor { running, .. } => running.iter().map(Running::id).collect(),
-            Self::Brokers(cluster) => {
-                let ids = cluster.brokers().into_iter();
-                ids.filter_map(|id| cluster.process_id(id)).collect()
-            }
+            Self::Brokers(cluster) => cluster.process_ids(),
         }
     }
 

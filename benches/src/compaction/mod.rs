@@ -42,6 +42,8 @@ pub(crate) struct Load {
     pub(crate) keys: u64,
     /// Updates in a second.
     pub(crate) rate: u64,
+    /// Bytes of each value. Its first eight are the number of the update.
+    pub(crate) value_bytes: u64,
 }
 
 /// One side.
@@ -79,10 +81,7 @@ pub(crate) fn run(load: &Load, only: Option<&str>) -> Result<(), Failure> {
     }
     println!(
         "{} updates of {} keys, {} a second, records of {} bytes",
-        load.updates,
-        load.keys,
-        load.rate,
-        updates::VALUE_BYTES
+        load.updates, load.keys, load.rate, load.value_bytes
     );
     println!(
         "| broker | seconds | most on the disk over live data | final state | read by the cleaner | its processor time | for each GB | \
@@ -145,11 +144,11 @@ fn measure(kind: Kind, load: &Load) -> Result<Measured, Failure> {
     let broker = Broker::start(kind, &SETTINGS)?;
     let process = broker.process_id().ok_or("the broker has ended")?;
     let bootstrap = broker.bootstrap();
-    let mut updates = Updates::new(load.keys);
+    let mut updates = Updates::new(load);
     // The first batch creates the log.
     let first = updates.next_batch();
     make_topic(&bootstrap, TOPIC, 1, &first)?;
-    let live = load.keys as f64 * first.len() as f64 / updates::BATCH_RECORDS as f64;
+    let live = load.keys as f64 * first.len() as f64 / updates.batch_records() as f64;
     let before = processor_seconds(process)?;
     let watch = Watch::begin(process, &broker.data().join(format!("{TOPIC}-0")));
     let began = Instant::now();

@@ -1,21 +1,19 @@
 //! Updates of keys in an order that looks random and is the same in every run, and what is left of them in the end.
 
-use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
+use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use conformance::Failure;
 use conformance::partition::read;
 use records::BatchBuilder;
-use types::{Offset, Timestamp};
+use types::Offset;
 
 use super::Load;
 use crate::burst::{Answers, Client, DEPTH, check_produced};
-use crate::requests::{PRODUCE_VERSION, framed, produce};
+use crate::requests::{PRODUCE_VERSION, framed, now, produce};
 
-/// Bytes of each value. Its first eight are the number of the update.
-pub(super) const VALUE_BYTES: usize = 1000;
-/// Records in each batch.
-pub(super) const BATCH_RECORDS: u64 = 64;
+/// Bytes of the values in each batch.
+const BATCH_BYTES: usize = 64_000;
 
 /// A producer of updates that knows the newest of each key.
 pub(super) struct Updates {
@@ -35,8 +33,9 @@ fn mixed(number: u64) -> u64 {
 }
 
 impl Updates {
-    pub(super) fn new(keys: u64) -> Self {
-        let value = (0..VALUE_BYTES).map(|at| u8::try_from(at * 131 % 251).unwrap_or(0));
+    pub(super) fn new(load: &Load) -> Self {
+        let keys = load.keys;
+        let value = (0..load.value_bytes).map(|at| u8::try_from(at * 131 % 251).unwrap_or(0));
         Self {
             keys: keys.max(1),
             newest: vec![0; usize::try_from(keys.max(1)).unwrap_or(1)],
@@ -45,13 +44,15 @@ impl Updates {
         }
     }
 
+    pub(super) fn batch_records(&self) -> usize {
+        BATCH_BYTES.div_ceil(self.value.len())
+    }
+
     /// The next updates. The first ones are of each key once, so that all of them exist soon.
     pub(super) fn next_batch(&mut self) -> Bytes {
-        let since = SystemTime::now().duration_since(UNIX_EPOCH);
-        let now = since.map_or(0, |since| since.as_millis());
-        let now = Timestamp(i64::try_from(now).unwrap_or(0));
+        let now = now();
         let mut batch = BatchBuilder::new(Offset(0));
-        for _ in 0..BATCH_RECORDS {
+        for _ in 0..self.batch_records() {
             let key = match self.next <= self.keys {
                 true => self.next - 1,
                 false => mixed(self.next) % self.keys,

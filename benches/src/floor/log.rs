@@ -1,4 +1,4 @@
-//! The file that a floor writes: its room is reserved ahead, and nothing in it is looked at.
+//! The file that a floor writes: its space is reserved ahead, and nothing in it is looked at.
 
 use std::fs::File;
 use std::os::unix::fs::FileExt;

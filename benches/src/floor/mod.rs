@@ -1,7 +1,7 @@
 //! The least that a broker can do: the same system calls, and no broker.
 //!
 //! One thread with epoll. A produce request is received, its checksum computed, its bytes written at the end of a file whose
-//! room is reserved ahead, and an answer of a broker's size sent. A fetch request is answered with the next megabyte of the
+//! space is reserved ahead, and an answer of a broker's size sent. A fetch request is answered with the next megabyte of the
 //! file, sent by `sendfile`. Nothing is decoded, checked, indexed or remembered.
 //!
 //! With followers a produce request is answered when all of them have asked for what comes after it.
@@ -239,8 +239,8 @@ impl Peer {
             (self.from, self.to) = (0, self.to - self.from);
         }
         let end = self.to + RECEIVE_BYTES;
-        let room = self.buffer.get_mut(self.to..end).unwrap_or_default();
-        match self.stream.read(room) {
+        let space = self.buffer.get_mut(self.to..end).unwrap_or_default();
+        match self.stream.read(space) {
             Ok(0) => Ok(false),
             Ok(bytes) => {
                 self.to += bytes;
@@ -306,7 +306,7 @@ impl Peer {
                     SendFlags::MORE | SendFlags::NOSIGNAL,
                 )?;
             } else {
-                // A few bytes to a client that reads: there is room.
+                // A few bytes to a client that reads: there is space.
                 self.stream.write_all(&self.answers)?;
             }
             self.answers.clear();

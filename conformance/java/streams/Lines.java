@@ -36,8 +36,8 @@ public final class Lines {
             for (; !isOver; sent++) {
                 int number = sent;
                 var record = new ProducerRecord<>("input", String.valueOf(number % 16), lines.get(number % lines.size()));
-                producer.send(record, (told, error) ->
-                        System.out.println(error == null ? "A " + number + " " + told.offset() + " 0 0" : "E " + error));
+                producer.send(record, (metadata, error) ->
+                        System.out.println(error == null ? "A " + number + " " + metadata.offset() + " 0 0" : "E " + error));
                 Thread.sleep(pause);
             }
         }

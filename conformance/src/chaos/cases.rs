@@ -34,7 +34,7 @@ pub(super) enum Hurt {
     CutFrom(Who),
     /// What it sends to one other is lost.
     LoseTo(Who),
-    /// Its disk has no room.
+    /// Its disk has no space.
     FillDisk,
     /// Flushes of the partitions' files fail with EIO.
     FailFlushes,

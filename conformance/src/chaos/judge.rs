@@ -1,4 +1,4 @@
-//! What a run has shown: promises by the room `history`, and the load second by second.
+//! What a run has shown: promises by the crate `history`, and the load second by second.
 
 use std::collections::BTreeMap;
 

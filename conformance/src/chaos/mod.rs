@@ -259,7 +259,7 @@ fn hurt(scene: &mut Scene, case: &Case) -> Result<(Vec<Shadow>, Result<(), Failu
     std::thread::sleep(FAULT.saturating_sub(begun.elapsed()));
     let meanwhile = meanwhile(scene, case);
     times.push(judge::monotonic());
-    scene.mend(case)?;
+    scene.end_faults(case)?;
     let over = judge::monotonic();
     times.push(over);
     let shadows = match case.outage {

@@ -22,7 +22,7 @@ pub(crate) const PARTITIONS: i32 = 3;
 const WHOLE_LIMIT: Duration = Duration::from_secs(90);
 /// Of a disk that can be filled: small beside this machine's memory, large beside what a case writes.
 const DISK_BYTES: &str = "2g";
-/// The file that takes the room of a disk.
+/// The file that takes the space of a disk.
 const BALLAST: &str = "ballast";
 /// Bytes of it that are written, after the others were allocated in one call.
 const FILLED_LAST: u64 = 128 << 20;
@@ -179,7 +179,7 @@ impl Scene {
     }
 
     /// Ends all faults.
-    pub(super) fn mend(&mut self, case: &Case) -> Result<(), Failure> {
+    pub(super) fn end_faults(&mut self, case: &Case) -> Result<(), Failure> {
         self.cluster.heal()?;
         for step in case.steps {
             let id = self.id(step.who);
@@ -190,7 +190,7 @@ impl Scene {
                 }
                 Hurt::FailFlushes | Hurt::SlowFlushes(_) => self.disk_fault(id, "")?,
                 Hurt::Clock(_) => self.set_clock(id, "+0")?,
-                Hurt::KillEnsembleLeader | Hurt::KillEnsemble => self.mend_ensemble()?,
+                Hurt::KillEnsembleLeader | Hurt::KillEnsemble => self.heal_ensemble()?,
                 _ => {}
             }
             // A disk that failed is out of use until the process is started again.
@@ -206,7 +206,7 @@ impl Scene {
         Ok(())
     }
 
-    fn mend_ensemble(&mut self) -> Result<(), Failure> {
+    fn heal_ensemble(&mut self) -> Result<(), Failure> {
         let ensemble = self.cluster.ensemble()?;
         for server in 0..ENSEMBLE {
             if ensemble.id(server).is_none() {
@@ -363,7 +363,7 @@ fn mount(data: &Path) -> Result<(), Failure> {
         .map(drop)
 }
 
-/// Takes all the room that there is, while others write.
+/// Takes all the space that there is, while others write.
 fn fill(data: &Path) -> Result<(), Failure> {
     let said = Run::new("stat")
         .args(["-f", "-c", "%a %S"])

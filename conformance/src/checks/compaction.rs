@@ -91,14 +91,7 @@ pub(super) fn suite(clients: &Clients, broker: &mut Broker) -> Vec<Outcome> {
             dump(java, &broker.data(), TOPIC, suffix, options),
         ));
     }
-    let name = format!(
-        "compaction: {} goes on with what this broker has cleaned",
-        if other.is_ours() {
-            "Highwater"
-        } else {
-            "Kafka"
-        }
-    );
+    let name = "compaction: the other kind of broker goes on with the cleaned log";
     outcomes.push(Outcome::of(name, goes_on(other, &broker, &mut expected)));
     outcomes
 }
@@ -119,9 +112,18 @@ fn now() -> Timestamp {
     Timestamp(i64::try_from(now).unwrap_or(0))
 }
 
+/// Kafka names the leader of a new partition before that answers.
+fn create(broker: &Broker, topic: &str) -> Result<(), Failure> {
+    let admin = Admin::of(broker.addresses());
+    admin.create(&NewTopic::spread(topic, 1, 1))?;
+    until(CLEAN_LIMIT, "the leader answers", || {
+        admin.high_watermark(topic, 0).map(|_| Some(()))
+    })
+}
+
 fn refuses_no_key(broker: &Broker) -> Result<(), Failure> {
     let topic = "without-keys";
-    Admin::of(broker.addresses()).create(&NewTopic::spread(topic, 1, 1))?;
+    create(broker, topic)?;
     let mut batch = BatchBuilder::new(Offset(0));
     batch.append(now(), None, Some(b"value"), &[]);
     let mut connection = Connection::open(&broker.bootstrap())?;
@@ -143,21 +145,14 @@ fn kafka_s_tester(java: &Java, broker: &Broker) -> Result<(), Failure> {
         .env("JAVA_TOOL_OPTIONS", option)
         .args(["--bootstrap-server", &broker.bootstrap()])
         .args(["--messages", "200000", "--duplicates", "20"])
-        .args([
-            "--percent-deletes",
-            "10",
-            "--topics",
-            "2",
-            "--sleep",
-            "5000",
-        ]);
+        .args(["--percent-deletes", "10", "--topics", "2", "--sleep", "5"]);
     run.limit_seconds(300).output()?.success().map(drop)
 }
 
 /// Writes a round of updates, and waits until only the newest are left of them, beside what was left before.
 fn round(broker: &Broker, expected: &mut Left) -> Result<(), Failure> {
     if expected.is_empty() {
-        Admin::of(broker.addresses()).create(&NewTopic::spread(TOPIC, 1, 1))?;
+        create(broker, TOPIC)?;
     }
     let mut connection = Connection::open(&broker.bootstrap())?;
     let mut next = read(&broker.bootstrap(), TOPIC, Offset(0), |_| {})?.0;

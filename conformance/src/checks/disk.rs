@@ -1,23 +1,29 @@
 //! What lies on disk, read by Kafka's tools and opened by the other broker.
 
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use super::kcat::{consume, numbers, produce};
 use super::{Clients, expect};
 use crate::Failure;
 use crate::brokers::{Broker, Kind, highwater};
+use crate::cluster::until;
 use crate::report::Outcome;
 use crate::tools::{Java, Kcat};
+use crate::transactor::Transactor;
 
 const TOPIC: &str = "disk";
+/// A topic of transactions.
+const LEDGER: &str = "disk-ledger";
+
+/// After so long the open transaction is aborted, by the broker that coordinates it then.
+const OPEN_MS: i32 = 20_000;
+/// Longest wait for that.
+const LEDGER_LIMIT: Duration = Duration::from_secs(90);
 
 /// Features of Kafka that Highwater does not serve yet: a broker must support what a cluster has switched on.
-pub(super) const NOT_SERVED: [&str; 4] = [
-    "group.version=0",
-    "transaction.version=0",
-    "share.version=0",
-    "streams.version=0",
-];
+pub(super) const NOT_SERVED: [&str; 3] =
+    ["group.version=0", "share.version=0", "streams.version=0"];
 
 /// Stops the broker and looks at its directory.
 pub(super) fn suite(clients: &Clients, broker: &mut Broker) -> Vec<Outcome> {
@@ -28,7 +34,7 @@ pub(super) fn suite(clients: &Clients, broker: &mut Broker) -> Vec<Outcome> {
     let written = write(kcat, broker);
     let stopped = written.and_then(|()| broker.stop());
     let mut outcomes = vec![Outcome::of("disk: a clean stop", stopped)];
-    let dumps: [(&str, &str, &str, &[&str]); 5] = [
+    let dumps: [(&str, &str, &str, &[&str]); 7] = [
         (
             "kafka-dump-log reads segments",
             TOPIC,
@@ -42,6 +48,18 @@ pub(super) fn suite(clients: &Clients, broker: &mut Broker) -> Vec<Outcome> {
             "__consumer_offsets",
             "log",
             &["--offsets-decoder"],
+        ),
+        (
+            "kafka-dump-log reads the state of transactions",
+            "__transaction_state",
+            "log",
+            &["--transaction-log-decoder"],
+        ),
+        (
+            "kafka-dump-log reads the index of aborted transactions",
+            LEDGER,
+            "txnindex",
+            &[],
         ),
         (
             "kafka-dump-log reads the metadata log",
@@ -75,7 +93,7 @@ pub(super) fn suite(clients: &Clients, broker: &mut Broker) -> Vec<Outcome> {
     outcomes
 }
 
-/// Records of an idempotent producer, and a group's offsets.
+/// Records of an idempotent producer, a group's offsets, and transactions, of which the last one stays open.
 fn write(kcat: &Kcat, broker: &Broker) -> Result<(), Failure> {
     // Small batches, so that the indexes have entries.
     let settings = ["enable.idempotence=true", "batch.num.messages=50"];
@@ -84,7 +102,36 @@ fn write(kcat: &Kcat, broker: &Broker) -> Result<(), Failure> {
         .run(&broker.bootstrap())
         .args(["-G", "disk-group", "-q", "-c", "5000"]);
     let run = run.args(["-X", "auto.offset.reset=earliest", TOPIC]);
-    run.output()?.success().map(drop)
+    run.output()?.success()?;
+    write_outside(kcat, broker, "before\n")?;
+    let bootstrap = broker.bootstrap();
+    for (id, commits) in [("committed", true), ("aborted", false)] {
+        let mut transactor = Transactor::begin(&bootstrap, id, 60_000)?;
+        transactor.write(LEDGER, id)?;
+        transactor.end(commits)?;
+    }
+    let mut open = Transactor::begin(&bootstrap, "open", OPEN_MS)?;
+    open.write(LEDGER, "open")?;
+    write_outside(kcat, broker, "after\n")
+}
+
+/// Writes a line without a transaction, where transactions write theirs.
+fn write_outside(kcat: &Kcat, broker: &Broker, line: &str) -> Result<(), Failure> {
+    let run = kcat.run(&broker.bootstrap());
+    let run = run.args(["-P", "-t", LEDGER, "-p", "0"]);
+    run.stdin(line.to_owned()).output()?.success().map(drop)
+}
+
+/// Consumers get committed records only, up to the end once the open transaction is aborted.
+fn reads_ledger(kcat: &Kcat, broker: &Broker) -> Result<(), Failure> {
+    until(LEDGER_LIMIT, "the open transaction is aborted", || {
+        let lines = consume(kcat, broker, LEDGER)?;
+        let lines: Vec<&str> = lines.lines().collect();
+        match lines.as_slice() {
+            ["before", "committed", "after"] => Ok(Some(())),
+            found => Err(format!("{found:?}")),
+        }
+    })
 }
 
 fn comes_back(kcat: &Kcat, broker: &mut Broker) -> Result<(), Failure> {
@@ -104,6 +151,7 @@ fn highwater_opens(kcat: &Kcat, kafka: &Kind) -> Result<(), Failure> {
 /// The other kind of broker serves the same records from a copy of the directory, and takes more.
 fn opens(kcat: &Kcat, kind: Kind, broker: &Broker) -> Result<(), Failure> {
     let other = Broker::adopt(kind, broker)?;
+    reads_ledger(kcat, &other)?;
     let lines = consume(kcat, &other, TOPIC)?.lines().count();
     expect(lines == 5000, format!("{lines} of 5000 records"))?;
     produce(kcat, &other, TOPIC, &numbers(5000, 5100), &["acks=all"])?;

@@ -36,7 +36,7 @@ pub(super) fn suite(broker: &mut Broker) -> Vec<Outcome> {
     make("wire fetch", &Ok(()), &CHECKS, broker)
 }
 
-/// Three partitions have three batches of a thousand bytes each, and each answer has room for `max_bytes`: one batch at
+/// Three partitions have three batches of a thousand bytes each, and each answer has space for `max_bytes`: one batch at
 /// least. The second and third partition must not wait until the first is read.
 fn turns(broker: &Broker, topic: &str, max_bytes: i32) -> Result<(), Failure> {
     let mut connection = Connection::open(&broker.bootstrap())?;
@@ -64,7 +64,7 @@ fn turns(broker: &Broker, topic: &str, max_bytes: i32) -> Result<(), Failure> {
         {
             let records = partition.records.clone().unwrap_or_default();
             let bytes = records.into_bytes().map_err(|error| error.to_string())?;
-            // Kafka sends the beginning of a batch that has no room.
+            // Kafka sends the beginning of a batch that has no space.
             for batch in Batch::split_lenient(bytes) {
                 let batch = batch.map_err(|error| error.to_string())?;
                 let index = partition.partition_index;

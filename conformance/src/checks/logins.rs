@@ -1,17 +1,25 @@
-//! Logins by SASL: each client with each mechanism that it has, once with the right password and once with a wrong one.
+//! Logins by SASL: each client with each mechanism that it has, once with the right password or token and once with a wrong one.
 
+use super::authorization::Authorization;
 use super::{Clients, expect};
 use crate::Failure;
-use crate::brokers::Broker;
+use crate::brokers::{Broker, Kind};
 use crate::process::{Output, Run};
 use crate::report::Outcome;
+use crate::target;
 use crate::tools::{self, Java, Missing};
 
 const PLAIN: &str = "org.apache.kafka.common.security.plain.PlainLoginModule required";
 const SCRAM: &str = "org.apache.kafka.common.security.scram.ScramLoginModule required";
 const USER: &str = "alice";
 const PASSWORD: &str = "alice-secret";
-const ALL: &[&str] = &["PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"];
+const TOKENS: &str = "org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required";
+const ALL: &[&str] = &["PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512", BEARER];
+/// What URLs and files settings may name; `urls` or `files` follows.
+const ALLOWED: &str = "org.apache.kafka.sasl.oauthbearer.allowed";
+const BEARER: &str = "OAUTHBEARER";
+/// Of what a client prints, this much is shown.
+const SHOWN_CHARACTERS: usize = 300;
 
 /// How a client program is called; none where the client is missing.
 type Program<'a> = Box<dyn Fn(&str, &str, &str) -> Run + 'a>;
@@ -22,8 +30,10 @@ pub(super) fn suite(clients: &Clients, broker: &mut Broker) -> Vec<Outcome> {
         Ok(java) => java,
         Err(missing) => return vec![Outcome::skipped("logins", missing)],
     };
-    let secure = match start(broker) {
-        Ok(secure) => secure,
+    let server = Authorization::start(&target().join("brokers"));
+    let started = server.and_then(|server| Ok((start(broker, &server)?, server)));
+    let (secure, server) = match started {
+        Ok(started) => started,
         Err(why) => return vec![Outcome::of::<()>("logins: a broker with SASL", Err(why))],
     };
     let mut outcomes = vec![Outcome::of(
@@ -32,10 +42,18 @@ pub(super) fn suite(clients: &Clients, broker: &mut Broker) -> Vec<Outcome> {
     )];
     for (client, mechanisms, program) in programs(clients, &secure) {
         for mechanism in mechanisms {
-            for (password, expected, what) in [
-                (PASSWORD, "IN", "the right password"),
-                ("wrong", "REFUSED", "a wrong password"),
-            ] {
+            let forged = server.forged();
+            let passwords = match *mechanism {
+                BEARER => [
+                    (&*server.token, "IN", "a token"),
+                    (&forged, "REFUSED", "a forged token"),
+                ],
+                _ => [
+                    (PASSWORD, "IN", "the right password"),
+                    ("wrong", "REFUSED", "a wrong password"),
+                ],
+            };
+            for (password, expected, what) in passwords {
                 let name = format!("logins: {client}, {mechanism}, {what}");
                 outcomes.push(match &program {
                     Ok(program) => {
@@ -50,48 +68,83 @@ pub(super) fn suite(clients: &Clients, broker: &mut Broker) -> Vec<Outcome> {
     outcomes
 }
 
-fn start(beside: &Broker) -> Result<Broker, Failure> {
+fn start(beside: &Broker, server: &Authorization) -> Result<Broker, Failure> {
     let plain = format!(
         "listener.name.plaintext.plain.sasl.jaas.config={PLAIN} username=\"admin\" password=\"admin-secret\" \
          user_admin=\"admin-secret\" user_{USER}=\"{PASSWORD}\";"
     );
     let of_scram =
         |hash: &str| format!("listener.name.plaintext.scram-sha-{hash}.sasl.jaas.config={SCRAM};");
-    let settings = [
+    let of_mechanisms = [
+        of_scram("256"),
+        of_scram("512"),
+        format!("listener.name.plaintext.oauthbearer.sasl.jaas.config={TOKENS};"),
+        "listener.name.plaintext.oauthbearer.sasl.server.callback.handler.class=\
+         org.apache.kafka.common.security.oauthbearer.OAuthBearerValidatorCallbackHandler"
+            .to_owned(),
+        format!("sasl.oauthbearer.jwks.endpoint.url={}", server.keys),
+        format!("{ALLOWED}.urls={}", server.keys),
+        "sasl.oauthbearer.expected.audience=kafka".to_owned(),
+        format!("sasl.oauthbearer.expected.issuer={}", server.issuer),
+    ];
+    let mut settings = vec![
         "listener.security.protocol.map=PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT",
-        "sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-256,SCRAM-SHA-512",
+        "sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-256,SCRAM-SHA-512,OAUTHBEARER",
         "sasl.mechanism.inter.broker.protocol=PLAIN",
         &plain,
-        &of_scram("256"),
-        &of_scram("512"),
     ];
-    Broker::start(beside.kind().clone(), &settings)
+    settings.extend(of_mechanisms.iter().map(String::as_str));
+    // Kafka reads this from the virtual machine alone.
+    let kind = match beside.kind() {
+        Kind::Kafka(java) => {
+            Kind::Kafka(java.with_option(format!("-D{ALLOWED}.urls={}", server.keys)))
+        }
+        ours @ Kind::Highwater(_) => ours.clone(),
+    };
+    Broker::start(kind, &settings)
 }
 
 /// The settings of a Java client, in a file.
 fn client_file(broker: &Broker, mechanism: &str, user: &str, password: &str) -> String {
-    let module = if mechanism == "PLAIN" { PLAIN } else { SCRAM };
-    let text = format!(
-        "security.protocol=SASL_PLAINTEXT\nsasl.mechanism={mechanism}\n\
-         sasl.jaas.config={module} username=\"{user}\" password=\"{password}\";\n"
-    );
     let path = broker.data().with_file_name("client.properties");
+    let secret = match mechanism {
+        BEARER => {
+            let token = token_file(broker);
+            drop(std::fs::write(&token, password));
+            format!(
+                "{TOKENS};\nsasl.oauthbearer.token.endpoint.url=file://{token}\n\
+                 sasl.login.callback.handler.class=org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginCallbackHandler"
+            )
+        }
+        "PLAIN" => format!("{PLAIN} username=\"{user}\" password=\"{password}\";"),
+        _ => format!("{SCRAM} username=\"{user}\" password=\"{password}\";"),
+    };
+    let text = format!(
+        "security.protocol=SASL_PLAINTEXT\nsasl.mechanism={mechanism}\nsasl.jaas.config={secret}\n"
+    );
     // What cannot be written is found by who reads it.
     drop(std::fs::write(&path, text));
     path.display().to_string()
 }
 
+/// Where the token of a Java client is.
+fn token_file(broker: &Broker) -> String {
+    let path = broker.data().with_file_name("token");
+    path.display().to_string()
+}
+
+/// One mechanism after the other: the tool cannot add both at once.
 fn make_users(java: &Java, broker: &Broker) -> Result<(), Failure> {
     let admin = client_file(broker, "PLAIN", "admin", "admin-secret");
-    let credentials =
-        format!("SCRAM-SHA-256=[password={PASSWORD}],SCRAM-SHA-512=[password={PASSWORD}]");
-    java.run("org.apache.kafka.tools.ConfigCommand")
-        .args(["--bootstrap-server", &broker.bootstrap()])
-        .args(["--command-config", &admin, "--entity-type", "users"])
-        .args(["--entity-name", USER])
-        .args(["--alter", "--add-config", &credentials])
-        .output()?
-        .success()?;
+    for mechanism in ["SCRAM-SHA-256", "SCRAM-SHA-512"] {
+        java.run("org.apache.kafka.tools.ConfigCommand")
+            .args(["--bootstrap-server", &broker.bootstrap()])
+            .args(["--command-config", &admin, "--entity-type", "users"])
+            .args(["--entity-name", USER, "--alter", "--add-config"])
+            .args([format!("{mechanism}=[password={PASSWORD}]")])
+            .output()?
+            .success()?;
+    }
     Ok(())
 }
 
@@ -108,6 +161,10 @@ fn programs<'a>(
     let java = clients.java.as_ref().map(|java| -> Program<'a> {
         Box::new(move |mechanism, user, password| {
             let file = client_file(broker, mechanism, user, password);
+            let token = token_file(broker);
+            let java = java
+                .with_option(format!("-D{ALLOWED}.urls=file://{token}"))
+                .with_option(format!("-D{ALLOWED}.files={token}"));
             java.run("org.apache.kafka.tools.TopicCommand")
                 .args(["--bootstrap-server", &broker.bootstrap()])
                 .args(["--command-config", &file, "--list"])
@@ -152,11 +209,7 @@ fn programs<'a>(
             ALL,
             of_python("kafka-python").map_err(Clone::clone),
         ),
-        (
-            "sarama",
-            &["PLAIN"],
-            of_go("login-sarama").map_err(Clone::clone),
-        ),
+        ("sarama", ALL, of_go("login-sarama").map_err(Clone::clone)),
         ("kafkajs", ALL, node),
     ]
 }
@@ -176,5 +229,6 @@ fn says(output: &Output, expected: &str) -> Result<(), Failure> {
         (true, false) => "IN",
         (false, false) => return Err(output.complaint()),
     };
-    expect(said == expected, format!("{said}: {text}"))
+    let shown: String = text.chars().take(SHOWN_CHARACTERS).collect();
+    expect(said == expected, format!("{said}: {shown}"))
 }

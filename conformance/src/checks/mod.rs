@@ -1,5 +1,6 @@
 //! The checks, by client. Each is made the same way against either broker.
 
+mod authorization;
 mod bad_input;
 mod compaction;
 mod disk;

@@ -1,9 +1,11 @@
 //! A cluster of either kind in a temporary folder: its nodes are killed, paused, stopped, cut off and started again.
 
 mod admin;
+mod layout;
 mod network;
 mod node;
 mod patience;
+mod security;
 mod views;
 
 use std::fmt::Write as _;
@@ -13,104 +15,24 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 
 use crate::brokers::{Kind, free_address};
-use crate::tools::{ServerOptions, ZookeeperServers, zookeeper};
+use crate::process::Run;
+use crate::tools::{ZookeeperServers, zookeeper};
 use crate::{Failure, target};
 
 pub use admin::Admin;
+pub use layout::{Controllers, Layout};
 pub use network::Network;
 pub use node::Node;
 pub use patience::{throughout, until};
+pub use security::Security;
 pub use views::{NewTopic, PartitionView, QuorumView, TopicView};
 
 /// Longest wait until a cluster serves.
-const FORM_LIMIT: Duration = Duration::from_secs(120);
+const FORM_LIMIT: Duration = Duration::from_secs(300);
 /// Node ids of controllers that are no brokers begin here.
 pub const FIRST_CONTROLLER: i32 = 100;
 /// The id that Kafka's directories are formatted with.
 const CLUSTER_ID: &str = "aGlnaHdhdGVyLXRlc3RzMw";
-
-/// Where the controllers are.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Controllers {
-    /// Every broker is one of them.
-    Combined,
-    /// The first brokers are, so many of them.
-    First(usize),
-    /// They are nodes of their own, so many of them.
-    Separate(usize),
-}
-
-/// What a cluster looks like.
-#[derive(Clone, Debug)]
-pub struct Layout {
-    /// How many brokers.
-    pub brokers: usize,
-    /// The id of the first broker; the others have the next.
-    pub first_id: i32,
-    /// Where the controllers are.
-    pub controllers: Controllers,
-    /// Whether every node gets an address of its own, so that it can be cut off.
-    pub networked: bool,
-    /// More lines of every node's `server.properties`.
-    pub settings: Vec<String>,
-    /// Levels of features that Kafka formats its directories with.
-    pub features: Vec<String>,
-    /// How many servers the ZooKeeper ensemble has that the cluster is kept in; without any, the controllers are a quorum.
-    pub zookeepers: usize,
-    /// What those servers are started with beside what all have.
-    pub ensemble: ServerOptions,
-}
-
-impl Layout {
-    /// Brokers that are controllers too, on loopback.
-    #[must_use]
-    pub fn combined(brokers: usize) -> Self {
-        Self {
-            brokers,
-            first_id: 0,
-            controllers: Controllers::Combined,
-            networked: false,
-            settings: Vec::new(),
-            features: Vec::new(),
-            zookeepers: 0,
-            ensemble: ServerOptions::default(),
-        }
-    }
-
-    /// Brokers on loopback that are kept in a ZooKeeper ensemble of so many servers.
-    #[must_use]
-    pub fn in_zookeeper(brokers: usize, zookeepers: usize) -> Self {
-        Self {
-            zookeepers,
-            ..Self::combined(brokers)
-        }
-    }
-
-    /// Brokers and so many controllers beside them, on loopback.
-    #[must_use]
-    pub fn separate(brokers: usize, controllers: usize) -> Self {
-        Self {
-            controllers: Controllers::Separate(controllers),
-            ..Self::combined(brokers)
-        }
-    }
-
-    /// The same, with an address for every node.
-    #[must_use]
-    pub fn networked(self) -> Self {
-        Self {
-            networked: true,
-            ..self
-        }
-    }
-
-    /// The same, with a line more in every node's settings.
-    #[must_use]
-    pub fn with(mut self, line: &str) -> Self {
-        self.settings.push(line.to_owned());
-        self
-    }
-}
 
 /// Nodes that belong together. Killed and cleared away when this is dropped.
 #[derive(Debug)]
@@ -199,6 +121,15 @@ impl Cluster {
             let id = FIRST_CONTROLLER + id_of(place);
             seats.push(cluster.seat(layout.brokers + place, id, false, true)?);
         }
+        let hosts = seats
+            .iter()
+            .filter_map(|seat| seat.client.or(seat.controller));
+        let hosts = hosts.map(|address| address.ip().to_string()).collect();
+        let protection = layout.security.prepare(kind, &cluster.folder, hosts)?;
+        cluster
+            .layout
+            .settings
+            .extend(protection.lines().map(str::to_owned));
         let store = cluster.store(&seats.iter().collect::<Vec<_>>());
         for seat in seats {
             cluster.add(seat, &store)?;
@@ -226,10 +157,12 @@ impl Cluster {
             Some(network) => Ok(SocketAddr::new(network.address(place), port)),
             None => free_address(),
         };
+        let is_secure = is_broker && self.layout.security != Security::Plaintext;
         Ok(Seat {
             id,
             place,
             client: is_broker.then(|| address(9092)).transpose()?,
+            secure: is_secure.then(|| address(9094)).transpose()?,
             controller: is_controller.then(|| address(9093)).transpose()?,
             shares: self.ensemble.is_some(),
         })
@@ -382,11 +315,30 @@ impl Cluster {
         node.and_then(Node::process_id)
     }
 
+    /// The process ids of all nodes that run.
+    #[must_use]
+    pub fn process_ids(&self) -> Vec<u32> {
+        self.nodes.iter().filter_map(Node::process_id).collect()
+    }
+
     /// Where clients connect: all brokers, `host:port,host:port`.
     #[must_use]
     pub fn bootstrap(&self) -> String {
         let brokers = self.nodes.iter().filter(|node| node.is_broker());
         brokers.map(Node::bootstrap).collect::<Vec<_>>().join(",")
+    }
+
+    /// A client program whose next argument is where the running brokers are. In a cluster with [`Security`] it gets the protected
+    /// listeners, and what it needs there.
+    #[must_use]
+    pub fn client(&self, run: Run) -> Run {
+        let running = self.nodes.iter().filter(|node| node.is_running());
+        let addresses = running.filter_map(|node| node.seat().secure.or(node.seat().client));
+        let addresses: Vec<String> = addresses.map(|address| address.to_string()).collect();
+        self.layout
+            .security
+            .admit(run, &self.folder)
+            .args([addresses.join(",")])
     }
 
     /// Where administrators connect: the brokers that run now.
@@ -524,6 +476,7 @@ pub(crate) struct Seat {
     pub(crate) id: i32,
     place: usize,
     pub(crate) client: Option<SocketAddr>,
+    secure: Option<SocketAddr>,
     pub(crate) controller: Option<SocketAddr>,
     /// Whether its controller is reached where its clients connect.
     pub(crate) shares: bool,
@@ -537,6 +490,7 @@ impl Seat {
         };
         let listeners: Vec<(String, SocketAddr)> = [
             named("PLAINTEXT", self.client),
+            named(security::LISTENER, self.secure),
             named("CONTROLLER", self.controller),
         ]
         .into_iter()

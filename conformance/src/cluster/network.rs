@@ -25,7 +25,7 @@ impl Network {
     /// This is not root, there is no `ip`, or namespaces are not allowed here.
     pub fn make(nodes: usize) -> Result<Self, Failure> {
         if nodes > 60 {
-            return Err("a network has room for 60 nodes".to_owned());
+            return Err("a network has space for 60 nodes".to_owned());
         }
         let id = std::process::id();
         let byte = |value: u32| u8::try_from(value % 200).unwrap_or(0);

@@ -9,7 +9,7 @@ use crate::brokers::{Kind, answers};
 use crate::process::{Output, Run, Running, signal};
 
 /// Longest wait until a node answers.
-const START_LIMIT: Duration = Duration::from_secs(90);
+const START_LIMIT: Duration = Duration::from_secs(240);
 /// Longest wait for a clean stop.
 const STOP_LIMIT: Duration = Duration::from_secs(60);
 /// Heap of one Kafka node: three share a machine with their clients.
@@ -21,8 +21,8 @@ pub struct Node {
     kind: Kind,
     seat: Seat,
     folder: PathBuf,
-    /// The network namespace that it runs in.
-    namespace: Option<String>,
+    /// The program that runs it, with its arguments; empty where it runs by itself.
+    within: Vec<String>,
     running: Option<Running>,
     paused: bool,
     /// Variables of its environment.
@@ -31,11 +31,14 @@ pub struct Node {
 
 impl Node {
     pub(crate) fn new(kind: Kind, seat: Seat, folder: PathBuf, namespace: Option<String>) -> Self {
+        let within = namespace
+            .iter()
+            .flat_map(|name| ["ip", "netns", "exec", name]);
         Self {
             kind,
             seat,
             folder,
-            namespace,
+            within: within.map(str::to_owned).collect(),
             running: None,
             paused: false,
             environment: Vec::new(),
@@ -169,6 +172,11 @@ impl Node {
         self.environment.push((name.to_owned(), value.to_owned()));
     }
 
+    /// Has another program run it, from its next start on.
+    pub(crate) fn run_within(&mut self, words: Vec<String>) {
+        self.within.extend(words);
+    }
+
     /// Gives it one more listener, which other brokers do not use, from its next start on.
     ///
     /// # Errors
@@ -214,10 +222,8 @@ impl Node {
         for (name, value) in &self.environment {
             run = run.env(name, value);
         }
-        if let Some(namespace) = &self.namespace {
-            run = run.within(&["ip", "netns", "exec", namespace]);
-        }
-        self.running = Some(run.start(&self.log())?);
+        let within: Vec<&str> = self.within.iter().map(String::as_str).collect();
+        self.running = Some(run.within(&within).start(&self.log())?);
         self.paused = false;
         Ok(())
     }

@@ -12,6 +12,7 @@ use types::Timestamp;
 
 use super::ask::{Ask, GroupAsk, Part, Sequence, Session, Who};
 use super::known::{Known, MARKER, Producer};
+use super::transactions;
 use super::tree::Value;
 use crate::Failure;
 
@@ -163,12 +164,21 @@ fn batches(bytes: Bytes, high_watermark: i64) -> Value {
     Value::List(whole.map(tree).collect())
 }
 
+/// The value of a record. That of a marker has the epoch of its coordinator, which each cluster counts by itself.
+fn described(value: &[u8], is_marker: bool) -> String {
+    let length = value.len();
+    match is_marker {
+        true => format!("{length} bytes"),
+        false => format!("{length} bytes, checksum {:x}", crc32c::crc32c(value)),
+    }
+}
+
 fn batch_tree(batch: &Batch) -> Value {
     let header = batch.header();
     // Each broker has its own clock.
     let time = |time: Timestamp| match header.timestamp_type() {
-        TimestampType::LogAppendTime => Value::leaf("<now>"),
-        TimestampType::CreateTime => Value::leaf(time.0),
+        TimestampType::CreateTime if !header.is_control() => Value::leaf(time.0),
+        _ => Value::leaf("<now>"),
     };
     let records = match batch.records(INFLATED_BYTES_MAX) {
         Err(error) => Value::leaf(format!("{error:?}")),
@@ -182,11 +192,7 @@ fn batch_tree(batch: &Batch) -> Value {
                         (
                             "value",
                             Value::leaf(record.value.map_or("None".to_owned(), |value| {
-                                format!(
-                                    "{} bytes, checksum {:x}",
-                                    value.len(),
-                                    crc32c::crc32c(&value)
-                                )
+                                described(&value, header.is_control())
                             })),
                         ),
                         ("headers", Value::leaf(format!("{:?}", record.headers))),
@@ -205,7 +211,13 @@ fn batch_tree(batch: &Batch) -> Value {
         ),
         ("attributes", Value::leaf(header.attributes)),
         ("last_offset_delta", Value::leaf(header.last_offset_delta)),
-        ("base_timestamp", Value::leaf(header.base_timestamp.0)),
+        (
+            "base_timestamp",
+            match header.is_control() {
+                true => Value::leaf("<now>"),
+                false => Value::leaf(header.base_timestamp.0),
+            },
+        ),
         ("max_timestamp", time(header.max_timestamp)),
         ("producer_id", Value::leaf(header.producer_id.0)),
         ("producer_epoch", Value::leaf(header.producer_epoch.0)),
@@ -223,6 +235,7 @@ pub(crate) fn learn(known: &mut Known, client: u8, ask: &Ask, response: &Respons
                 stored(known, part, response);
             }
         }
+        (Ask::DeleteRecords(of), _) => known.deleted.extend(of.iter().map(|(place, _)| *place)),
         (Ask::InitProducer { producer, .. }, ResponseKind::InitProducerId(response))
             if response.error_code == 0 =>
         {
@@ -248,6 +261,7 @@ pub(crate) fn learn(known: &mut Known, client: u8, ask: &Ask, response: &Respons
                 Session::Next | Session::None | Session::Skip(_) | Session::Unknown => {}
             }
         }
+        (Ask::Transaction(ask), response) => transactions::learn(known, ask, response),
         (Ask::Group(GroupAsk::Leave(members)), ResponseKind::LeaveGroup(response)) => {
             left(known, members, response);
         }

@@ -16,6 +16,9 @@ use super::normal::normal;
 use super::requests::{frame, request};
 use crate::Failure;
 
+/// What is said of an answer that cannot be read.
+const OTHER_VERSION: &str = "an answer of another version";
+
 /// Their connections and what they know.
 pub(crate) struct Clients {
     pub(super) brokers: Vec<SocketAddr>,
@@ -33,6 +36,11 @@ impl Clients {
             links: BTreeMap::new(),
             known: Known::new(prefix, now, ports),
         }
+    }
+
+    /// Ends all connections: brokers that change their threads may end some too.
+    pub(crate) fn connect_anew(&mut self) {
+        self.links.clear();
     }
 
     /// What they know.
@@ -100,7 +108,7 @@ impl Clients {
             let answer = self.answer(&mut link, client, *version, ask);
             is_open &= !matches!(answer, Answer::Closed | Answer::Silence);
             let mut answered = Said::new(ask.key(), *version, answer);
-            if ask.wants_newest() {
+            if ask.wants_newest_of(&self.known.deleted) {
                 answered.request.insert_str(0, "newest-");
             }
             said.push(answered);
@@ -132,12 +140,14 @@ impl Clients {
         damage.apply(&mut frame);
         let mut link = Link::open(self.brokers[broker])?;
         link.give(&frame);
-        let answer = match link.receive() {
-            Err(answer) => answer,
-            Ok(frame) => match decode(ask.key(), version, frame) {
+        let answer = match (link.receive(), damage.version(ask.key(), version)) {
+            (Err(answer), _) => answer,
+            // To read it as another version may take any amount of memory.
+            (Ok(_), None) => Answer::Unreadable(OTHER_VERSION.to_owned()),
+            (Ok(frame), Some(version)) => match decode(ask.key(), version, frame) {
                 Ok(response) => Answer::Message(normal(tree(response), &self.known)),
                 // What is wrong with it depends on the ids in it.
-                Err(_) => Answer::Unreadable("an answer of another version".to_owned()),
+                Err(_) => Answer::Unreadable(OTHER_VERSION.to_owned()),
             },
         };
         Ok(vec![Said {
@@ -153,8 +163,15 @@ impl Clients {
         };
         match decode(ask.key(), version, frame) {
             Ok(response) => {
+                // A coordinator gives out any producer id: it is known by the time that it is compared.
+                let is_transaction = matches!(ask, Ask::Transaction(_));
+                if is_transaction {
+                    learn(&mut self.known, client, ask, &response);
+                }
                 let answer = Answer::Message(normal(tree(response.clone()), &self.known));
-                learn(&mut self.known, client, ask, &response);
+                if !is_transaction {
+                    learn(&mut self.known, client, ask, &response);
+                }
                 answer
             }
             Err(why) => Answer::Unreadable(why),

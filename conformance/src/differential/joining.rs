@@ -23,9 +23,9 @@ const MEMBER_ID_REQUIRED: i16 = 79;
 /// Clients of members have numbers from here on.
 const FIRST_CLIENT: u8 = 100;
 /// Longest wait until the coordinator shows that it has seen a request to join.
-const SEEN_LIMIT: std::time::Duration = std::time::Duration::from_secs(5);
+const SEEN_LIMIT: std::time::Duration = std::time::Duration::from_secs(15);
 /// Longest wait until the coordinator removes a silent member.
-const LIMIT: std::time::Duration = std::time::Duration::from_secs(30);
+const LIMIT: std::time::Duration = std::time::Duration::from_secs(60);
 
 /// The session time-out of members that join again.
 const SESSION_MS: i32 = 600_000;

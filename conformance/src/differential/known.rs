@@ -1,13 +1,15 @@
 //! What a client of one side has learned from its answers: ids and numbers that the other side gives out differently.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use kafka_protocol::protocol::StrBytes;
 
-use super::ask::Who;
+use super::ask::{Place, Who};
 
 /// Topics that sequences create; higher numbers are names that nobody creates.
 pub(crate) const TOPICS: u8 = 3;
+/// Transactional ids that sequences use.
+pub(crate) const TRANSACTORS: u8 = 2;
 /// A topic that never exists.
 pub(crate) const MISSING_TOPIC: u8 = 7;
 /// Its name is not allowed.
@@ -56,6 +58,12 @@ pub(crate) struct Known {
     pub(crate) producers: BTreeMap<u8, Producer>,
     /// The next sequence number by producer, topic and partition.
     pub(crate) sequences: BTreeMap<(u8, u8, i32), i32>,
+    /// Where records were deleted by their offsets.
+    pub(crate) deleted: BTreeSet<Place>,
+    /// The producers of transactional ids by number.
+    pub(crate) transactors: BTreeMap<u8, Producer>,
+    /// Their next sequence numbers by transactional id, topic and partition.
+    pub(crate) transaction_sequences: BTreeMap<(u8, u8, i32), i32>,
     /// The id and next epoch of a fetch session by client.
     pub(crate) sessions: BTreeMap<u8, (i32, i32)>,
     /// Members by group and number.
@@ -73,6 +81,9 @@ impl Known {
             topics: BTreeMap::new(),
             producers: BTreeMap::new(),
             sequences: BTreeMap::new(),
+            deleted: BTreeSet::new(),
+            transactors: BTreeMap::new(),
+            transaction_sequences: BTreeMap::new(),
             sessions: BTreeMap::new(),
             members: BTreeMap::new(),
         }
@@ -89,6 +100,12 @@ impl Known {
         StrBytes::from_string(name)
     }
 
+    /// The name of a user.
+    #[must_use]
+    pub(crate) fn user(&self, number: u8) -> StrBytes {
+        StrBytes::from_string(format!("{}u{number}", self.prefix))
+    }
+
     /// The id of a topic as text; of one that never existed if there is none.
     #[must_use]
     pub(crate) fn topic_id(&self, number: u8) -> String {
@@ -103,6 +120,12 @@ impl Known {
             generation: -1,
             ..Member::default()
         })
+    }
+
+    /// A transactional id.
+    #[must_use]
+    pub(crate) fn transactional_id(&self, number: u8) -> StrBytes {
+        StrBytes::from_string(format!("{}x{number}", self.prefix))
     }
 
     /// The name of a group.

@@ -11,8 +11,8 @@ use super::answer::{Answer, decode};
 use super::requests::frame;
 use crate::Failure;
 
-/// Longest wait for an answer.
-const SILENCE: Duration = Duration::from_secs(15);
+/// Longest wait for an answer: longer than the time-out of any request.
+const SILENCE: Duration = Duration::from_secs(60);
 
 /// A connection.
 pub(crate) struct Link {

@@ -20,6 +20,7 @@ mod replicas;
 mod requests;
 mod shrink;
 mod side;
+mod transactions;
 mod tree;
 
 use std::collections::BTreeMap;
@@ -37,7 +38,7 @@ use side::Side;
 /// Sequences that are sent while a difference is looked for in a shorter one.
 const TRIES_MAX: usize = 40;
 /// Settings of both sides: nothing may be created or deleted by itself.
-const SETTINGS: [&str; 7] = [
+const SETTINGS: [&str; 12] = [
     "log.retention.check.interval.ms=86400000",
     "auto.create.topics.enable=false",
     // Logs are cleaned as soon as there is something to clean.
@@ -45,22 +46,21 @@ const SETTINGS: [&str; 7] = [
     "log.initial.task.delay.ms=100",
     // The first member of a group joins at once, and alone.
     "group.initial.rebalance.delay.ms=0",
-    "group.min.session.timeout.ms=1000",
     // Highwater has another default for topics with several replicas.
     "min.insync.replicas=1",
+    // There are ACLs, and the clients may do everything all the same.
+    "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+    "super.users=User:ANONYMOUS",
+    // A busy machine stops a broker for seconds: it stays in its cluster, in sync and the leader of what it leads.
+    "broker.session.timeout.ms=90000",
+    "replica.lag.time.max.ms=90000",
+    "controller.quorum.fetch.timeout.ms=30000",
+    "auto.leader.rebalance.enable=false",
 ];
 /// APIs that the encoder of the requests does not have: StreamsGroupHeartbeat and UnregisterController.
 const NOT_ENCODED: [i16; 2] = [88, 94];
-/// APIs that other commands compare with Kafka: those of transactions (`conformance transfers` and `programs`), and those of SCRAM
-/// users (the suite `logins`).
-const COMPARED_ELSEWHERE: [i16; 9] = [24, 25, 26, 27, 28, 50, 51, 65, 66];
 /// What a new Kafka has and Highwater does not support.
-const FEATURES: [&str; 4] = [
-    "group.version=0",
-    "transaction.version=0",
-    "share.version=0",
-    "streams.version=0",
-];
+const FEATURES: [&str; 3] = ["group.version=0", "share.version=0", "streams.version=0"];
 
 /// Where the requests go.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -154,19 +154,20 @@ struct Pair {
 /// A cluster does not come up, or ends.
 pub fn run(kafka: &Kind, highwater: &Kind, choice: &Choice) -> Result<Summary, Failure> {
     let mut pair = Pair::start(kafka, highwater, choice.shape)?;
-    check_covered(&pair.highwater.offered()?)?;
+    let offered = pair.highwater.offered()?;
+    check_covered(&offered)?;
     let end = choice.time.map(|time| Instant::now() + time);
     let mut summary = Summary::default();
     let mut seed = choice.seed;
     loop {
         let steps = generator::sequence(seed, choice.shape != Shape::One);
+        let is_offered = |at: &usize| {
+            let key = steps.get(*at).map(Step::key);
+            key.is_some_and(|key| key.is_none_or(|key| offered.contains(&(key as i16))))
+        };
         let all: Vec<usize> = match &choice.steps {
-            Some(chosen) => chosen
-                .iter()
-                .copied()
-                .filter(|step| *step < steps.len())
-                .collect(),
-            None => (0..steps.len()).collect(),
+            Some(chosen) => chosen.iter().copied().filter(is_offered).collect(),
+            None => (0..steps.len()).filter(is_offered).collect(),
         };
         let of = (seed, choice.shape);
         // Kafka's cleaner may stand still once it was given other settings, and with it the comparison of compacted topics.
@@ -189,9 +190,7 @@ pub fn run(kafka: &Kind, highwater: &Kind, choice: &Choice) -> Result<Summary, F
 /// Each request that Highwater supports has to be among the random ones.
 fn check_covered(offered: &[i16]) -> Result<(), Failure> {
     let covered = generator::keys();
-    let is_missing = |key: &&i16| {
-        !covered.contains(key) && !NOT_ENCODED.contains(key) && !COMPARED_ELSEWHERE.contains(key)
-    };
+    let is_missing = |key: &&i16| !covered.contains(key) && !NOT_ENCODED.contains(key);
     let missing: Vec<&i16> = offered.iter().filter(is_missing).collect();
     match missing.is_empty() {
         true => Ok(()),

@@ -27,8 +27,8 @@ fn field(name: &str, value: Value, known: &Known) -> Value {
             let items = items.into_iter().filter(|item| !is_foreign(item, known));
             let mut items: Vec<Value> = items.map(|item| field(name, item, known)).collect();
             // Brokers answer in the order of their hash tables; that of records and replicas has a meaning.
-            let is_any_order =
-                name == "isr_nodes" || items.iter().all(|item| matches!(item, Value::Fields(_)));
+            let is_any_order = ["isr_nodes", PARTITIONS].contains(&name)
+                || items.iter().all(|item| matches!(item, Value::Fields(_)));
             if name != "records" && is_any_order {
                 items = merged(items);
                 // What an element is about comes first, for its error may be another one.
@@ -154,8 +154,15 @@ fn leaf(name: &str, text: String, known: &Known) -> String {
         {
             "<now>".to_owned()
         }
-        "log_append_time_ms" if number().is_some_and(|ms| ms > 0) => "<now>".to_owned(),
+        "log_append_time_ms" | "transaction_start_time_ms" if number().is_some_and(|ms| ms > 0) => {
+            "<now>".to_owned()
+        }
         "producer_id" => {
+            let mut transactors = known.transactors.iter();
+            let transactor = transactors.find(|(_, producer)| Some(producer.id) == number());
+            if let Some((number, _)) = transactor {
+                return format!("<producer of x{number}>");
+            }
             let known = known
                 .producers
                 .iter()
@@ -205,9 +212,10 @@ fn is_foreign(item: &Value, known: &Known) -> bool {
     let Value::Fields(fields) = item else {
         return false;
     };
-    // Several brokers got the same places for it by another way.
-    let is_offsets = |(_, value): &(String, Value)| *value == Value::leaf("\"__consumer_offsets\"");
-    if known.ports.len() > 1 && fields.iter().any(is_offsets) {
+    // Several brokers got the same places for the topics of coordinators by another way.
+    const OF_COORDINATORS: [&str; 2] = ["\"__consumer_offsets\"", "\"__transaction_state\""];
+    let is_theirs = |(_, value): &(String, Value)| matches!(value, Value::Leaf(text) if OF_COORDINATORS.contains(&text.as_str()));
+    if known.ports.len() > 1 && fields.iter().any(is_theirs) {
         return true;
     }
     // An election for all partitions may name a topic of which it elected nothing.

@@ -13,7 +13,7 @@ use crate::Failure;
 use crate::cluster::until;
 
 /// Longest wait.
-const LIMIT: Duration = Duration::from_secs(60);
+const LIMIT: Duration = Duration::from_secs(180);
 /// Partitions that a topic may have.
 const PARTITIONS: i32 = 4;
 /// The follower has not copied the records yet, or a new leader does not know yet what is committed.

@@ -19,13 +19,18 @@ use super::clients::Clients;
 use super::known::{Known, MARKER};
 use super::link::Link;
 use super::requests::request;
+use super::transactions;
 use crate::Failure;
-use crate::cluster::{Cluster, NewTopic, until};
+use crate::cluster::{Admin, Cluster, NewTopic, until};
 
 /// Longest wait until a change is visible everywhere.
-const SETTLE_LIMIT: Duration = Duration::from_secs(60);
+const SETTLE_LIMIT: Duration = Duration::from_secs(180);
 /// The setting of [`MARKER`].
 const MARKED: &str = "retention.ms";
+/// Where coordinators of groups keep their state.
+const CONSUMER_OFFSETS: &str = "__consumer_offsets";
+/// Where those of transactions do.
+const TRANSACTION_STATE: &str = "__transaction_state";
 /// `DescribeConfigs` and its relatives: a topic.
 const TOPIC: i8 = 2;
 
@@ -67,12 +72,21 @@ impl Side {
         until(SETTLE_LIMIT, "groups have coordinators", || {
             admin.coordinator(MARKER).map(Some)
         })?;
+        until(SETTLE_LIMIT, "transactions have coordinators", || {
+            transactions::coordinators_serve(&brokers)
+        })?;
         if brokers.len() > 1 {
-            place_coordinators(&cluster)?;
+            place_coordinators(&cluster, CONSUMER_OFFSETS)?;
+            place_coordinators(&cluster, TRANSACTION_STATE)?;
         }
         until(SETTLE_LIMIT, "the coordinators have loaded", || {
-            coordinators_serve(&brokers)
+            let transactions = transactions::coordinators_serve(&brokers)?;
+            Ok(transactions.and(coordinators_serve(&brokers)?))
         })?;
+        // Each broker has to get producer ids from the controller before it can give one out.
+        for broker in &brokers {
+            Admin::of(vec![broker.to_string()]).producer_id()?;
+        }
         Ok(Self {
             cluster,
             brokers,
@@ -113,8 +127,14 @@ impl Side {
                 said: clients.take(together)?,
             });
             let mut asks = together.iter().filter_map(|step| step.ask());
+            if asks.clone().any(Ask::ends_transaction) {
+                clients.wait_for_transactions()?;
+            }
             if asks.clone().any(Ask::changes_metadata) {
                 self.settle()?;
+                if asks.clone().any(Ask::changes_brokers) {
+                    clients.connect_anew();
+                }
                 clients.learn_topics()?;
             }
             if asks.any(|ask| ask.changes_metadata() || ask.changes_records()) {
@@ -128,6 +148,13 @@ impl Side {
     /// Waits until every broker has applied all changes of the metadata: the second mark is published after everything that came
     /// with the first one or before.
     fn settle(&mut self) -> Result<(), Failure> {
+        // The end of a reassignment is a change too, so it comes before the marks.
+        if self.brokers.len() > 1 {
+            let admin = self.cluster.admin();
+            until(SETTLE_LIMIT, "the replicas have moved", || {
+                Ok((admin.moving()? == 0).then_some(()))
+            })?;
+        }
         for _ in 0..2 {
             self.marks += 1;
             let mark = StrBytes::from_string(self.marks.to_string());
@@ -139,9 +166,8 @@ impl Side {
                 .with_resource_name(StrBytes::from_static_str(MARKER))
                 .with_configs(vec![config]);
             let change = IncrementalAlterConfigsRequest::default().with_resources(vec![resource]);
-            let first = self.brokers.first().ok_or("no broker")?;
             let change = RequestKind::IncrementalAlterConfigs(change);
-            let answer = Link::open(*first)?.call(ApiKey::IncrementalAlterConfigs, 1, &change)?;
+            let answer = self.call(ApiKey::IncrementalAlterConfigs, 1, &change)?;
             if let ResponseKind::IncrementalAlterConfigs(answer) = answer
                 && let Some(refused) = answer.responses.iter().find(|it| it.error_code != 0)
             {
@@ -151,34 +177,53 @@ impl Side {
                 wait_for_mark(*broker, &mark)?;
             }
         }
-        if self.brokers.len() == 1 {
-            return Ok(());
-        }
-        let admin = self.cluster.admin();
-        until(SETTLE_LIMIT, "the replicas have moved", || {
-            Ok((admin.moving()? == 0).then_some(()))
+        Ok(())
+    }
+
+    /// Asks the first broker, on a new connection. One that ends threads ends their connections too: then it is asked again.
+    fn call(
+        &self,
+        key: ApiKey,
+        version: i16,
+        request: &RequestKind,
+    ) -> Result<ResponseKind, Failure> {
+        let first = *self.brokers.first().ok_or("no broker")?;
+        until(SETTLE_LIMIT, "the first broker answers", || {
+            Link::open(first)?.call(key, version, request).map(Some)
         })
     }
 
     /// Deletes what the run created, and takes back what it changed for all runs.
     fn clean(&mut self, steps: &[&Step], known: &Known) -> Result<(), Failure> {
-        let first = *self.brokers.first().ok_or("no broker")?;
-        let mut link = Link::open(first)?;
         let topics = known.topics.keys().copied().collect();
         let gone = Ask::DeleteTopics {
             topics,
             by_id: false,
         };
-        link.call(ApiKey::DeleteTopics, 6, &request(&gone, 6, 0, known)?)?;
+        self.call(ApiKey::DeleteTopics, 6, &request(&gone, 6, 0, known)?)?;
         let mut asks = steps.iter().filter_map(|step| step.ask());
+        let undone = asks.clone().filter_map(|ask| match ask {
+            Ask::Security(ask) => ask.undo().map(Ask::Security),
+            _ => None,
+        });
+        let mut is_undone = false;
+        for undo in undone {
+            let version = undo.key().valid_versions().max;
+            self.call(undo.key(), version, &request(&undo, version, 0, known)?)?;
+            is_undone = true;
+        }
+        if is_undone {
+            self.settle()?;
+        }
         if asks.any(Ask::changes_brokers) {
-            let ids = self.cluster.brokers().into_iter().map(Target::Broker);
-            for of in ids.chain([Target::Cluster]) {
+            // A request that would remove the cluster's minimum is refused as a whole.
+            let minimum = vec![("min.insync.replicas", Some("1"))];
+            for of in [(Target::Broker(0), Vec::new()), (Target::Cluster, minimum)] {
                 let reset = Ask::Replace {
-                    of: vec![(of, Vec::new())],
+                    of: vec![of],
                     only_check: false,
                 };
-                link.call(ApiKey::AlterConfigs, 2, &request(&reset, 2, 0, known)?)?;
+                self.call(ApiKey::AlterConfigs, 2, &request(&reset, 2, 0, known)?)?;
             }
             self.settle()?;
         }
@@ -186,19 +231,18 @@ impl Side {
     }
 }
 
-/// Has the same brokers coordinate the same groups in every cluster.
-fn place_coordinators(cluster: &Cluster) -> Result<(), Failure> {
-    const OFFSETS: &str = "__consumer_offsets";
+/// Has the same brokers lead the partitions of a coordinators' topic in every cluster.
+fn place_coordinators(cluster: &Cluster, topic: &str) -> Result<(), Failure> {
     const PLACES: [[i32; 3]; 4] = [[0, 1, 2], [1, 2, 0], [2, 0, 1], [0, 1, 2]];
     let admin = cluster.admin();
     let moves: Vec<(i32, &[i32])> = (0..).zip(PLACES.iter().map(<[i32; 3]>::as_slice)).collect();
-    admin.reassign(OFFSETS, &moves)?;
+    admin.reassign(topic, &moves)?;
     until(SETTLE_LIMIT, "the replicas have moved", || {
         Ok((admin.moving()? == 0).then_some(()))
     })?;
-    admin.elect_preferred(OFFSETS, &[0, 1, 2, 3])?;
+    admin.elect_preferred(topic, &[0, 1, 2, 3])?;
     until(SETTLE_LIMIT, "the preferred replicas lead", || {
-        let led = admin.topic(OFFSETS)?.partitions;
+        let led = admin.topic(topic)?.partitions;
         let as_placed = led
             .iter()
             .all(|view| view.replicas.first() == Some(&view.leader));
@@ -241,7 +285,10 @@ fn wait_for_mark(broker: SocketAddr, mark: &StrBytes) -> Result<(), Failure> {
     let request = RequestKind::DescribeConfigs(request);
     let end = Instant::now() + SETTLE_LIMIT;
     while Instant::now() < end {
-        let answer = link.call(ApiKey::DescribeConfigs, 4, &request)?;
+        let Ok(answer) = link.call(ApiKey::DescribeConfigs, 4, &request) else {
+            link = Link::open(broker)?;
+            continue;
+        };
         let ResponseKind::DescribeConfigs(answer) = answer else {
             return Err("no settings".to_owned());
         };

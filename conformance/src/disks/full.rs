@@ -1,4 +1,4 @@
-//! A small file system that is full: writes are refused until there is room again, and all else goes on.
+//! A small file system that is full: writes are refused until there is space again, and all else goes on.
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -13,13 +13,13 @@ use crate::report::Outcome;
 
 /// The whole file system.
 const DISK_BYTES: u64 = 24 << 20;
-/// What is taken away, and given back as room.
+/// What is taken away, and given back as space.
 const FILLER_BYTES: usize = 4 << 20;
 /// One record: not so small that filling takes long, and below the largest that is taken.
 const RECORD_BYTES: usize = 512 << 10;
-/// Records that are more than there is room for.
+/// Records that are more than there is space for.
 const RECORDS_MAX: usize = 64;
-/// Longest wait until there is room again.
+/// Longest wait until there is space again.
 const LIMIT: Duration = Duration::from_secs(30);
 
 /// Once with the reserve that appends leave, and once to the last byte.
@@ -65,7 +65,7 @@ fn fill(broker: &Broker, topic: &str) -> Result<i64, Failure> {
             code => return Err(format!("refused with error {code}")),
         }
     }
-    Err(format!("{RECORDS_MAX} records found room"))
+    Err(format!("{RECORDS_MAX} records found space"))
 }
 
 /// Waits until a record is taken.
@@ -96,7 +96,7 @@ fn refuses_and_serves_again(kind: &Kind) -> Result<(), Failure> {
     let value = vec![b'v'; RECORD_BYTES];
     for _ in 0..4 {
         if produce(&broker, "kept", &value)? != 0 {
-            return Err("a disk with room refuses a record".to_owned());
+            return Err("a disk with space refuses a record".to_owned());
         }
     }
     let dropped = fill(&broker, "dropped")?;
@@ -120,7 +120,7 @@ fn to_the_last_byte(kind: &Kind) -> Result<(), Failure> {
     let written = std::fs::write(&filler, vec![0; FILLER_BYTES]);
     written.map_err(|error| format!("{}: {error}", filler.display()))?;
     let taken = fill(&broker, "kept")?;
-    // Smaller ones, down to where not even one byte finds room.
+    // Smaller ones, down to where not even one byte finds space.
     let mut more = 0;
     for value in [&[b'v'; 64 << 10][..], &[b'v'; 4 << 10], b"v"] {
         while produce(&broker, "kept", value)? == 0 {

@@ -15,7 +15,7 @@ use crate::report::Outcome;
 
 const TOPIC: &str = "kept";
 const RECORDS: i64 = 20;
-/// Longest wait until damage is found and mended.
+/// Longest wait until damage is found and repaired.
 const LIMIT: Duration = Duration::from_secs(30);
 
 /// What is taken away before a start.
@@ -74,8 +74,8 @@ const LOSSES: [Loss; 6] = [
 /// Each after a stop in order, and after a kill.
 pub(super) fn suite(kind: &Kind) -> Vec<Outcome> {
     const ALL: &str = "disks: missing metadata deletes nothing";
-    const DAMAGED: &str = "disks: a metadata log that is damaged is mended before the next start";
-    let damaged = Outcome::of(DAMAGED, mends_damage(kind));
+    const DAMAGED: &str = "disks: a metadata log that is damaged is repaired before the next start";
+    let damaged = Outcome::of(DAMAGED, repairs_damage(kind));
     let mut broker = match filled(kind, &[]) {
         Ok(broker) => broker,
         Err(why) => return vec![damaged, Outcome::of::<()>(ALL, Err(why))],
@@ -143,7 +143,7 @@ fn shown(broker: &mut Broker, loss: &Loss, killed: bool) -> Result<(), Failure> 
 }
 
 /// A lone broker finds the damage while it runs, and has a snapshot in its place: no other voter could help at the next start.
-fn mends_damage(kind: &Kind) -> Result<(), Failure> {
+fn repairs_damage(kind: &Kind) -> Result<(), Failure> {
     let mut broker = filled(kind, &["highwater.scrub.interval.ms=1000"])?;
     let directory = broker.data().join(METADATA);
     let damage = || -> std::io::Result<()> {
@@ -181,7 +181,7 @@ fn segments(data: &Path) -> Result<BTreeMap<String, Vec<u8>>, Failure> {
         .collect()
 }
 
-/// What is below a directory, two floors deep.
+/// What is below a directory, two levels deep.
 fn paths(data: &Path) -> Result<Vec<String>, Failure> {
     let list = |at: &Path| -> Result<Vec<PathBuf>, Failure> {
         let entries = fs::read_dir(at).map_err(|error| format!("{}: {error}", at.display()))?;

@@ -6,8 +6,7 @@ use super::{Client, Measured, Row};
 use crate::Failure;
 use crate::brokers::Kind;
 use crate::checks::Clients;
-use crate::cluster::{Cluster, NewTopic, until};
-use crate::mission::Store;
+use crate::cluster::{Cluster, Layout, NewTopic, until};
 use crate::ride::{Rider, now_us};
 
 /// Longest wait until a cluster is whole again, or a producer's records are acknowledged again.
@@ -22,12 +21,12 @@ const MIN_ISR: &str = "2";
 
 pub(super) fn measure(
     row: Row,
-    (kind, store): (&Kind, Store),
+    (kind, layout): (&Kind, &Layout),
     clients: &Clients,
     client: Client,
     times: usize,
 ) -> Result<Measured, Failure> {
-    let layout = super::layout(store);
+    let layout = layout.clone();
     let layout = if row.is_networked() {
         layout.networked()
     } else {
@@ -92,10 +91,10 @@ fn once(
     scene: &Scene,
 ) -> Result<(Duration, Vec<String>), Failure> {
     let go = clients.go.as_ref().map_err(ToString::to_string)?;
-    let bootstrap = cluster.bootstrap();
-    let run = go
-        .run()
-        .args(["ride", &bootstrap, topic, "2000", client.name(), "produce"]);
+    let run =
+        cluster
+            .client(go.run().args(["ride"]))
+            .args([topic, "2000", client.name(), "produce"]);
     let mut rider = Rider::start(run, &cluster.folder().join(format!("rider-{topic}.log")))?;
     rider.acknowledged_more(WARM_UP)?;
     let begun = now_us();

@@ -7,8 +7,7 @@ use super::Measured;
 use crate::Failure;
 use crate::brokers::Kind;
 use crate::checks::Clients;
-use crate::cluster::{Admin, Cluster, NewTopic, until};
-use crate::mission::Store;
+use crate::cluster::{Admin, Cluster, Layout, NewTopic, until};
 
 /// So many topics of so many partitions.
 const TOPICS: usize = 10;
@@ -18,14 +17,14 @@ const TOUCHED: usize = 200;
 const LIMIT: Duration = Duration::from_secs(120);
 
 pub(super) fn measure(
-    (kind, store): (&Kind, Store),
+    (kind, layout): (&Kind, &Layout),
     clients: &Clients,
     times: usize,
 ) -> Result<Measured, Failure> {
     let go = clients.go.as_ref().map_err(ToString::to_string)?;
     let mut measured = Measured::default();
     for _ in 0..times {
-        let mut cluster = Cluster::start(kind, &super::layout(store))?;
+        let mut cluster = Cluster::start(kind, layout)?;
         let active = cluster.active_controller()?;
         let mut order = cluster.brokers();
         order.sort_by_key(|id| *id == active);
@@ -50,9 +49,9 @@ pub(super) fn measure(
             until_led(address, *victim)?;
         }
         let touched = (TOUCHED / TOPICS).to_string();
-        let run = go
-            .run()
-            .args(["touch", &live.join(","), "many", &TOPICS.to_string()]);
+        let run = cluster
+            .client(go.run().args(["touch"]))
+            .args(["many", &TOPICS.to_string()]);
         let run = run
             .args([&PARTITIONS.to_string(), &touched])
             .limit_seconds(120);

@@ -73,7 +73,8 @@ pub fn rows(store: Store) -> Vec<Row> {
 const ENSEMBLE: usize = 3;
 
 /// Three nodes that are brokers and controllers both.
-fn layout(store: Store) -> Layout {
+#[must_use]
+pub fn layout(store: Store) -> Layout {
     let mut layout = Layout::combined(3);
     if store == Store::Zookeeper {
         layout.zookeepers = ENSEMBLE;
@@ -222,13 +223,13 @@ impl Client {
 /// The cluster does not come up or does not recover.
 pub fn measure(
     row: Row,
-    (kind, store): (&Kind, Store),
+    (kind, layout): (&Kind, &Layout),
     clients: &Clients,
     client: Client,
     times: usize,
 ) -> Result<Measured, Failure> {
     if row == Row::ManyPartitions {
-        return many::measure((kind, store), clients, times);
+        return many::measure((kind, layout), clients, times);
     }
-    faults::measure(row, (kind, store), clients, client, times)
+    faults::measure(row, (kind, layout), clients, client, times)
 }

@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use super::{Client, Row, rows};
+use crate::cluster::Security;
 use crate::goal::{Goal, Verdict};
 use crate::mission::Store;
 use crate::{Failure, target};
@@ -68,15 +69,23 @@ impl std::fmt::Display for Measured {
 #[derive(Clone, Debug)]
 pub struct Results {
     store: Store,
+    security: Security,
     lines: Vec<(String, Measured)>,
 }
 
 impl Results {
-    fn path(store: Store) -> PathBuf {
-        target().join(match store {
-            Store::Quorum => "failover.txt",
-            Store::Zookeeper => "failover-zookeeper.txt",
-        })
+    /// The name of the report, without an ending.
+    #[must_use]
+    pub fn name(&self) -> String {
+        let store = match self.store {
+            Store::Quorum => "",
+            Store::Zookeeper => "-zookeeper",
+        };
+        format!("failover{store}{}", self.security.suffix())
+    }
+
+    fn path(&self) -> PathBuf {
+        target().join(self.name()).with_extension("txt")
     }
 
     /// Where the same is reported of clusters with another controller store.
@@ -92,17 +101,22 @@ impl Results {
     }
 
     /// The name of the document, and what it says of the clusters.
-    fn told(&self) -> (&'static str, &'static str, &'static str) {
+    fn labels(&self) -> (&'static str, &'static str, &'static str) {
         match self.store {
-            Store::Quorum => ("Failover", "", "Kafka 4.3.1"),
+            Store::Quorum => ("Failover", "", "Kafka 4.4.0"),
             Store::Zookeeper => ("Failover in ZooKeeper", " --store zookeeper", "Kafka 3.9.1"),
         }
     }
 
     /// What earlier runs left.
     #[must_use]
-    pub fn load(store: Store) -> Self {
-        let text = std::fs::read_to_string(Self::path(store)).unwrap_or_default();
+    pub fn load(store: Store, security: Security) -> Self {
+        let mut results = Self {
+            store,
+            security,
+            lines: Vec::new(),
+        };
+        let text = std::fs::read_to_string(results.path()).unwrap_or_default();
         let line = |line: &str| {
             let (key, rest) = line.split_once('\t')?;
             let (gaps, errors) = rest.split_once('\t')?;
@@ -111,10 +125,8 @@ impl Results {
             let errors = errors.map(str::to_owned).collect();
             Some((key.to_owned(), Measured { gaps_ms, errors }))
         };
-        Self {
-            store,
-            lines: text.lines().filter_map(line).collect(),
-        }
+        results.lines.extend(text.lines().filter_map(line));
+        results
     }
 
     /// Takes in a row, in place of what was there, and keeps all of it; without a figure the row is empty again.
@@ -130,7 +142,7 @@ impl Results {
             let errors = measured.errors.join("\u{1}").replace(['\n', '\t'], " ");
             let _ = writeln!(text, "{key}\t{}\t{errors}", gaps.join(" "));
         }
-        std::fs::write(Self::path(self.store), text).map_err(|error| error.to_string())
+        std::fs::write(self.path(), text).map_err(|error| error.to_string())
     }
 
     /// The key of a row.
@@ -183,7 +195,7 @@ impl Results {
     /// A figure that stands beside ours and has no goal but to be there.
     #[must_use]
     pub fn reported(&self, row: Row, client: Client, is_ours: bool) -> Goal {
-        let (_, _, kafka) = self.told();
+        let (_, _, kafka) = self.labels();
         let kind = if is_ours { "Highwater" } else { kafka };
         let figure = format!("failover, {kind}, {} client: {}", client.name(), row.says());
         let (measured, verdict) = match self.get(row, client, is_ours) {
@@ -196,7 +208,7 @@ impl Results {
     /// The table.
     #[must_use]
     pub fn document(&self, made: &str) -> String {
-        let ((name, option, kafka), other) = (self.told(), self.other());
+        let ((name, option, kafka), other) = (self.labels(), self.other());
         let mut text = format!(
             "# {name}\n\nWritten by `cargo xtask failover{option}`: the longest time between two acknowledgements around a fault, as a \
              franz-go producer sees it that writes one record every 2 ms with acks=all to a partition with three replicas and \
@@ -233,7 +245,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_middle_and_the_worst_are_told() {
+    fn the_middle_and_the_worst_are_reported() {
         let mut measured = Measured::default();
         for gap in [30, 10, 20] {
             measured.add(Duration::from_millis(gap), Vec::new());

@@ -13,7 +13,7 @@ const READ_LIMIT: Duration = Duration::from_secs(30);
 ///
 /// # Errors
 /// Nobody answers, or the status is not one of success.
-pub(super) fn send(
+pub(crate) fn send(
     method: &str,
     address: SocketAddr,
     path: &str,

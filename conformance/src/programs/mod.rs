@@ -8,7 +8,7 @@ mod count;
 mod debezium;
 mod faust;
 mod flink;
-mod http;
+pub(crate) mod http;
 mod kafkajs;
 mod pipeline;
 mod prometheus;

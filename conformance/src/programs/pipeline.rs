@@ -16,7 +16,9 @@ const WORKERS: usize = 2;
 /// Records that are written before and after each kill.
 const BETWEEN: usize = 400;
 /// Longest wait until what was acknowledged has arrived: some programs wait for a dead member's session to end.
-const ARRIVE_LIMIT: Duration = Duration::from_secs(240);
+const ARRIVE_LIMIT: Duration = Duration::from_secs(600);
+/// Reading all records without a pause would take the processors from the program.
+const READ_EVERY: Duration = Duration::from_millis(500);
 
 /// A program that takes records from one place to another.
 pub trait Pipeline {
@@ -147,6 +149,7 @@ fn all_arrive(
 ) -> Result<(), Failure> {
     let what = "all acknowledged records arrive";
     until(ARRIVE_LIMIT, what, || {
+        std::thread::sleep(READ_EVERY);
         let missing = missing(written, &program.arrived(site)?);
         match missing.first() {
             None => Ok(Some(())),

@@ -65,7 +65,7 @@ const READ_KAFKA_SECONDS: u64 = 20;
 /// What a Kafka has only after a first failure begins like this.
 const AFTER_A_FAILURE: &str = "kafka_server_brokertopicmetrics_failed";
 /// Longest wait until Prometheus has seen something.
-const SEEN_LIMIT: Duration = Duration::from_secs(120);
+const SEEN_LIMIT: Duration = Duration::from_secs(300);
 
 pub(super) fn find(_clients: &Clients) -> Result<Found, Missing> {
     let prometheus = tools::prometheus()?;
@@ -276,11 +276,14 @@ fn run(kind: &Kind, clients: &Clients, tool: &Prometheus) -> Result<String, Fail
     let mut writer = Rider::start(site.writer()?, &site.path("first-writer.log"))?;
     writer.acknowledged_more(COUNTED)?;
     let written = writer.finish()?.acks.len() as u64;
-    let count =
-        format!("sum(kafka_server_brokertopicmetrics_messagesin_total{{topic=\"{INPUT}\"}})");
+    let counted = format!("kafka_server_brokertopicmetrics_messagesin_total{{topic=\"{INPUT}\"}}");
+    let count = format!("sum({counted})");
     server.until_number(&count, written)?;
     let counted_at = SystemTime::now().duration_since(UNIX_EPOCH);
     let counted_at = counted_at.map_err(|error| error.to_string())?.as_secs_f64();
+    // What a broker answers has the time of the question, and may come much later.
+    let unread = format!("count({counted}) - count(timestamp({counted}) > {counted_at})");
+    server.until_number(&unread, 0)?;
 
     site.start_beside("reader", site.reader()?)?;
     let _load = Rider::start(site.writer()?, &site.path("writer.log"))?;

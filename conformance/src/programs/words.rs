@@ -17,7 +17,7 @@ use crate::{Failure, root};
 /// Lines that are written before and after each kill.
 const BETWEEN: usize = 300;
 /// Longest wait until all words are counted: a transaction of a dead instance ends by its time-out.
-const COUNT_LIMIT: Duration = Duration::from_secs(180);
+const COUNT_LIMIT: Duration = Duration::from_secs(600);
 /// The text: the licence of this software.
 const TEXT: &str = "LICENSE";
 

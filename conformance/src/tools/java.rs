@@ -15,7 +15,15 @@ pub const KAFKA_4_VERSIONS: [&str; 3] = ["4.2.0", "4.3.1", KAFKA_VERSION];
 pub const KAFKA_3_VERSION: &str = "3.9.1";
 
 /// Our own programs in `conformance/java`.
-const PROGRAMS: [&str; 5] = ["Checks", "Ride", "Chaos", "Bank", "Permissions"];
+const PROGRAMS: [&str; 7] = [
+    "Checks",
+    "Ride",
+    "Chaos",
+    "Bank",
+    "Permissions",
+    "Quotas",
+    "Load",
+];
 
 /// What differs between releases of Kafka for who runs them.
 #[derive(Clone, Copy, Debug)]
@@ -60,11 +68,21 @@ const KAFKA_3: Release = Release {
 pub struct Java {
     folder: PathBuf,
     release: Release,
+    /// Options of every virtual machine.
+    options: Vec<String>,
     /// What it says about itself.
     pub version: String,
 }
 
 impl Java {
+    /// The same with one more option of its virtual machines, such as `-Dname=value`.
+    #[must_use]
+    pub fn with_option(&self, option: String) -> Self {
+        let mut java = self.clone();
+        java.options.push(option);
+        java
+    }
+
     /// A run of a class with a small heap: for tools and clients.
     #[must_use]
     pub fn run(&self, class: &str) -> Run {
@@ -81,6 +99,7 @@ impl Java {
                 "-XX:TieredStopAtLevel=1",
             ])
             .args([self.logging()])
+            .args(&self.options)
             .args(["-cp", &self.class_path(), class])
     }
 
@@ -96,7 +115,7 @@ impl Java {
     /// A run of Kafka's broker, as warm as it gets: no limit on its compiler.
     #[must_use]
     pub fn broker(&self, class: &str) -> Run {
-        Run::new("java").args([
+        Run::new("java").args(&self.options).args([
             "-Xmx1g",
             "-Xms512m",
             "-XX:+UseG1GC",
@@ -248,6 +267,7 @@ fn of_release(release: Release) -> Result<Java, Missing> {
     Ok(Java {
         folder,
         release,
+        options: Vec::new(),
         version: says.split('"').nth(1).unwrap_or("?").to_owned(),
     })
 }

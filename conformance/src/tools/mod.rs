@@ -11,6 +11,7 @@ mod postgres;
 mod preload;
 mod prometheus;
 mod python;
+mod strace;
 mod tree;
 mod zookeeper;
 
@@ -23,9 +24,10 @@ pub use java::{Java, KAFKA_3_VERSION, KAFKA_4_VERSIONS, KAFKA_VERSION, java, kaf
 pub use java_program::{JavaProgram, java_program};
 pub use node::{Node, node};
 pub use postgres::{Postgres, postgres};
-pub use preload::{disk_faults, faketime};
+pub use preload::{counting, disk_faults, faketime};
 pub use prometheus::{Prometheus, java_exporter, prometheus};
 pub use python::{Python, faust, python};
+pub use strace::{Strace, strace};
 pub use tree::{Shown, Tree};
 pub use zookeeper::{ServerOptions, ZOOKEEPER_VERSION, Zookeeper, ZookeeperServers, zookeeper};
 

@@ -1,4 +1,4 @@
-//! kafkajs, in a folder of its own.
+//! kafkajs and an authorization server, in a folder of their own.
 
 use std::path::PathBuf;
 
@@ -33,9 +33,13 @@ pub fn node() -> Result<Node, Missing> {
     require("node")?;
     let folder = folder("node")?;
     let modules = folder.join("node_modules");
-    if !folder.join("ready").is_file() {
+    let wanted = std::fs::read_to_string(root().join("conformance/node/package-lock.json"));
+    let wanted = wanted.map_err(|error| Missing(error.to_string()))?;
+    // It names what was fetched.
+    let fetched = std::fs::read_to_string(folder.join("ready")).unwrap_or_default();
+    if fetched != wanted {
         require("npm")?;
-        announce("kafkajs");
+        announce("the packages of Node.js");
         for file in ["package.json", "package-lock.json"] {
             let source = root().join("conformance/node").join(file);
             std::fs::copy(&source, folder.join(file))
@@ -48,7 +52,8 @@ pub fn node() -> Result<Node, Missing> {
             .output()
             .and_then(Output::success)
             .map_err(|why| Missing(format!("npm: {why}")))?;
-        std::fs::write(folder.join("ready"), "").map_err(|error| Missing(error.to_string()))?;
+        std::fs::write(folder.join("ready"), &wanted)
+            .map_err(|error| Missing(error.to_string()))?;
     }
     let package = std::fs::read_to_string(modules.join("kafkajs/package.json")).unwrap_or_default();
     let line = package.lines().find(|line| line.contains("\"version\""));

@@ -1,4 +1,4 @@
-//! Libraries that are preloaded into a broker to hurt it: flushes that fail or are slow, and another clock.
+//! Libraries that are preloaded into a broker: flushes that fail or are slow, another clock, and counts of its work.
 
 use std::path::PathBuf;
 
@@ -11,13 +11,25 @@ use crate::root;
 /// # Errors
 /// There is no C compiler.
 pub fn disk_faults() -> Result<PathBuf, Missing> {
+    built("disk")
+}
+
+/// Builds the library of `conformance/native/count.c`.
+///
+/// # Errors
+/// There is no C compiler.
+pub fn counting() -> Result<PathBuf, Missing> {
+    built("count")
+}
+
+fn built(name: &str) -> Result<PathBuf, Missing> {
     require("cc")?;
-    let library = folder("preload")?.join("disk.so");
+    let library = folder("preload")?.join(format!("{name}.so"));
     Run::new("cc")
         .args(["-O1", "-shared", "-fPIC", "-o"])
         .args([
             library.as_path(),
-            &root().join("conformance/native/disk.c"),
+            &root().join(format!("conformance/native/{name}.c")),
             "-ldl".as_ref(),
         ])
         .output()

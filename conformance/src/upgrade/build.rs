@@ -23,7 +23,7 @@ pub fn binary_of(commit: &str) -> Result<Kind, Failure> {
         unpack(commit, &source)?;
         println!("building {commit}");
         build(&source)?;
-        let built = target().join("debug/highwater");
+        let built = source.join("target/debug/highwater");
         std::fs::copy(&built, &binary).map_err(|error| format!("{}: {error}", built.display()))?;
         std::fs::remove_dir_all(&source).map_err(|error| error.to_string())?;
     }
@@ -57,11 +57,12 @@ fn unpack(commit: &str, source: &Path) -> Result<(), Failure> {
     std::fs::remove_file(archive).map_err(|error| error.to_string())
 }
 
-/// Builds into the target folder of this workspace, which has most of the dependencies already.
+/// Builds into a folder of its own: in that of this workspace, Cargo would take today's crates for those of the commit.
 fn build(source: &Path) -> Result<(), Failure> {
     let built = Command::new(env!("CARGO"))
         .current_dir(source)
-        .env("CARGO_TARGET_DIR", target())
+        .env("CARGO_TARGET_DIR", source.join("target"))
+        .env("CARGO_PROFILE_DEV_OPT_LEVEL", "0")
         .args(["build", "--quiet", "--locked", "--package", "highwater"])
         .status()
         .map_err(|error| format!("cargo: {error}"))?;

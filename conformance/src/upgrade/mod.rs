@@ -1,6 +1,7 @@
 //! A running cluster of an earlier release that is upgraded node by node, and goes back, while clients write and read.
 
 mod build;
+pub mod transactions;
 
 use std::time::Duration;
 
@@ -60,7 +61,7 @@ pub fn run(
         ("upgraded again", to),
     ] {
         let begun = monotonic();
-        let made = restart_all(&mut cluster, kind);
+        let made = restart_all(&mut cluster, kind, TOPIC);
         let has_failed = made.is_err();
         outcomes.push(Outcome::of(says, made));
         if has_failed {
@@ -74,7 +75,7 @@ pub fn run(
     }
     std::thread::sleep(QUIET);
     outcomes.push(Outcome::of("every client ends well", load.finish()));
-    let read = whole(&cluster).and_then(|()| load::read_last(&cluster, clients));
+    let read = whole(&cluster, TOPIC).and_then(|()| load::read_last(&cluster, clients));
     outcomes.push(Outcome::of("all of it is read at the end", read));
     let entries = load::gather(&cluster.folder().join("history"), &HISTORIES)?;
     outcomes.push(Outcome::of("nothing acknowledged is lost", kept(&entries)));
@@ -89,8 +90,8 @@ pub fn run(
     Ok(outcomes)
 }
 
-/// Has every node start again as one of this kind, the active controller last.
-fn restart_all(cluster: &mut Cluster, kind: &Kind) -> Result<(), Failure> {
+/// Has every node start again as one of this kind, the active controller last, while the replicas of a topic stay in sync.
+fn restart_all(cluster: &mut Cluster, kind: &Kind, topic: &str) -> Result<(), Failure> {
     let mut ids = cluster.controllers();
     ids.extend(cluster.brokers());
     ids.sort_unstable();
@@ -103,14 +104,14 @@ fn restart_all(cluster: &mut Cluster, kind: &Kind) -> Result<(), Failure> {
         node.become_kind(kind.clone());
         node.up()?;
         cluster.wait_until_formed()?;
-        whole(cluster).map_err(|why| format!("after node {id}: {why}"))?;
+        whole(cluster, topic).map_err(|why| format!("after node {id}: {why}"))?;
     }
     Ok(())
 }
 
-fn whole(cluster: &Cluster) -> Result<(), Failure> {
+fn whole(cluster: &Cluster, topic: &str) -> Result<(), Failure> {
     until(WHOLE_LIMIT, "all replicas are in sync", || {
-        let view = cluster.admin().topic(TOPIC)?;
+        let view = cluster.admin().topic(topic)?;
         let is_out = |view: &&crate::cluster::PartitionView| view.isr.len() < view.replicas.len();
         match view.partitions.iter().find(is_out) {
             None => Ok(Some(())),

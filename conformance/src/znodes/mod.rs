@@ -59,7 +59,7 @@ pub const MEANT: [Meant; 5] = [
         path: "/brokers/topics/*/partitions/*/state",
         field: "leader",
         so: |kafka, ours| kafka.as_i64() >= Some(0) && *ours == -1,
-        why: "as for the ISR: whoever left in order leads nothing",
+        why: "as for the ISR: a replica that left in order leads nothing",
     },
 ];
 

@@ -2,6 +2,7 @@
 
 use types::{Principal, Timestamp};
 
+use crate::delegation::DelegationToken;
 use crate::oauth::{Bearer, OauthServer};
 use crate::scram::{ScramKeys, ScramServer};
 use crate::{Hash, Mechanism, plain};
@@ -13,6 +14,9 @@ pub trait Users {
 
     /// What is kept of a user's password for SCRAM.
     fn scram(&self, hash: Hash, user: &str) -> Option<ScramKeys>;
+
+    /// A delegation token that has not expired.
+    fn delegation_token(&self, hash: Hash, id: &str) -> Option<DelegationToken>;
 
     /// Whose token this is.
     ///
@@ -33,10 +37,12 @@ pub struct Proven {
 /// Why an exchange failed.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Refusal {
-    /// What the other end is told, if that is more than that its credentials are invalid.
+    /// What the other end learns, if that is more than that its credentials are invalid.
     pub reported: Option<String>,
     /// What the log of this end says.
     pub why: String,
+    /// The name that the other end gave, if it got so far.
+    pub user: Option<String>,
 }
 
 impl Refusal {
@@ -45,6 +51,15 @@ impl Refusal {
         Self {
             reported: Some(reported.to_owned()),
             why: reported.to_owned(),
+            user: None,
+        }
+    }
+
+    /// The same of somebody who has given this name.
+    pub(crate) fn of(self, user: &str) -> Self {
+        Self {
+            user: Some(user.to_owned()),
+            ..self
         }
     }
 }

@@ -4,6 +4,7 @@
 //! or randomness: the caller brings a nonce.
 
 mod attempt;
+mod delegation;
 mod exchange;
 mod mechanism;
 mod name_rules;
@@ -13,10 +14,11 @@ mod scram;
 mod secret;
 
 pub use attempt::{Attempt, Credentials, Failed};
+pub use delegation::{DelegationToken, DelegationTokenKey};
 pub use exchange::{Exchange, Proven, Refusal, Step, Users};
 pub use mechanism::Mechanism;
 pub use name_rules::{NameRules, NameRulesError};
-pub use oauth::{Bearer, KeySet, KeySetError, TokenRules};
+pub use oauth::{Bearer, KeySet, KeySetError, TokenRules, token_expiry};
 pub use scram::{Hash, ITERATIONS_MAX, ITERATIONS_MIN, ScramKeys};
 pub use secret::Secret;
 

@@ -26,6 +26,7 @@ pub(crate) fn check(message: &[u8], users: &dyn Users) -> Step {
     if user.is_empty() {
         return refuse("Authentication failed: username not specified");
     }
+    let refuse = |reported: &str| Step::Refused(Refusal::open(reported).of(user));
     if password.is_empty() {
         return refuse("Authentication failed: password not specified");
     }
@@ -36,6 +37,7 @@ pub(crate) fn check(message: &[u8], users: &dyn Users) -> Step {
                 "there is no user {}, or the password is wrong",
                 user.escape_debug()
             ),
+            user: Some(user.to_owned()),
         });
     }
     if !act_as.is_empty() && act_as != user {
@@ -66,6 +68,10 @@ mod tests {
         }
 
         fn scram(&self, _: Hash, _: &str) -> Option<ScramKeys> {
+            None
+        }
+
+        fn delegation_token(&self, _: Hash, _: &str) -> Option<crate::DelegationToken> {
             None
         }
 

@@ -187,7 +187,7 @@ fn of_client<'a, 'c>(
         .filter(|entry| entry.hosts.contains(&client.host))
 }
 
-/// What an entry says about an operation. Whoever may read, write, delete or alter may describe too; who may not need not be
+/// What an entry says about an operation. A principal that may read, write, delete or alter may describe too; one that may not need not be
 /// kept from describing.
 fn says(entry: &AccessControlEntryRecord, operation: Operation) -> Option<Permission> {
     let permission = Permission::from_number(entry.permission_type)?;

@@ -13,7 +13,7 @@ pub struct Client {
     pub host: Arc<str>,
 }
 
-/// Whoever sent a request.
+/// The principal that sent a request.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Requester {
     /// It needs no permission: there is no authorizer, or the node asks itself.

@@ -198,6 +198,26 @@ impl<'a> Resource<'a> {
         }
     }
 
+    /// A delegation token.
+    #[must_use]
+    pub fn delegation_token(name: &'a str) -> Self {
+        let resource_type = ResourceType::DelegationToken;
+        Self {
+            resource_type,
+            name,
+        }
+    }
+
+    /// A user, such as `User:alice`, for whom others make tokens.
+    #[must_use]
+    pub fn user(name: &'a str) -> Self {
+        let resource_type = ResourceType::User;
+        Self {
+            resource_type,
+            name,
+        }
+    }
+
     /// A transactional id.
     #[must_use]
     pub fn transactional_id(name: &'a str) -> Self {

@@ -201,7 +201,7 @@ fn super_users_may_do_what_an_entry_forbids() {
 }
 
 #[test]
-fn whoever_may_write_to_one_topic_may_write_somewhere() {
+fn a_principal_that_may_write_to_one_topic_may_write_somewhere() {
     let client = Client {
         principal: Arc::new(Principal::user("a")),
         host: "10.0.0.1".into(),

@@ -7,11 +7,11 @@ use std::fmt::Display;
 use std::sync::Arc;
 
 use authorizer_core::{AUDIT, AuditLine, Authorizer, Client, Requester, ResourceType};
+use environment::{ConnectionInfo, LoginState};
 use metadata::{Image, Topic};
 use protocol::ErrorCode;
 use settings::BrokerConfig;
 use types::{PartitionIndex, TopicId};
-use world::{ConnectionInfo, LoginState};
 
 use crate::broker::Broker;
 
@@ -132,7 +132,7 @@ fn denied(resource_type: ResourceType) -> ErrorCode {
     }
 }
 
-/// The topics as one client sees them. Who may not do what it wants with a topic is not told whether that exists.
+/// The topics as one client sees them. Who may not do what it wants with a topic does not learn whether that exists.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Topics<'a>(Access<'a>);
 

@@ -4,13 +4,13 @@ use std::fmt;
 use std::sync::{Arc, OnceLock};
 
 use bytes::Bytes;
+use environment::{Clock, ConnectionInfo, Entropy, Event, Node, Output, Reply, RequestId};
 use metadata::{Endpoint, Image};
 use partition_log::{LogDirectory, OfflineDirectory};
 use protocol::ApiKey;
 use replica_core::AckOutcome;
 use settings::BrokerConfig;
 use types::{ControllerEpoch, IncarnationId, Now, Offset, Uuid};
-use world::{ConnectionInfo, Entropy, Event, Node, Output, Reply, RequestId};
 
 use crate::coordinators::Coordinators;
 use crate::dispatch::dispatch;
@@ -23,6 +23,7 @@ use crate::lifecycle::{self, Lifecycle, startup_deadline};
 use crate::markers;
 use crate::metadata_log::MetadataFetcher;
 use crate::producer_ids::{self, ProducerIds};
+use crate::quotas::ClientQuotas;
 use crate::topic_creation::{self, TopicCreation};
 use crate::verification::{self, Verifications};
 use crate::versions;
@@ -32,9 +33,9 @@ use replicas::context::Context;
 use replicas::controllers::{Controllers, Voter};
 use replicas::counters::Counters;
 use replicas::deadlines::{Deadlines, Due, Task};
+use replicas::disk_jobs::DiskJob;
 use replicas::partitions::HostedPartition;
 use replicas::shared::Shared;
-use replicas::storage_work::StorageWork;
 use replicas::sync::Swap;
 use replicas::waiting::Waiter;
 use replicas::{Loss, ReplicaView};
@@ -43,6 +44,8 @@ use replicas::{Loss, ReplicaView};
 pub struct BrokerParts {
     /// For ids that nobody may guess or repeat.
     pub entropy: Arc<dyn Entropy>,
+    /// For the time that requests take.
+    pub clock: Arc<dyn Clock>,
     /// The typed settings of the file.
     pub config: Arc<BrokerConfig>,
     /// The cluster that the directories belong to; none while they are new, and the controllers are to say.
@@ -79,7 +82,7 @@ pub struct Broker {
     pub(crate) lifecycle: Lifecycle,
     pub(crate) metadata_log: MetadataFetcher,
     pub(crate) forwarding: Forwarding,
-    pub(crate) producers: Producers,
+    pub(crate) clients: Clients,
     pub(crate) calls: Calls<Self>,
 }
 
@@ -91,10 +94,11 @@ pub(crate) struct Waits {
     pub(crate) verifications: Verifications,
 }
 
-/// The ids of new producers, and transactions that producers left open.
-pub(crate) struct Producers {
-    pub(crate) ids: Arc<ProducerIds>,
-    pub(crate) hanging: HangingTransactions,
+/// The quotas of clients, the ids of new producers, and transactions that producers left open.
+pub(crate) struct Clients {
+    pub(crate) quotas: ClientQuotas,
+    pub(crate) producer_ids: Arc<ProducerIds>,
+    pub(crate) hanging_transactions: HangingTransactions,
 }
 
 impl fmt::Debug for Broker {
@@ -119,6 +123,7 @@ impl Broker {
     pub fn new(parts: BrokerParts) -> Result<Self, StartError> {
         let BrokerParts {
             entropy,
+            clock,
             config,
             cluster_id,
             directories,
@@ -173,9 +178,10 @@ impl Broker {
             lifecycle,
             metadata_log: MetadataFetcher::of(controller_epoch),
             forwarding: Forwarding::default(),
-            producers: Producers {
-                ids: producer_ids,
-                hanging: HangingTransactions::default(),
+            clients: Clients {
+                quotas: ClientQuotas::new(clock, shared.config.quotas.clients),
+                producer_ids,
+                hanging_transactions: HangingTransactions::default(),
             },
             calls: Calls::new(calls, Arc::clone(&shared)),
             shared,
@@ -196,8 +202,8 @@ impl Broker {
                 self.replicas.propose_isr(cx, &partition, &proposal);
             }
             for (partition, flush) in round.flushes {
-                let work = StorageWork::Flush(partition, flush.up_to);
-                self.replicas.begin_storage_work(cx, work, flush.files);
+                let work = DiskJob::Flush(partition, flush.up_to);
+                self.replicas.begin_disk_job(cx, work, flush.files);
             }
             for partition in round.damaged {
                 self.replicas.on_damaged(cx, &partition);
@@ -222,7 +228,7 @@ impl Broker {
         }
     }
 
-    /// Tells whoever waited for an append or a deletion what became of it.
+    /// Tells the request that waited for an append or a deletion what became of it.
     fn on_settled(
         &self,
         cx: &mut Context<'_>,
@@ -256,6 +262,7 @@ impl Broker {
             Due::Following(session) => self.replicas.fetch_due(cx, session),
             Due::Metadata(parked) => topic_creation::expire(self, cx, parked),
             Due::Removal(partition) => self.replicas.remove_replaced(cx, &partition),
+            Due::DeletedLogs => self.replicas.remove_deleted_logs(cx.now),
             Due::Task(Task::Lifecycle) => lifecycle::advance(self, cx),
             Due::Task(Task::Forward) => forwarding::resend(self, cx),
             Due::Task(Task::Retention) => self.replicas.enforce_retention(cx),
@@ -371,7 +378,7 @@ impl Node for Broker {
                 forwarding::forget(self, connection);
                 self.waits.leader_queries.forget(connection);
                 self.waits.topic_creation.forget(connection);
-                self.producers.ids.forget(connection);
+                self.clients.producer_ids.forget(connection);
                 fetch::end_follower_sessions(self, connection);
             }
             // The store is the controller's.

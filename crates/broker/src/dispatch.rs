@@ -1,12 +1,16 @@
 //! From the bytes of a request to its handler.
 
+use std::cell::Cell;
+use std::time::Duration;
+
 use bytes::Bytes;
+use environment::{ConnectionInfo, LoginState, Reply, RequestId};
 use protocol::{ApiKey, HeaderError, decode_request_header};
-use world::{ConnectionInfo, Reply, RequestId};
 
 use crate::broker::Broker;
 use crate::forwarding;
 use crate::handlers::{Body, Route, api_versions_unsupported};
+use crate::quotas;
 use crate::request::Request;
 use crate::versions;
 use replicas::context::Context;
@@ -32,6 +36,17 @@ pub(crate) fn dispatch(
         return Reply::Close(versions::refusal(key, version));
     };
     broker.shared.counters.request(key);
+    // What nodes ask of each other is not limited. Produce and Fetch look after their quotas themselves.
+    let is_limited = from.login != LoginState::OwnProcess && key != ApiKey::WriteTxnMarkers;
+    let throttle_time = match key {
+        _ if !is_limited => Duration::ZERO,
+        ApiKey::Produce | ApiKey::Fetch => Duration::ZERO,
+        _ => {
+            let client = quotas::name(&from.principal, header.client_id.as_ref());
+            let now = cx.now.instant;
+            broker.clients.quotas.throttle_by_time(client, now)
+        }
+    };
     let request = Request {
         from,
         to: ReturnAddress {
@@ -39,20 +54,30 @@ pub(crate) fn dispatch(
             api: key,
             version,
             correlation_id: header.correlation_id,
+            throttle_time_ms: quotas::milliseconds(throttle_time),
         },
+        bytes: frame.len(),
+        takes_time: Cell::new(is_limited),
         client_id: header.client_id.clone(),
         authorizer: broker.authorizer(),
         requester: broker.requester(from),
     };
     let header = &header;
-    match api.route {
+    let reply = match api.route {
         Route::Here(handler) => handler(broker, cx, &request, Body { header, reader }),
         Route::Controller(prepare) => match prepare(broker, &request, frame) {
             Ok(frame) => forwarding::forward(broker, cx, &request, frame, false),
             Err(reply) => reply,
         },
         Route::ControllerReads => forwarding::forward(broker, cx, &request, frame, true),
+    };
+    if request.takes_time.get() {
+        broker
+            .clients
+            .quotas
+            .note_time(request.client(), cx.now.instant);
     }
+    reply
 }
 
 /// What a request gets whose header leads nowhere: clients learn the versions from ApiVersions, and for everything else
@@ -69,6 +94,7 @@ fn refuse_header(broker: &Broker, id: RequestId, error: &HeaderError) -> Reply {
                 api: ApiKey::ApiVersions,
                 version: 0,
                 correlation_id,
+                throttle_time_ms: 0,
             };
             api_versions_unsupported(broker, to)
         }

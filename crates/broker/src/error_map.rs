@@ -66,7 +66,7 @@ fn sequence_error(error: &SequenceError) -> ErrorCode {
 pub(crate) fn log_error(error: &LogError) -> ErrorCode {
     match error {
         LogError::Storage { .. } | LogError::Closed => ErrorCode::KafkaStorageError,
-        // Retriable for every client: the disk may have room again, and another broker may lead meanwhile.
+        // Retriable for every client: the disk may have space again, and another broker may lead meanwhile.
         LogError::DiskFull { .. } | LogError::TooManyOpenFiles { .. } => {
             ErrorCode::KafkaStorageError
         }

@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
+use environment::ConnectionId;
 use types::Instant;
-use world::ConnectionId;
 
 use replicas::locked;
 use replicas::sync::Mutex;
@@ -343,16 +343,18 @@ mod tests {
     fn fetch(sequence: u64) -> ParkedFetch {
         ParkedFetch {
             to: ReturnAddress {
-                id: world::RequestId {
-                    connection: world::ConnectionId(1),
+                id: environment::RequestId {
+                    connection: environment::ConnectionId(1),
                     sequence: 0,
                 },
                 api: protocol::ApiKey::Fetch,
                 version: 12,
                 correlation_id: 1,
+                throttle_time_ms: 0,
             },
             listener: "PLAINTEXT".into(),
             requester: authorizer_core::Requester::Trusted,
+            consumer: None,
             replica: None,
             isolation: Isolation::ReadUncommitted,
             rack: None,

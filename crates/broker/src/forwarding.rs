@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use codec::Text;
+use environment::{CallError, Output, Reply};
 use metadata::ConfigResource;
 use protocol::messages::create_topics::CreateTopicsRequest;
 use protocol::messages::create_topics::request::{CreatableTopic, CreatableTopicConfig};
@@ -15,7 +16,6 @@ use protocol::{
     ErrorCode, decode_request, decode_request_header, encode_principal, encode_request,
 };
 use types::{BrokerId, Instant, Offset, Uuid};
-use world::{CallError, Output, Reply};
 
 use crate::broker::Broker;
 use crate::handlers::alter_configs::{Refused, complete};
@@ -331,7 +331,7 @@ pub(crate) fn resend(broker: &Broker, cx: &mut Context<'_>) {
 }
 
 /// A client hung up: nobody waits for the answers any more.
-pub(crate) fn forget(broker: &Broker, connection: world::ConnectionId) {
+pub(crate) fn forget(broker: &Broker, connection: environment::ConnectionId) {
     locked(&broker.forwarding.state)
         .open
         .retain(|_, forwarded| forwarded.to.id.connection != connection);

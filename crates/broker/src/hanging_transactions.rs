@@ -10,18 +10,19 @@ use std::time::Duration;
 
 use codec::Text;
 use coordinator_core::{Producer, TransactionEnd};
+use environment::CallError;
+use metadata::internal_topics::{CONSUMER_OFFSETS, TRANSACTION_STATE};
 use protocol::messages::describe_transactions::{
     DescribeTransactionsRequest, DescribeTransactionsResponse, TransactionState,
 };
 use protocol::messages::list_transactions::{ListTransactionsRequest, ListTransactionsResponse};
 use types::{
-    BrokerId, Instant, LeaderEpoch, Offset, PartitionIndex, ProducerEpoch, ProducerId, TopicId,
+    BrokerId, Instant, LeaderEpoch, Offset, PartitionIndex, ProducerEpoch, ProducerId, Timestamp,
+    TopicId,
 };
-use world::CallError;
 
 use crate::access::Topics;
 use crate::broker::Broker;
-use crate::coordinators::{OFFSETS_TOPIC, TRANSACTIONS_TOPIC};
 use replicas::calls::LANE_TRANSACTIONS;
 use replicas::context::Context;
 use replicas::deadlines::{Due, Task};
@@ -34,6 +35,8 @@ use replicas::sync::Mutex;
 const LOOK_EVERY: Duration = Duration::from_secs(10);
 /// So long one has to be open before anybody is asked about it.
 const OPEN_FOR: Duration = Duration::from_secs(30);
+/// A transaction is late when its producer has written nothing for so long beyond the longest time-out, as in Kafka.
+const LATE_AFTER_TIMEOUT_MS: i64 = 300_000;
 
 /// A transaction in a partition.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -58,6 +61,35 @@ struct State {
     /// Those that all coordinators have denied, and who these were.
     denied: BTreeMap<Place, Coordinators>,
     asking: Option<Asking>,
+    /// Partitions that are led here whose oldest transaction is late.
+    late_partitions: usize,
+    /// The broker without transactions that was logged while one was open.
+    logged_without: Option<BrokerId>,
+}
+
+impl State {
+    /// Logs once that an earlier release has come back too early.
+    fn log_release_without(&mut self, broker: &Broker, is_any_open: bool) {
+        let without = broker.shared.image.load().transaction_version().err();
+        let without = without.filter(|_| is_any_open);
+        if let Some(without) = without
+            && self.logged_without != Some(without)
+        {
+            tracing::warn!(
+                "transactions are open while broker {without} runs a release without them, and cannot end in the partitions that it \
+                 leads: consumers with isolation.level=read_committed wait there. Upgrade it, or end all transactions before you go \
+                 back to that release: `highwater transaction list --open` shows them"
+            );
+        }
+        self.logged_without = without;
+    }
+}
+
+impl HangingTransactions {
+    /// Partitions that were led here at the last look, and whose oldest transaction was late.
+    pub(crate) fn late_partitions(&self) -> usize {
+        locked(&self.0).late_partitions
+    }
 }
 
 /// Coordinators while they are asked.
@@ -74,8 +106,10 @@ pub(crate) fn look(broker: &Broker, cx: &mut Context<'_>) {
     let due = Due::Task(Task::Transactions);
     let at = cx.now.instant + LOOK_EVERY;
     broker.shared.deadlines.enter(at, due, cx.out);
-    let open = open_here(broker);
-    let mut state = locked(&broker.producers.hanging.0);
+    let (open, late_partitions) = open_here(broker, cx.now.wall);
+    let mut state = locked(&broker.clients.hanging_transactions.0);
+    state.late_partitions = late_partitions;
+    state.log_release_without(broker, !open.is_empty());
     let mut known = std::mem::take(&mut state.open);
     let mut since = |place: &Place| known.remove(place).unwrap_or(cx.now.instant);
     state.open = open.keys().map(|place| (*place, since(place))).collect();
@@ -123,11 +157,15 @@ pub(crate) fn look(broker: &Broker, cx: &mut Context<'_>) {
     }
 }
 
-/// The transactions that are open in partitions that are led here.
-fn open_here(broker: &Broker) -> BTreeMap<Place, ProducerEpoch> {
-    let mut open = BTreeMap::new();
+/// The transactions that are open in partitions that are led here, and in how many of these the oldest one is late.
+fn open_here(broker: &Broker, now: Timestamp) -> (BTreeMap<Place, ProducerEpoch>, usize) {
+    let (mut open, mut late) = (BTreeMap::new(), 0);
+    let timeout_ms = i64::from(broker.shared.config.transactions.timeout_ms_max);
     for hosted in broker.replicas.partitions.all() {
-        for transaction in hosted.open_transactions_led() {
+        let transactions = hosted.open_transactions_led();
+        let oldest = transactions.iter().min_by_key(|it| it.first_offset);
+        late += usize::from(oldest.is_some_and(|it| is_late(it.last_timestamp, now, timeout_ms)));
+        for transaction in transactions {
             let place = Place {
                 topic: hosted.topic_id(),
                 partition: hosted.name.partition,
@@ -137,13 +175,19 @@ fn open_here(broker: &Broker) -> BTreeMap<Place, ProducerEpoch> {
             open.insert(place, transaction.producer_epoch);
         }
     }
-    open
+    (open, late)
+}
+
+/// Whether a producer with an open transaction has written nothing for so long that its coordinator should have ended it.
+fn is_late(last_written: Timestamp, now: Timestamp, timeout_ms: i64) -> bool {
+    let silent_ms = now.0.saturating_sub(last_written.0);
+    last_written.0 > 0 && silent_ms > timeout_ms + LATE_AFTER_TIMEOUT_MS
 }
 
 /// None while one of them is missing. Where there never was a transaction here, nobody coordinates any.
 fn coordinators(broker: &Broker) -> Option<Coordinators> {
     let image = broker.shared.image.load();
-    let Some(topic) = Topics::new(&image).internal(TRANSACTIONS_TOPIC) else {
+    let Some(topic) = Topics::new(&image).internal(TRANSACTION_STATE) else {
         return Some(Coordinators::new());
     };
     let partitions = topic.partitions.iter();
@@ -210,7 +254,7 @@ fn on_known(
     known: Vec<TransactionState>,
 ) {
     let is_last = {
-        let mut state = locked(&broker.producers.hanging.0);
+        let mut state = locked(&broker.clients.hanging_transactions.0);
         let Some(asking) = &mut state.asking else {
             return;
         };
@@ -234,7 +278,7 @@ enum Verdict {
 fn judge(broker: &Broker, cx: &mut Context<'_>) {
     let present = coordinators(broker);
     let hanging = {
-        let mut state = locked(&broker.producers.hanging.0);
+        let mut state = locked(&broker.clients.hanging_transactions.0);
         let Some(asking) = state.asking.take() else {
             return;
         };
@@ -280,10 +324,11 @@ fn verdict(
             .topics
             .iter()
             .any(|it| &*it.topic == topic && it.partitions.contains(&partition.0));
-        // Who knows only an older epoch has not heard of this transaction yet.
+        // A coordinator commits an epoch before the producer learns it. So one that knows only an older epoch was deposed, or has
+        // lost records in an unclean election. It will never end this transaction.
         let is_behind = state.producer_epoch < epoch.0;
         match &*state.transaction_state {
-            _ if is_behind => return Verdict::Open,
+            _ if is_behind => {}
             "Ongoing" if !has_partition => {}
             "Empty" | "CompleteAbort" | "Dead" => {}
             // With an epoch for each transaction, the next one tells which has ended.
@@ -309,7 +354,7 @@ fn end(
         return;
     };
     let image = broker.shared.image.load();
-    let ended = if hosted.name.topic.as_str() == OFFSETS_TOPIC {
+    let ended = if hosted.name.topic.as_str() == CONSUMER_OFFSETS {
         let end = TransactionEnd {
             producer: Producer {
                 id: transaction.producer_id,
@@ -367,11 +412,9 @@ mod tests {
         assert_eq!(judge(&[known("CompleteAbort", 5, &[])]), denied(false));
         assert_eq!(judge(&[known("CompleteCommit", 5, &[])]), denied(true));
         assert_eq!(judge(&[known("CompleteCommit", 6, &[])]), denied(false));
-        let behind = known("CompleteCommit", 3, &[]);
-        assert_eq!(
-            judge(&[behind]),
-            Verdict::Open,
-            "it does not know of this epoch"
-        );
+        assert_eq!(judge(&[known("CompleteCommit", 3, &[])]), denied(false));
+        assert_eq!(judge(&[known("PrepareCommit", 3, &[1])]), denied(false));
+        let (deposed, present) = (known("CompleteCommit", 3, &[]), known("Ongoing", 4, &[1]));
+        assert_eq!(judge(&[deposed, present]), Verdict::Open);
     }
 }

@@ -4,10 +4,10 @@
 
 use std::time::Duration;
 
+use environment::{CallError, Output};
 use protocol::ErrorCode;
 use protocol::messages::describe_cluster::{DescribeClusterRequest, DescribeClusterResponse};
 use types::BrokerId;
-use world::{CallError, Output};
 
 use crate::broker::Broker;
 use crate::lifecycle;

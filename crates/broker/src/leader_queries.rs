@@ -9,11 +9,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use authorizer_core::Requester;
+use environment::{ConnectionId, Output, Reply};
 use metadata::{Image, Topic};
 use protocol::messages::find_coordinator::FindCoordinatorRequest;
 use protocol::messages::metadata::{MetadataRequest, MetadataRequestTopic};
 use types::{BrokerId, Instant, Now};
-use world::{ConnectionId, Output, Reply};
 
 use crate::broker::Broker;
 use crate::handlers::{coordinator_response, coordinator_topic, metadata_response};
@@ -216,8 +216,8 @@ pub(crate) fn answer_ready(broker: &Broker, cx: &mut Context<'_>) {
 
 #[cfg(test)]
 mod tests {
+    use environment::RequestId;
     use protocol::ApiKey;
-    use world::RequestId;
 
     use super::*;
 
@@ -234,6 +234,7 @@ mod tests {
                 api: ApiKey::Metadata,
                 version: 12,
                 correlation_id: 0,
+                throttle_time_ms: 0,
             };
             let request = WaitingRequest {
                 to,

@@ -1,7 +1,7 @@
 //! A broker: requests in, answers and effects out.
 //!
-//! A driver calls [`Broker`] as a [`world::Node`]. The crate owns no thread, socket or timer. A request comes in on the thread that
-//! read it and is carried as far as it goes on that thread; what has to wait is answered by whoever ends the wait.
+//! A driver calls [`Broker`] as a [`environment::Node`]. The crate owns no thread, socket or timer. A request comes in on the thread that
+//! read it and is carried as far as it goes on that thread; what has to wait is answered by the thread that ends the wait.
 //!
 //! A part of the broker is a struct with its state, and functions over a [`Broker`] in the module of that struct. Everything about
 //! replicas is in the crate `replicas`, which knows nothing of this one.
@@ -23,6 +23,7 @@ mod metadata_applier;
 mod metadata_log;
 mod metrics;
 mod producer_ids;
+mod quotas;
 mod request;
 #[cfg(all(test, feature = "schedules"))]
 mod schedules;

@@ -10,13 +10,13 @@ pub(crate) mod startup_deadline;
 
 use std::time::Duration;
 
+use environment::{CallError, Output};
 use metadata::Endpoint;
 use partition_log::{LogDirectory, Restart};
 use protocol::ErrorCode;
 use protocol::messages::broker_heartbeat::{BrokerHeartbeatRequest, BrokerHeartbeatResponse};
 use settings::BrokerConfig;
 use types::{BrokerEpoch, BrokerId, DirectoryId, IncarnationId, Instant, Now};
-use world::{CallError, Output};
 
 use self::obstacle::Obstacles;
 pub(crate) use self::obstacle::{Obstacle, note_obstacle};

@@ -4,6 +4,7 @@
 use std::collections::BTreeMap;
 
 use codec::Text;
+use environment::CallError;
 use metadata::Image;
 use protocol::ErrorCode;
 use protocol::messages::write_txn_markers::{
@@ -11,7 +12,6 @@ use protocol::messages::write_txn_markers::{
 };
 use transaction_core::{Marker, MarkerOutcome, MarkerResult};
 use types::{BrokerId, TopicPartition};
-use world::CallError;
 
 use crate::broker::Broker;
 use crate::coordinators::Leadership;

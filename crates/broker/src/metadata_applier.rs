@@ -30,6 +30,13 @@ pub(crate) fn apply(broker: &Broker, cx: &mut Context<'_>, image: Image, delta: 
         .note(cx.now.instant, delta);
     let image = Arc::new(image);
     broker.shared.image.store(image.clone());
+    if delta.security_or_quotas {
+        broker.clients.quotas.apply(image.security_and_quotas());
+    }
+    let throttles = &broker.replicas.throttles;
+    throttles.apply(&broker.shared, &image, delta);
+    let shared = &broker.shared;
+    shared.apply_connection_rates(&image, delta, cx.out);
     if broker.lifecycle.has_stopped() {
         return;
     }

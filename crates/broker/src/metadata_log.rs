@@ -6,6 +6,8 @@ use std::time::Duration;
 
 use bytes::{Bytes, BytesMut};
 use codec::Text;
+use environment::{CallError, Output};
+use metadata::internal_topics::{CLUSTER_METADATA, CLUSTER_METADATA_ID};
 use metadata::{Delta, Image, Position, Record, Removal, replay};
 use protocol::ErrorCode;
 use protocol::messages::fetch::{
@@ -14,8 +16,7 @@ use protocol::messages::fetch::{
 use protocol::messages::fetch_snapshot::request::{PartitionSnapshot, SnapshotId, TopicSnapshot};
 use protocol::messages::fetch_snapshot::{FetchSnapshotRequest, FetchSnapshotResponse};
 use records::Batch;
-use types::{BrokerId, ControllerEpoch, Instant, Offset, TopicId, Uuid};
-use world::{CallError, Output};
+use types::{BrokerId, ControllerEpoch, Instant, Offset, TopicId};
 
 use crate::broker::Broker;
 use crate::forwarding;
@@ -29,8 +30,6 @@ use replicas::locked;
 use replicas::sync::Mutex;
 
 /// Id of the metadata topic, the same in every cluster (KIP-500).
-const METADATA_TOPIC_ID: Uuid = Uuid::from_u128(1);
-const METADATA_TOPIC: &str = "__cluster_metadata";
 /// How long the controller may hold a fetch that has nothing to tell.
 const LONG_POLL: Duration = Duration::from_millis(500);
 /// How long a piece of a snapshot may take.
@@ -157,7 +156,7 @@ pub(crate) fn fetch_if_idle(broker: &Broker, cx: &mut Context<'_>) {
     let to = |patience| Target {
         node: controller,
         endpoint,
-        role: world::Role::Controller,
+        role: environment::Role::Controller,
         lane: LANE_METADATA,
         patience,
     };
@@ -207,8 +206,8 @@ fn metadata_fetch(
         ..FetchPartition::default()
     };
     let topic = FetchTopic {
-        topic: Text::from(METADATA_TOPIC),
-        topic_id: METADATA_TOPIC_ID,
+        topic: Text::from(CLUSTER_METADATA),
+        topic_id: CLUSTER_METADATA_ID,
         partitions: vec![partition],
     };
     FetchRequest {
@@ -257,7 +256,7 @@ fn snapshot_request(
         position: i64::try_from(position).unwrap_or(i64::MAX),
         ..PartitionSnapshot::default()
     };
-    let name = Text::from(METADATA_TOPIC);
+    let name = Text::from(CLUSTER_METADATA);
     FetchSnapshotRequest {
         cluster_id: broker.shared.cluster_id().map(Text::from),
         replica_id: metadata_replica_id(broker),
@@ -292,7 +291,7 @@ fn on_metadata_fetched(
     };
     let learned = note_controller(broker, controller, &partition);
     if ErrorCode::from_code(partition.error_code) != Some(ErrorCode::None) {
-        // Told the epoch that was missing, the question can be asked again at once.
+        // With the epoch that was missing, the question can be asked again at once.
         return if learned {
             broker.metadata_log.end_fetch();
             fetch_if_idle(broker, cx)

@@ -20,6 +20,7 @@ impl Broker {
         let (sessions, evictions) = self.waits.fetch_sessions.counts();
         text.value(&metric::FETCH_SESSIONS, sessions);
         text.value(&metric::FETCH_SESSION_EVICTIONS, evictions);
+        self.clients.quotas.expose(text);
         expose_groups(self, text);
         expose_transactions(self, text);
     }
@@ -76,4 +77,6 @@ fn expose_transactions(broker: &Broker, text: &mut Exposition) {
     }
     text.value(&metric::MARKERS_WITHOUT_LEADER, waiting);
     text.value(&metric::MARKERS_UNRECORDED, unrecorded);
+    let late = broker.clients.hanging_transactions.late_partitions();
+    text.value(&metric::LATE_TRANSACTIONS, late);
 }

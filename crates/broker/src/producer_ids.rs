@@ -7,11 +7,11 @@ use std::collections::VecDeque;
 use std::ops::Range;
 use std::sync::Arc;
 
+use environment::{CallError, ConnectionId, Output, Reply};
 use protocol::messages::allocate_producer_ids::{
     AllocateProducerIdsRequest, AllocateProducerIdsResponse,
 };
 use types::{BrokerEpoch, BrokerId, ProducerId};
-use world::{CallError, ConnectionId, Output, Reply};
 
 use crate::broker::Broker;
 use crate::handlers::{InitProducerId, init_with_ids};
@@ -77,7 +77,7 @@ impl transaction_core::ProducerIds for Source {
 
 /// Has a request go on when there are producer ids.
 pub(crate) fn wait(broker: &Broker, cx: &mut Context<'_>, request: InitProducerId) -> Reply {
-    locked(&broker.producers.ids.state)
+    locked(&broker.clients.producer_ids.state)
         .waiting
         .push_back(request);
     ask_for_block(broker, cx);
@@ -86,14 +86,14 @@ pub(crate) fn wait(broker: &Broker, cx: &mut Context<'_>, request: InitProducerI
 
 /// Asks for a block if a coordinator has needed an id in vain.
 pub(crate) fn refill(broker: &Broker, cx: &mut Context<'_>) {
-    let missed = std::mem::take(&mut locked(&broker.producers.ids.state).missed);
-    if missed && !broker.producers.ids.has_next() {
+    let missed = std::mem::take(&mut locked(&broker.clients.producer_ids.state).missed);
+    if missed && !broker.clients.producer_ids.has_next() {
         ask_for_block(broker, cx);
     }
 }
 
 fn ask_for_block(broker: &Broker, cx: &mut Context<'_>) {
-    if std::mem::replace(&mut locked(&broker.producers.ids.state).asking, true) {
+    if std::mem::replace(&mut locked(&broker.clients.producer_ids.state).asking, true) {
         return;
     }
     let broker_epoch = broker
@@ -135,7 +135,7 @@ fn on_block(
     // Clients ask again by themselves; they must not wait for a controller that is not there.
     let is_failed = block.is_empty();
     let waiting = {
-        let mut state = locked(&broker.producers.ids.state);
+        let mut state = locked(&broker.clients.producer_ids.state);
         state.asking = false;
         state.block = block;
         std::mem::take(&mut state.waiting)

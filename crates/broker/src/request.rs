@@ -1,23 +1,30 @@
 //! A decoded request on its way through the broker, and where its answer goes.
 
+use std::cell::Cell;
 use std::sync::Arc;
 
 use authorizer_core::{Authorizer, Requester};
 use codec::Text;
 use metadata::Image;
 use protocol::{ErrorCode, Message};
+use quota_core::ClientName;
 use types::Principal;
 
+use environment::{ConnectionInfo, Reply};
 use replicas::return_address::ReturnAddress;
-use world::{ConnectionInfo, Reply};
 
 use crate::access::{Access, Operation, Resource, Topics};
 use crate::broker::Broker;
+use crate::quotas;
 
 /// What every handler receives beside the body of the request.
 pub(crate) struct Request<'a> {
     pub(crate) from: &'a ConnectionInfo,
     pub(crate) to: ReturnAddress,
+    /// How long it is.
+    pub(crate) bytes: usize,
+    /// Whether the time that it takes counts for the quota of its client.
+    pub(crate) takes_time: Cell<bool>,
     pub(crate) client_id: Option<Text>,
     pub(crate) authorizer: Option<Authorizer<'a>>,
     pub(crate) requester: Requester,
@@ -51,6 +58,27 @@ impl Request<'_> {
                 self.access(&image).check(operation, resource)
             }
         }
+    }
+
+    /// The same request, whose client is throttled for so many milliseconds.
+    pub(crate) fn throttled(&self, throttle_time_ms: i32) -> Self {
+        Self {
+            from: self.from,
+            to: ReturnAddress {
+                throttle_time_ms,
+                ..self.to
+            },
+            bytes: self.bytes,
+            takes_time: self.takes_time.clone(),
+            client_id: self.client_id.clone(),
+            authorizer: self.authorizer,
+            requester: self.requester.clone(),
+        }
+    }
+
+    /// The client as quotas distinguish it.
+    pub(crate) fn client(&self) -> ClientName<'_> {
+        quotas::name(&self.from.principal, self.client_id.as_ref())
     }
 
     /// Who asks.

@@ -2,7 +2,7 @@
 //! without brokers.
 
 use bytes::Bytes;
-use world::{ConnectionId, ConnectionInfo, Output, Reply, RequestId};
+use environment::{ConnectionId, ConnectionInfo, Output, Reply, RequestId};
 
 use crate::broker::Broker;
 use replicas::context::Context;

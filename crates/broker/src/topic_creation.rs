@@ -8,11 +8,11 @@ mod wanted;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use environment::{CallError, ConnectionId};
 use metadata::{Delta, Image};
 use protocol::ErrorCode;
 use protocol::messages::create_topics::{CreateTopicsRequest, CreateTopicsResponse};
 use types::{BrokerId, TopicName};
-use world::{CallError, ConnectionId};
 
 use crate::broker::Broker;
 use crate::forwarding;

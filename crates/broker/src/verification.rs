@@ -4,30 +4,29 @@
 //! way, further requests of the same id wait behind it, so that batches stay in the order in which the producer sent them.
 
 use std::collections::{BTreeMap, VecDeque};
-use std::time::Duration;
 
 use codec::Text;
+use environment::{CallError, Output, Reply, RequestId};
+use metadata::Image;
+use metadata::internal_topics::TRANSACTION_STATE;
 use protocol::ErrorCode;
 use protocol::messages::add_partitions_to_txn::{
     AddPartitionsToTxnRequest, AddPartitionsToTxnResponse, AddPartitionsToTxnTopic,
     AddPartitionsToTxnTransaction,
 };
 use types::{Instant, PartitionIndex, ProducerEpoch, ProducerId, TopicName};
-use world::{CallError, Output, Reply, RequestId};
 
 use crate::access::Topics;
 use crate::broker::Broker;
-use crate::coordinators::{TRANSACTIONS_TOPIC, partition_of};
+use crate::coordinators::partition_of;
 use replicas::calls::{LANE_TRANSACTIONS, Target};
 use replicas::context::Context;
 use replicas::deadlines::Due;
 use replicas::locked;
 use replicas::sync::Mutex;
 
-/// `add.partitions.to.txn.retry.backoff.ms`.
-const ASK_AGAIN: Duration = Duration::from_millis(20);
-/// `add.partitions.to.txn.retry.backoff.max.ms`.
-const ASK_AGAIN_MAX: Duration = Duration::from_millis(100);
+/// Whether producers that add partitions by themselves are checked.
+const IS_ENABLED: &str = "transaction.partition.verification.enable";
 
 /// What a client understands, as the version of its request tells.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -125,7 +124,8 @@ pub(crate) fn ask(
     let waiting = &broker.waits.verifications.0;
     locked(waiting).turns.entry(id).or_default();
     let config = &broker.shared.config;
-    let patience = ASK_AGAIN_MAX.min(config.request_timeout);
+    let longest = config.transactions.add_partitions_retry_backoff_max;
+    let patience = longest.min(config.request_timeout);
     let asked = Asked {
         question,
         request,
@@ -139,7 +139,7 @@ pub(crate) fn ask(
 /// The leader of the partition that a transactional id belongs to.
 fn coordinator_of(broker: &Broker, transactional_id: &str) -> Option<Target> {
     let image = broker.shared.image.load();
-    let topic = Topics::new(&image).internal(TRANSACTIONS_TOPIC)?;
+    let topic = Topics::new(&image).internal(TRANSACTION_STATE)?;
     let index = partition_of(transactional_id, topic.partition_count());
     let leader = topic.partition(index)?.leader;
     let patience = broker.shared.config.request_timeout;
@@ -175,7 +175,8 @@ fn ask_later(broker: &Broker, cx: &mut Context<'_>, asked: Asked) {
         number
     };
     let due = Due::Verification(number);
-    let at = cx.now.instant + ASK_AGAIN;
+    let transactions = &broker.shared.config.transactions;
+    let at = cx.now.instant + transactions.add_partitions_retry_backoff;
     broker.shared.deadlines.enter(at, due, cx.out);
 }
 
@@ -290,7 +291,11 @@ fn for_producer(error: ErrorCode, support: ClientSupport) -> ErrorCode {
     }
 }
 
-/// Whether producers that add partitions by themselves are checked (`transaction.partition.verification.enable`).
-pub(crate) fn is_enabled(_: &Broker) -> bool {
-    true
+/// Whether the coordinator is asked about producers that add partitions by themselves.
+pub(crate) fn is_enabled(broker: &Broker, image: &Image) -> bool {
+    let shared = &broker.shared;
+    match shared.dynamic_settings(image)(IS_ENABLED) {
+        Some(value) => value.eq_ignore_ascii_case("true"),
+        None => shared.config.transactions.partition_verification_enable,
+    }
 }

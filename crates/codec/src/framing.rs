@@ -127,8 +127,8 @@ impl FrameReader {
         Ok(Some(frame.freeze()))
     }
 
-    /// Room for the next bytes: at least one, at most `bytes_max` beyond what is buffered when that is given.
-    pub fn room(&mut self, bytes_max: Option<usize>) -> Limit<&mut BytesMut> {
+    /// Space for the next bytes: at least one, at most `bytes_max` beyond what is buffered when that is given.
+    pub fn read_buffer(&mut self, bytes_max: Option<usize>) -> Limit<&mut BytesMut> {
         let buffered = self.buffer.len();
         let target = match self.next_total() {
             Some(Ok(total)) if total > self.read_bytes => {
@@ -136,15 +136,15 @@ impl FrameReader {
             }
             _ => self.read_bytes,
         };
-        let room = target.max(buffered + 1) - buffered;
-        let room = bytes_max.map_or(room, |max| room.min(max.max(1)));
+        let space = target.max(buffered + 1) - buffered;
+        let space = bytes_max.map_or(space, |max| space.min(max.max(1)));
         if buffered == 0 {
             self.rewind();
         }
-        if self.buffer.capacity() - buffered < room {
-            self.buffer.reserve(room);
+        if self.buffer.capacity() - buffered < space {
+            self.buffer.reserve(space);
         }
-        (&mut self.buffer).limit(room)
+        (&mut self.buffer).limit(space)
     }
 
     /// Starts an empty buffer from its front again, where memory is still in the cache, unless frames of it still live.
@@ -342,6 +342,43 @@ impl FrameWriter {
         }
     }
 
+    /// The first range of a file that has not left in full.
+    #[must_use]
+    pub fn next_file(&self) -> Option<&FileRange> {
+        self.parts.iter().find_map(|part| match part {
+            Part::File(range) => Some(range),
+            Part::Prefix(_) | Part::Bytes(_) => None,
+        })
+    }
+
+    /// Copies the bytes that leave next into `buffer`, and returns how many. It stops before a range of a file that `is_copied`
+    /// refuses, unless that range comes first.
+    ///
+    /// # Errors
+    /// A file cannot be read.
+    pub fn copy_front(
+        &self,
+        buffer: &mut [u8],
+        is_copied: impl Fn(&FileRange) -> bool,
+    ) -> std::io::Result<usize> {
+        let (mut filled, mut skip) = (0, self.front_written as usize);
+        for part in &self.parts {
+            let len = (part.len() as usize - skip).min(buffer.len() - filled);
+            let into = &mut buffer[filled..][..len];
+            match part {
+                _ if len == 0 => break,
+                Part::Prefix(prefix) => into.copy_from_slice(&prefix[skip..][..len]),
+                Part::Bytes(bytes) => into.copy_from_slice(&bytes[skip..][..len]),
+                Part::File(range) if filled > 0 && !is_copied(range) => break,
+                Part::File(range) => range
+                    .source
+                    .read_exact_at(into, range.position + skip as u64)?,
+            }
+            (filled, skip) = (filled + len, 0);
+        }
+        Ok(filled)
+    }
+
     /// Notes that `written` more bytes have left.
     ///
     /// # Panics
@@ -373,9 +410,9 @@ mod tests {
     fn feed(reader: &mut FrameReader, mut bytes: &[u8], step: usize) -> Vec<Bytes> {
         let mut frames = Vec::new();
         while !bytes.is_empty() {
-            let mut room = reader.room(None);
-            let n = room.remaining_mut().min(bytes.len()).min(step);
-            room.put_slice(&bytes[..n]);
+            let mut space = reader.read_buffer(None);
+            let n = space.remaining_mut().min(bytes.len()).min(step);
+            space.put_slice(&bytes[..n]);
             bytes = &bytes[n..];
             while let Some(frame) = reader.next_frame().expect("well-formed") {
                 frames.push(frame);
@@ -404,6 +441,52 @@ mod tests {
         }
     }
 
+    /// A file whose bytes are their positions.
+    #[derive(Debug)]
+    struct Counting;
+
+    impl crate::External for Counting {
+        fn read_exact_at(&self, buffer: &mut [u8], position: u64) -> std::io::Result<()> {
+            buffer
+                .iter_mut()
+                .zip(position..)
+                .for_each(|(byte, at)| *byte = at as u8);
+            Ok(())
+        }
+
+        fn as_any(&self) -> &dyn std::any::Any {
+            self
+        }
+    }
+
+    #[test]
+    fn a_copy_goes_on_where_the_last_write_ended_and_stops_at_a_refused_file() {
+        let file = |position, len| {
+            Piece::File(FileRange {
+                source: std::sync::Arc::new(Counting),
+                position,
+                len,
+            })
+        };
+        let pieces = vec![
+            file(10, 2),
+            Piece::Bytes(Bytes::from_static(&[1, 2])),
+            file(20, 3),
+        ];
+        let mut writer = FrameWriter::default();
+        writer.push(Frame { pieces }).expect("short");
+        let all = [0, 0, 0, 7, 10, 11, 1, 2, 20, 21, 22];
+        for written in 0..all.len() {
+            let mut buffer = [0; 5];
+            let len = writer
+                .copy_front(&mut buffer, |range| range.len < 3)
+                .expect("read");
+            let end = if written < 8 { 8 } else { all.len() };
+            assert_eq!(buffer[..len], all[written..end.min(written + 5)]);
+            writer.advance(1);
+        }
+    }
+
     #[test]
     fn lengths_that_are_not_allowed_end_the_stream() {
         for (length, error) in [
@@ -419,7 +502,7 @@ mod tests {
             ),
         ] {
             let mut reader = FrameReader::new(100);
-            reader.room(None).put_slice(&length.to_be_bytes());
+            reader.read_buffer(None).put_slice(&length.to_be_bytes());
             assert_eq!(reader.next_frame(), Err(error));
         }
     }
@@ -427,9 +510,9 @@ mod tests {
     #[test]
     fn an_announced_length_reserves_little() {
         let mut reader = FrameReader::new(i32::MAX as usize);
-        reader.room(None).put_slice(&i32::MAX.to_be_bytes());
+        reader.read_buffer(None).put_slice(&i32::MAX.to_be_bytes());
         assert_eq!(reader.next_frame(), Ok(None));
-        assert!(reader.room(None).remaining_mut() <= READ_BYTES_MAX);
+        assert!(reader.read_buffer(None).remaining_mut() <= READ_BYTES_MAX);
         assert!(reader.buffer.capacity() <= 2 * READ_BYTES_MAX);
     }
 
@@ -440,7 +523,7 @@ mod tests {
         stream.resize(60_004, 7);
         drop(feed(&mut reader, &stream, usize::MAX));
         drop(feed(&mut reader, &stream, usize::MAX));
-        let place = reader.room(None).get_mut().as_ptr() as usize;
+        let place = reader.read_buffer(None).get_mut().as_ptr() as usize;
         for _ in 0..10 {
             drop(feed(&mut reader, &stream, usize::MAX));
             let buffer = reader.take_buffer().expect("nobody else uses it");

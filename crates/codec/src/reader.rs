@@ -217,7 +217,7 @@ impl Reader {
                 None => return Err(self.truncated(field, 1)),
             };
             self.position += 1;
-            // The tenth byte has room for one bit only.
+            // The tenth byte has space for one bit only.
             if place == 9 && byte > 1 {
                 return Err(self.error(field, Problem::Varint));
             }

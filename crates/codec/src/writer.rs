@@ -28,7 +28,7 @@ impl Writer {
         Self::with_capacity(512)
     }
 
-    /// An empty frame with room for `bytes` before its buffer grows.
+    /// An empty frame with space for `bytes` before its buffer grows.
     #[must_use]
     pub fn with_capacity(bytes: usize) -> Self {
         Self {

@@ -2,7 +2,7 @@
 
 use metadata::Record;
 
-/// Records that make something true, and what to answer whoever asked. Nothing is true before the
+/// Records that make something true, and what to answer the client that asked. Nothing is true before the
 /// records are committed.
 #[derive(Clone, PartialEq, Debug)]
 #[must_use]

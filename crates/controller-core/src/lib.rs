@@ -13,6 +13,7 @@ mod activation;
 mod brokers;
 mod configs;
 mod decision;
+mod delegation_tokens;
 mod features;
 mod partitions;
 mod policy;
@@ -43,6 +44,11 @@ pub use configs::{
     decide_incremental_alter_configs,
 };
 pub use decision::Decision;
+pub use delegation_tokens::{
+    DelegationTokenError, NewDelegationToken, decide_create_delegation_token,
+    decide_expire_delegation_token, decide_remove_expired_delegation_tokens,
+    decide_renew_delegation_token, is_expired,
+};
 pub use features::{
     FeatureUpdate, UpdateFeaturesError, UpgradeType, decide_update_features, supported_features,
 };

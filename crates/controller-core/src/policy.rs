@@ -39,7 +39,7 @@ pub struct ClusterSettings {
     pub voters: BTreeSet<BrokerId>,
     /// The feature levels that `kafka-storage.sh format` has chosen for a new cluster; none where it was not used.
     pub formatted_features: BTreeMap<String, i16>,
-    /// Who can log in to a new cluster with SCRAM, as `kafka-storage.sh format` was told.
+    /// Who can log in to a new cluster with SCRAM, as `kafka-storage.sh format` named them.
     pub formatted_users: Vec<UserScramCredentialRecord>,
 }
 

@@ -78,9 +78,11 @@ pub fn decide_alter_scram_credentials(
 ) -> Decision<AlterScramAnswers> {
     let mut decided: BTreeMap<String, Result<Record, AlterScramError>> = BTreeMap::new();
     for alteration in alterations {
-        let record = match decided.contains_key(&alteration.user) {
-            true => Err(AlterScramError::Twice),
-            false => record(cluster, alteration),
+        let record = match decided.get(&alteration.user) {
+            // The first fault is reported.
+            Some(Err(_)) => continue,
+            Some(Ok(_)) => Err(AlterScramError::Twice),
+            None => record(cluster, alteration),
         };
         decided.insert(alteration.user.clone(), record);
     }

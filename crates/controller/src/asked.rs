@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 use codec::DecodeError;
-use coordination::wire;
+use metadata::internal_topics::CLUSTER_METADATA_ID;
 use protocol::{ApiKey, RequestHeader, decode_request_header};
 
 /// The endpoint type of controllers in DescribeCluster (KIP-919).
@@ -64,7 +64,7 @@ fn fetches_metadata(
     if reader.uvarint("Topics")? < 2 {
         return Ok(false);
     }
-    Ok(reader.uuid("TopicId")? == wire::TOPIC_ID)
+    Ok(reader.uuid("TopicId")? == CLUSTER_METADATA_ID)
 }
 
 fn asks_for_controllers(
@@ -112,7 +112,7 @@ mod tests {
 
     #[test]
     fn fetches_of_the_metadata_log_are_reported_from_fetches_of_records() {
-        let asked = asks(&fetch(&[wire::TOPIC_ID]));
+        let asked = asks(&fetch(&[CLUSTER_METADATA_ID]));
         assert!(asked.iter().rev().take(5).all(|asked| *asked), "{asked:?}");
         for other in [vec![], vec![Uuid::from_u128(77)]] {
             assert!(asks(&fetch(&other)).iter().all(|asked| !asked));

@@ -1,9 +1,9 @@
 //! The limits of connections to a controller follow the settings that change while it runs, as those of a broker do.
 
+use environment::Output;
 use metadata::{ConfigResource, Image};
 use settings::BrokerConfig;
 use types::BrokerId;
-use world::Output;
 
 const KEYS: [&str; 3] = [
     "max.connections",

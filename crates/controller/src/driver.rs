@@ -7,12 +7,13 @@ use std::collections::VecDeque;
 use std::mem;
 
 use coordination::{CommittedBatch, Effects, Store, Ticket};
+use environment::Output;
 use metadata::{Image, Record, replay};
 use protocol::ErrorCode;
+use quota_core::MutationQuota;
 use types::{ControllerEpoch, Instant, Now, Offset};
-use world::Output;
 
-use crate::job::{After, Decided, Ground, Job, Situation};
+use crate::job::{After, Decided, DecisionContext, DecisionInputs, Job, Taken};
 
 /// A batch is closed when it holds this many records; one decision may be larger.
 const RECORDS_PER_BATCH: usize = 5_000;
@@ -77,7 +78,8 @@ impl StoreDriver {
         now: Now,
         epoch: ControllerEpoch,
         store: &mut dyn Store,
-        ground: Ground<'_>,
+        inputs: DecisionInputs<'_>,
+        mutations: &mut MutationQuota,
         effects: &mut Effects,
     ) -> Vec<(After, Offset)> {
         let mut done = Vec::new();
@@ -85,15 +87,16 @@ impl StoreDriver {
             return done;
         }
         let base = store.next_offset();
-        let mut image: Image = ground.image.clone();
+        let mut image: Image = inputs.image.clone();
         let mut records: Vec<Record> = Vec::new();
         let mut parts = Vec::new();
         while records.len() < RECORDS_PER_BATCH
             && let Some(waiting) = self.queue.pop_front()
         {
             let next_offset = base + i64::try_from(records.len()).unwrap_or(i64::MAX);
-            let situation = Situation::new(ground, &image, next_offset, &*store);
-            let mut decided = waiting.job.decide(&situation);
+            let context = DecisionContext::new(inputs, &image, next_offset, &*store);
+            let mut decided = waiting.job.decide(&context.within(mutations));
+            Taken::take_from(mutations, decided.taken.take(), now.instant);
             let own = mem::take(&mut decided.records);
             let own = image.level().restrict_all(own);
             if own.is_empty() && records.is_empty() {
@@ -254,7 +257,7 @@ impl StoreDriver {
     }
 }
 
-fn answer(waiting: &Waiting, reply: Option<world::Reply>, effects: &mut Effects) {
+fn answer(waiting: &Waiting, reply: Option<environment::Reply>, effects: &mut Effects) {
     if let (Some(to), Some(reply)) = (waiting.job.reply_to(), reply) {
         let output: Output = to.output(reply);
         effects.outputs.push(output);

@@ -1,4 +1,4 @@
-//! From what was decided to Kafka's error codes: the only place in this room that knows both.
+//! From what was decided to Kafka's error codes: the only place in this crate that knows both.
 
 use authorizer_core::CreateAclError;
 use controller_core::{

@@ -1,22 +1,29 @@
 //! Jobs: whatever needs a decision, whether a request asks for it or the passage of time.
 
 use std::fmt::{Debug, Display};
+use std::sync::{Arc, LazyLock};
 
 use authorizer_core::{AUDIT, Access, AuditLine, Authorizer, Operation, Requester, Resource};
 use controller_core::{Cluster, ClusterSettings, RegistrationError};
 use coordination::Store;
+use environment::{Entropy, Reply};
 use metadata::{Image, Record};
-use protocol::{ErrorCode, Request};
+use protocol::{ErrorCode, Request, Text};
+use quota_core::{ClientName, MutationQuota};
 use settings::BrokerConfig;
-use types::{BrokerId, Now, Offset};
-use world::{Entropy, Reply};
+use types::{BrokerId, Instant, Now, Offset, Principal};
 
+use crate::handlers::Incoming;
+use crate::mutations::RefusedTopics;
 use crate::reply::ReplyTo;
 use crate::sessions::BrokerSessions;
 
+/// Who wants what no request asks for.
+static NOBODY: LazyLock<Principal> = LazyLock::new(Principal::anonymous);
+
 /// What all decisions of one call have in common.
 #[derive(Clone, Copy)]
-pub(crate) struct Ground<'a> {
+pub(crate) struct DecisionInputs<'a> {
     /// Everything that is committed.
     pub(crate) image: &'a Image,
     pub(crate) settings: &'a ClusterSettings,
@@ -30,7 +37,7 @@ pub(crate) struct Ground<'a> {
 
 /// What a decision may look at.
 #[derive(Clone, Copy)]
-pub(crate) struct Situation<'a> {
+pub(crate) struct DecisionContext<'a> {
     /// Everything that is committed or decided before.
     pub(crate) image: &'a Image,
     pub(crate) settings: &'a ClusterSettings,
@@ -43,6 +50,10 @@ pub(crate) struct Situation<'a> {
     pub(crate) authorizer: Option<Authorizer<'a>>,
     /// What the requester may do.
     pub(crate) access: Access<'a>,
+    /// What clients may change; none where that does not matter.
+    pub(crate) mutations: Option<&'a MutationQuota>,
+    /// Who the requester is.
+    pub(crate) principal: &'a Principal,
     /// To be asked for its own sessions of brokers.
     pub(crate) store: &'a dyn Store,
     pub(crate) entropy: &'a dyn Entropy,
@@ -50,31 +61,39 @@ pub(crate) struct Situation<'a> {
     pub(crate) node_id: BrokerId,
 }
 
-impl<'a> Situation<'a> {
+impl<'a> DecisionContext<'a> {
     /// A decision on an image, whose first record will be at an offset.
     pub(crate) fn new<'g: 'a>(
-        ground: Ground<'g>,
+        inputs: DecisionInputs<'g>,
         image: &'a Image,
         next_offset: Offset,
         store: &'a dyn Store,
     ) -> Self {
         Self {
             image,
-            settings: ground.settings,
-            node: ground.node,
+            settings: inputs.settings,
+            node: inputs.node,
             next_offset,
-            sessions: ground.sessions,
-            authorizer: ground.authorizer,
+            sessions: inputs.sessions,
+            authorizer: inputs.authorizer,
             access: Access::trusted(&image.security_and_quotas().access_control),
+            mutations: None,
+            principal: &NOBODY,
             store,
-            entropy: ground.entropy,
-            now: ground.now,
-            node_id: ground.node_id,
+            entropy: inputs.entropy,
+            now: inputs.now,
+            node_id: inputs.node_id,
         }
     }
 }
 
-impl<'a> Situation<'a> {
+impl<'a> DecisionContext<'a> {
+    /// The same, where clients may only change what their quotas allow.
+    pub(crate) fn within(self, mutations: &'a MutationQuota) -> Self {
+        let mutations = Some(mutations);
+        Self { mutations, ..self }
+    }
+
     pub(crate) fn cluster(&self) -> Cluster<'a> {
         Cluster {
             image: self.image,
@@ -122,6 +141,41 @@ pub(crate) struct Decided {
     pub(crate) records: Vec<Record>,
     pub(crate) reply: Option<Reply>,
     pub(crate) after: After,
+    /// What it takes of the quota of a client.
+    pub(crate) taken: Option<Taken>,
+}
+
+/// Partitions that a client created or deleted.
+pub(crate) struct Taken {
+    pub(crate) client: QuotaClient,
+    pub(crate) count: f64,
+}
+
+impl Taken {
+    /// What is decided anew after a cut commit counts twice: that is rare, and only slows the client.
+    pub(crate) fn take_from(quota: &mut MutationQuota, taken: Option<Self>, now: Instant) {
+        if let Some(Self { client, count }) = taken {
+            quota.take(client.name(), count, now);
+        }
+    }
+}
+
+/// A client as quotas distinguish it: its principal and its client id.
+#[derive(Clone, Debug)]
+pub(crate) struct QuotaClient(pub(crate) Arc<Principal>, pub(crate) Option<Text>);
+
+impl QuotaClient {
+    pub(crate) fn of(incoming: &Incoming<'_>) -> Self {
+        let principal = incoming.from.principal.clone();
+        Self(principal, incoming.header.client_id.clone())
+    }
+
+    pub(crate) fn name(&self) -> ClientName<'_> {
+        ClientName {
+            user: &self.0.name,
+            client_id: self.1.as_deref().unwrap_or_default(),
+        }
+    }
 }
 
 impl Decided {
@@ -131,13 +185,14 @@ impl Decided {
             records,
             reply: None,
             after,
+            taken: None,
         }
     }
 }
 
 /// Something to decide. It may be decided more than once: what a cut left out is decided anew.
 pub(crate) trait Job: Send + Debug {
-    fn decide(&self, situation: &Situation<'_>) -> Decided;
+    fn decide(&self, context: &DecisionContext<'_>) -> Decided;
 
     /// Whom to answer.
     fn reply_to(&self) -> Option<ReplyTo>;
@@ -181,7 +236,18 @@ pub(crate) trait Decide: Request + Send + Debug {
     /// What the requester has to be allowed. Whatever does not say so changes the cluster.
     const NEEDS: Needs = Needs::Cluster(Operation::Alter);
 
-    fn decide(&self, version: i16, situation: &Situation<'_>) -> Outcome<Self::Response>;
+    fn decide(&self, version: i16, context: &DecisionContext<'_>) -> Outcome<Self::Response>;
+
+    /// Since which version clients know that a quota refuses a change. None for requests that no quota limits.
+    const QUOTA_REFUSES_SINCE: Option<i16> = None;
+
+    /// Answers that a quota has refused changes, and for how many milliseconds the client is throttled.
+    fn note_quota(
+        _response: &mut Self::Response,
+        _refused: &RefusedTopics,
+        _throttle_time_ms: i32,
+    ) {
+    }
 
     /// The names of what it changes, for the audit log.
     fn resources(&self) -> String {
@@ -198,9 +264,27 @@ pub(crate) struct Requested<R> {
     pub(crate) request: R,
     pub(crate) to: ReplyTo,
     pub(crate) requester: Requester,
+    pub(crate) client: QuotaClient,
 }
 
 impl<R: Decide> Requested<R> {
+    /// Takes out of a decision what the client has no quota for.
+    fn keep_to_quota(
+        &self,
+        context: &DecisionContext<'_>,
+        outcome: &mut Outcome<R::Response>,
+    ) -> Option<Taken> {
+        let (since, quota) = (R::QUOTA_REFUSES_SINCE?, context.mutations?);
+        let (refuses, client) = (self.to.version >= since, self.client.clone());
+        let mut allowance = quota.allowance(client.name(), refuses, context.now.instant);
+        let refused = RefusedTopics::take_out(context.image, &mut outcome.records, &mut allowance);
+        let time = allowance.throttle_time().as_millis();
+        let time = i32::try_from(time).unwrap_or(i32::MAX);
+        R::note_quota(&mut outcome.response, &refused, time);
+        let count = allowance.taken();
+        Some(Taken { client, count })
+    }
+
     /// Looks at the permissions that hold when the decision is made: one that was removed before does not count any more.
     fn is_allowed(&self, access: Access<'_>) -> bool {
         let Needs::Cluster(operation) = R::NEEDS else {
@@ -228,26 +312,40 @@ impl<R: Decide> Requested<R> {
 }
 
 impl<R: Decide> Job for Requested<R> {
-    fn decide(&self, situation: &Situation<'_>) -> Decided {
-        let entries = &situation.image.security_and_quotas().access_control;
-        let access = Access::new(situation.authorizer, &self.requester, entries);
+    fn decide(&self, context: &DecisionContext<'_>) -> Decided {
+        let entries = &context.image.security_and_quotas().access_control;
+        let access = Access::new(context.authorizer, &self.requester, entries);
         if !self.is_allowed(access) {
             let refusal = self.request.refuse(ErrorCode::ClusterAuthorizationFailed);
             return Decided {
                 records: Vec::new(),
                 reply: Some(self.to.reply(&refusal)),
                 after: After::Nothing,
+                taken: None,
             };
         }
-        let situation = Situation {
+        let context = DecisionContext {
             access,
-            ..*situation
+            principal: &self.client.0,
+            ..*context
         };
+        let mut outcome = self.request.decide(self.to.version, &context);
+        let taken = self.keep_to_quota(&context, &mut outcome);
         let Outcome {
             records,
             response,
             after,
-        } = self.request.decide(self.to.version, &situation);
+        } = outcome;
+        if let Some(why) = context.store.cannot_store(&records) {
+            tracing::error!("{} cannot be carried out: {why}", R::KEY);
+            let refusal = self.request.refuse(ErrorCode::UnknownServerError);
+            return Decided {
+                records: Vec::new(),
+                reply: Some(self.to.reply(&refusal)),
+                after: After::Nothing,
+                taken: None,
+            };
+        }
         if !records.is_empty() && R::NEEDS != Needs::Cluster(Operation::ClusterAction) {
             self.audit("changed", &[("resources", &self.request.resources())]);
         }
@@ -255,6 +353,7 @@ impl<R: Decide> Job for Requested<R> {
             records,
             reply: Some(self.to.reply(&response)),
             after,
+            taken,
         }
     }
 

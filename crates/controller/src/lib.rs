@@ -13,13 +13,14 @@
 mod asked;
 mod connections;
 mod counting;
-mod death_proof;
 mod driver;
 mod error_map;
 mod handlers;
 mod job;
+mod mutations;
 mod node;
 mod publisher;
+mod refusal_probes;
 mod reply;
 mod sessions;
 mod settings;

@@ -5,11 +5,11 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use bytes::Bytes;
 use coordination::{Effects, Embedded, EmbeddedSettings, Memory, Zookeeper, ZookeeperSettings};
-use partition_log::PartitionLog;
-use types::{BrokerId, ControllerEpoch, Now};
-use world::{
+use environment::{
     CallId, ConnectionInfo, Disk, Endpoint, Entropy, Event, Node, Output, Reply, RequestId,
 };
+use partition_log::PartitionLog;
+use types::{BrokerId, ControllerEpoch, Now};
 
 use crate::connections::ConnectionLimits;
 use crate::settings::{ControllerError, ControllerSettings, ControllerStore};
@@ -187,6 +187,14 @@ impl Controller {
     #[must_use]
     pub fn image(&self) -> metadata::Image {
         self.lock().image().clone()
+    }
+
+    /// `delegation.token.secret.key`, where tokens are made.
+    #[must_use]
+    pub fn token_secret(&self) -> Option<::settings::Secret> {
+        let state = self.lock();
+        let tokens = state.settings.node.as_deref()?.delegation_tokens.as_ref();
+        tokens.map(|tokens| tokens.secret.clone())
     }
 }
 

@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 
 use coordination::FetchedLog;
 use coordination::wire::{AskedLog, fetch_response};
+use environment::{ConnectionId, Endpoint, RequestId};
 use protocol::messages::fetch::FetchResponse;
 use quorum_core::{EpochRefusal, FetchAnswer};
 use types::{BrokerId, Instant, Offset};
-use world::{ConnectionId, Endpoint, RequestId};
 
 use crate::reply::ReplyTo;
 

@@ -1,10 +1,12 @@
 //! Where an answer goes, and the frame that carries it.
 
+use std::time::Duration;
+
 use codec::Frame;
 use codec::Message;
+use environment::{Output, Reply, RequestId};
 use protocol::messages::envelope::EnvelopeResponse;
-use protocol::{ApiKey, ErrorCode, RequestHeader, encode_response};
-use world::{Output, Reply, RequestId};
+use protocol::{ApiKey, ErrorCode, RequestHeader, encode_response, raise_throttle_time};
 
 /// A request that came wrapped in another: its answer goes back wrapped too.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -51,9 +53,20 @@ impl ReplyTo {
         }
     }
 
+    /// A client that is throttled by its answer. Where the answer goes through a broker, that throttles the client.
+    fn throttled(&self, mut frame: Frame) -> Reply {
+        match raise_throttle_time(&mut frame, self.api, self.version, 0) {
+            ..1 => Reply::Now(frame),
+            time => {
+                let time = Duration::from_millis(u64::from(time.unsigned_abs()));
+                Reply::Throttled(Some(frame), time)
+            }
+        }
+    }
+
     fn wrap(&self, frame: Frame, error: ErrorCode) -> Reply {
         let Some(envelope) = self.envelope else {
-            return Reply::Now(frame);
+            return self.throttled(frame);
         };
         let Ok(response_data) = frame.into_bytes() else {
             return Reply::Close("the response to a forwarded request cannot be read".to_owned());

@@ -7,9 +7,9 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use controller_core::RegisteredProcess;
+use environment::ConnectionId;
 use metadata::Image;
 use types::{BrokerEpoch, BrokerId, Instant, Offset};
-use world::ConnectionId;
 
 /// A session never ends before three times the interval that the broker is seen to keep.
 const INTERVALS: u32 = 3;

@@ -8,9 +8,9 @@ use std::time::Duration;
 
 use ::settings::BrokerConfig;
 use coordination::{Embedded, EmbeddedError, Memory, Store, Zookeeper};
+use environment::Endpoint;
 use metadata::SecurityProtocol;
 use types::{BrokerId, IncarnationId};
-use world::Endpoint;
 
 /// The settings of one controller.
 #[derive(Clone, Debug)]

@@ -1,5 +1,6 @@
 //! A controller that is its own only voter, driven by hand on a real disk.
 
+mod delegation_tokens;
 mod guards;
 
 use std::collections::BTreeMap;
@@ -8,6 +9,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use environment::{
+    ConnectionId, ConnectionInfo, Disk, Endpoint, Event, Node as _, Output, Reply, RequestId,
+};
+use environment_os::{OsDisk, OsEntropy};
 use partition_log::{ClusterIdentity, FileCache, LogConfig, LogDirectory};
 use protocol::messages::alter_configs::AlterConfigsRequest;
 use protocol::messages::broker_heartbeat::{BrokerHeartbeatRequest, BrokerHeartbeatResponse};
@@ -27,10 +32,6 @@ use records::Batch;
 use types::{
     BrokerId, Instant, Now, PartitionIndex, Principal, Timestamp, TopicName, TopicPartition, Uuid,
 };
-use world::{
-    ConnectionId, ConnectionInfo, Disk, Endpoint, Event, Node as _, Output, Reply, RequestId,
-};
-use world_os::{OsDisk, OsEntropy};
 
 use crate::{Controller, ControllerSettings};
 

@@ -5,8 +5,8 @@ mod cluster;
 use std::time::Duration;
 
 use cluster::{Cluster, broker_ids, controller_ids};
+use environment_sim::Crash;
 use types::BrokerId;
-use world_sim::Crash;
 
 fn ms(ms: u64) -> Duration {
     Duration::from_millis(ms)
@@ -75,7 +75,7 @@ fn a_broker_whose_process_ended_is_fenced_at_once_and_one_that_hangs_after_its_s
     });
     assert!(took < ms(100), "after {took:?}");
     let process = cluster.process(hangs);
-    cluster.world.pause(process, ms(10_000));
+    cluster.simulation.pause(process, ms(10_000));
     let took = cluster.run_until("it is fenced", ms(5_000), |cluster| {
         !in_service(cluster, hangs)
     });
@@ -108,13 +108,13 @@ fn an_active_controller_that_is_asked_to_stop_hands_over() {
     let mut cluster = running(4);
     let active = cluster.active().expect("one");
     let process = cluster.process(active);
-    cluster.world.stop(process, 0);
+    cluster.simulation.stop(process, 0);
     let took = cluster.run_until("another is active", ms(500), |cluster| {
         cluster.active().is_some_and(|other| other != active)
     });
     assert!(took < ms(100), "after {took:?}");
     cluster.run_until("it has stopped", ms(1_000), |cluster| {
-        cluster.world.has_stopped(process, 0)
+        cluster.simulation.has_stopped(process, 0)
     });
 }
 
@@ -123,7 +123,7 @@ fn history(seed: u64) {
     cluster.start_all();
     cluster.run_for(ms(1_000));
     for _ in 0..25 {
-        let random = cluster.world.random().next_u64();
+        let random = cluster.simulation.random().next_u64();
         let at = usize::try_from(random >> 40).expect("small") % 3;
         let controller = controller_ids()[at];
         let broker = broker_ids()[at];
@@ -133,21 +133,21 @@ fn history(seed: u64) {
             2 if cluster.is_running(broker) => cluster.crash(broker, Crash::Process),
             3 => {
                 let process = cluster.process(controller);
-                cluster.world.pause(process, ms(random % 3_000));
+                cluster.simulation.pause(process, ms(random % 3_000));
             }
             4 => {
                 let other = cluster.process(controller_ids()[(at + 1) % 3]);
                 let process = cluster.process(controller);
-                cluster.world.cut(process, other);
-                cluster.world.cut(other, process);
+                cluster.simulation.cut(process, other);
+                cluster.simulation.cut(other, process);
             }
-            5 => cluster.world.heal(),
+            5 => cluster.simulation.heal(),
             6 | 7 => cluster.start_all(),
             _ => {}
         }
         cluster.run_for(ms(random >> 20 & 0x1ff));
     }
-    cluster.world.heal();
+    cluster.simulation.heal();
     cluster.start_all();
     cluster.run_for(ms(3_000));
     let before = cluster.acknowledged();

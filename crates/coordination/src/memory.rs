@@ -9,7 +9,6 @@ use codec::{Piece, Records};
 use metadata::Record;
 use quorum_core::{EpochRefusal, FetchAnswer, LogPosition};
 use types::{BrokerId, ControllerEpoch, Instant, Now, Offset, Timestamp};
-use world::{CallError, CallId, JobId, Response};
 
 use crate::{
     CommittedBatch, Effects, FetchedLog, LogFetch, Store, StoreEvent, Ticket, encode_batch,
@@ -79,7 +78,7 @@ impl Shared {
         member.events.push_back((at, event));
     }
 
-    fn tell_log(&mut self, now: Instant, to: BrokerId) {
+    fn report_log(&mut self, now: Instant, to: BrokerId) {
         let from = self.members.get(&to).map_or(0, |member| member.reported);
         let batches: Vec<_> = self.log.get(from..).unwrap_or_default().to_vec();
         for batch in batches {
@@ -101,7 +100,7 @@ impl Shared {
         self.epoch = self.epoch.next();
         self.holder = Some(winner);
         let epoch = self.epoch;
-        self.tell_log(now, winner);
+        self.report_log(now, winner);
         self.tell(now, winner, StoreEvent::Won { epoch });
         let everyone: Vec<_> = self.members.keys().copied().collect();
         for member in everyone {
@@ -207,7 +206,7 @@ impl Memory {
 
     fn deliver(&self, now: Instant, effects: &mut Effects) {
         let mut shared = self.lock();
-        shared.tell_log(now, self.member);
+        shared.report_log(now, self.member);
         // Nobody knows of a commit before the one who asked for it, as in a quorum.
         let holder = shared.holder.filter(|holder| *holder != self.member);
         let known = holder.and_then(|holder| Some(shared.members.get(&holder)?.end));
@@ -271,7 +270,7 @@ impl Store for Memory {
             0 => Offset(before.0 - 1),
             _ => shared.append(now.wall, records),
         };
-        shared.tell_log(now.instant, self.member);
+        shared.report_log(now.instant, self.member);
         let event = if held && unknown {
             StoreEvent::Unknown { ticket }
         } else if kept == asked {
@@ -369,26 +368,6 @@ impl Store for Memory {
 
     fn bytes_since_snapshot(&self) -> u64 {
         0
-    }
-
-    fn on_ran(
-        &mut self,
-        _now: Now,
-        _job: JobId,
-        _result: &io::Result<()>,
-        _effects: &mut Effects,
-    ) -> bool {
-        false
-    }
-
-    fn on_called(
-        &mut self,
-        _now: Now,
-        _call: CallId,
-        _result: &Result<Response, CallError>,
-        _effects: &mut Effects,
-    ) -> bool {
-        false
     }
 
     fn tick(&mut self, now: Now, effects: &mut Effects) {

@@ -4,10 +4,10 @@ use std::fmt::Debug;
 use std::io;
 
 use codec::Records;
+use environment::{CallError, CallId, EnsembleEvent, JobId, Output, Response};
 use metadata::Record;
 use quorum_core::{FetchAnswer, LogPosition};
 use types::{BrokerEpoch, BrokerId, ControllerEpoch, Instant, Now, Offset, Timestamp};
-use world::{CallError, CallId, EnsembleEvent, JobId, Output, Response};
 
 /// Names one commit, chosen by the controller.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
@@ -199,23 +199,33 @@ pub trait Store: Send + Debug {
     /// A flush or another job that was asked for in [`Effects::outputs`] ended. Whether it was this store's.
     fn on_ran(
         &mut self,
-        now: Now,
-        job: JobId,
-        result: &io::Result<()>,
-        effects: &mut Effects,
-    ) -> bool;
+        _now: Now,
+        _job: JobId,
+        _result: &io::Result<()>,
+        _effects: &mut Effects,
+    ) -> bool {
+        false
+    }
 
     /// A call that was asked for ended. Whether it was this store's.
     fn on_called(
         &mut self,
-        now: Now,
-        call: CallId,
-        result: &Result<Response, CallError>,
-        effects: &mut Effects,
-    ) -> bool;
+        _now: Now,
+        _call: CallId,
+        _result: &Result<Response, CallError>,
+        _effects: &mut Effects,
+    ) -> bool {
+        false
+    }
 
     /// The ensemble says something. Only a store that is kept in one asks it anything.
     fn on_ensemble(&mut self, _now: Now, _event: EnsembleEvent, _effects: &mut Effects) {}
+
+    /// Why this store cannot keep records, where it is known before they are committed: ACLs, users and quotas have to fit into the
+    /// znodes of Kafka 3.
+    fn cannot_store(&self, _records: &[Record]) -> Option<String> {
+        None
+    }
 
     /// What a registration of this broker would rest on now.
     fn session_epoch(&self, _broker: BrokerId) -> SessionEpoch {

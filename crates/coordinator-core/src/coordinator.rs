@@ -74,7 +74,7 @@ impl<S: Shard> Coordinator<S> {
         answers
     }
 
-    /// The leadership is over: whoever waits has to look for the new coordinator.
+    /// The leadership is over: a client that waits has to look for the new coordinator.
     pub fn resign(mut self, now: Now) -> Answers<S> {
         let waiting = self.writes.abandon();
         let mut answers = Vec::new();

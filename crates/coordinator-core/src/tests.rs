@@ -39,7 +39,7 @@ impl Shard for Counters {
         self.values.insert(name, *value);
     }
 
-    /// Whoever counts to three gets a prize.
+    /// A client that counts to three gets a prize.
     fn committed(&mut self, records: &[Counted], step: &mut Step<'_, Self>) {
         for record in records {
             self.seen.push((*record, None));

@@ -101,7 +101,7 @@ impl<S: Shard> Writes<S> {
             .pop_front_if(|batch| batch.end.is_some_and(|end| end <= high_watermark))
     }
 
-    /// Batches that take too long, each once, with whoever waits for them. They stay on their way.
+    /// Batches that take too long, each once, with the requests that wait for them. They stay on their way.
     pub(crate) fn expire(&mut self, now: Instant) -> Vec<Batch<S>> {
         let overdue = self.batches.iter_mut();
         let overdue = overdue.filter(|batch| batch.deadline <= now);

@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
+use environment_os::TlsRules;
 use metrics::{Exposition, metric};
 use settings::{BrokerConfig, ClientAuth, KeySource, Secret, TlsConfig, TrustSource};
 use tls::rustls::pki_types::CertificateDer;
@@ -14,7 +15,6 @@ use tls::{
     ClientTls, Identity, Offered, ServerTls, StoreError, client_config, identity,
     identity_of_texts, server_config, trusted,
 };
-use world_os::TlsRules;
 
 /// How often the files are looked at.
 const LOOK_EVERY: Duration = Duration::from_secs(5);

@@ -2,10 +2,10 @@
 
 mod service_manager;
 
+use environment_os::Bound;
 use node::FoundDirectory;
 use settings::{BrokerConfig, Listener};
 use tracing::{info, warn};
-use world_os::Bound;
 
 use crate::audit;
 use service_manager::Progress;

@@ -1,8 +1,9 @@
 //! Highwater: broker, controller and command line in one binary.
 //!
-//! This room decides nothing: it reads arguments and settings, puts the other rooms together and lets them run.
+//! This crate decides nothing: it reads arguments and settings, puts the other crates together and lets them run.
 
 mod audit;
+mod authorization;
 mod certificates;
 mod cli;
 mod client;

@@ -10,10 +10,10 @@ use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
+use environment::{ConnectionId, ConnectionInfo, Event, Node, Output, Reply, RequestId};
 use metrics::{Counted, Counter, Durations, Exposition, metric};
 use protocol::ApiKey;
 use types::Now;
-use world::{ConnectionId, ConnectionInfo, Event, Node, Output, Reply, RequestId};
 
 use software::{Clients, Software};
 
@@ -66,9 +66,11 @@ impl Node for Watched {
         let took = begun.elapsed();
         self.watch.worked(took);
         match &reply {
-            Reply::Now(_) | Reply::Identified(..) | Reply::Refused(..) | Reply::Never => {
-                self.watch.answered(kind, took, Duration::ZERO)
-            }
+            Reply::Now(_)
+            | Reply::Throttled(..)
+            | Reply::Identified(..)
+            | Reply::Refused(..)
+            | Reply::Never => self.watch.answered(kind, took, Duration::ZERO),
             Reply::Later => self.watch.waits(id, kind, begun, took),
             Reply::Close(_) => {}
         }
@@ -239,7 +241,7 @@ impl Watch {
     /// Takes note of the answers to requests that waited.
     fn look_through(&self, outputs: &[Output]) {
         for output in outputs {
-            if let Output::Reply(id, Reply::Now(_) | Reply::Never) = output
+            if let Output::Reply(id, Reply::Now(_) | Reply::Throttled(..) | Reply::Never) = output
                 && let Some(waiting) = self.take_waiting(*id)
             {
                 let waited = waiting.since.elapsed().saturating_sub(waiting.worked);

@@ -1,18 +1,19 @@
-//! Gives a node its world: clock, disk, entropy, listeners, and the driver that runs it.
+//! Gives a node its simulation: clock, disk, entropy, listeners, and the driver that runs it.
 
 use std::fmt::Display;
 use std::io::ErrorKind;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
-use partition_log::LogDirectory;
-use settings::{BrokerConfig, ClientAuth, Properties};
-use world::{Clock as _, Endpoint};
-use world_os::{
+use environment::{Clock as _, Endpoint};
+use environment_os::{
     AskLogins, Bound, ConnectionLimits, Driver, DriverSettings, Ended, Hosted, ListenerSpec,
     NodeLogins, NodeTls, OsClock, OsDisk, OsEntropy, PeerLimits, raise_open_files_limit,
 };
+use partition_log::LogDirectory;
+use settings::{BrokerConfig, ClientAuth, Properties};
 
+use crate::authorization::{FetchedKeys, OwnTokens};
 use crate::certificates::{Certificates, Expiries};
 use crate::lifecycle;
 use crate::scrape::{self, Sources};
@@ -72,7 +73,9 @@ pub(crate) fn run(mut config: BrokerConfig) -> Result<(), String> {
     let settings = driver_settings(&config);
     let listeners = config.listeners.iter().map(|it| it.name.clone());
     let watch = Arc::new(Watch::new(listeners.collect(), settings.data_workers));
-    let (mut hosted, mut sources, kept) = host(config, &clock, bound, &watch)?;
+    let (keys, tokens) = (FetchedKeys::default(), OwnTokens::begin(&config));
+    keys.begin(&config);
+    let (mut hosted, mut sources, kept) = host(config, &clock, bound, (&watch, keys))?;
     sources.certificates = certificates.expiries.clone();
     let broker = sources.broker.as_ref().map(Arc::downgrade);
     let current = move || match broker.as_ref().and_then(Weak::upgrade) {
@@ -80,7 +83,10 @@ pub(crate) fn run(mut config: BrokerConfig) -> Result<(), String> {
         None => file.clone(),
     };
     certificates.follow(current.clone()).map_err(text)?;
-    let logins: AskLogins = Arc::new(move || node::node_logins(&current()));
+    let logins: AskLogins = Arc::new(move || {
+        let config = current();
+        tokens.complete(&config, node::node_logins(&config))
+    });
     for hosted in &mut hosted {
         hosted.tls = tls.clone();
         hosted.logins = logins.clone();
@@ -276,13 +282,15 @@ fn host(
     config: BrokerConfig,
     clock: &OsClock,
     mut bound_listeners: BoundListeners,
-    watch: &Arc<Watch>,
+    (watch, keys): (&Arc<Watch>, FetchedKeys),
 ) -> Result<(Vec<Hosted>, Sources, Kept), String> {
     complete_controller_listeners(&config, &mut bound_listeners.controller);
     let ports = node::Ports {
         disk: Arc::new(OsDisk),
         entropy: Arc::new(OsEntropy),
+        clock: Arc::new(*clock),
         now: clock.now(),
+        key_servers: Arc::new(keys),
     };
     let sasl = config.sasl.clone();
     let mut assembled = node::assemble(config, &ports).map_err(text)?;

@@ -159,7 +159,7 @@ fn a_node_says_once_that_clients_can_use_it_and_has_nothing_to_warn_of() {
 }
 
 #[test]
-fn commands_say_what_they_did_whoever_reads_them() {
+fn commands_say_what_they_did_whichever_program_reads_them() {
     let directory = tempfile::tempdir().expect("a directory");
     let (_dev, cluster) = dev(directory.path(), &[]);
     assert_eq!(cluster.code("topic create orders --partitions 1"), Some(0));
@@ -260,4 +260,34 @@ fn metrics_are_those_that_dashboards_for_kafka_ask_for() {
     assert!((0.0..=1.0).contains(&idle));
     let empty = value("kafka_coordinator_group_groupmetadatamanager_numgroupsempty ");
     assert!((empty - 1.0).abs() < 0.1, "{empty}");
+}
+
+#[test]
+fn a_test_cluster_that_fails_leaves_its_logs_until_the_next_start() {
+    let temporary = tempfile::tempdir().expect("a directory");
+    for _ in 0..2 {
+        let mut command = highwater();
+        command.args([
+            "dev",
+            "--brokers",
+            "1",
+            "--port",
+            "0",
+            "--override",
+            "log.dirs=/dev/null/data",
+        ]);
+        let output = command
+            .env("TMPDIR", temporary.path())
+            .output()
+            .expect("it runs");
+        assert!(!output.status.success());
+        let left = std::fs::read_dir(temporary.path())
+            .expect("listed")
+            .flatten();
+        assert_eq!(
+            left.filter(|it| it.path().join("broker-1/log").is_file())
+                .count(),
+            1
+        );
+    }
 }

@@ -2,7 +2,15 @@
 
 mod nodes;
 
+use std::io::{Read as _, Write as _};
+use std::net::TcpStream;
+
 use nodes::{Node, assert_refused, ca, free_port, named, signed, trusting};
+use protocol::messages::create_delegation_token::CreateDelegationTokenRequest;
+use protocol::messages::describe_delegation_token::DescribeDelegationTokenRequest;
+use protocol::messages::sasl_authenticate::SaslAuthenticateRequest;
+use protocol::messages::sasl_handshake::SaslHandshakeRequest;
+use protocol::{Request, decode_response, encode_request};
 
 const PLAIN: &str = "org.apache.kafka.common.security.plain.PlainLoginModule required";
 const SCRAM: &str = "org.apache.kafka.common.security.scram.ScramLoginModule required";
@@ -143,5 +151,62 @@ fn files_of_secured_kafka_brokers_start_unchanged() {
         }
         std::fs::write(folder.path().join("server.properties"), text).expect("written");
         Node::run_in(folder).wait_for("is ready for clients");
+    }
+}
+
+fn call<R: Request>(stream: &mut TcpStream, version: i16, request: &R) -> R::Response {
+    let frame = encode_request(version, 1, None, request).expect("a request");
+    let frame = frame.into_bytes().expect("in memory");
+    let mut length = u32::try_from(frame.len()).expect("short").to_be_bytes();
+    stream
+        .write_all(&[&length[..], &frame].concat())
+        .expect("sent");
+    stream.read_exact(&mut length).expect("an answer");
+    let mut answer = vec![0; u32::from_be_bytes(length) as usize];
+    stream.read_exact(&mut answer).expect("an answer");
+    decode_response::<R>(version, answer.into())
+        .expect("a response")
+        .1
+}
+
+#[test]
+fn clients_of_every_version_create_and_describe_delegation_tokens() {
+    let settings = format!(
+        "listener.security.protocol.map=CLIENTS:SASL_PLAINTEXT\nsasl.enabled.mechanisms=PLAIN\n\
+         listener.name.clients.plain.sasl.jaas.config={PLAIN} user_alice=\"hunter2\";\ndelegation.token.secret.key=secret"
+    );
+    let node = Node::start("", &settings);
+    let stream = &mut TcpStream::connect(&node.address).expect("connected");
+    call(
+        stream,
+        1,
+        &SaslHandshakeRequest {
+            mechanism: "PLAIN".into(),
+        },
+    );
+    call(
+        stream,
+        2,
+        &SaslAuthenticateRequest {
+            auth_bytes: "\0alice\0hunter2".into(),
+        },
+    );
+    for version in 1..=3 {
+        let created = call(stream, version, &CreateDelegationTokenRequest::default());
+        assert_eq!(
+            (created.error_code, created.principal_name.as_str()),
+            (0, "alice")
+        );
+        let described = call(
+            stream,
+            version,
+            &DescribeDelegationTokenRequest { owners: None },
+        );
+        assert!(
+            described
+                .tokens
+                .iter()
+                .any(|token| token.token_id == created.token_id)
+        );
     }
 }

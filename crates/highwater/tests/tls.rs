@@ -16,7 +16,10 @@ fn a_client_comes_in_if_it_trusts_the_listener_and_both_say_why_if_not() {
     let distrusts = trusting(&node, "other.pem", &other.pem());
     assert_refused(node.list(&distrusts), "is not trusted");
     node.wait_for("refused the certificate of this listener");
-    assert!(node.list("security.protocol=PLAINTEXT\n").is_err());
+    assert_refused(
+        node.list("security.protocol=PLAINTEXT\n"),
+        "If the listener has TLS",
+    );
     node.wait_for("does not speak TLS");
     assert_eq!(node.list(&trusts), Ok(()), "others are not disturbed");
 
@@ -39,6 +42,17 @@ fn a_client_comes_in_if_it_trusts_the_listener_and_both_say_why_if_not() {
     );
     node.wait_for("uses its new certificates");
     assert_eq!(node.list(&trusts), Ok(()));
+}
+
+#[test]
+fn a_client_with_tls_and_a_listener_without_it_say_so() {
+    let known = ca("Known");
+    let plain = "listener.security.protocol.map=CLIENTS:PLAINTEXT";
+    let mut node = Node::start(&signed(&known, &["127.0.0.1"], 2100), plain);
+    let trusts = trusting(&node, "known.pem", &known.pem());
+    assert_refused(node.list(&trusts), "may not have TLS");
+    node.wait_for("the client speaks TLS, and this listener does not");
+    assert_eq!(node.list("security.protocol=PLAINTEXT\n"), Ok(()));
 }
 
 #[test]
@@ -88,7 +102,7 @@ fn nodes_connect_to_each_other_over_tls() {
     let trust = tempfile::NamedTempFile::new().expect("a file");
     fs::write(trust.path(), known.pem()).expect("written");
     let controller = free_port();
-    // Whoever has no certificate of the nodes' authority is let in nowhere.
+    // A client that has no certificate of the nodes' authority is let in nowhere.
     let node = |id: u16, roles: &str, listener: &str| {
         format!(
             "node.id={id}\nprocess.roles={roles}\ncontroller.quorum.voters=1@127.0.0.1:{controller}\n\

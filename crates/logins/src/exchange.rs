@@ -6,15 +6,16 @@ use std::time::Duration;
 use authentication::{Exchange, Mechanism, Proven, Refusal, Step};
 use bytes::Bytes;
 use codec::{Frame, Message, Reader};
+use environment::{LoginState, Reply};
 use protocol::messages::sasl_authenticate::{SaslAuthenticateRequest, SaslAuthenticateResponse};
 use protocol::messages::sasl_handshake::{SaslHandshakeRequest, SaslHandshakeResponse};
 use protocol::{ErrorCode, RequestHeader, decode_request, decode_request_header, encode_response};
 use settings::SaslConfig;
 use types::{Instant, Principal};
-use world::{LoginState, Reply};
 
 use crate::logins::Asked;
 use crate::registered::Registered;
+use crate::report::LoginReport;
 
 /// A login that has begun.
 pub(crate) struct Open {
@@ -62,6 +63,7 @@ impl Open {
                 named.escape_debug(),
                 names.join(", ")
             );
+            asked.refused(None, named, &why);
             return (Reply::Refused(frame, why), None);
         };
         let (principal, before) = match asked.from.login {
@@ -116,6 +118,7 @@ impl Open {
                 )
             }
             Step::Refused(refusal) => {
+                self.report_refusal(asked, &refusal);
                 response.error_code = ErrorCode::SaslAuthenticationFailed.code();
                 response.error_message = Some(self.reported(&refusal).into());
                 encoded(&header, &response).map_or_else(
@@ -134,8 +137,15 @@ impl Open {
                 let valid_for = self.valid_for(asked, &proven);
                 self.identified(asked, frame(answer), proven, valid_for)
             }
-            Step::Refused(refusal) => Reply::Close(format!("login failed: {}", refusal.why)),
+            Step::Refused(refusal) => {
+                self.report_refusal(asked, &refusal);
+                Reply::Close(format!("login failed: {}", refusal.why))
+            }
         }
+    }
+
+    fn report_refusal(&self, asked: &Asked<'_>, refusal: &Refusal) {
+        asked.refused(refusal.user.as_deref(), self.mechanism.name(), &refusal.why);
     }
 
     fn step(&mut self, asked: &Asked<'_>, message: &[u8]) -> Step {
@@ -143,6 +153,7 @@ impl Open {
             Step::Refused(Refusal {
                 why: reported.clone(),
                 reported: Some(reported),
+                user: None,
             })
         };
         let (mechanism, before) = (self.mechanism.name(), &self.before);
@@ -156,7 +167,7 @@ impl Open {
             image: asked.knows.image(),
             knows: asked.knows,
             now: asked.now.wall,
-            own: asked.own,
+            keys: asked.keys,
         };
         let step = self.exchange.next(message, &registered);
         match (&step, before) {
@@ -171,7 +182,7 @@ impl Open {
         }
     }
 
-    /// What a client is told is the same whether its user exists or not.
+    /// What a client learns is the same whether its user exists or not.
     fn reported(&self, refusal: &Refusal) -> String {
         let what = match self.before {
             Some(_) => "re-authentication",
@@ -200,6 +211,12 @@ impl Open {
         proven: Proven,
         valid_for: Option<Duration>,
     ) -> Reply {
+        asked.knows.on_login(LoginReport {
+            from: asked.from,
+            principal: &proven.principal,
+            mechanism: self.mechanism.name(),
+            refused: None,
+        });
         let login = LoginState::Proven {
             mechanism: self.mechanism.name(),
             until: valid_for.map_or(Instant::NEVER, |limit| asked.now.instant + limit),

@@ -1,19 +1,18 @@
 //! Stands before a node whose listeners have SASL.
 
-use std::io;
-use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use bytes::Bytes;
+use environment::{ConnectionInfo, Entropy, Event, LoginState, Node, Output, Reply, RequestId};
 use metadata::Image;
 use protocol::ApiKey;
-use settings::SaslConfig;
+use settings::{SaslConfig, Secret, SigningKeys};
 use types::Now;
-use world::{ConnectionInfo, Entropy, Event, LoginState, Node, Output, Reply, RequestId};
 
 use crate::logins::{Asked, Logins, api};
-use crate::registered::OwnKeys;
+use crate::registered::KnownKeys;
+use crate::report::LoginReport;
 
 /// Where a node knows from who may log in.
 pub trait Knows: Send + Sync {
@@ -23,18 +22,27 @@ pub trait Knows: Send + Sync {
     /// The metadata: the users of SCRAM are there.
     fn image(&self) -> Image;
 
-    /// The content of a file that the settings name.
+    /// The public keys of who signs tokens, as JSON.
     ///
     /// # Errors
-    /// When it cannot be read.
-    fn file(&self, path: &Path) -> io::Result<Vec<u8>>;
+    /// Why there are none.
+    fn signing_keys(&self, keys: &SigningKeys) -> Result<Vec<u8>, String>;
+
+    /// A token names a key that is not among [`Knows::signing_keys`]: there may be new ones.
+    fn on_unknown_key(&self, keys: &SigningKeys);
+
+    /// `delegation.token.secret.key`; none where the node has no delegation tokens.
+    fn token_secret(&self) -> Option<Secret>;
+
+    /// A login ended.
+    fn on_login(&self, report: LoginReport<'_>);
 }
 
 /// A node that only those reach who have logged in, where a listener asks for it.
 pub struct Guard {
     node: Arc<dyn Node>,
     logins: Logins,
-    own: OwnKeys,
+    keys: KnownKeys,
     knows: Box<dyn Knows>,
     /// False until the node serves clients: before that it may not know its users.
     is_ready: AtomicBool,
@@ -55,7 +63,7 @@ impl Guard {
         entropy.fill(&mut salt);
         Self {
             node,
-            own: OwnKeys::new(salt),
+            keys: KnownKeys::new(salt),
             logins: Logins::new(entropy),
             knows: Box::new(knows),
             is_ready: AtomicBool::new(!says_ready),
@@ -72,7 +80,7 @@ impl Guard {
             now,
             from,
             knows: &*self.knows,
-            own: &self.own,
+            keys: &self.keys,
         };
         self.logins.admit(&asked, request)
     }

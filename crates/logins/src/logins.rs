@@ -4,20 +4,34 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use bytes::Bytes;
+use environment::{ConnectionId, ConnectionInfo, Entropy, LoginState, Reply};
 use protocol::{ApiKey, decode_request_header};
-use types::Now;
-use world::{ConnectionId, ConnectionInfo, Entropy, LoginState, Reply};
+use types::{Now, Principal};
 
 use crate::exchange::Open;
 use crate::guard::Knows;
-use crate::registered::OwnKeys;
+use crate::registered::KnownKeys;
+use crate::report::LoginReport;
 
 /// A request, and what the node knows.
 pub(crate) struct Asked<'a> {
     pub(crate) now: Now,
     pub(crate) from: &'a ConnectionInfo,
     pub(crate) knows: &'a dyn Knows,
-    pub(crate) own: &'a OwnKeys,
+    pub(crate) keys: &'a KnownKeys,
+}
+
+impl Asked<'_> {
+    /// Reports that a login was refused to who gave this name, if any.
+    pub(crate) fn refused(&self, user: Option<&str>, mechanism: &str, why: &str) {
+        let named = user.map(Principal::user);
+        self.knows.on_login(LoginReport {
+            from: self.from,
+            principal: named.as_ref().unwrap_or(&self.from.principal),
+            mechanism,
+            refused: Some(why),
+        });
+    }
 }
 
 /// The logins that are under way. A leaf lock, which only logins take.
@@ -78,10 +92,13 @@ impl Logins {
         match api(&request) {
             Some(ApiKey::ApiVersions) => Ok(request),
             Some(ApiKey::SaslHandshake) => Err(self.begin(asked, request)),
-            Some(other) => Err(Reply::Close(format!(
-                "the client sent {other} before it logged in. Listener {listener} has SASL: set security.protocol and sasl.mechanism in \
-                 the settings of the client"
-            ))),
+            Some(other) => {
+                asked.refused(None, "", "it did not log in");
+                Err(Reply::Close(format!(
+                    "the client sent {other} before it logged in. Listener {listener} has SASL: set security.protocol and \
+                     sasl.mechanism in the settings of the client"
+                )))
+            }
             None => Err(Reply::Close(
                 "the client does not speak Kafka's protocol, or is too old to log in".to_owned(),
             )),

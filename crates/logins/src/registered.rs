@@ -1,16 +1,21 @@
 //! Who is known to a listener.
 
+use std::collections::BTreeMap;
 use std::num::NonZeroU32;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use authentication::{
-    Bearer, Credentials, Hash, ITERATIONS_MIN, KeySet, Mechanism, ScramKeys, Users,
+    Bearer, Credentials, DelegationToken, DelegationTokenKey, Hash, ITERATIONS_MIN, KeySet,
+    Mechanism, ScramKeys, Secret, Users,
 };
 use metadata::Image;
 use settings::SaslConfig;
-use types::Timestamp;
+use types::{Principal, Timestamp};
 
 use crate::guard::Knows;
+
+/// Passwords whose keys are kept.
+const KEYS_MAX: usize = 10_000;
 
 /// The users of PLAIN are in the settings, and those of SCRAM in the metadata.
 ///
@@ -21,7 +26,7 @@ pub(crate) struct Registered<'a> {
     pub(crate) image: Image,
     pub(crate) knows: &'a dyn Knows,
     pub(crate) now: Timestamp,
-    pub(crate) own: &'a OwnKeys,
+    pub(crate) keys: &'a KnownKeys,
 }
 
 impl Users for Registered<'_> {
@@ -37,7 +42,8 @@ impl Users for Registered<'_> {
             let own = self.settings.own.as_ref();
             let is_meant =
                 |own: &&Credentials| own.user == user && own.mechanism == Mechanism::Scram(hash);
-            return own.filter(is_meant).map(|own| self.own.of(own, hash));
+            let own = own.filter(is_meant);
+            return own.map(|own| self.keys.of((user, false), &own.password, hash));
         };
         Some(ScramKeys {
             salt: record.salt.to_vec(),
@@ -47,27 +53,52 @@ impl Users for Registered<'_> {
         })
     }
 
-    /// The keys may change at any time, and a file is read fast enough.
+    fn delegation_token(&self, hash: Hash, id: &str) -> Option<DelegationToken> {
+        let secret = self.knows.token_secret()?;
+        let tokens = &self.image.security_and_quotas().delegation_tokens;
+        let record = tokens.get(id)?;
+        let expires = Timestamp(record.expiration_timestamp.min(record.max_timestamp));
+        let owner: Principal = record.owner.as_str().parse().ok()?;
+        if expires <= self.now || owner != Principal::user(&owner.name) {
+            return None;
+        }
+        let password = DelegationTokenKey::new(&secret).password(id);
+        Some(DelegationToken {
+            keys: self.keys.of((id, true), &password, hash),
+            owner: owner.name.to_string(),
+            expires,
+        })
+    }
+
+    /// The keys may change at any time.
     fn bearer(&self, token: &str) -> Result<Bearer, String> {
         let tokens = self.settings.tokens.as_ref();
         let tokens = tokens.ok_or("the listener takes none")?;
-        let shown = tokens.keys.display();
-        let unusable =
-            |why: &dyn std::fmt::Display| format!("the keys in {shown} cannot be used: {why}");
-        let text = self.knows.file(&tokens.keys);
+        let unusable = |why: &dyn std::fmt::Display| {
+            format!("the keys of sasl.oauthbearer.jwks.endpoint.url cannot be used: {why}")
+        };
+        let text = self.knows.signing_keys(&tokens.keys);
         let text = text.map_err(|error| unusable(&error))?;
         let keys = KeySet::parse(&text).map_err(|error| unusable(&error))?;
-        tokens.rules.check(token, &keys, self.now)
+        let checked = tokens.rules.check(token, &keys, self.now);
+        if checked.is_err() && keys.lacks_key_of(token) {
+            self.knows.on_unknown_key(&tokens.keys);
+        }
+        checked
     }
 }
 
-/// The keys of the nodes' own user. They take time to compute, and strangers may ask for them.
-pub(crate) struct OwnKeys {
+/// Passwords with their keys, by name and whether that is a token's.
+type Computed = BTreeMap<(String, bool, Hash), (Secret, ScramKeys)>;
+
+/// Keys of passwords that a node knows: of the nodes' own user and of delegation tokens. They take time to compute, and strangers
+/// may ask for them.
+pub(crate) struct KnownKeys {
     salt: [u8; 18],
-    computed: Mutex<Option<(Credentials, ScramKeys)>>,
+    computed: Mutex<Computed>,
 }
 
-impl OwnKeys {
+impl KnownKeys {
     pub(crate) fn new(salt: [u8; 18]) -> Self {
         Self {
             salt,
@@ -75,15 +106,27 @@ impl OwnKeys {
         }
     }
 
-    fn of(&self, own: &Credentials, hash: Hash) -> ScramKeys {
-        let mut computed = self.computed.lock().unwrap_or_else(PoisonError::into_inner);
-        if let Some((_, keys)) = computed.as_ref().filter(|(known, _)| known == own) {
+    fn lock(&self) -> MutexGuard<'_, Computed> {
+        self.computed.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn of(&self, (name, is_token): (&str, bool), password: &Secret, hash: Hash) -> ScramKeys {
+        let name = (name.to_owned(), is_token, hash);
+        if let Some((_, keys)) = self
+            .lock()
+            .get(&name)
+            .filter(|(known, _)| known == password)
+        {
             return keys.clone();
         }
         let iterations = NonZeroU32::new(ITERATIONS_MIN).unwrap_or(NonZeroU32::MIN);
-        let salted = hash.salted(&own.password.0, &self.salt, iterations);
+        let salted = hash.salted(&password.0, &self.salt, iterations);
         let keys = ScramKeys::of_salted(hash, &salted, self.salt.to_vec(), iterations.get());
-        *computed = Some((own.clone(), keys.clone()));
+        let mut computed = self.lock();
+        if computed.len() >= KEYS_MAX {
+            computed.clear();
+        }
+        computed.insert(name, (password.clone(), keys.clone()));
         keys
     }
 }

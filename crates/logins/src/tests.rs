@@ -1,26 +1,28 @@
 //! Connections as they log in, request by request, before a node that tells who asks.
 
-use std::io;
 use std::num::NonZeroU32;
-use std::path::Path;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use authentication::{Attempt, Credentials, Hash, Mechanism, ScramKeys, Secret};
+use authentication::{
+    Attempt, Credentials, DelegationTokenKey, Hash, Mechanism, ScramKeys, Secret,
+};
 use bytes::Bytes;
 use codec::Frame;
-use metadata::records::{RemoveUserScramCredentialRecord, UserScramCredentialRecord};
+use environment::{
+    ConnectionId, ConnectionInfo, Entropy, Event, LoginState, Node, Output, Reply, RequestId,
+};
+use metadata::records::{
+    DelegationTokenRecord, RemoveUserScramCredentialRecord, UserScramCredentialRecord,
+};
 use metadata::{Image, Record, replay};
 use protocol::messages::api_versions::ApiVersionsRequest;
 use protocol::messages::metadata::MetadataRequest;
 use protocol::messages::sasl_authenticate::{SaslAuthenticateRequest, SaslAuthenticateResponse};
 use protocol::messages::sasl_handshake::{SaslHandshakeRequest, SaslHandshakeResponse};
 use protocol::{ErrorCode, Request, decode_response, encode_request};
-use settings::{BrokerConfig, Properties, SaslConfig};
+use settings::{BrokerConfig, Properties, SaslConfig, SigningKeys};
 use types::{ControllerEpoch, Instant, Now, Offset, Timestamp};
-use world::{
-    ConnectionId, ConnectionInfo, Entropy, Event, LoginState, Node, Output, Reply, RequestId,
-};
 
 use super::*;
 
@@ -72,6 +74,8 @@ struct Memory {
     keys: &'static str,
     sasl: SaslConfig,
     image: Arc<Mutex<Image>>,
+    /// What was reported of logins.
+    reports: Arc<Mutex<Vec<String>>>,
 }
 
 impl Knows for Memory {
@@ -83,10 +87,31 @@ impl Knows for Memory {
         self.image.lock().expect("sound").clone()
     }
 
-    fn file(&self, path: &Path) -> io::Result<Vec<u8>> {
-        assert_eq!(path, Path::new("/keys.json"));
+    fn signing_keys(&self, keys: &SigningKeys) -> Result<Vec<u8>, String> {
+        assert_eq!(*keys, SigningKeys::File("/keys.json".into()));
         Ok(self.keys.into())
     }
+
+    fn on_unknown_key(&self, _: &SigningKeys) {
+        self.reports
+            .lock()
+            .expect("sound")
+            .push("unknown key".into());
+    }
+
+    fn token_secret(&self) -> Option<Secret> {
+        Some(token_secret())
+    }
+
+    fn on_login(&self, report: LoginReport<'_>) {
+        let why = report.refused.unwrap_or("let in");
+        let text = format!("{} {}: {why}", report.principal, report.mechanism);
+        self.reports.lock().expect("sound").push(text);
+    }
+}
+
+fn token_secret() -> Secret {
+    Secret("made with this".to_owned())
 }
 
 struct Counting(Mutex<u8>);
@@ -122,6 +147,7 @@ impl Bench {
             keys: KEYS,
             sasl: config.sasl["CLIENTS"].clone(),
             image: Arc::new(Mutex::new(Image::empty())),
+            reports: Arc::default(),
         };
         let entropy = Arc::new(Counting(Mutex::new(0)));
         let from = ConnectionInfo {
@@ -158,7 +184,7 @@ impl Bench {
             }
             Reply::Refused(frame, why) => Outcome::Refused(bytes(frame), why),
             Reply::Close(why) => Outcome::Closed(why),
-            Reply::Later | Reply::Never => panic!("no answer"),
+            Reply::Later | Reply::Never | Reply::Throttled(..) => panic!("no answer"),
         }
     }
 
@@ -402,6 +428,58 @@ fn a_token_says_who_a_client_is_for_as_long_as_it_is_valid() {
     let entropy = Arc::new(Counting(Mutex::new(0)));
     bench.guard = Guard::new(Arc::new(Tells), entropy, false, bench.knows.clone());
     assert!(bench.log_in(&token(TOKEN)).is_err(), "no keys, no logins");
+}
+
+#[test]
+fn who_has_a_delegation_token_comes_in_as_its_owner_until_it_expires() {
+    let mut bench = Bench::new(false);
+    let now = bench.now.wall.0;
+    let token = |owner: &str, id: &str, left_ms: i64| DelegationTokenRecord {
+        owner: owner.into(),
+        requester: owner.into(),
+        token_id: id.into(),
+        max_timestamp: now + 100_000,
+        expiration_timestamp: now + left_ms,
+        ..DelegationTokenRecord::default()
+    };
+    bench.records(&[
+        token("User:alice", "valid", 30_000).into(),
+        token("User:alice", "expired", -1).into(),
+        token("Group:admins", "of-a-group", 30_000).into(),
+    ]);
+    let key = DelegationTokenKey::new(&token_secret());
+    let with = |id: &str, is_token: bool| Credentials {
+        is_token,
+        ..credentials(SCRAM, id, &key.password(id).0)
+    };
+    for refused in ["expired", "of-a-group", "unknown"] {
+        assert!(bench.log_in(&with(refused, true)).is_err(), "{refused}");
+    }
+    assert!(bench.log_in(&with("valid", false)).is_err(), "no user");
+    let answer = bench.log_in(&with("valid", true)).expect("let in");
+    assert_eq!(answer.session_lifetime_ms, 30_000);
+    assert_eq!(bench.name(), Ok("User:alice".to_owned()));
+    assert!(bench.from.principal.token_authenticated);
+    assert!(!bench.from.may_ask_for_tokens(), "one token makes no other");
+}
+
+#[test]
+fn every_login_is_reported_without_its_secret() {
+    let mut bench = Bench::new(false);
+    let plain = |password| credentials(Mechanism::Plain, "alice", password);
+    assert!(bench.name().is_err());
+    bench.handshake(1, "GSSAPI");
+    assert!(bench.log_in(&plain("Secret")).is_err());
+    bench.log_in(&plain("secret")).expect("let in");
+    assert!(bench.log_in(&credentials(SCRAM, "bob", "secret")).is_err());
+    let reports = bench.knows.reports.lock().expect("sound").join("\n");
+    let expected = "User:ANONYMOUS : it did not log in\n\
+        User:ANONYMOUS GSSAPI: the client requested the mechanism GSSAPI, and the listener has PLAIN, SCRAM-SHA-256, OAUTHBEARER\n\
+        User:alice PLAIN: there is no user alice, or the password is wrong\n\
+        User:alice PLAIN: let in\n\
+        User:alice SCRAM-SHA-256: SASL mechanism 'SCRAM-SHA-256' requested by client is not supported for re-authentication of \
+        mechanism 'PLAIN'";
+    assert_eq!(reports, expected);
 }
 
 #[test]

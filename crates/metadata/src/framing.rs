@@ -6,7 +6,7 @@ use codec::EncodeError;
 use crate::records::Record;
 
 impl Record {
-    /// The record as it lies in the metadata log, in the lowest version that can carry it: whoever reads the records of the
+    /// The record as it lies in the metadata log, in the lowest version that can carry it: a node that reads the records of the
     /// cluster's level can read this one. [`crate::Level::restrict`] removes what that level does not allow.
     ///
     /// # Errors

@@ -15,7 +15,7 @@ const CHANGES_OF_METADATA: [Level; 10] = [
     ZOOKEEPER_MIGRATION,
     Level::SCRAM,
     Level::TRANSACTIONS,
-    DELEGATION_TOKENS,
+    Level::DELEGATION_TOKENS,
     CONTROLLER_REGISTRATION,
     DIRECTORIES,
     Level::ELIGIBLE_LEADERS,
@@ -25,7 +25,6 @@ const CHANGES_OF_METADATA: [Level; 10] = [
     Level::CONTROLLER_REMOVAL,
 ];
 const ZOOKEEPER_MIGRATION: Level = Level(8);
-const DELEGATION_TOKENS: Level = Level(14);
 const CONTROLLER_REGISTRATION: Level = Level(15);
 const DIRECTORIES: Level = Level(17);
 const CORDONED_DIRECTORIES: Level = Level(30);
@@ -39,6 +38,8 @@ impl Level {
     pub const SCRAM: Self = Self(11);
     /// The first level at which the metadata log may hold transactions (KIP-868).
     pub const TRANSACTIONS: Self = Self(13);
+    /// The first level at which delegation tokens can be recorded (KIP-900).
+    pub const DELEGATION_TOKENS: Self = Self(14);
     /// The first level at which eligible leader replicas can be recorded (KIP-966).
     pub const ELIGIBLE_LEADERS: Self = Self(23);
     /// The first level at which controllers can be unregistered (KIP-1312).
@@ -59,7 +60,9 @@ impl Level {
             Record::BeginTransaction(_)
             | Record::EndTransaction(_)
             | Record::AbortTransaction(_) => Self::TRANSACTIONS,
-            Record::DelegationToken(_) | Record::RemoveDelegationToken(_) => DELEGATION_TOKENS,
+            Record::DelegationToken(_) | Record::RemoveDelegationToken(_) => {
+                Self::DELEGATION_TOKENS
+            }
             Record::RegisterController(_) => CONTROLLER_REGISTRATION,
             Record::ClearElr(_) => Self::ELIGIBLE_LEADERS,
             Record::UnregisterController(_) => Self::CONTROLLER_REMOVAL,

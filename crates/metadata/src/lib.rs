@@ -2,7 +2,7 @@
 //!
 //! [`Image`] is the cluster after some record, immutable and cheap to clone; [`replay`] makes the
 //! next one and a [`Delta`] that says what differs; [`Image::records`] and [`Image::from_snapshot`]
-//! turn an image into a snapshot and back. Whoever decides anything about the cluster makes records
+//! turn an image into a snapshot and back. The code that decides anything about the cluster makes records
 //! ([`Record`]); nothing else changes an image.
 //!
 //! Pure and deterministic: no clock, no randomness, no IO; every order is sorted.
@@ -11,6 +11,7 @@ mod delta;
 mod features;
 mod framing;
 mod image;
+pub mod internal_topics;
 mod level;
 pub mod records;
 mod replay;

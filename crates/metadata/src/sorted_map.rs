@@ -124,7 +124,7 @@ impl<K: Ord + Clone, V: Clone> SortedMap<K, V> {
         let at = self.chunk_of(&key);
         let chunks = Arc::make_mut(&mut self.chunks);
         let Some(chunk) = chunks.get_mut(at) else {
-            // Above every key: the last chunk takes it while there is room.
+            // Above every key: the last chunk takes it while there is space.
             self.len += 1;
             match chunks.last_mut() {
                 Some(last) if last.len() < CHUNK_ENTRIES_MAX => {

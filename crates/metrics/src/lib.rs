@@ -1,7 +1,7 @@
 //! What is counted and measured: counters without a lock, one table of all metrics, and the text that Prometheus reads.
 //!
-//! Who may enter: rooms that count (`broker`, `controller`) and the binary, which serves the text. A core counts nothing: what
-//! it decides is counted by who carries it out. This room opens no socket, reads no clock, and keeps no list of what is
+//! Used by crates that count (`broker`, `controller`) and the binary, which serves the text. A core counts nothing: what
+//! it decides is counted by who carries it out. This crate opens no socket, reads no clock, and keeps no list of what is
 //! counted: who has counters writes them down when it is asked.
 
 mod counter;

@@ -148,6 +148,18 @@ metrics! {
         "client_software_name", "client_software_version", "listener"
     ]
         "The same by the library that clients say they use", "";
+    PRODUCE_RATE: Gauge "kafka_server_produce_byte_rate" ["user", "client_id"]
+        "Bytes a second that producers with the same quota sent lately. An empty label stands for all", "";
+    PRODUCE_THROTTLE_TIME: Gauge "kafka_server_produce_throttle_time" ["user", "client_id"]
+        "Milliseconds for which they are throttled now", "above 0 for a client that should not be slowed: raise its producer_byte_rate";
+    FETCH_RATE: Gauge "kafka_server_fetch_byte_rate" ["user", "client_id"]
+        "The same for bytes that consumers fetched", "";
+    FETCH_THROTTLE_TIME: Gauge "kafka_server_fetch_throttle_time" ["user", "client_id"]
+        "Milliseconds for which they are throttled now", "above 0 for a client that should not be slowed: raise its consumer_byte_rate";
+    REQUEST_TIME_RATE: Gauge "kafka_server_request_request_time" ["user", "client_id"]
+        "The same for the time that requests took, in per cent of one thread", "";
+    REQUEST_THROTTLE_TIME: Gauge "kafka_server_request_throttle_time" ["user", "client_id"]
+        "Milliseconds for which they are throttled now", "above 0 for a client that should not be slowed: raise its request_percentage";
     CONNECTIONS_BEGUN: Gauge "kafka_server_socket_server_metrics_connection_creation_rate" ["listener"]
         "Connections that began, a second of the last minutes", "far above what it was: clients connect again for each request";
     CONNECTIONS_ENDED: Gauge "kafka_server_socket_server_metrics_connection_close_rate" ["listener"]
@@ -173,6 +185,10 @@ metrics! {
         "Partitions of transactions that are ending whose leader could not write the marker yet", "above 0 for minutes";
     MARKERS_UNRECORDED: Gauge "kafka_coordinator_transaction_transactionmarkerchannelmanager_logappendretryqueuesize" []
         "Transactions that have ended in all partitions, which the coordinator could not record yet", "above 0 for minutes";
+    LATE_TRANSACTIONS: Gauge "kafka_server_replicamanager_partitionswithlatetransactionscount" []
+        "Partitions led by this broker with a transaction whose producer has written nothing for 5 minutes longer than \
+         transaction.max.timeout.ms",
+        "above 0 for minutes: see `highwater transaction list --open`";
     BROKER_STATE: Gauge "kafka_server_kafkaserver_brokerstate" []
         "1 starting, 3 running, 6 stopping", "not 3 for minutes";
     BROKER_METADATA_OFFSET: Gauge "kafka_server_broker_metadata_metrics_last_applied_record_offset" []

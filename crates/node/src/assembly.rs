@@ -5,10 +5,10 @@ use std::sync::Arc;
 
 use broker::{Broker, StartError};
 use controller::ControllerError;
+use environment::Entropy;
 use partition_log::{LogDirectory, LogError};
 use settings::BrokerConfig;
 use types::Uuid;
-use world::Entropy;
 
 use crate::Ports;
 use crate::combined::Combined;
@@ -140,13 +140,5 @@ pub fn open_directories(
 
 /// A random id, none of those that are reserved.
 pub(crate) fn random_id(entropy: &dyn Entropy) -> Uuid {
-    loop {
-        let mut id = [0; 16];
-        entropy.fill(&mut id);
-        let id = Uuid(id);
-        // A dash at the start would look like an option on a command line.
-        if !id.is_reserved() && !id.to_string().starts_with('-') {
-            return id;
-        }
-    }
+    Uuid::random(|id| entropy.fill(id))
 }

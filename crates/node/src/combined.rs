@@ -5,11 +5,11 @@ use std::sync::{Arc, Mutex, PoisonError};
 use broker::{Broker, Voter};
 use bytes::Bytes;
 use controller::{Controller, is_for_controller};
-use metadata::Image;
-use types::{BrokerId, ControllerEpoch, Now};
-use world::{
+use environment::{
     CallError, CallId, ConnectionInfo, Event, LoginState, Node, Output, Reply, RequestId, Response,
 };
+use metadata::Image;
+use types::{BrokerId, ControllerEpoch, Now};
 
 /// Both as one node. What each wants done is the node's; events go to whom they concern. The broker stops first: it hands its
 /// leaderships over to a controller.

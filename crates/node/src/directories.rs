@@ -3,12 +3,12 @@
 use std::path::PathBuf;
 use std::sync::Arc;
 
+use environment::Disk;
 use partition_log::{
     ClusterIdentity, DirectoryKind, FileCache, LogDirectory, LogError, OpenedDirectories,
 };
 use settings::BrokerConfig;
 use types::ControllerEpoch;
-use world::Disk;
 
 use crate::Ports;
 use crate::assembly::random_id;

@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use coordination::secure_access;
+use environment::{Access, Endpoint, EnsembleSettings, EnsembleTls, Login};
 use settings::ZookeeperConfig;
-use world::{Access, Endpoint, EnsembleSettings, EnsembleTls, Login};
 
 /// A node waits so long at least for an ensemble that starts at the same time, and gives up before its broker does, whose message
 /// would not name ZooKeeper.

@@ -1,21 +1,68 @@
 //! Logins of a node: before it where its listeners have SASL, and its own at others.
 
 use std::collections::BTreeMap;
-use std::io;
-use std::path::Path;
+use std::fmt::Display;
 use std::sync::Arc;
 
+use authorizer_core::{AUDIT, AuditLine, Client};
 use broker::Broker;
 use controller::Controller;
-use logins::{Guard, Knows};
+use environment::{Disk, Node};
+use logins::{Guard, Knows, LoginReport};
 use metadata::Image;
 use peers::NodeLogins;
-use settings::{BrokerConfig, SaslConfig};
-use world::{Disk, Node};
+use settings::{BrokerConfig, SaslConfig, Secret, SigningKeys};
 
-use crate::Ports;
+use crate::{KeyServers, Ports};
 
-struct OfBroker(Arc<Broker>, Arc<dyn Disk>);
+/// Writes a login into the audit log.
+fn audit(report: LoginReport<'_>) {
+    let client = Client {
+        principal: Arc::new(report.principal.clone()),
+        host: Arc::clone(&report.from.host),
+    };
+    let reason = report.refused.unwrap_or_default();
+    let more: [(_, &dyn Display); 3] = [
+        ("listener", &report.from.listener),
+        ("mechanism", &report.mechanism),
+        ("reason", &reason),
+    ];
+    let (event, shown) = match report.refused {
+        Some(_) => ("login_refused", 3),
+        None => ("login", 2),
+    };
+    let line = AuditLine {
+        event,
+        client: &client,
+        more: more.get(..shown).unwrap_or(&more),
+    };
+    tracing::info!(target: AUDIT, "{line}");
+}
+
+/// Where the keys that sign tokens are.
+struct KeySources(Arc<dyn Disk>, Arc<dyn KeyServers>);
+
+impl KeySources {
+    fn of(ports: &Ports) -> Self {
+        Self(Arc::clone(&ports.disk), Arc::clone(&ports.key_servers))
+    }
+
+    /// A file is read fast enough.
+    fn signing_keys(&self, keys: &SigningKeys) -> Result<Vec<u8>, String> {
+        match keys {
+            SigningKeys::File(path) => self.0.read(path).map_err(|error| error.to_string()),
+            SigningKeys::Endpoint(endpoint) => self.1.newest(endpoint),
+        }
+    }
+
+    fn on_unknown_key(&self, keys: &SigningKeys) {
+        if let SigningKeys::Endpoint(endpoint) = keys {
+            self.1.fetch_soon(endpoint);
+        }
+    }
+}
+
+struct OfBroker(Arc<Broker>, KeySources);
 
 impl Knows for OfBroker {
     fn sasl(&self, listener: &str) -> Option<SaslConfig> {
@@ -26,13 +73,26 @@ impl Knows for OfBroker {
         self.0.image()
     }
 
-    fn file(&self, path: &Path) -> io::Result<Vec<u8>> {
-        self.1.read(path)
+    fn signing_keys(&self, keys: &SigningKeys) -> Result<Vec<u8>, String> {
+        self.1.signing_keys(keys)
+    }
+
+    fn on_unknown_key(&self, keys: &SigningKeys) {
+        self.1.on_unknown_key(keys);
+    }
+
+    fn token_secret(&self) -> Option<Secret> {
+        let tokens = self.0.live_config().delegation_tokens;
+        tokens.map(|tokens| tokens.secret)
+    }
+
+    fn on_login(&self, report: LoginReport<'_>) {
+        audit(report);
     }
 }
 
 /// The controller, and the settings of its listeners in the file.
-struct OfController(Arc<Controller>, BTreeMap<String, SaslConfig>, Arc<dyn Disk>);
+struct OfController(Arc<Controller>, BTreeMap<String, SaslConfig>, KeySources);
 
 impl Knows for OfController {
     fn sasl(&self, listener: &str) -> Option<SaslConfig> {
@@ -43,8 +103,20 @@ impl Knows for OfController {
         self.0.image()
     }
 
-    fn file(&self, path: &Path) -> io::Result<Vec<u8>> {
-        self.2.read(path)
+    fn signing_keys(&self, keys: &SigningKeys) -> Result<Vec<u8>, String> {
+        self.2.signing_keys(keys)
+    }
+
+    fn on_unknown_key(&self, keys: &SigningKeys) {
+        self.2.on_unknown_key(keys);
+    }
+
+    fn token_secret(&self) -> Option<Secret> {
+        self.0.token_secret()
+    }
+
+    fn on_login(&self, report: LoginReport<'_>) {
+        audit(report);
     }
 }
 
@@ -70,7 +142,7 @@ pub fn guard_broker(node: Arc<dyn Node>, broker: &Arc<Broker>, ports: &Ports) ->
     if !has_logins(&broker.live_config().sasl) {
         return node;
     }
-    let knows = OfBroker(Arc::clone(broker), Arc::clone(&ports.disk));
+    let knows = OfBroker(Arc::clone(broker), KeySources::of(ports));
     Arc::new(Guard::new(node, Arc::clone(&ports.entropy), true, knows))
 }
 
@@ -84,7 +156,7 @@ pub fn guard_controller(
     if !has_logins(&listeners) {
         return controller;
     }
-    let knows = OfController(Arc::clone(&controller), listeners, Arc::clone(&ports.disk));
+    let knows = OfController(Arc::clone(&controller), listeners, KeySources::of(ports));
     Arc::new(Guard::new(
         controller,
         Arc::clone(&ports.entropy),

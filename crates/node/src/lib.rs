@@ -1,6 +1,6 @@
-//! Puts a node together: log directories, controller and broker, from typed settings and the ports of its world.
+//! Puts a node together: log directories, controller and broker, from typed settings and the ports of its simulation.
 //!
-//! Who may enter: the binary and the simulator, so that a simulated start is the real one. The room opens what is on the
+//! Used by the binary and the simulator, so that a simulated start is the real one. The crate opens what is on the
 //! disk and hands each part what it stands on; it builds no port, listens nowhere and decides nothing about a cluster.
 
 mod assembly;
@@ -8,18 +8,20 @@ mod combined;
 mod directories;
 mod ensemble;
 mod guard;
+mod key_servers;
 mod parts;
 
 use std::sync::Arc;
 
+use environment::{Clock, Disk, Entropy};
 use types::Now;
-use world::{Disk, Entropy};
 
 pub use assembly::{Assembled, AssemblyError, assemble, open_directories};
 pub use combined::Combined;
 pub use directories::FoundDirectory;
 pub use ensemble::ensemble_settings;
 pub use guard::{guard_broker, guard_controller, node_logins};
+pub use key_servers::{KeyServers, NoKeyServers};
 pub use parts::{ControllerParts, controller_settings, in_memory_controller};
 pub use peers::NodeLogins;
 
@@ -30,6 +32,10 @@ pub struct Ports {
     pub disk: Arc<dyn Disk>,
     /// Where its ids come from: another run, other ids.
     pub entropy: Arc<dyn Entropy>,
+    /// For what is measured while the node works.
+    pub clock: Arc<dyn Clock>,
     /// The moment of the start.
     pub now: Now,
+    /// Authorization servers.
+    pub key_servers: Arc<dyn KeyServers>,
 }

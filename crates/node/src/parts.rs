@@ -7,10 +7,11 @@ use std::time::Duration;
 use broker::{Broker, BrokerParts, StartError, Voter};
 use controller::{Controller, ControllerSettings};
 use coordination::{BrokerAddress, ZookeeperSettings};
+use environment::{Endpoint, Output};
+use metadata::internal_topics::{CLUSTER_METADATA, CLUSTER_METADATA_ID};
 use partition_log::{LogConfig, OpenedDirectories};
 use settings::{BrokerConfig, Listener, SecurityProtocol, ZookeeperConfig};
-use types::{BrokerId, ControllerEpoch, PartitionIndex, TopicName, TopicPartition, Uuid};
-use world::{Endpoint, Output};
+use types::{BrokerId, ControllerEpoch, PartitionIndex, TopicName, TopicPartition};
 
 use crate::Ports;
 use crate::assembly::{AssemblyError, random_id};
@@ -19,9 +20,6 @@ use crate::ensemble::ensemble_settings;
 
 /// A port that refuses answers at once: without a pause the quorum would do nothing but dial it.
 const RETRY_BACKOFF_MIN: Duration = Duration::from_millis(1);
-/// The id that the metadata log's topic has in every cluster (KIP-500).
-const METADATA_TOPIC_ID: Uuid = Uuid::from_u128(1);
-const METADATA_TOPIC: &str = "__cluster_metadata";
 
 /// A controller, and what it wanted done when it was made.
 pub struct ControllerParts {
@@ -59,7 +57,7 @@ pub(crate) fn voters(config: &BrokerConfig) -> BTreeMap<BrokerId, Endpoint> {
 /// The metadata log's.
 pub(crate) fn metadata_partition() -> TopicPartition {
     TopicPartition {
-        topic: TopicName::trusted(METADATA_TOPIC),
+        topic: TopicName::trusted(CLUSTER_METADATA),
         partition: PartitionIndex(0),
     }
 }
@@ -81,7 +79,7 @@ pub(crate) fn make_controller(
     };
     let log_config = Arc::new(log_config);
     let (log, _) =
-        directory.open_metadata_log(&partition, METADATA_TOPIC_ID, log_config, ports.now)?;
+        directory.open_metadata_log(&partition, CLUSTER_METADATA_ID, log_config, ports.now)?;
     let proposed = cluster_id.clone();
     let proposed = proposed.unwrap_or_else(|| random_id(&*ports.entropy).to_string());
     let settings = ControllerSettings {
@@ -234,6 +232,7 @@ pub(crate) fn make_broker(
     let voters = voters.into_iter();
     let broker = Broker::new(BrokerParts {
         entropy: Arc::clone(&ports.entropy),
+        clock: Arc::clone(&ports.clock),
         endpoints: registered(&config),
         config: Arc::new(config),
         cluster_id,

@@ -154,7 +154,7 @@ impl PartitionLog {
         if !self
             .files
             .environment
-            .has_room(&self.files.partition, bytes)
+            .has_space(&self.files.partition, bytes)
         {
             let what = format!(
                 "appending to {} (only highwater.disk.reserve.bytes are free)",
@@ -187,7 +187,7 @@ impl PartitionLog {
         let (before, segments_before) = (self.log_end, self.segments.len());
         let mut rest = batches;
         while let Some(next) = rest.first() {
-            let group = match self.make_room(&next.header, now) {
+            let group = match self.make_space(&next.header, now) {
                 Ok(()) => rest.split_at(self.fitting(rest)),
                 Err(error) => return self.undo(before, now, error),
             };
@@ -212,7 +212,7 @@ impl PartitionLog {
     }
 
     /// Begins a new segment if there is none, or if the last one does not take the batch.
-    fn make_room(&mut self, next: &BatchHeader, now: Now) -> Result<(), LogError> {
+    fn make_space(&mut self, next: &BatchHeader, now: Now) -> Result<(), LogError> {
         let roll = match self.segments.last() {
             None => true,
             Some(_) if self.must_roll => true,
@@ -244,7 +244,7 @@ impl PartitionLog {
     }
 
     /// How many of the batches go into the last segment with one write: at least one, which was
-    /// made room for.
+    /// made space for.
     fn fitting(&self, batches: &[Placed<'_>]) -> usize {
         let Some(segment) = self.segments.last() else {
             return 1;
@@ -289,7 +289,7 @@ impl PartitionLog {
                 self.files.environment.note_refused(bytes as u64);
             }
             if !error.is_disk_failure() {
-                // What was written before the room ran out must not be taken for a batch.
+                // What was written before the space ran out must not be taken for a batch.
                 file.set_len(size)
                     .doing(|| format!("truncating {}", self.segment_name(index)))?;
                 self.writer = Some(Writer::default());
@@ -311,9 +311,9 @@ impl PartitionLog {
             segment.index_batch(header, &config);
             segment.appended = now.wall;
             let (base, size) = (segment.base, segment.size);
-            self.marks.note(header.base_offset, base, position);
+            self.positions.note(header.base_offset, base, position);
             self.log_end = header.next_offset();
-            self.marks.note(self.log_end, base, size);
+            self.positions.note(self.log_end, base, size);
             if header.leader_epoch >= LeaderEpoch(0)
                 && let Some(epochs) = &mut self.epochs
                 && note_epoch(epochs, header)
@@ -381,7 +381,7 @@ impl PartitionLog {
         };
         segment.index_time();
         match segment.save_indexes(&self.files) {
-            // They stay in memory, and are written with the next flush that finds room.
+            // They stay in memory, and are written with the next flush that finds space.
             Err(LogError::DiskFull { .. } | LogError::TooManyOpenFiles { .. }) => {}
             other => other?,
         }

@@ -12,7 +12,7 @@ pub struct LogConfig {
     /// `segment.jitter.ms`: at most this much is taken off `segment_ms`, differently for each
     /// segment.
     pub segment_jitter_ms: Duration,
-    /// `segment.index.bytes`: room for either index of a segment.
+    /// `segment.index.bytes`: space for either index of a segment.
     pub segment_index_bytes: u64,
     /// `index.interval.bytes`: how much is appended between two entries of an index.
     pub index_interval_bytes: u64,
@@ -30,7 +30,7 @@ pub struct LogConfig {
     pub retention_bytes: Option<u64>,
     /// `file.delete.delay.ms`: how long a dropped segment stays on the disk.
     pub file_delete_delay_ms: Duration,
-    /// `preallocate`: reserve a whole segment when it is made. Otherwise room is reserved in steps
+    /// `preallocate`: reserve a whole segment when it is made. Otherwise space is reserved in steps
     /// as it grows.
     pub preallocate: bool,
     /// `flush.messages`: a flush is due after this many records; none leaves it to the operating

@@ -1,4 +1,4 @@
-//! Which segments a log deleted, and why: for whoever looks for missing records.
+//! Which segments a log deleted, and why: for an operator who looks for missing records.
 
 use std::fmt;
 use std::mem::discriminant;

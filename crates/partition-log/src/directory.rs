@@ -5,6 +5,7 @@ mod asked;
 mod controllers;
 pub(crate) mod identity;
 mod losses;
+pub(crate) mod new_logs;
 mod opening;
 mod restart;
 pub(crate) mod strays;
@@ -14,11 +15,11 @@ use std::fmt;
 use std::path::Path;
 use std::sync::Arc;
 
+use environment::{Disk, DiskUsage, Entropy};
 use types::{
     BrokerEpoch, DirectoryId, Instant, Now, Offset, PartitionIndex, Timestamp, TopicId,
     TopicPartition,
 };
-use world::{Disk, DiskUsage, Entropy};
 
 pub use identity::ClusterIdentity;
 pub use opening::{OfflineDirectory, OpenedDirectories};
@@ -37,6 +38,7 @@ use crate::names::{
 };
 use crate::text;
 use identity::Identity;
+use new_logs::NewLogs;
 use strays::Strays;
 
 /// A partition's directory.
@@ -95,16 +97,18 @@ impl LogDirectory {
         let entries = disk
             .list(path)
             .doing(|| format!("listing {}", path.display()))?;
-        let listed: Vec<_> = entries
+        let mut listed: Vec<_> = entries
             .iter()
             .filter(|entry| entry.is_dir)
             .filter_map(listed)
             .collect();
+        listed.sort_by(|one, other| one.partition.cmp(&other.partition));
 
         let identity = Identity::take(&*disk, entropy, path, identity, !listed.is_empty())?;
         let boot = disk.boot_and_mount_id(path).ok();
         let restart = Restart::find(&*disk, path, boot.as_deref(), identity.is_new)?;
         let asked = asked::read(&*disk, path, restart)?;
+        let new_logs = NewLogs::find(&*disk, path, restart)?;
 
         let mut offsets = |name: &str| read_checkpoint(&*disk, path, name, &mut warnings);
         let (points, starts) = (offsets(RECOVERY_POINTS)?, offsets(LOG_STARTS)?);
@@ -114,11 +118,12 @@ impl LogDirectory {
         let strays = Strays::find(&*disk, &path, &listed)?;
         let mut environment = Environment::new(files, path, identity, points, starts, marks);
         environment.strays = strays;
+        environment.new_logs = new_logs;
         environment.cleaned = CleanerOffsets::new(cleaned);
         if restart == Restart::Unclean
             && let Err(error) = environment.believe_what_is_flushed()
         {
-            // A disk without room must not keep the broker from starting: it is written with the next checkpoint.
+            // A disk without space must not keep the broker from starting: it is written with the next checkpoint.
             warnings.push(error.to_string());
         }
         for dropped in listed
@@ -145,6 +150,12 @@ impl LogDirectory {
     #[must_use]
     pub fn cluster_id_at(disk: &dyn Disk, path: &Path) -> Option<String> {
         identity::stored_cluster_id(disk, path)
+    }
+
+    /// The open files of all log directories.
+    #[must_use]
+    pub fn file_cache(&self) -> Arc<FileCache> {
+        Arc::clone(&self.environment.files)
     }
 
     /// Where it is.
@@ -218,11 +229,48 @@ impl LogDirectory {
         listed.all(|listed| listed.kind != DirectoryKind::Log || recovered(listed))
     }
 
-    /// What was in it when it was opened: logs, and what is set aside. What is to be deleted is
+    /// What was in it when it was opened, in the order of the partitions: logs, and what is set aside. What is to be deleted is
     /// scheduled already.
     #[must_use]
     pub fn listed(&self) -> &[ListedDirectory] {
         &self.listed
+    }
+
+    /// Whether a log of a partition was in it when it was opened.
+    #[must_use]
+    pub fn had_log(&self, partition: &TopicPartition) -> bool {
+        let first = self
+            .listed
+            .partition_point(|listed| listed.partition < *partition);
+        let mut named = self.listed.iter().skip(first);
+        named
+            .by_ref()
+            .take_while(|listed| listed.partition == *partition)
+            .any(|listed| listed.kind == DirectoryKind::Log)
+    }
+
+    /// Says whose logs are that will be made in a moment, so that making them needs no flush for each.
+    ///
+    /// # Errors
+    /// The disk failed or is full: each log is made by itself then.
+    pub fn name_new_logs(&self, logs: &[(TopicPartition, TopicId)]) -> Result<(), LogError> {
+        let new_logs = &self.environment.new_logs;
+        new_logs.name(self.disk(), self.path(), logs)
+    }
+
+    /// Flushes the whole volume at once; false where that cannot be done.
+    ///
+    /// # Errors
+    /// The disk failed.
+    pub fn flush_volume(&self) -> Result<bool, LogError> {
+        match self.disk().sync_volume(self.path()) {
+            Ok(()) => Ok(true),
+            Err(error) if error.kind() == std::io::ErrorKind::Unsupported => Ok(false),
+            Err(error) => Err(LogError::storage(
+                format!("flushing the volume of {}", self.path().display()),
+                error,
+            )),
+        }
     }
 
     /// The high watermark that was checkpointed last.
@@ -246,7 +294,7 @@ impl LogDirectory {
     }
 
     /// Keeps `bytes` of the volume, but at most a fiftieth of it, for what must go on when it is full: appends beyond it are
-    /// refused as if there were no room, but for those to the metadata log.
+    /// refused as if there were no space, but for those to the metadata log.
     pub fn set_reserve(&self, bytes: u64) {
         self.environment.set_reserve(bytes);
     }
@@ -429,7 +477,7 @@ impl LogDirectory {
     }
 }
 
-fn listed(entry: &world::Entry) -> Option<ListedDirectory> {
+fn listed(entry: &environment::Entry) -> Option<ListedDirectory> {
     let (partition, kind) = parse_directory_name(&entry.name)?;
     Some(ListedDirectory {
         partition,

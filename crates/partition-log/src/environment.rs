@@ -1,7 +1,7 @@
 //! What all logs of one directory share: files, checkpoints, removals, and a wall clock that cannot
 //! jump.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -11,6 +11,7 @@ use types::{Instant, Now, Offset, Timestamp, TopicPartition};
 
 use crate::compaction::CleanerOffsets;
 use crate::directory::identity::Identity;
+use crate::directory::new_logs::NewLogs;
 use crate::directory::strays::Strays;
 use crate::error::{Doing, LogError};
 use crate::file_cache::FileCache;
@@ -29,13 +30,15 @@ pub(crate) struct Environment {
     identity: Mutex<Identity>,
     known: Mutex<BTreeMap<TopicPartition, Known>>,
     high_watermarks: Mutex<BTreeMap<TopicPartition, Offset>>,
-    removals: Mutex<Vec<(Instant, PathBuf)>>,
+    removals: Mutex<BTreeSet<(Instant, PathBuf)>>,
     clock: Mutex<WallClock>,
     /// Directories that are set aside.
     pub(crate) strays: Strays,
+    /// Logs that were made since the start.
+    pub(crate) new_logs: NewLogs,
     /// How far logs were cleaned.
     pub(crate) cleaned: CleanerOffsets,
-    room: Room,
+    space: Space,
     /// Bytes that all logs together have reserved behind their ends.
     pub(crate) reserved: Arc<AtomicU64>,
     /// The log that does not stand in the way of a clean stop: its own owner closes it later.
@@ -102,8 +105,9 @@ impl Environment {
             removals: Mutex::default(),
             clock: Mutex::default(),
             strays: Strays::default(),
+            new_logs: NewLogs::default(),
             cleaned: CleanerOffsets::default(),
-            room: Room::default(),
+            space: Space::default(),
             reserved: Arc::default(),
             apart: Mutex::default(),
             closed: AtomicBool::new(false),
@@ -117,67 +121,67 @@ impl Environment {
 
     /// Keeps `bytes` of the volume for what must go on when it is full, but at most a fiftieth of the volume.
     pub(crate) fn set_reserve(&self, bytes: u64) {
-        self.room.reserve.store(bytes, Ordering::Relaxed);
+        self.space.reserve.store(bytes, Ordering::Relaxed);
         // The first append asks.
-        self.room.is_low.store(true, Ordering::Relaxed);
+        self.space.is_low.store(true, Ordering::Relaxed);
     }
 
-    /// Whether there is room for `bytes` more without the reserve. The volume is asked now and then, and every time while there
+    /// Whether there is space for `bytes` more without the reserve. The volume is asked now and then, and every time while there
     /// is none.
-    pub(crate) fn has_room(&self, partition: &TopicPartition, bytes: u64) -> bool {
-        let reserve = self.room.reserve.load(Ordering::Relaxed);
+    pub(crate) fn has_space(&self, partition: &TopicPartition, bytes: u64) -> bool {
+        let reserve = self.space.reserve.load(Ordering::Relaxed);
         if reserve == 0 {
             return true;
         }
-        let since = self.room.taken_since.fetch_add(bytes, Ordering::Relaxed) + bytes;
-        let step = (reserve / 4).clamp(1, Room::STEP_MAX);
-        if since < step && !self.room.is_low.load(Ordering::Relaxed) {
+        let since = self.space.taken_since.fetch_add(bytes, Ordering::Relaxed) + bytes;
+        let step = (reserve / 4).clamp(1, Space::STEP_MAX);
+        if since < step && !self.space.is_low.load(Ordering::Relaxed) {
             return true;
         }
-        self.room.taken_since.store(0, Ordering::Relaxed);
+        self.space.taken_since.store(0, Ordering::Relaxed);
         // Where it cannot be known the write itself will tell.
         let usage = self.files.disk().usage(&self.path).ok();
         let is_low = usage.is_some_and(|usage| {
-            usage.available.saturating_sub(bytes) < reserve.min(usage.total / Room::SHARE_MAX)
+            usage.available.saturating_sub(bytes) < reserve.min(usage.total / Space::SHARE_MAX)
         });
-        self.room.is_low.store(is_low, Ordering::Relaxed);
-        let has_room = !is_low || lock(&self.apart).as_ref() == Some(partition);
-        if !has_room {
+        self.space.is_low.store(is_low, Ordering::Relaxed);
+        let has_space = !is_low || lock(&self.apart).as_ref() == Some(partition);
+        if !has_space {
             self.note_refused(bytes);
         }
-        has_room
+        has_space
     }
 
-    /// Whether there is room for `bytes` more without the reserve, for work that can wait.
-    pub(crate) fn has_spare_room(&self, bytes: u64) -> bool {
-        let reserve = self.room.reserve.load(Ordering::Relaxed);
+    /// Whether there is space for `bytes` more without the reserve, for work that can wait.
+    pub(crate) fn has_spare_space(&self, bytes: u64) -> bool {
+        let reserve = self.space.reserve.load(Ordering::Relaxed);
         // Where it cannot be known the write itself will tell.
         let usage = self.files.disk().usage(&self.path).ok();
         usage.is_none_or(|usage| {
-            usage.available.saturating_sub(bytes) >= reserve.min(usage.total / Room::SHARE_MAX)
+            usage.available.saturating_sub(bytes) >= reserve.min(usage.total / Space::SHARE_MAX)
         })
     }
 
     /// Takes note of an append of so many bytes for which the volume has no space.
     pub(crate) fn note_refused(&self, bytes: u64) {
-        self.room.refused.store(bytes.max(1), Ordering::Relaxed);
+        self.space.refused.store(bytes.max(1), Ordering::Relaxed);
     }
 
     /// Whether appends are refused for want of space. After the first one they are until there is space for another of that size, and
     /// somewhat more, so that it does not change with every batch.
     pub(crate) fn is_full(&self) -> bool {
-        let refused = self.room.refused.load(Ordering::Relaxed);
+        let refused = self.space.refused.load(Ordering::Relaxed);
         if refused == 0 {
             return false;
         }
         let Ok(usage) = self.files.disk().usage(&self.path) else {
             return true;
         };
-        let reserve = self.room.reserve.load(Ordering::Relaxed);
-        let reserve = reserve.min(usage.total / Room::SHARE_MAX);
+        let reserve = self.space.reserve.load(Ordering::Relaxed);
+        let reserve = reserve.min(usage.total / Space::SHARE_MAX);
         let is_full = usage.available < refused + reserve + reserve / 4;
         if !is_full {
-            self.room.refused.store(0, Ordering::Relaxed);
+            self.space.refused.store(0, Ordering::Relaxed);
         }
         is_full
     }
@@ -424,24 +428,18 @@ impl Environment {
     }
 
     pub(crate) fn schedule_removal(&self, path: PathBuf, due: Instant) {
-        lock(&self.removals).push((due, path));
+        lock(&self.removals).insert((due, path));
     }
 
     /// Removes the directories that are due; when the next one is.
     pub(crate) fn remove_due(&self, now: Instant) -> Result<Option<Instant>, LogError> {
-        let mut due = Vec::new();
-        lock(&self.removals).retain(|(at, path)| {
-            let keep = *at > now;
-            if !keep {
-                due.push(path.clone());
-            }
-            keep
-        });
-        for path in due {
+        let later = (now + std::time::Duration::from_nanos(1), PathBuf::new());
+        let due: Vec<_> = lock(&self.removals).extract_if(..later, |_| true).collect();
+        for (_, path) in due {
             crate::files::allow_missing(self.files.disk().remove_dir_all(&path))
                 .doing(|| format!("removing {}", path.display()))?;
         }
-        Ok(lock(&self.removals).iter().map(|(at, _)| *at).min())
+        Ok(lock(&self.removals).first().map(|(at, _)| *at))
     }
 
     /// Wall time for retention: see [`WallClock`].
@@ -450,9 +448,9 @@ impl Environment {
     }
 }
 
-/// Room on the volume, as it was when it was asked last.
+/// Space on the volume, as it was when it was asked last.
 #[derive(Debug, Default)]
-struct Room {
+struct Space {
     /// Zero where nothing is kept.
     reserve: AtomicU64,
     taken_since: AtomicU64,
@@ -461,7 +459,7 @@ struct Room {
     refused: AtomicU64,
 }
 
-impl Room {
+impl Space {
     /// Bytes after which the volume is asked again at the latest.
     const STEP_MAX: u64 = 16 << 20;
     /// The reserve is at most this part of a volume.

@@ -17,7 +17,7 @@ pub enum LogError {
         /// As the operating system reports.
         source: io::Error,
     },
-    /// There is no room on the volume. Nothing of the operation remains; it may be tried again when
+    /// There is no space on the volume. Nothing of the operation remains; it may be tried again when
     /// there is.
     DiskFull {
         /// The file that was to grow.
@@ -65,7 +65,7 @@ impl LogError {
         let what = what.to_string();
         if source.kind() == io::ErrorKind::StorageFull {
             Self::DiskFull { what }
-        } else if world::is_out_of_descriptors(&source) {
+        } else if environment::is_out_of_descriptors(&source) {
             Self::TooManyOpenFiles { what }
         } else {
             Self::Storage { what, source }

@@ -5,10 +5,10 @@ mod sparing;
 use std::collections::{HashMap, HashSet, VecDeque};
 use std::io;
 use std::path::PathBuf;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 
+use environment::{Disk, File, OpenMode};
 use types::Offset;
-use world::{Disk, File, OpenMode};
 
 use crate::names::FileKind;
 use sparing::SparingDisk;
@@ -21,7 +21,7 @@ pub(crate) struct FileKey {
     pub(crate) kind: FileKind,
 }
 
-/// Files that are kept open, shared by all logs of a process; the one unused longest makes room
+/// Files that are kept open, shared by all logs of a process; the one unused longest makes space
 /// (second chance).
 ///
 /// Its lock is a leaf: nothing is called under it. A file that is pushed out while a reader holds
@@ -52,6 +52,7 @@ impl Cached {
         {
             closed.extend(open.files.remove(&oldest));
         }
+        open.note_evicted(&closed);
         // Closed after the lock is released: closing a file is a system call.
         drop(open);
         !closed.is_empty()
@@ -64,7 +65,24 @@ struct Open {
     /// Keys in the order in which they may have to go; holds every key of `files` once, and some
     /// that are gone.
     order: VecDeque<FileKey>,
+    /// Files that were in use when they were evicted. Some may be closed by now.
+    evicted: Vec<Weak<dyn File>>,
     next_log: u64,
+}
+
+impl Open {
+    fn note_evicted(&mut self, slots: &[Slot]) {
+        if self.evicted.len() == self.evicted.capacity() {
+            self.forget_closed();
+        }
+        let files = slots.iter().map(|slot| &slot.file);
+        let in_use = files.filter(|file| Arc::strong_count(file) > 1);
+        self.evicted.extend(in_use.map(Arc::downgrade));
+    }
+
+    fn forget_closed(&mut self) {
+        self.evicted.retain(|file| file.strong_count() > 0);
+    }
 }
 
 #[derive(Debug)]
@@ -99,6 +117,14 @@ impl FileCache {
     #[must_use]
     pub fn open_count(&self) -> usize {
         self.lock().files.len()
+    }
+
+    /// How many evicted files readers still keep open.
+    #[must_use]
+    pub fn evicted_in_use(&self) -> usize {
+        let mut open = self.lock();
+        open.forget_closed();
+        open.evicted.len()
     }
 
     fn lock(&self) -> MutexGuard<'_, Open> {
@@ -154,6 +180,7 @@ impl FileCache {
                 closed.extend(open.files.remove(&oldest));
             }
         }
+        open.note_evicted(&closed);
         let Open { files, order, .. } = &mut *open;
         if order.len() > 2 * files.len() + 64 {
             let mut seen = HashSet::with_capacity(files.len());

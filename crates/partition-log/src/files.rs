@@ -3,8 +3,8 @@
 use std::path::PathBuf;
 use std::sync::Arc;
 
+use environment::{Disk, File, OpenMode};
 use types::{Offset, TopicPartition};
-use world::{Disk, File, OpenMode};
 
 use crate::environment::Environment;
 use crate::error::{Doing, LogError};

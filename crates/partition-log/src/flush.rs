@@ -6,13 +6,13 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use codec::External;
+use environment::{Disk, File};
 use types::{Instant, Offset};
-use world::{Disk, File};
 
 use crate::environment::LogState;
 use crate::error::{Doing, LogError};
-use crate::log::{Flush, FlushScope, PartitionLog};
-use crate::names::{FileKind, LEADER_EPOCHS, file_name};
+use crate::log::{Flush, FlushScope, FlushState, PartitionLog};
+use crate::names::{FileKind, LEADER_EPOCHS, PARTITION_METADATA, file_name};
 
 /// A directory among files that are to be flushed.
 #[derive(Debug)]
@@ -122,6 +122,7 @@ impl PartitionLog {
         let mut files = Vec::new();
         let first = self.segment_of(self.recovery_point).unwrap_or(0);
         let last = self.segments.len().saturating_sub(1);
+        let mut next = first;
         for (index, segment) in self.segments.iter_mut().enumerate().skip(first) {
             // One without a record may be what is left of a cut, which has to last too.
             if segment.base >= up_to && segment.base < self.log_end {
@@ -138,17 +139,34 @@ impl PartitionLog {
                 if segment.times.len() > 0 {
                     files.push(self.files.open(segment.base, FileKind::TimeIndex)?);
                 }
-                if segment.has_aborted {
-                    files.push(self.files.open(segment.base, FileKind::TransactionIndex)?);
-                }
             }
+            // Nobody misses an entry of this one below the recovery point, which may be the end of the segment when the next begins.
+            if segment.has_unflushed_aborted {
+                files.push(self.files.open(segment.base, FileKind::TransactionIndex)?);
+            }
+            next = index + 1;
         }
         self.save_epochs()?;
         if self.flush.epochs_written {
             let path = self.files.path(LEADER_EPOCHS);
-            let file = self.files.disk().open(&path, world::OpenMode::ReadWrite);
+            let file = self
+                .files
+                .disk()
+                .open(&path, environment::OpenMode::ReadWrite);
             files.push(file.doing(|| format!("opening {}", path.display()))?);
             self.flush.epochs_written = false;
+        }
+        for segment in self.segments.iter_mut().take(next).skip(first) {
+            segment.has_unflushed_aborted = false;
+        }
+        if std::mem::take(&mut self.flush.id_written) {
+            let path = self.files.path(PARTITION_METADATA);
+            let file = self
+                .files
+                .disk()
+                .open(&path, environment::OpenMode::ReadWrite);
+            files.push(file.doing(|| format!("opening {}", path.display()))?);
+            self.flush.directory_changed = true;
         }
         let changed = std::mem::take(&mut self.flush.directory_changed);
         let parent = std::mem::take(&mut self.flush.parent_changed);
@@ -187,24 +205,53 @@ impl PartitionLog {
     /// # Errors
     /// The disk failed or is full: the log is not clean then.
     pub fn close_clean(&mut self) -> Result<(), LogError> {
-        if !self.exists {
-            return Ok(());
-        }
-        let epochs = self.epochs_unsaved || self.flush.epochs_written;
-        let behind = self.log_end > self.recovery_point || epochs;
-        if self.writer.is_some() || behind {
+        if self.exists && self.is_behind() {
             self.flush_blocking()?;
         }
-        self.recovery_point = self.log_end;
-        self.flush.in_flight = None;
-        self.flush.waiting_since = None;
-        self.release_files();
-        self.forget_loaded();
-        self.note(LogState::Closed);
+        self.finish_close();
         Ok(())
     }
 
-    fn flush_blocking(&mut self) -> Result<(), LogError> {
+    /// Writes what a clean start needs, and flushes nothing. The log is closed when its whole volume was flushed after this, and
+    /// [`PartitionLog::finish_close`] says so; nothing may be appended in between.
+    ///
+    /// # Errors
+    /// The disk failed or is full.
+    pub fn begin_close(&mut self) -> Result<(), LogError> {
+        if self.exists && self.is_behind() {
+            if self.epochs_unsaved && self.epochs.is_some() {
+                // ext4 writes a file out at once when it is renamed over another. After a crash in between, the batches name the epochs.
+                self.files.remove(LEADER_EPOCHS)?;
+            }
+            self.write_last()?;
+            self.release_files();
+        }
+        Ok(())
+    }
+
+    /// Everything is flushed: lets go of all files.
+    pub fn finish_close(&mut self) {
+        if !self.exists {
+            return;
+        }
+        self.recovery_point = self.log_end;
+        self.flush = FlushState {
+            found_end: self.flush.found_end,
+            ..FlushState::default()
+        };
+        self.release_files();
+        self.forget_loaded();
+        self.note(LogState::Closed);
+    }
+
+    /// Whether the disk may not have all of it.
+    fn is_behind(&self) -> bool {
+        let beside = self.epochs_unsaved || self.flush.epochs_written || self.flush.id_written;
+        self.writer.is_some() || self.log_end > self.recovery_point || beside
+    }
+
+    /// Writes all that is in memory only. Returns the indexes of the segment that was appended to.
+    fn write_last(&mut self) -> Result<Vec<Arc<dyn File>>, LogError> {
         let mut files = Vec::new();
         if self.writer.is_some() {
             self.seal()?;
@@ -218,13 +265,19 @@ impl PartitionLog {
             }
             self.flush.directory_changed = true;
         }
+        self.save_epochs()?;
+        Ok(files)
+    }
+
+    fn flush_blocking(&mut self) -> Result<(), LogError> {
+        let mut files = self.write_last()?;
         files.extend(self.files_to_flush(self.log_end)?);
         for kind in [FileKind::Snapshot, FileKind::Window] {
             let path = self.files.path(&file_name(self.log_end, kind));
             files.extend(
                 self.files
                     .disk()
-                    .open(&path, world::OpenMode::ReadWrite)
+                    .open(&path, environment::OpenMode::ReadWrite)
                     .ok(),
             );
         }
@@ -264,7 +317,7 @@ impl PartitionLog {
         if !self.epochs_unsaved {
             self.epochs = None;
         }
-        self.marks.clear();
+        self.positions.clear();
         self.segments.shrink_to_fit();
     }
 }

@@ -3,7 +3,7 @@
 
 use std::sync::Arc;
 
-use world::File;
+use environment::File;
 
 use crate::error::{Doing, LogError};
 

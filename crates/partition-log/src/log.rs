@@ -6,9 +6,9 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use codec::Records;
+use environment::File;
 use log_state::{LeaderEpochs, Producers};
 use types::{Instant, LeaderEpoch, Offset, Timestamp, TopicId, TopicPartition};
-use world::File;
 
 use crate::config::LogConfig;
 use crate::damage::Damage;
@@ -18,7 +18,7 @@ use crate::environment::LogState;
 use crate::error::{Doing, LogError};
 use crate::files::LogFiles;
 use crate::names::{DirectoryKind, FileKind, PARTITION_METADATA, file_name};
-use crate::read::Marks;
+use crate::read::PositionCache;
 use crate::reservation::Reservation;
 use crate::segment::Segment;
 use crate::text;
@@ -129,13 +129,15 @@ pub struct PartitionLog {
     /// Whether the file of leader epochs is behind.
     pub(crate) epochs_unsaved: bool,
     pub(crate) producers: Option<Box<Producers>>,
+    /// The offsets of the producer snapshots that were found at the start, until another one is written.
+    pub(crate) found_snapshots: Option<Box<[Offset]>>,
     /// What is damaged, rising.
     pub(crate) damaged: Vec<Damage>,
     /// Segments whose files are to be removed, by when.
     pub(crate) dropped: VecDeque<(Instant, Offset)>,
     /// What was deleted, and not asked for yet.
     pub(crate) deletions: Vec<Deletion>,
-    pub(crate) marks: Marks,
+    pub(crate) positions: PositionCache,
     pub(crate) flush: FlushState,
     /// How often it was truncated: what was read before may not be there any more.
     pub(crate) truncations: u64,
@@ -167,6 +169,8 @@ pub(crate) struct FlushState {
     pub(crate) parent_changed: bool,
     /// Whether the file of leader epochs was written.
     pub(crate) epochs_written: bool,
+    /// Whether the file with the topic's id was written.
+    pub(crate) id_written: bool,
     /// The end of what the start found, and no cut has taken since: it may be on the disk above the recovery point.
     pub(crate) found_end: Offset,
 }
@@ -287,12 +291,32 @@ impl PartitionLog {
             .disk()
             .create_dir_all(&directory)
             .doing(|| format!("creating {}", directory.display()))?;
-        self.write_topic_id()?;
+        match self.topic_id.filter(|_| self.is_named()) {
+            Some(topic_id) => {
+                let path = self.files.path(PARTITION_METADATA);
+                self.files
+                    .disk()
+                    .open(&path, environment::OpenMode::Truncate)
+                    .and_then(|file| {
+                        file.write_all_at(&[&text::write_partition_metadata(topic_id)], 0)
+                    })
+                    .doing(|| format!("writing {}", path.display()))?;
+                self.flush.id_written = true;
+            }
+            None => self.write_topic_id()?,
+        }
         self.exists = true;
         self.flush.directory_changed = true;
         self.flush.parent_changed = true;
         self.note(LogState::Open);
         Ok(())
+    }
+
+    /// Whether a crash of the machine cannot make anybody forget whose log this is, even if its own directory does not say it.
+    pub(crate) fn is_named(&self) -> bool {
+        let new_logs = &self.files.environment.new_logs;
+        self.topic_id
+            .is_some_and(|topic_id| new_logs.holds(&self.files.partition, topic_id))
     }
 
     /// Writes down whose log this is, and has that outlive a crash of the machine before anything else is in the directory: a
@@ -304,7 +328,10 @@ impl PartitionLog {
         let path = self.files.path(PARTITION_METADATA);
         let content = text::write_partition_metadata(topic_id);
         let write = || {
-            let file = self.files.disk().open(&path, world::OpenMode::Truncate)?;
+            let file = self
+                .files
+                .disk()
+                .open(&path, environment::OpenMode::Truncate)?;
             file.write_all_at(&[&content], 0)?;
             file.sync_data()?;
             self.files.disk().sync_dir(&self.files.directory())
@@ -407,10 +434,11 @@ impl PartitionLog {
             epochs: None,
             epochs_unsaved: false,
             producers: None,
+            found_snapshots: None,
             damaged: Vec::new(),
             dropped: VecDeque::new(),
             deletions: Vec::new(),
-            marks: Marks::default(),
+            positions: PositionCache::default(),
             flush: FlushState::default(),
             truncations: 0,
             replacements: 0,

@@ -17,7 +17,7 @@ pub(crate) enum FileKind {
     TransactionIndex,
     /// What producers wrote below the base offset.
     Snapshot,
-    /// The batches of each producer that a snapshot has no room for; ours, derived, ignored by
+    /// The batches of each producer that a snapshot has no space for; ours, derived, ignored by
     /// Kafka.
     Window,
 }

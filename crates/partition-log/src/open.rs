@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::io::ErrorKind;
 use std::sync::Arc;
 
+use environment::Entry;
 use types::{Now, Offset, Timestamp, TopicId, TopicPartition};
-use world::Entry;
 
 use crate::config::LogConfig;
 use crate::directory::Restart;
@@ -19,6 +19,7 @@ use crate::names::{
 };
 use crate::scan::{BatchScan, HeaderScan};
 use crate::segment::Segment;
+use crate::state::snapshots_among;
 
 /// Lengths of a segment's files, by kind.
 type Lengths = BTreeMap<FileKind, u64>;
@@ -41,7 +42,9 @@ impl PartitionLog {
             return Ok((log, Recovery::default()));
         };
         log.exists = true;
+        log.flush.id_written = log.is_named();
         log.find_segments(&entries, now.wall)?;
+        log.found_snapshots = Some(snapshots_among(entries.iter().map(|it| &it.name)).into());
         if entries.iter().any(|entry| entry.name == DAMAGED_RANGES) {
             log.load_damage()?;
         }
@@ -153,7 +156,7 @@ impl PartitionLog {
     /// The offset after the last valid batch of a file.
     fn end_of_file(&self, base: Offset, name: &str, len: u64) -> Result<Offset, LogError> {
         let path = self.files.path(name);
-        let file = self.files.disk().open(&path, world::OpenMode::Read);
+        let file = self.files.disk().open(&path, environment::OpenMode::Read);
         let mut scan = BatchScan::new(
             file.doing(|| format!("opening {}", path.display()))?,
             0,
@@ -304,7 +307,8 @@ impl PartitionLog {
         else {
             return Ok(());
         };
-        let (base, size, has_aborted) = (segment.base, segment.size, segment.has_aborted);
+        let (base, size) = (segment.base, segment.size);
+        let (has_aborted, has_unflushed) = (segment.has_aborted, segment.has_unflushed_aborted);
         let mut rebuilt = Segment::new(base, segment.created);
         let mut scan = HeaderScan::new(self.files.open(base, FileKind::Log)?, size);
         let mut expected = base;
@@ -332,6 +336,7 @@ impl PartitionLog {
         }
         rebuilt.save_indexes(&self.files)?;
         rebuilt.has_aborted = has_aborted;
+        rebuilt.has_unflushed_aborted = has_unflushed;
         if let Some(segment) = self.segments.get_mut(index) {
             rebuilt.appended = segment.appended;
             *segment = rebuilt;

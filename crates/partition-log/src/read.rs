@@ -17,37 +17,37 @@ use crate::segment::Segment;
 /// Places at which batches were seen to begin lately: where readers at the end of the log and
 /// sequential readers go on.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Marks {
-    marks: VecDeque<Mark>,
+pub(crate) struct PositionCache {
+    positions: VecDeque<KnownPosition>,
 }
 
 #[derive(Clone, Copy, Debug)]
-struct Mark {
+struct KnownPosition {
     /// The first batch at or after this offset begins at `position`, or will.
     offset: Offset,
     segment: Offset,
     position: u64,
 }
 
-impl Marks {
+impl PositionCache {
     const COUNT_MAX: usize = 16;
 
     pub(crate) fn note(&mut self, offset: Offset, segment: Offset, position: u64) {
         if self.find(offset).is_some() {
             return;
         }
-        if self.marks.len() == Self::COUNT_MAX {
-            self.marks.pop_front();
+        if self.positions.len() == Self::COUNT_MAX {
+            self.positions.pop_front();
         }
-        self.marks.push_back(Mark {
+        self.positions.push_back(KnownPosition {
             offset,
             segment,
             position,
         });
     }
 
-    fn find(&self, offset: Offset) -> Option<Mark> {
-        self.marks
+    fn find(&self, offset: Offset) -> Option<KnownPosition> {
+        self.positions
             .iter()
             .rev()
             .find(|mark| mark.offset == offset)
@@ -55,7 +55,7 @@ impl Marks {
     }
 
     pub(crate) fn clear(&mut self) {
-        self.marks = VecDeque::new();
+        self.positions = VecDeque::new();
     }
 }
 
@@ -134,7 +134,7 @@ impl PartitionLog {
         }
         if let Some(segment) = self.segments.get(cursor.segment) {
             let base = segment.base;
-            self.marks.note(cursor.expected, base, cursor.position);
+            self.positions.note(cursor.expected, base, cursor.position);
         }
         Ok(ReadOutcome {
             records,
@@ -289,7 +289,7 @@ impl PartitionLog {
         let Some(base) = self.segments.get(index).map(|segment| segment.base) else {
             return Ok((0, up_to));
         };
-        if let Some(mark) = self.marks.find(up_to)
+        if let Some(mark) = self.positions.find(up_to)
             && mark.segment == base
         {
             return Ok((mark.position, up_to));
@@ -297,7 +297,7 @@ impl PartitionLog {
         let size = self.segments.get(index).map_or(0, |segment| segment.size);
         Ok(match self.locate_in(index, up_to)? {
             Some(located) => {
-                self.marks.note(up_to, base, located.position);
+                self.positions.note(up_to, base, located.position);
                 (located.position, up_to)
             }
             None => (size, up_to),
@@ -319,7 +319,7 @@ impl PartitionLog {
                 self.locate_in(0, offset)
             };
         };
-        if let Some(mark) = self.marks.find(offset)
+        if let Some(mark) = self.positions.find(offset)
             && let Some(segment) = self.segments.get(first)
             && segment.base == mark.segment
             && mark.position < segment.size

@@ -560,7 +560,28 @@ impl PartitionLog {
         Ok(())
     }
 
+    /// Flushes the indexes of aborted transactions that were made again. The recovery point may be the end of their segment: no
+    /// later flush would begin there.
+    fn flush_aborted(&mut self) -> Result<(), LogError> {
+        let mut is_any = false;
+        for segment in &mut self.segments {
+            if std::mem::take(&mut segment.has_unflushed_aborted) {
+                let file = self.files.open(segment.base, FileKind::TransactionIndex)?;
+                file.sync_data()
+                    .doing(|| "flushing an index of transactions".into())?;
+                is_any = true;
+            }
+        }
+        if is_any {
+            let directory = self.files.directory();
+            let flushed = self.files.disk().sync_dir(&directory);
+            flushed.doing(|| format!("flushing {}", directory.display()))?;
+        }
+        Ok(())
+    }
+
     fn finish(&mut self, mut rebuilt: Rebuilt) -> Result<Recovery, LogError> {
+        self.flush_aborted()?;
         rebuilt.epochs.truncate_from_start(self.log_start);
         self.epochs = Some(Box::new(rebuilt.epochs));
         self.epochs_unsaved = true;

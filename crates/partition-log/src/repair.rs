@@ -4,9 +4,9 @@
 use std::ops::Range;
 use std::sync::Arc;
 
+use environment::File;
 use records::Batch;
 use types::Offset;
-use world::File;
 
 use crate::damage::Damage;
 use crate::error::{Doing, LogError};
@@ -148,7 +148,7 @@ impl PartitionLog {
         self.damaged.retain(|it| !within(it) && it != damage);
         self.damaged.push(wider);
         self.damaged.sort_by_key(|damage| damage.offsets.start);
-        self.marks.clear();
+        self.positions.clear();
         self.save_damage()?;
         Ok(true)
     }
@@ -316,7 +316,7 @@ impl PartitionLog {
     }
 
     fn note_repaired(&mut self, base: Offset, end: u64) {
-        self.marks.clear();
+        self.positions.clear();
         let last = self.segments.last().map(|segment| segment.base);
         if let Some(segment) = self
             .segments

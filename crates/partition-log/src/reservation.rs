@@ -49,7 +49,7 @@ impl Drop for Reservation {
 
 impl PartitionLog {
     /// Reserves space for a segment that grows to `end`. Where there is none, the write itself fails.
-    pub(crate) fn reserve(&mut self, file: &dyn world::File, end: u64) {
+    pub(crate) fn reserve(&mut self, file: &dyn environment::File, end: u64) {
         let Some(writer) = &mut self.writer else {
             return;
         };

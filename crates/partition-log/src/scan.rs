@@ -5,9 +5,9 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use bytes::Bytes;
+use environment::File;
 use records::{BATCH_PREFIX, Batch, BatchError, BatchHeader, HEADER_LEN};
 use types::Offset;
-use world::File;
 
 use crate::error::{Doing, LogError};
 
@@ -78,6 +78,30 @@ impl Run {
     }
 }
 
+/// Memory that is read into again once all batches of what was in it are gone. The system has to clear new memory first.
+#[derive(Clone, Default)]
+struct Buffer(Arc<Vec<u8>>);
+
+impl AsRef<[u8]> for Buffer {
+    fn as_ref(&self) -> &[u8] {
+        &self.0
+    }
+}
+
+impl Buffer {
+    /// At least `len` bytes that nobody else sees.
+    fn own(&mut self, len: usize) -> &mut [u8] {
+        let is_free = Arc::get_mut(&mut self.0).is_some_and(|bytes| bytes.len() >= len);
+        if !is_free {
+            self.0 = Arc::new(vec![0; len]);
+        }
+        let bytes = Arc::get_mut(&mut self.0).map(Vec::as_mut_slice);
+        bytes
+            .and_then(|bytes| bytes.get_mut(..len))
+            .unwrap_or_default()
+    }
+}
+
 /// Reads whole batches of a segment one after the other.
 pub(crate) struct BatchScan {
     file: Arc<dyn File>,
@@ -85,6 +109,7 @@ pub(crate) struct BatchScan {
     position: u64,
     /// Bytes from `position` on.
     chunk: Bytes,
+    buffer: Buffer,
     /// Whether there were messages of an old format: only then is one looked for behind damage.
     met_old_format: bool,
 }
@@ -96,6 +121,7 @@ impl BatchScan {
             end,
             position: start,
             chunk: Bytes::new(),
+            buffer: Buffer::default(),
             met_old_format: false,
         }
     }
@@ -149,11 +175,11 @@ impl BatchScan {
     fn fill(&mut self, needed: u64) -> Result<(), LogError> {
         let remaining = self.end.saturating_sub(self.position);
         let len = usize::try_from(remaining.min(needed.max(CHUNK_BYTES))).unwrap_or(0);
-        let mut chunk = vec![0; len];
+        self.chunk = Bytes::new();
         self.file
-            .read_exact_at(&mut chunk, self.position)
+            .read_exact_at(self.buffer.own(len), self.position)
             .doing(|| "reading a segment".into())?;
-        self.chunk = chunk.into();
+        self.chunk = Bytes::from_owner(self.buffer.clone()).slice(..len);
         Ok(())
     }
 

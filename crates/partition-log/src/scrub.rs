@@ -7,10 +7,10 @@ use std::io;
 use std::ops::Range;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
+use environment::{File, Job};
 use log_state::LeaderEpochs;
 use records::BatchHeader;
 use types::Offset;
-use world::{File, Job};
 
 use crate::damage::Damage;
 use crate::error::{Doing, LogError};
@@ -357,7 +357,7 @@ impl PartitionLog {
             bytes,
         });
         self.damaged.sort_by_key(|damage| damage.offsets.start);
-        self.marks.clear();
+        self.positions.clear();
         // An append goes on after a rest that cannot be read.
         self.must_roll |= end == self.log_end;
         match self.save_damage() {

@@ -43,6 +43,8 @@ pub(crate) struct Segment {
     pub(crate) index_lost: bool,
     /// Whether it has an index of aborted transactions.
     pub(crate) has_aborted: bool,
+    /// Whether that has entries that are not flushed.
+    pub(crate) has_unflushed_aborted: bool,
     /// Bytes appended since the last entry of the index.
     bytes_since_entry: u64,
 }
@@ -64,6 +66,7 @@ impl Segment {
             times: Index::default(),
             index_lost: false,
             has_aborted: false,
+            has_unflushed_aborted: false,
             bytes_since_entry: 0,
         }
     }
@@ -166,11 +169,11 @@ impl Segment {
     }
 
     /// Whether both indexes take another `entries`.
-    pub(crate) fn has_index_room(&self, entries: u64, config: &LogConfig) -> bool {
-        let room = config.segment_index_bytes;
+    pub(crate) fn has_index_space(&self, entries: u64, config: &LogConfig) -> bool {
+        let space = config.segment_index_bytes;
         // Kafka keeps one entry of the time index free for the last time of the segment.
-        self.offsets.len() + entries <= (room / OffsetEntry::SIZE).max(1)
-            && self.times.len() + entries < (room / TimeEntry::SIZE).max(2)
+        self.offsets.len() + entries <= (space / OffsetEntry::SIZE).max(1)
+            && self.times.len() + entries < (space / TimeEntry::SIZE).max(2)
     }
 
     /// Whether a batch fits after `bytes` and `batches` more that are about to be written. An empty
@@ -187,7 +190,7 @@ impl Segment {
         let limit = config.segment_bytes.min(i32::MAX.unsigned_abs().into());
         let fits = size == 0 || size + next.size_in_bytes() as u64 <= limit;
         let in_reach = next.last_offset() - self.base <= i64::from(i32::MAX);
-        fits && in_reach && self.has_index_room(batches + 1, config)
+        fits && in_reach && self.has_index_space(batches + 1, config)
     }
 
     pub(crate) fn has_many_unsaved_entries(&self) -> bool {

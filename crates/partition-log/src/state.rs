@@ -4,7 +4,7 @@
 use std::ops::{ControlFlow, Range};
 
 use log_state::{
-    ABORTED_TRANSACTION_LEN, AbortedTransaction, LeaderEpochs, ProducerAppend, Producers,
+    ABORTED_TRANSACTION_LEN, AbortedTransaction, EpochEnd, LeaderEpochs, ProducerAppend, Producers,
     TransactionEnd, search_aborted,
 };
 use records::{Batch, BatchHeader, EndTransactionMarker};
@@ -26,6 +26,34 @@ impl PartitionLog {
     /// They had to be read first, and the disk failed or what is on it is damaged.
     pub fn epochs(&mut self) -> Result<&LeaderEpochs, LogError> {
         self.epochs_mut().map(|epochs| &*epochs)
+    }
+
+    /// Where a leader epoch ends, for a reader that compares its log with this one. None where this log cannot say.
+    ///
+    /// # Errors
+    /// As [`PartitionLog::epochs`].
+    pub fn end_of_epoch(&mut self, epoch: LeaderEpoch) -> Result<Option<EpochEnd>, LogError> {
+        let (start, end) = (self.log_start, self.log_end);
+        let epochs = self.epochs()?;
+        let is_older_than_all = epochs.earliest().is_some_and(|first| epoch < first.epoch);
+        let Some(mut found) = epochs.end_offset_for(epoch, end) else {
+            return Ok(None);
+        };
+        // Compaction keeps the last batch of an epoch, so a gap at the start of the log belongs to the epoch of the batch after it.
+        if is_older_than_all && found.end_offset > start && self.is_gap(start..found.end_offset)? {
+            found.end_offset = start;
+        }
+        Ok(Some(found))
+    }
+
+    /// Whether a range has neither batches nor damage.
+    fn is_gap(&mut self, range: Range<Offset>) -> Result<bool, LogError> {
+        let mut is_gap = self.damaged.iter().all(|it| it.offsets.start >= range.end);
+        self.for_each_header(range.start, range.end, |_, _| {
+            is_gap = false;
+            Ok(ControlFlow::Break(()))
+        })?;
+        Ok(is_gap)
     }
 
     /// The leader epochs, while they are in memory.
@@ -148,7 +176,7 @@ impl PartitionLog {
             let file = self
                 .files
                 .disk()
-                .open(&temporary, world::OpenMode::Truncate)?;
+                .open(&temporary, environment::OpenMode::Truncate)?;
             file.write_all_at(&[text.as_bytes()], 0)?;
             self.files.disk().rename(&temporary, &path)
         };
@@ -246,21 +274,12 @@ impl PartitionLog {
         })
     }
 
-    /// The offsets of the snapshots in the directory, rising.
-    pub(crate) fn snapshots(&self) -> Result<Vec<Offset>, LogError> {
-        let directory = self.files.directory();
-        let entries = self
-            .files
-            .disk()
-            .list(&directory)
-            .doing(|| format!("listing {}", directory.display()))?;
-        let names = entries
-            .iter()
-            .filter_map(|entry| parse_file_name(&entry.name));
-        Ok(names
-            .filter(|(_, kind)| *kind == FileKind::Snapshot)
-            .map(|(base, _)| base)
-            .collect())
+    /// The offsets of the snapshots in the directory, rising. Some may have been removed.
+    fn snapshots(&self) -> Result<Vec<Offset>, LogError> {
+        match &self.found_snapshots {
+            Some(found) => Ok(found.to_vec()),
+            None => Ok(snapshots_among(self.files.names()?.iter())),
+        }
     }
 
     fn read_snapshot(&self, base: Offset) -> Result<Option<Producers>, LogError> {
@@ -281,7 +300,7 @@ impl PartitionLog {
     }
 
     /// Writes what producers have written up to the end of the log, as Kafka does when it begins a
-    /// segment. It is derived: where there is no room for it nothing is lost.
+    /// segment. It is derived: where there is no space for it nothing is lost.
     pub(crate) fn write_snapshot(&mut self) -> Result<(), LogError> {
         let end = self.log_end;
         let producers = self.producers()?;
@@ -290,13 +309,17 @@ impl PartitionLog {
             (FileKind::Window, producers.encode_windows()),
         ];
         let nothing_more = producers.is_empty();
+        self.found_snapshots = None;
         for (kind, content) in contents {
             if kind == FileKind::Window && nothing_more {
                 continue;
             }
             let path = self.files.path(&file_name(end, kind));
             let write = || {
-                let file = self.files.disk().open(&path, world::OpenMode::Truncate)?;
+                let file = self
+                    .files
+                    .disk()
+                    .open(&path, environment::OpenMode::Truncate)?;
                 file.write_all_at(&[&content], 0)
             };
             match write().doing(|| format!("writing {}", path.display())) {
@@ -363,7 +386,12 @@ impl PartitionLog {
         let Some(segment) = self.segments.get_mut(index) else {
             return Ok(());
         };
+        if !segment.has_aborted {
+            // The file is new.
+            self.flush.directory_changed = true;
+        }
         segment.has_aborted = true;
+        segment.has_unflushed_aborted = true;
         let file = self
             .files
             .create(segment.base, FileKind::TransactionIndex)?;
@@ -460,9 +488,16 @@ impl PartitionLog {
     }
 }
 
+/// The offsets of the producer snapshots among the files of a log.
+pub(crate) fn snapshots_among<'a>(names: impl Iterator<Item = &'a String>) -> Vec<Offset> {
+    let files = names.filter_map(|name| parse_file_name(name));
+    let snapshots = files.filter(|(_, kind)| *kind == FileKind::Snapshot);
+    snapshots.map(|(base, _)| base).collect()
+}
+
 /// Reads one whole batch.
 pub(crate) fn read_batch(
-    file: &dyn world::File,
+    file: &dyn environment::File,
     position: u64,
     size: usize,
 ) -> Result<Batch, LogError> {

@@ -3,9 +3,10 @@
 //! A time index carries no checksum either, and what goes by it is answered to clients, or deleted: what it says is believed
 //! where the batch that it names bears it out.
 
+use std::cmp::Reverse;
 use std::ops::ControlFlow;
 
-use records::{Batch, BatchHeader, TimestampType};
+use records::{Batch, BatchError, BatchHeader, TimestampType};
 use types::{Offset, Timestamp};
 
 use crate::error::LogError;
@@ -167,57 +168,84 @@ impl PartitionLog {
         Ok(found)
     }
 
-    /// The record with the latest time, the first of them where several share it; none in a log
+    /// The record with the latest time of those that were not deleted, the first of them where several share it; none in a log
     /// without times.
     ///
     /// # Errors
     /// As [`PartitionLog::offset_for_timestamp`].
     pub fn offset_of_max_timestamp(&mut self) -> Result<Option<FoundTimestamp>, LogError> {
-        let mut best: Option<(Timestamp, Offset)> = None;
-        for index in 0..self.segments.len() {
+        let mut segments = Vec::new();
+        for index in self.segment_of(self.log_start).unwrap_or(0)..self.segments.len() {
             if index + 1 == self.segments.len() {
                 self.ensure_writer()?;
             }
-            let largest = self.largest_in(index)?;
-            if largest.timestamp.0 >= 0
-                && best.is_none_or(|(timestamp, _)| largest.timestamp > timestamp)
-            {
-                best = Some((largest.timestamp, largest.offset));
+            segments.push((index, self.largest_in(index)?));
+        }
+        // The first of equal times stays the first.
+        segments.sort_by_key(|(_, largest)| Reverse(largest.timestamp));
+        let mut latest: Option<FoundTimestamp> = None;
+        for (index, largest) in segments {
+            let is_known = latest.is_some_and(|latest| latest.timestamp >= largest.timestamp);
+            if is_known || largest.timestamp.0 < 0 {
+                break;
+            }
+            let found = self.latest_in(index, largest)?;
+            let is_later = |found: &FoundTimestamp| {
+                latest.is_none_or(|latest| found.timestamp > latest.timestamp)
+            };
+            latest = found.filter(is_later).or(latest);
+        }
+        Ok(latest)
+    }
+
+    /// The record with the latest time in a segment. All headers are read where the index names a record that is gone: it was
+    /// deleted by its offset, or compaction has emptied its batch, which keeps its time.
+    fn latest_in(
+        &mut self,
+        index: usize,
+        largest: Largest,
+    ) -> Result<Option<FoundTimestamp>, LogError> {
+        let start = self.log_start;
+        if largest.offset >= start {
+            let found = self.record_of(largest)?;
+            if found.is_some() {
+                return Ok(found);
             }
         }
-        let Some((timestamp, offset)) = best else {
-            return Ok(None);
-        };
-        let Some(located) = self.locate(offset.max(self.log_start))? else {
+        let base = self
+            .segments
+            .get(index)
+            .map_or(start, |segment| segment.base);
+        let mut latest: Option<Largest> = None;
+        self.for_each_header(base.max(start), self.segment_end(index), |whole, header| {
+            let timestamp = match header.base_offset < start {
+                true => latest_from(&whole()?, header, start)?,
+                false if header.record_count == 0 => Timestamp::NONE,
+                false => header.max_timestamp,
+            };
+            if timestamp.0 >= 0 && latest.is_none_or(|latest| timestamp > latest.timestamp) {
+                let offset = header.last_offset();
+                latest = Some(Largest { timestamp, offset });
+            }
+            Ok(ControlFlow::Continue(()))
+        })?;
+        latest.map_or(Ok(None), |latest| self.record_of(latest))
+    }
+
+    /// The first record with that time in the batch at that offset, unless it was deleted.
+    fn record_of(&mut self, latest: Largest) -> Result<Option<FoundTimestamp>, LogError> {
+        let Some(located) = self.locate(latest.offset)? else {
             return Ok(None);
         };
         let header = self.header_of(&located)?;
         if header.record_count == 0 {
-            return self.latest_record();
+            return Ok(None);
         }
         let batch = self.batch_of(&located, &header)?;
-        find_record(&batch, &header, |at, _| at >= timestamp)
-    }
-
-    /// The record with the latest time, looked for in all headers: a batch that compaction has emptied keeps its time, and an index
-    /// may lead there.
-    fn latest_record(&mut self) -> Result<Option<FoundTimestamp>, LogError> {
-        let (start, end) = (self.log_start, self.log_end);
-        let mut latest: Option<(BatchHeader, Batch)> = None;
-        self.for_each_header(start, end, |whole, header| {
-            let is_later =
-                |(latest, _): &(BatchHeader, Batch)| header.max_timestamp > latest.max_timestamp;
-            if header.record_count > 0 && latest.as_ref().is_none_or(is_later) {
-                latest = Some((*header, whole()?));
-            }
-            Ok(ControlFlow::Continue(()))
-        })?;
-        match latest {
-            Some((header, batch)) => {
-                find_record(&batch, &header, |at, _| at >= header.max_timestamp)
-            }
-            None => Ok(None),
-        }
+        let start = self.log_start;
+        find_record(&batch, &header, |at, offset| {
+            at >= latest.timestamp && offset >= start
+        })
     }
 
     fn batch_of(
@@ -250,18 +278,32 @@ fn find_record(
     {
         return Ok(Some(found(header.max_timestamp, header.base_offset)));
     }
-    let damaged = |why: String| LogError::Damaged {
-        offsets: header.base_offset..header.next_offset(),
-        why,
-    };
-    for record in batch
-        .records(INFLATED_BYTES_MAX)
-        .map_err(|error| damaged(error.to_string()))?
-    {
-        let record = record.map_err(|error| damaged(error.to_string()))?;
+    let damaged = |error: BatchError| damaged(header, &error);
+    for record in batch.records(INFLATED_BYTES_MAX).map_err(damaged)? {
+        let record = record.map_err(damaged)?;
         if hit(record.timestamp, record.offset) {
             return Ok(Some(found(record.timestamp, record.offset)));
         }
     }
     Ok(None)
+}
+
+/// The latest time of the records of a batch that are not below `start`.
+fn latest_from(batch: &Batch, header: &BatchHeader, start: Offset) -> Result<Timestamp, LogError> {
+    let damaged = |error: BatchError| damaged(header, &error);
+    let mut latest = Timestamp::NONE;
+    for record in batch.records(INFLATED_BYTES_MAX).map_err(damaged)? {
+        let record = record.map_err(damaged)?;
+        if record.offset >= start {
+            latest = latest.max(record.timestamp);
+        }
+    }
+    Ok(latest)
+}
+
+fn damaged(header: &BatchHeader, error: &BatchError) -> LogError {
+    LogError::Damaged {
+        offsets: header.base_offset..header.next_offset(),
+        why: error.to_string(),
+    }
 }

@@ -66,7 +66,7 @@ impl PartitionLog {
         {
             self.remove_segment(segment.base)?;
         }
-        self.marks.clear();
+        self.positions.clear();
         self.cut_segment(&cut)?;
         let end = cut.end;
         self.log_end = end;
@@ -235,7 +235,7 @@ impl PartitionLog {
         while let Some(segment) = self.segments.pop() {
             self.drop_later(segment.base, &FileKind::ALL, now)?;
         }
-        self.marks.clear();
+        self.positions.clear();
         self.writer = None;
         self.must_roll = false;
         self.log_start = offset;

@@ -1,7 +1,7 @@
 //! With what a node logs in at others.
 
 use authentication::{Attempt, Credentials};
-use world::Role;
+use environment::Role;
 
 /// The credentials of a node for listeners with SASL; none where it connects to others.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]

@@ -9,8 +9,8 @@ use bytes::buf::Limit;
 use bytes::{BufMut, Bytes, BytesMut};
 use codec::framing::{FrameReader, FrameWriter};
 use codec::{Frame, Piece};
+use environment::{Call, CallError, CallId, Endpoint, Question, Response, Role, Versions};
 use types::{BrokerId, Instant};
-use world::{Call, CallError, CallId, Endpoint, Question, Response, Role, Versions};
 
 use crate::login::Login;
 use crate::versions::{KnownVersions, Offered, question};
@@ -142,7 +142,7 @@ enum Choice {
 
 /// The state of one outgoing connection.
 ///
-/// The driver hands in calls, does what [`Peer::want`] says, reads into [`Peer::room`], sends what [`Peer::writer`] holds,
+/// The driver hands in calls, does what [`Peer::want`] says, reads into [`Peer::read_buffer`], sends what [`Peer::writer`] holds,
 /// and takes outcomes until there is none.
 #[derive(Debug)]
 pub struct Peer {
@@ -387,11 +387,11 @@ impl Peer {
     }
 
     /// Where to read into.
-    pub fn room(&mut self) -> Limit<&mut BytesMut> {
-        self.reader.room(None)
+    pub fn read_buffer(&mut self) -> Limit<&mut BytesMut> {
+        self.reader.read_buffer(None)
     }
 
-    /// Notes that bytes were read into [`Peer::room`], and takes the responses in them.
+    /// Notes that bytes were read into [`Peer::read_buffer`], and takes the responses in them.
     pub fn on_read(&mut self, now: Instant) {
         self.last_used = now;
         loop {
@@ -525,9 +525,9 @@ impl Peer {
     /// Copies `bytes` in: for drivers whose network is memory.
     pub fn feed(&mut self, now: Instant, mut bytes: &[u8]) {
         while self.state == State::Up && !bytes.is_empty() {
-            let mut room = self.room();
-            let (some, rest) = bytes.split_at(bytes.len().min(room.remaining_mut()));
-            room.put_slice(some);
+            let mut space = self.read_buffer();
+            let (some, rest) = bytes.split_at(bytes.len().min(space.remaining_mut()));
+            space.put_slice(some);
             bytes = rest;
             self.on_read(now);
         }

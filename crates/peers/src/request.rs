@@ -4,9 +4,9 @@ use std::fmt::Debug;
 use std::sync::Arc;
 
 use codec::{DecodeError, EncodeError, Frame};
+use environment::{Question, Response, Versions};
 use metadata::Level;
 use protocol::{Request, decode_response, encode_request};
-use world::{Question, Response, Versions};
 
 use crate::guaranteed::{guaranteed, unlisted};
 

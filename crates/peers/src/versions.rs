@@ -5,9 +5,9 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use bytes::Bytes;
 use codec::Frame;
+use environment::{Endpoint, Versions};
 use protocol::messages::api_versions::ApiVersionsRequest;
 use protocol::{decode_response, encode_request};
-use world::{Endpoint, Versions};
 
 /// The version of ApiVersions that is sent first: every node that can be a member of a cluster has it.
 const ASKED_IN: i16 = 3;

@@ -11,6 +11,7 @@ mod error_code;
 mod framing;
 mod generated;
 mod principal;
+mod throttle_time;
 
 pub use api_key::{ApiKey, Listener, VersionRange};
 pub use codec::{DecodeError, EncodeError, Frame, Message, Reader, Records, Text, Writer};
@@ -21,4 +22,5 @@ pub use framing::{
 };
 pub use generated::{messages, records};
 pub use principal::{decode_principal, encode_principal};
+pub use throttle_time::raise_throttle_time;
 pub use types::Uuid;

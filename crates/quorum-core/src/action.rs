@@ -2,7 +2,7 @@
 
 use types::{BrokerId, LeaderEpoch, Offset};
 
-use crate::{ElectionState, LogPosition, Request, RequestTag, Standing};
+use crate::{ElectionState, LogPosition, Membership, Request, RequestTag};
 
 /// One consequence. Actions are carried out in order, before the answer that a call returned is sent, and before the member
 /// learns of anything else.
@@ -10,8 +10,8 @@ use crate::{ElectionState, LogPosition, Request, RequestTag, Standing};
 pub enum Action {
     /// Store the vote and the epoch; durable before the next action.
     PersistElection(ElectionState),
-    /// Store the standing; durable before the next action.
-    PersistStanding(Standing),
+    /// Store the membership; durable before the next action.
+    PersistMembership(Membership),
     /// Send a request. Ends with one [`crate::Quorum::on_response`] or [`crate::Quorum::on_failure`], or never.
     Send {
         /// Comes back with the answer.

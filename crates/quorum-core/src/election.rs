@@ -41,7 +41,7 @@ impl Quorum {
     pub(crate) fn stand(&mut self, now: Instant, log: &dyn LogFacts, out: &mut Vec<Action>) {
         let wait_until = if now < self.stand_not_before {
             Some(self.stand_not_before)
-        } else if !self.standing.full
+        } else if !self.membership.full
             && (log.end().offset > Offset::ZERO || !self.settings.may_found)
         {
             // Catching up after the loss of the directory: it may not even vote for itself.
@@ -89,10 +89,10 @@ impl Quorum {
     fn ask(&mut self, voter: BrokerId, log: &dyn LogFacts, out: &mut Vec<Action>) {
         let request = Request::Vote(VoteRequest {
             cluster_id: self
-                .standing
+                .membership
                 .cluster_id
                 .clone()
-                .filter(|_| self.standing.settled),
+                .filter(|_| self.membership.settled),
             candidate: self.settings.node,
             epoch: self.election.epoch,
             log_end: log.end(),
@@ -280,9 +280,9 @@ impl Quorum {
             log.end().offset,
             now,
         )));
-        if self.standing.cluster_id.is_none() {
-            self.standing.cluster_id = Some(self.settings.proposed_cluster_id.clone());
-            self.persist_standing(out);
+        if self.membership.cluster_id.is_none() {
+            self.membership.cluster_id = Some(self.settings.proposed_cluster_id.clone());
+            self.persist_membership(out);
         }
         let voters: Vec<_> = self.settings.voters.iter().copied().collect();
         out.push(Action::LeaderChanged {

@@ -181,7 +181,7 @@ impl Quorum {
             None => (Asked::Fetch, Request::Fetch(self.fetch_request(log))),
             Some(download) => {
                 let request = SnapshotRequest {
-                    cluster_id: self.standing.cluster_id.clone(),
+                    cluster_id: self.membership.cluster_id.clone(),
                     replica: self.settings.node,
                     leader_epoch: self.election.epoch,
                     snapshot: download.snapshot,
@@ -195,7 +195,7 @@ impl Quorum {
 
     fn fetch_request(&self, log: &dyn LogFacts) -> FetchRequest {
         FetchRequest {
-            cluster_id: self.standing.cluster_id.clone(),
+            cluster_id: self.membership.cluster_id.clone(),
             replica: Some(self.settings.node),
             leader_epoch: self.election.epoch,
             log_end: log.end(),

@@ -187,7 +187,7 @@ impl Quorum {
     }
 
     fn fetch_refusal(&self, request: &FetchRequest) -> Option<EpochRefusal> {
-        let own = self.standing.cluster_id.as_ref();
+        let own = self.membership.cluster_id.as_ref();
         if request
             .cluster_id
             .as_ref()
@@ -213,7 +213,7 @@ impl Quorum {
         (!sensible).then_some(EpochRefusal::Invalid)
     }
 
-    /// Whoever fetches is alive. Its position counts only where its log is a prefix of this one.
+    /// A follower that fetches is alive. Its position counts only where its log is a prefix of this one.
     fn note_fetch(
         &mut self,
         now: Instant,

@@ -28,4 +28,4 @@ pub use message::{
     SnapshotRequest, VoteRequest, VoteResponse,
 };
 pub use quorum::{Quorum, QuorumDescription, ReplicaProgress, State};
-pub use settings::{ElectionState, QuorumSettings, Standing};
+pub use settings::{ElectionState, Membership, QuorumSettings};

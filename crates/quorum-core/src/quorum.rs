@@ -10,8 +10,8 @@ use crate::follower::Follower;
 use crate::leader::Leader;
 use crate::random::Random;
 use crate::{
-    Action, ElectionState, Failure, LogFacts, QuorumSettings, Request, RequestTag, Response,
-    Standing,
+    Action, ElectionState, Failure, LogFacts, Membership, QuorumSettings, Request, RequestTag,
+    Response,
 };
 
 /// Candidates stand one after the other, by rank.
@@ -95,7 +95,7 @@ pub struct QuorumDescription {
 pub struct Quorum {
     pub(crate) settings: QuorumSettings,
     pub(crate) election: ElectionState,
-    pub(crate) standing: Standing,
+    pub(crate) membership: Membership,
     pub(crate) role: Role,
     pub(crate) high_watermark: Option<Offset>,
     pub(crate) random: Random,
@@ -118,7 +118,7 @@ impl Quorum {
     pub fn new(
         settings: QuorumSettings,
         mut election: ElectionState,
-        standing: Standing,
+        membership: Membership,
         now: Instant,
     ) -> Self {
         assert!(
@@ -145,10 +145,10 @@ impl Quorum {
             discovery: (0, now),
             settings,
             election,
-            standing,
+            membership,
         };
         quorum.role = match quorum.election.leader {
-            Some(leader) => Role::Follower(Follower::new(leader, quorum.standing.settled, now)),
+            Some(leader) => Role::Follower(Follower::new(leader, quorum.membership.settled, now)),
             None => Role::Unattached {
                 stand_at: now + RANK_STAGGER * quorum.rank() + wait,
             },
@@ -202,8 +202,8 @@ impl Quorum {
 
     /// What the member knows of its past.
     #[must_use]
-    pub fn standing(&self) -> &Standing {
-        &self.standing
+    pub fn membership(&self) -> &Membership {
+        &self.membership
     }
 
     /// The vote as it is stored.
@@ -398,7 +398,7 @@ impl Quorum {
         let others: Vec<_> = self.settings.other_voters().collect();
         for voter in others {
             let request = Request::EndQuorumEpoch(crate::EndQuorumEpochRequest {
-                cluster_id: self.standing.cluster_id.clone(),
+                cluster_id: self.membership.cluster_id.clone(),
                 leader: self.settings.node,
                 epoch,
                 preferred_successors: preferred_successors.clone(),
@@ -494,7 +494,7 @@ impl Quorum {
                 self.persist_election(out);
             }
         }
-        let greeted = greeted || self.standing.settled;
+        let greeted = greeted || self.membership.settled;
         self.change_role(Role::Follower(Follower::new(leader, greeted, now)));
         if !known {
             out.push(Action::LeaderChanged {
@@ -543,8 +543,8 @@ impl Quorum {
         out.push(Action::PersistElection(self.election));
     }
 
-    pub(crate) fn persist_standing(&self, out: &mut Vec<Action>) {
-        out.push(Action::PersistStanding(self.standing.clone()));
+    pub(crate) fn persist_membership(&self, out: &mut Vec<Action>) {
+        out.push(Action::PersistMembership(self.membership.clone()));
     }
 
     pub(crate) fn raise_high_watermark(&mut self, to: Offset, out: &mut Vec<Action>) {
@@ -553,9 +553,9 @@ impl Quorum {
             "the high watermark never falls"
         );
         self.high_watermark = Some(to);
-        if !self.standing.settled && to > Offset::ZERO && self.standing.cluster_id.is_some() {
-            self.standing.settled = true;
-            self.persist_standing(out);
+        if !self.membership.settled && to > Offset::ZERO && self.membership.cluster_id.is_some() {
+            self.membership.settled = true;
+            self.persist_membership(out);
         }
         out.push(Action::HighWatermark(to));
     }

@@ -60,7 +60,7 @@ pub struct ElectionState {
 
 /// What a member knows of its own past; durable.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
-pub struct Standing {
+pub struct Membership {
     /// The cluster that it belongs to.
     pub cluster_id: Option<String>,
     /// Whether something is known to be committed under that id; from then on no other is accepted.

@@ -73,8 +73,8 @@ impl Quorum {
 
     /// Whether a request names a cluster that is certainly not this one.
     pub(crate) fn other_cluster(&self, cluster_id: Option<&String>) -> bool {
-        match (cluster_id, &self.standing.cluster_id) {
-            (Some(theirs), Some(own)) => self.standing.settled && theirs != own,
+        match (cluster_id, &self.membership.cluster_id) {
+            (Some(theirs), Some(own)) => self.membership.settled && theirs != own,
             _ => false,
         }
     }
@@ -83,7 +83,7 @@ impl Quorum {
     /// such a candidate needs every voter.
     fn has_voice_for(&self, candidate: LogPosition, log: &dyn LogFacts) -> bool {
         let founding = candidate.offset == Offset::ZERO && log.end().offset == Offset::ZERO;
-        self.standing.full || founding && self.settings.may_found
+        self.membership.full || founding && self.settings.may_found
     }
 
     /// KIP-996: a pre-vote is refused by a leader and by a follower that believes in its leader.
@@ -140,9 +140,9 @@ impl Quorum {
 
     /// From here on the member's memory is whole: it holds all that it ever promised.
     pub(crate) fn gain_voice(&mut self, out: &mut Vec<Action>) {
-        if !self.standing.full {
-            self.standing.full = true;
-            self.persist_standing(out);
+        if !self.membership.full {
+            self.membership.full = true;
+            self.persist_membership(out);
         }
     }
 
@@ -155,7 +155,7 @@ impl Quorum {
 
     pub(crate) fn greet(&mut self, voter: BrokerId, out: &mut Vec<Action>) {
         let request = Request::BeginQuorumEpoch(BeginQuorumEpochRequest {
-            cluster_id: self.standing.cluster_id.clone(),
+            cluster_id: self.membership.cluster_id.clone(),
             leader: self.settings.node,
             epoch: self.election.epoch,
         });
@@ -172,11 +172,11 @@ impl Quorum {
     ) -> EpochAnswer {
         let refusal = self.begin_refusal(request);
         if refusal.is_none() {
-            if !self.standing.settled && request.cluster_id.is_some() {
-                let adopted = self.standing.cluster_id != request.cluster_id;
-                self.standing.cluster_id.clone_from(&request.cluster_id);
+            if !self.membership.settled && request.cluster_id.is_some() {
+                let adopted = self.membership.cluster_id != request.cluster_id;
+                self.membership.cluster_id.clone_from(&request.cluster_id);
                 if adopted {
-                    self.persist_standing(out);
+                    self.persist_membership(out);
                 }
             }
             match &mut self.role {

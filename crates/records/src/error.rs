@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-/// Which of Kafka's answers an error deserves; the wire code is chosen by whoever speaks the wire.
+/// Which of Kafka's answers an error deserves; the wire code is chosen by the layer that speaks the wire.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum BatchErrorKind {
     /// The bytes are damaged: Kafka's `CORRUPT_MESSAGE`.

@@ -261,7 +261,7 @@ impl Batch {
     /// The batch without records: its offsets and what it says of its producer.
     ///
     /// # Errors
-    /// None for a batch that was read; the format has room for a header.
+    /// None for a batch that was read; the format has space for a header.
     pub fn emptied(&self) -> Result<Self, BatchError> {
         let mut header = *self.header();
         header.attributes &= !(COMPRESSION_MASK | DELETE_HORIZON);

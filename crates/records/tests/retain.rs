@@ -98,7 +98,7 @@ proptest! {
         let latest = expected.iter().map(|record| record.timestamp).max();
         prop_assert_eq!(after.max_timestamp, latest.unwrap_or(before.max_timestamp));
 
-        // A second time the horizon stays, and whoever wants all gets it unchanged.
+        // A second time the horizon stays, and a caller that wants all gets it unchanged.
         let later = RetainTerms { delete_horizon: Timestamp(5), ..TERMS };
         let again = left.retain(&later, |_| true).expect("well formed");
         prop_assert_eq!(again, if expected.is_empty() { Retained::Nothing } else { Retained::Whole });

@@ -11,7 +11,7 @@ mod assignment;
 mod follower;
 mod in_sync;
 mod leader;
-mod marks;
+mod offsets;
 mod replica;
 
 #[cfg(test)]
@@ -21,7 +21,8 @@ pub use assignment::{Assignment, BrokerView, LeaderRecovery};
 pub use follower::{DivergingEpoch, FetchRefusal, Follower, NextStep};
 pub use in_sync::{CommittedIsr, InSync, IsrProposal, ProposalAnswer};
 pub use leader::{
-    AckOutcome, Acks, AppendRefusal, AppendTerms, FollowerFetch, FollowerProgress, Leader, Vicinity,
+    AckOutcome, Acks, AppendRefusal, AppendTerms, FollowerFetch, FollowerProgress, Leader,
+    ReplicaSelector,
 };
-pub use marks::{Durability, Marks};
+pub use offsets::{Durability, ReplicaOffsets};
 pub use replica::{Consequences, EpochCheck, Isolation, Replica, ReplicaSettings, Role};

@@ -1,10 +1,10 @@
-//! One replica: its marks, its role, and the questions that do not depend on the role.
+//! One replica: its offsets, its role, and the questions that do not depend on the role.
 
 use std::time::Duration;
 
 use types::{BrokerId, Instant, LeaderEpoch, Offset, PartitionEpoch};
 
-use crate::{Assignment, BrokerView, Durability, Follower, IsrProposal, Leader, Marks};
+use crate::{Assignment, BrokerView, Durability, Follower, IsrProposal, Leader, ReplicaOffsets};
 
 /// The settings that a replica's decisions depend on.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -64,7 +64,7 @@ pub enum EpochCheck {
 #[derive(Clone, Debug)]
 pub struct Replica {
     pub(crate) local: BrokerId,
-    pub(crate) marks: Marks,
+    pub(crate) offsets: ReplicaOffsets,
     pub(crate) settings: ReplicaSettings,
     pub(crate) leader_epoch: LeaderEpoch,
     pub(crate) partition_epoch: PartitionEpoch,
@@ -75,18 +75,20 @@ impl Replica {
     /// A replica as its log was opened; it has no role yet. The high watermark is a hint from a checkpoint and is kept
     /// within the log.
     #[must_use]
-    pub fn new(local: BrokerId, marks: Marks, settings: ReplicaSettings) -> Self {
-        let high_watermark = marks.high_watermark.clamp(marks.log_start, marks.log_end);
-        let marks = Marks {
+    pub fn new(local: BrokerId, offsets: ReplicaOffsets, settings: ReplicaSettings) -> Self {
+        let high_watermark = offsets
+            .high_watermark
+            .clamp(offsets.log_start, offsets.log_end);
+        let offsets = ReplicaOffsets {
             high_watermark,
-            flushed_end: marks.flushed_end.min(marks.log_end),
-            ..marks
+            flushed_end: offsets.flushed_end.min(offsets.log_end),
+            ..offsets
         };
-        marks.assert_ordered();
+        offsets.assert_ordered();
         let (leader_epoch, partition_epoch) = (LeaderEpoch::NONE, PartitionEpoch::NONE);
         Self {
             local,
-            marks,
+            offsets,
             settings,
             leader_epoch,
             partition_epoch,
@@ -96,14 +98,14 @@ impl Replica {
 
     /// Where the replica stands.
     #[must_use]
-    pub fn marks(&self) -> Marks {
-        self.marks
+    pub fn offsets(&self) -> ReplicaOffsets {
+        self.offsets
     }
 
     /// The end offset that counts for decisions.
     #[must_use]
     pub fn counted_end(&self) -> Offset {
-        self.marks.counted_end(self.settings.durability)
+        self.offsets.counted_end(self.settings.durability)
     }
 
     /// The leadership that this replica knows of.
@@ -204,8 +206,12 @@ impl Replica {
                 leader.apply(now, self.local, assignment, new_leadership, is_known);
             }
             Role::Leaderless | Role::Follower(_) => {
-                self.role =
-                    Role::Leader(Leader::new(now, self.local, assignment, self.marks.log_end));
+                self.role = Role::Leader(Leader::new(
+                    now,
+                    self.local,
+                    assignment,
+                    self.offsets.log_end,
+                ));
             }
         }
     }
@@ -234,7 +240,7 @@ impl Replica {
     pub fn readable_end(&self, isolation: Isolation, first_unstable: Option<Offset>) -> Offset {
         match isolation {
             Isolation::Replica => self.counted_end(),
-            Isolation::ReadUncommitted => self.marks.high_watermark,
+            Isolation::ReadUncommitted => self.offsets.high_watermark,
             Isolation::ReadCommitted => self.last_stable_offset(first_unstable),
         }
     }
@@ -242,18 +248,18 @@ impl Replica {
     /// First offset of the oldest open transaction, or the high watermark; never below the start of the log.
     #[must_use]
     pub fn last_stable_offset(&self, first_unstable: Option<Offset>) -> Offset {
-        first_unstable.map_or(self.marks.high_watermark, |first| {
-            let readable = first.max(self.marks.log_start);
-            readable.min(self.marks.high_watermark)
+        first_unstable.map_or(self.offsets.high_watermark, |first| {
+            let readable = first.max(self.offsets.log_start);
+            readable.min(self.offsets.high_watermark)
         })
     }
 
     /// Whether a client may learn the end of the log: a new leader's own high watermark can be older than what its
     /// predecessor has shown, until it reaches the start of its epoch.
     #[must_use]
-    pub fn may_tell_end(&self) -> bool {
+    pub fn may_report_end(&self) -> bool {
         self.leader()
-            .is_some_and(|leader| self.marks.high_watermark >= leader.epoch_start())
+            .is_some_and(|leader| self.offsets.high_watermark >= leader.epoch_start())
     }
 
     /// The log grew to `log_end`.
@@ -264,18 +270,18 @@ impl Replica {
         brokers: &dyn BrokerView,
     ) -> Consequences {
         assert!(
-            log_end >= self.marks.log_end,
+            log_end >= self.offsets.log_end,
             "an append cannot shorten the log"
         );
-        self.move_end(now, |marks| marks.log_end = log_end);
+        self.move_end(now, |offsets| offsets.log_end = log_end);
         self.advance_high_watermark(now, brokers)
     }
 
     /// Moves an end, and notes who had everything until now: a follower that waits at the leader for more does not ask again
     /// while there is none, and is behind only from here on.
-    fn move_end(&mut self, now: Instant, change: impl FnOnce(&mut Marks)) {
+    fn move_end(&mut self, now: Instant, change: impl FnOnce(&mut ReplicaOffsets)) {
         let before = self.counted_end();
-        change(&mut self.marks);
+        change(&mut self.offsets);
         if self.counted_end() > before
             && let Role::Leader(leader) = &mut self.role
         {
@@ -290,28 +296,31 @@ impl Replica {
         flushed_end: Offset,
         brokers: &dyn BrokerView,
     ) -> Consequences {
-        self.move_end(now, |marks| {
-            marks.flushed_end = marks.flushed_end.max(flushed_end.min(marks.log_end));
+        self.move_end(now, |offsets| {
+            offsets.flushed_end = offsets.flushed_end.max(flushed_end.min(offsets.log_end));
         });
         self.advance_high_watermark(now, brokers)
     }
 
     /// Records below `log_start` were deleted. Returns the start that holds now.
     pub fn on_log_start(&mut self, log_start: Offset) -> Offset {
-        self.marks.log_start = self.marks.log_start.max(log_start.min(self.marks.log_end));
-        self.marks.high_watermark = self.marks.high_watermark.max(self.marks.log_start);
-        self.marks.flushed_end = self.marks.flushed_end.max(self.marks.log_start);
-        self.marks.assert_ordered();
-        self.marks.log_start
+        self.offsets.log_start = self
+            .offsets
+            .log_start
+            .max(log_start.min(self.offsets.log_end));
+        self.offsets.high_watermark = self.offsets.high_watermark.max(self.offsets.log_start);
+        self.offsets.flushed_end = self.offsets.flushed_end.max(self.offsets.log_start);
+        self.offsets.assert_ordered();
+        self.offsets.log_start
     }
 
     /// The log was cut: it starts at `log_start` and ends at `log_end` now.
     pub fn on_truncated(&mut self, log_start: Offset, log_end: Offset) {
-        self.marks.log_start = log_start;
-        self.marks.log_end = log_end;
-        self.marks.flushed_end = self.marks.flushed_end.clamp(log_start, log_end);
-        self.marks.high_watermark = self.marks.high_watermark.clamp(log_start, log_end);
-        self.marks.assert_ordered();
+        self.offsets.log_start = log_start;
+        self.offsets.log_end = log_end;
+        self.offsets.flushed_end = self.offsets.flushed_end.clamp(log_start, log_end);
+        self.offsets.high_watermark = self.offsets.high_watermark.clamp(log_start, log_end);
+        self.offsets.assert_ordered();
     }
 
     /// Runs the high-watermark rule, for every event that can move it.
@@ -327,11 +336,11 @@ impl Replica {
         let Some(offset) = leader.committed_end(now, own_end, self.settings, brokers) else {
             return Consequences::default();
         };
-        if offset <= self.marks.high_watermark {
+        if offset <= self.offsets.high_watermark {
             return Consequences::default();
         }
-        self.marks.high_watermark = offset;
-        self.marks.assert_ordered();
+        self.offsets.high_watermark = offset;
+        self.offsets.assert_ordered();
         Consequences {
             high_watermark: Some(offset),
             proposal: None,

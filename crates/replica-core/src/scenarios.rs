@@ -29,10 +29,10 @@ struct Story {
 impl Story {
     fn led(in_sync: &[i32], log_end: i64, min_in_sync: usize) -> Self {
         let end = Offset(log_end);
-        let marks = Marks {
+        let offsets = ReplicaOffsets {
             log_end: end,
             flushed_end: end,
-            ..Marks::default()
+            ..ReplicaOffsets::default()
         };
         let settings = ReplicaSettings {
             min_in_sync,
@@ -43,7 +43,7 @@ impl Story {
             .map(|id| (BrokerId(id), BrokerEpoch(10 + i64::from(id))))
             .collect();
         let mut story = Self {
-            replica: Replica::new(BrokerId(1), marks, settings),
+            replica: Replica::new(BrokerId(1), offsets, settings),
             alive,
             now: second(1),
         };
@@ -125,7 +125,7 @@ impl Story {
     }
 
     fn watermark(&self) -> i64 {
-        self.replica.marks().high_watermark.0
+        self.replica.offsets().high_watermark.0
     }
 }
 
@@ -337,7 +337,7 @@ fn metadata_that_is_known_already_leaves_the_open_proposal_alone() {
     assert_eq!(in_sync.proposal(), None);
 }
 
-/// What it has below was compared with nobody's records, and whoever leads shows all that it has.
+/// What it has below was compared with nobody's records, and a leader shows all that it has.
 #[test]
 fn who_has_records_that_were_deleted_joins_without_them() {
     let mut story = Story::led(&[1], 10, 1);
@@ -358,7 +358,7 @@ fn an_open_transaction_hides_nothing_below_the_start_of_the_log() {
     let _ = story.replica.on_log_start(Offset(7));
     assert_eq!(stable(&story, 5), Offset(7));
     assert_eq!(stable(&story, 8), Offset(8));
-    assert_eq!(stable(&story, 20), story.replica.marks().high_watermark);
+    assert_eq!(stable(&story, 20), story.replica.offsets().high_watermark);
 }
 
 #[test]
@@ -469,9 +469,9 @@ fn with_flushed_durability_only_flushed_records_count() {
 #[test]
 fn a_new_leader_does_not_tell_an_end_below_the_start_of_its_epoch() {
     let mut story = Story::led(&[1, 2], 10, 1);
-    assert!(!story.replica.may_tell_end());
+    assert!(!story.replica.may_report_end());
     let _ = story.fetch(2, 10);
-    assert!(story.replica.may_tell_end());
+    assert!(story.replica.may_report_end());
 }
 
 #[test]

@@ -5,9 +5,9 @@ use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 
+use environment::{Call, CallError, CallId, Endpoint, Output, Response, Role};
 use protocol::Request;
 use types::BrokerId;
-use world::{Call, CallError, CallId, Endpoint, Output, Response, Role};
 
 use crate::context::Context;
 use crate::locked;

@@ -7,18 +7,18 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
+use environment::Output;
 use metrics::{Exposition, metric};
 use partition_log::{Cleanable, Cleaned, Cleaning, CleaningProgress, CleaningTerms, LogError};
 use settings::CleanerConfig;
 use types::Instant;
-use world::Output;
 
 use crate::Replicas;
 use crate::context::Context;
 use crate::deadlines::{Due, Task};
+use crate::disk_jobs::DiskJob;
 use crate::locked;
 use crate::partitions::HostedPartition;
-use crate::storage_work::StorageWork;
 use crate::sync::Mutex;
 
 /// Bytes that a step reads and writes.
@@ -200,8 +200,8 @@ impl Replicas {
                 Some(at)
             } else {
                 drop(state);
-                let work = StorageWork::Clean(hosted, Arc::clone(&cleaning));
-                let job = self.storage_works.begin(cx.now.instant, work);
+                let work = DiskJob::Clean(hosted, Arc::clone(&cleaning));
+                let job = self.disk_jobs.begin(cx.now.instant, work);
                 cx.out.push(Output::Run(job, cleaning));
                 None
             }

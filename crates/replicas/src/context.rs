@@ -2,10 +2,10 @@
 
 use std::sync::Arc;
 
+use environment::Output;
 use partition_log::{Flush, LogError};
 use replica_core::{AckOutcome, IsrProposal};
 use types::{Now, Offset};
-use world::Output;
 
 use crate::losses::Loss;
 use crate::partitions::HostedPartition;
@@ -39,6 +39,8 @@ pub struct Effects {
     pub settled: Vec<(Waiter, Arc<HostedPartition>, AckOutcome, Offset)>,
     /// Fetch sessions in which a fetch waits for what has changed.
     pub woken: Vec<Arc<FetchSession>>,
+    /// The first record of a partition was written: those that follow in the same request may be new, too.
+    pub has_new_log: bool,
     /// In-sync sets that leaders propose to the controller.
     pub proposals: Vec<(Arc<HostedPartition>, IsrProposal)>,
     /// Files that are to be flushed.

@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
+use environment::{Endpoint, Role};
 use settings::BrokerConfig;
 use types::{BrokerEpoch, BrokerId};
-use world::{Endpoint, Role};
 
 use crate::calls::{LANE_CONTROL, Target};
 use crate::locked;

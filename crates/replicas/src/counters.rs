@@ -78,7 +78,7 @@ impl Counters {
         }
     }
 
-    /// The in-sync set of a partition that this broker leads changed, whoever changed it.
+    /// The in-sync set of a partition that this broker leads changed, whichever node changed it.
     pub(crate) fn in_sync_changed(
         &self,
         before: &PartitionRegistration,

@@ -3,14 +3,17 @@
 use std::collections::BTreeMap;
 use std::sync::Weak;
 
+use environment::Output;
 use types::Instant;
-use world::Output;
 
 use crate::fetcher::SessionId;
 use crate::locked;
 use crate::partitions::HostedPartition;
 use crate::sync::Mutex;
 use crate::waiting::{FetchSession, PendingDelete, PendingMarkers, PendingProduce};
+
+/// Obsolete entries are removed when the number of all has doubled and grown by so many.
+const SWEEP_FROM: usize = 64;
 
 /// What is due.
 #[derive(Clone, Debug)]
@@ -33,8 +36,24 @@ pub enum Due {
     Metadata(u64),
     /// Segments that compaction has replaced can be removed.
     Removal(Weak<HostedPartition>),
+    /// Directories of deleted partitions can be removed.
+    DeletedLogs,
     /// A regular task.
     Task(Task),
+}
+
+impl Due {
+    /// Whether its request was answered in time, as nearly all are.
+    fn is_obsolete(&self) -> bool {
+        match self {
+            Self::Fetch(session, wait) => !session
+                .upgrade()
+                .is_some_and(|session| session.is_newest_wait(*wait)),
+            Self::Produce(pending) => pending.strong_count() == 0,
+            Self::Markers(pending) => pending.strong_count() == 0,
+            _ => false,
+        }
+    }
 }
 
 /// What comes round again and again.
@@ -85,12 +104,18 @@ struct Entries {
     by_time: BTreeMap<(Instant, u64), Due>,
     next: u64,
     announced: Option<Instant>,
+    /// How many were left after the last sweep.
+    swept: usize,
 }
 
 impl Deadlines {
     /// Enters what is due `at`; the driver gets a new deadline when that is earlier than all else.
     pub fn enter(&self, at: Instant, due: Due, out: &mut Vec<Output>) {
         let mut entries = locked(&self.entries);
+        if entries.by_time.len() >= 2 * entries.swept + SWEEP_FROM {
+            entries.by_time.retain(|_, due| !due.is_obsolete());
+            entries.swept = entries.by_time.len();
+        }
         let number = entries.next;
         entries.next += 1;
         entries.by_time.insert((at, number), due);
@@ -114,6 +139,11 @@ impl Deadlines {
     /// Tells the driver the next deadline; to be called after everything due was done.
     pub fn announce(&self, out: &mut Vec<Output>) {
         let mut entries = locked(&self.entries);
+        while let Some(first) = entries.by_time.first_entry()
+            && first.get().is_obsolete()
+        {
+            first.remove();
+        }
         let next = entries.by_time.keys().next().map(|(at, _)| *at);
         if let Some(at) = next
             && entries.announced != Some(at)
@@ -121,5 +151,24 @@ impl Deadlines {
             entries.announced = Some(at);
             out.push(Output::WakeAt(at));
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn answered_requests_take_no_memory_and_wake_nobody() {
+        let (deadlines, mut out) = (Deadlines::default(), Vec::new());
+        deadlines.enter(Instant(50_000), Due::Task(Task::Lag), &mut out);
+        for at in 1..10_000 {
+            deadlines.enter(Instant(at), Due::Produce(Weak::new()), &mut out);
+            deadlines.enter(Instant(at), Due::Fetch(Weak::new(), 1), &mut out);
+        }
+        assert!(locked(&deadlines.entries).by_time.len() < 2 * SWEEP_FROM);
+        deadlines.take_due(Instant(1));
+        deadlines.announce(&mut out);
+        assert!(matches!(out.last(), Some(Output::WakeAt(Instant(50_000)))));
     }
 }

@@ -8,13 +8,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use std::sync::Arc;
 
+use environment::Output;
 use metadata::{Image, PartitionRegistration};
 use partition_log::{DirectoryKind, LogDirectory, LogError, OfflineDirectory};
 use protocol::ErrorCode;
 use types::{
     BrokerId, DirectoryId, Instant, Now, PartitionIndex, Timestamp, TopicId, TopicPartition,
 };
-use world::Output;
 
 use crate::Replicas;
 use crate::context::{Context, Effects};
@@ -226,13 +226,12 @@ impl Replicas {
         {
             return Ok(place);
         }
-        let mut counts = vec![0_usize; directories.len()];
-        for hosted in self.partitions.all() {
-            counts[hosted.directory] += 1;
+        if let [(place, _)] = open.as_slice() {
+            return Ok(*place);
         }
         let places = open.iter().map(|(place, _)| *place);
         places
-            .min_by_key(|place| counts[*place])
+            .min_by_key(|place| self.partitions.count_in(*place))
             .ok_or(NotHosted::Offline)
     }
 
@@ -364,11 +363,7 @@ fn holds(
     topic: TopicId,
     name: &TopicPartition,
 ) -> Result<bool, LogError> {
-    let is_listed = directory
-        .listed()
-        .iter()
-        .any(|listed| listed.partition == *name && listed.kind == DirectoryKind::Log);
-    if !is_listed {
+    if !directory.had_log(name) {
         return Ok(false);
     }
     // A log that Kafka wrote before topic ids existed belongs to the topic of that name.

@@ -3,6 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use environment::CallError;
 use metadata::{LOST_DIRECTORY, PartitionRegistration};
 use protocol::ErrorCode;
 use protocol::messages::assign_replicas_to_dirs::request::{
@@ -12,7 +13,6 @@ use protocol::messages::assign_replicas_to_dirs::{
     AssignReplicasToDirsRequest, AssignReplicasToDirsResponse,
 };
 use types::{BrokerId, DirectoryId, PartitionIndex, TopicId};
-use world::CallError;
 
 use crate::Replicas;
 use crate::calls::LANE_CONTROL;

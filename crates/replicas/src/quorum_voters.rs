@@ -1,11 +1,11 @@
 //! What the metadata log and its fetches say of the controllers: a broker finds them also after they were replaced.
 
 use codec::{Message as _, Reader};
+use environment::Endpoint;
 use protocol::messages::fetch::response::NodeEndpoint;
 use protocol::records::control::VotersRecord;
 use records::{Batch, ControlRecordType};
 use types::BrokerId;
-use world::Endpoint;
 
 use crate::controllers::Voter;
 use crate::shared::Shared;

@@ -9,6 +9,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use codec::Records;
+use environment::CallError;
 use metadata::{Image, PartitionRegistration};
 use partition_log::{LogError, Repair};
 use protocol::ErrorCode;
@@ -18,16 +19,15 @@ use protocol::messages::fetch::{
 use records::Batch;
 use replica_core::Role;
 use types::{BrokerId, Offset, PartitionIndex, TopicId};
-use world::CallError;
 
 use crate::Replicas;
 use crate::calls::{LANE_REPAIR, Target, describe};
 use crate::context::Context;
 use crate::deadlines::{Due, Task};
 use crate::directory_assignments::LeadershipBlock;
+use crate::disk_jobs::DiskJob;
 use crate::locked;
 use crate::partitions::HostedPartition;
-use crate::storage_work::StorageWork;
 use crate::sync::Mutex;
 
 /// Before the first try, which may have to wait for another leader.
@@ -175,7 +175,7 @@ impl Replicas {
         let to = Target {
             node: source,
             endpoint,
-            role: world::Role::Broker,
+            role: environment::Role::Broker,
             lane: LANE_REPAIR,
             patience: PATIENCE,
         };
@@ -241,8 +241,8 @@ impl Replicas {
         let why = match put_back {
             Ok(Ok(repair)) => {
                 let files = vec![repair.file()];
-                let work = StorageWork::Repair(hosted, repair);
-                return self.begin_storage_work(cx, work, files);
+                let work = DiskJob::Repair(hosted, repair);
+                return self.begin_disk_job(cx, work, files);
             }
             Ok(Err(error)) if cx.effects.note_disk_failure(&hosted, &error) => return,
             Ok(Err(LogError::InvalidBatch(why))) | Err(why) => why,
@@ -288,7 +288,7 @@ impl Replicas {
             }
             Ok(false) => {}
             Err(error) if cx.effects.note_disk_failure(hosted, &error) => return,
-            // It is whole; that it was damaged stays written down until there is room, and a start looks at it again.
+            // It is whole; that it was damaged stays written down until there is space, and a start looks at it again.
             Err(error) => {
                 tracing::warn!(
                     partition = %hosted.name, %error,

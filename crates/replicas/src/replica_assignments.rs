@@ -1,5 +1,7 @@
 //! What a change of the metadata does to the replicas on this broker.
 
+use std::cell::LazyCell;
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use metadata::{Delta, Image, PartitionChange, Removal, TopicChange};
@@ -8,7 +10,9 @@ use types::{Now, PartitionIndex, TopicId, TopicPartition};
 
 use crate::Replicas;
 use crate::context::Context;
+use crate::deadlines::Due;
 use crate::locked;
+use crate::partitions::PartitionSettings;
 use crate::shared::ImageView;
 
 impl Replicas {
@@ -25,8 +29,18 @@ impl Replicas {
             }
         }
         for (id, change) in &delta.topics {
+            // The partitions of a topic share their settings.
+            let settings =
+                LazyCell::new(|| self.shared.partition_settings(image, change.name.as_str()));
             for (index, partition) in &change.partitions {
-                self.apply_partition(cx, image, (*id, change), *index, partition);
+                self.apply_partition(
+                    cx,
+                    image,
+                    (*id, change),
+                    || settings.clone(),
+                    *index,
+                    partition,
+                );
             }
             for &index in change.absent_partitions.keys() {
                 self.stop_hosting(cx, *id, index, Removal::AbsentFromSnapshot);
@@ -41,6 +55,7 @@ impl Replicas {
     /// Deletes what is on the disk of a topic that was removed while this broker was away.
     pub fn remove_leftovers(&self, cx: &mut Context<'_>, image: &Image, topic: &metadata::Topic) {
         self.note_strays_removed(cx.now, topic.id, None);
+        let settings = self.shared.partition_settings(image, topic.name.as_str());
         for (&index, registration) in topic.partitions.iter() {
             let name = TopicPartition {
                 topic: topic.name.clone(),
@@ -51,7 +66,7 @@ impl Replicas {
             );
             if there
                 && self
-                    .host(cx.now, image, topic.id, name, registration)
+                    .host(cx.now, settings.clone(), topic.id, name, registration)
                     .is_ok()
             {
                 self.stop_hosting(cx, topic.id, index, Removal::ByRecord);
@@ -64,6 +79,7 @@ impl Replicas {
         cx: &mut Context<'_>,
         image: &Image,
         (topic_id, topic): (TopicId, &TopicChange),
+        settings: impl FnOnce() -> PartitionSettings,
         index: PartitionIndex,
         change: &PartitionChange,
     ) {
@@ -84,7 +100,7 @@ impl Replicas {
         };
         let hosted = match self.partitions.get(topic_id, index) {
             Some(hosted) => hosted,
-            None => match self.host(cx.now, image, topic_id, name.clone(), after) {
+            None => match self.host(cx.now, settings(), topic_id, name.clone(), after) {
                 Ok(hosted) => hosted,
                 Err(why) => return self.note_not_hosted(topic_id, &name, why, &mut cx.effects),
             },
@@ -142,6 +158,8 @@ impl Replicas {
         if let Err(error) = failed {
             tracing::error!(partition = %hosted.name, %error, "cannot delete the log of a partition");
         }
+        let at = cx.now.instant + hosted.lock().log.config().file_delete_delay_ms;
+        self.shared.deadlines.enter(at, Due::DeletedLogs, cx.out);
     }
 
     /// A record deletes a partition whose log is in a `-stray` directory: that may be deleted once it was kept long enough.
@@ -169,11 +187,16 @@ impl Replicas {
             return;
         }
         log_corrected_values(image, delta);
+        let mut by_topic = BTreeMap::new();
         for hosted in self.partitions.all() {
             if brokers || topics.contains(&hosted.name.topic.as_str()) {
-                let settings = self
-                    .shared
-                    .partition_settings(image, hosted.name.topic.as_str());
+                let settings = by_topic
+                    .entry(hosted.topic_id)
+                    .or_insert_with(|| {
+                        self.shared
+                            .partition_settings(image, hosted.name.topic.as_str())
+                    })
+                    .clone();
                 hosted.apply_settings(cx.now, settings, &ImageView(image), &mut cx.effects);
                 self.follow(&hosted, &mut cx.effects);
             }

@@ -40,7 +40,7 @@ impl Replicas {
             .map(|partition| {
                 let mut hosted = partition.lock();
                 let last_stable = hosted.last_stable_offset();
-                let (replica, marks) = (&hosted.replica, hosted.replica.marks());
+                let (replica, offsets) = (&hosted.replica, hosted.replica.offsets());
                 let epochs = hosted.log.known_epochs().map(|known| {
                     let entries = known.entries().iter();
                     entries.map(|it| (it.epoch, it.start_offset)).collect()
@@ -54,11 +54,11 @@ impl Replicas {
                     leader_epoch: replica.leader_epoch(),
                     partition_epoch: replica.partition_epoch(),
                     leads,
-                    log_start: marks.log_start,
-                    high_watermark: marks.high_watermark,
+                    log_start: offsets.log_start,
+                    high_watermark: offsets.high_watermark,
                     last_stable,
-                    log_end: marks.log_end,
-                    flushed_end: marks.flushed_end,
+                    log_end: offsets.log_end,
+                    flushed_end: offsets.flushed_end,
                     epochs,
                 }
             })

@@ -2,12 +2,13 @@
 
 use std::sync::Arc;
 
-use partition_log::{LogDirectory, OfflineDirectory};
+use partition_log::{FileCache, LogDirectory, OfflineDirectory};
 
 use crate::calls::{CallNumbers, Calls};
 use crate::compacting::Compacting;
 use crate::directories::{Offline, RequestedDirectories};
 use crate::directory_assignments::DirectoryAssignments;
+use crate::disk_jobs::DiskJobs;
 use crate::fetcher::ReplicaFetcher;
 use crate::full_disks::FullDisks;
 use crate::losses::Losses;
@@ -16,8 +17,8 @@ use crate::repairing::Repairs;
 use crate::scrubbing::Scrubbing;
 use crate::shared::Shared;
 use crate::slow_disks::SlowDisks;
-use crate::storage_work::StorageWorks;
 use crate::sync::Mutex;
+use crate::throttles::ReplicationThrottles;
 use crate::unreachable_leaders::UnreachableLeaders;
 
 /// Everything that has to do with replicas. It knows nothing of requests, coordinators, and the life of the broker: what they
@@ -29,6 +30,7 @@ pub struct Replicas {
     pub partitions: Table,
     /// In the order of `log.dirs`; none in place of one that failed or is closed.
     pub directories: Mutex<Vec<Option<LogDirectory>>>,
+    file_cache: Option<Arc<FileCache>>,
     /// Directories that cannot be used, and the replicas in them.
     pub offline: Offline,
     /// Where replicas shall lie that are not here yet.
@@ -40,11 +42,13 @@ pub struct Replicas {
     pub(crate) proposals: Proposals,
     /// The fetch sessions with leaders.
     pub fetcher: ReplicaFetcher,
+    /// Replication that is held back.
+    pub throttles: ReplicationThrottles,
     /// Leaders that do not answer.
     pub unreachable: UnreachableLeaders,
     /// Committed records that replicas had to give up.
     pub losses: Losses,
-    pub(crate) storage_works: StorageWorks,
+    pub(crate) disk_jobs: DiskJobs,
     pub(crate) scrubbing: Scrubbing,
     pub(crate) compacting: Compacting,
     pub(crate) repairs: Repairs,
@@ -64,6 +68,7 @@ impl Replicas {
         Self {
             shared,
             partitions: Table::default(),
+            file_cache: directories.first().map(LogDirectory::file_cache),
             directories: Mutex::new(directories.into_iter().map(Some).collect()),
             offline: Offline::new(offline),
             requested_directories: RequestedDirectories::default(),
@@ -72,13 +77,20 @@ impl Replicas {
             full_disks: FullDisks::default(),
             proposals: Proposals::default(),
             fetcher: ReplicaFetcher::default(),
+            throttles: ReplicationThrottles::default(),
             unreachable: UnreachableLeaders::default(),
             losses: Losses::default(),
-            storage_works: StorageWorks::default(),
+            disk_jobs: DiskJobs::default(),
             scrubbing: Scrubbing::default(),
             compacting: Compacting::default(),
             repairs: Repairs::default(),
             calls,
         }
+    }
+
+    /// How many files readers keep open beyond `highwater.open.files.max`.
+    pub fn evicted_files_in_use(&self) -> usize {
+        let cache = self.file_cache.as_deref();
+        cache.map_or(0, FileCache::evicted_in_use)
     }
 }

@@ -7,16 +7,16 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
 
+use environment::Output;
 use partition_log::{Scrub, ScrubPlace};
 use types::Instant;
-use world::Output;
 
 use crate::Replicas;
 use crate::context::Context;
 use crate::deadlines::{Due, Task};
+use crate::disk_jobs::DiskJob;
 use crate::locked;
 use crate::partitions::HostedPartition;
-use crate::storage_work::StorageWork;
 use crate::sync::Mutex;
 
 /// Bytes of one slice.
@@ -153,8 +153,8 @@ impl Replicas {
             match begun {
                 Ok(Some(scrub)) => {
                     let scrub = Arc::new(scrub);
-                    let work = StorageWork::Scrub(hosted, Arc::clone(&scrub), is_suspect);
-                    let job = self.storage_works.begin(cx.now.instant, work);
+                    let work = DiskJob::Scrub(hosted, Arc::clone(&scrub), is_suspect);
+                    let job = self.disk_jobs.begin(cx.now.instant, work);
                     cx.out.push(Output::Run(job, scrub));
                     return;
                 }

@@ -4,11 +4,11 @@ use std::fmt;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
+use environment::{Endpoint, Entropy, Role};
 use metadata::Image;
 use replica_core::BrokerView;
 use settings::BrokerConfig;
 use types::{BrokerEpoch, BrokerId, Uuid};
-use world::{Endpoint, Entropy, Role};
 
 use crate::calls::Target;
 use crate::controllers::Controllers;
@@ -52,14 +52,7 @@ impl Shared {
 
     /// A fresh random id, none of those that Kafka reserves.
     pub fn random_id(&self) -> Uuid {
-        loop {
-            let mut id = [0; 16];
-            self.entropy.fill(&mut id);
-            // An id whose text begins with a dash reads like an option on a command line.
-            if !Uuid(id).is_reserved() && !Uuid(id).to_string().starts_with('-') {
-                return Uuid(id);
-            }
-        }
+        Uuid::random(|id| self.entropy.fill(id))
     }
 
     /// Another broker, or this one, as where a request between brokers goes; none while it is not registered.

@@ -56,7 +56,7 @@ impl Replicas {
     pub fn review_disks(&self, cx: &mut Context<'_>) {
         let limit = self.shared.config.replica.lag_time_max;
         let slow = self
-            .storage_works
+            .disk_jobs
             .directories_flushing_for(cx.now.instant, limit);
         let (became_slow, recovered) = self.slow_disks.note(cx.now.instant, &slow, limit);
         if slow.is_empty() && recovered.is_empty() {

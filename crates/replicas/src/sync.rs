@@ -1,4 +1,4 @@
-//! What threads of this room share: the locks and atomics of the standard library, and a value that is swapped.
+//! What threads of this crate share: the locks and atomics of the standard library, and a value that is swapped.
 //!
 //! With the feature `schedules` all of it is a scheduler's instead, which decides at each lock, load and store who goes on: the
 //! module `schedules` has it try many orders.
@@ -18,7 +18,7 @@ mod shared {
     pub use shuttle::sync::atomic::{AtomicBool, AtomicU64, Ordering};
     pub use shuttle::sync::{Mutex, MutexGuard, RwLock};
 
-    /// As the swap that is used otherwise: whoever reads has one value for as long as it holds it.
+    /// As the swap that is used otherwise: a reader has one value for as long as it holds it.
     pub struct Swap<T>(RwLock<Arc<T>>);
 
     impl<T> Swap<T> {

@@ -4,11 +4,12 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use environment::{ConnectionRates, Output};
 use metadata::{ConfigResource, ConfigResourceType, Delta, Image};
 use partition_log::LogConfig;
+use quota_core::AddressLimits;
 use replica_core::{Durability, ReplicaSettings};
 use settings::{BrokerConfig, TopicConfig};
-use world::Output;
 
 use crate::partitions::PartitionSettings;
 use crate::shared::Shared;
@@ -53,6 +54,32 @@ impl Shared {
                 .map(|(host, limit)| (host, limit as usize))
                 .collect(),
         });
+    }
+
+    /// Has the driver follow the rates at which connections are accepted, when this broker has registered and when they may have
+    /// changed.
+    pub fn apply_connection_rates(&self, image: &Image, delta: &Delta, out: &mut Vec<Output>) {
+        let mut changed = delta.configs.values().flatten();
+        let is_changed = changed.any(|key| key.ends_with("max.connection.creation.rate"));
+        let registers = delta.brokers.contains_key(&self.id);
+        if !is_changed && !registers && !delta.security_or_quotas {
+            return;
+        }
+        let config = self.live_config(image);
+        let limit = |rate: u32| (rate < i32::MAX.unsigned_abs()).then_some(f64::from(rate));
+        let own = config.listener_connection_rates(self.dynamic_settings(image));
+        let own = own.into_iter();
+        let addresses = AddressLimits::of(image.security_and_quotas());
+        out.push(Output::LimitConnectionRates(ConnectionRates {
+            window_count: config.quotas.clients.count,
+            window: config.quotas.clients.span,
+            all: limit(config.network.connection_rate_max),
+            by_listener: own
+                .filter_map(|(name, rate)| Some((name, limit(rate)?)))
+                .collect(),
+            by_address: addresses.addresses,
+            per_address: addresses.default,
+        }));
     }
 
     /// The topic's settings as they hold in `image`.

@@ -6,8 +6,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use environment::CallError;
 use types::{BrokerId, Instant};
-use world::CallError;
 
 use crate::Replicas;
 use crate::context::Context;

@@ -68,7 +68,7 @@ impl Budget {
         self.wake();
     }
 
-    /// Wakes `waker` when there may be room again, once. To be called before looking again whether there is.
+    /// Wakes `waker` when there may be space again, once. To be called before looking again whether there is.
     pub fn wake_later(&self, waker: &Waker) {
         self.waiting
             .lock()

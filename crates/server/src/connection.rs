@@ -9,8 +9,8 @@ use bytes::buf::Limit;
 use bytes::{BufMut, Bytes, BytesMut};
 use codec::Frame;
 use codec::framing::{FrameError, FrameReader, FrameWriter};
+use environment::{ConnectionId, ConnectionInfo, LoginState, Reply, RequestId};
 use types::Instant;
-use world::{ConnectionId, ConnectionInfo, LoginState, Reply, RequestId};
 
 use crate::turns::{Turn, Turns};
 use crate::{Budget, ForeignProtocol, SMALL_BYTES_MAX};
@@ -134,7 +134,7 @@ struct Held {
 
 /// The state of one accepted connection.
 ///
-/// The driver reads into [`Connection::room`] and reports it, takes requests until there is none, completes them in any
+/// The driver reads into [`Connection::read_buffer`] and reports it, takes requests until there is none, completes them in any
 /// order, and sends what [`Connection::writer`] holds. After each of these, [`Connection::closing`] may have a reason.
 #[derive(Debug)]
 pub struct Connection {
@@ -158,6 +158,10 @@ pub struct Connection {
     login_until: Instant,
     /// The answer to a login that failed, why, and when it leaves.
     refusal: Option<(Frame, String, Instant)>,
+    /// For how long nothing more is taken from the client, counted from now on.
+    throttle_time: Duration,
+    /// Nothing more is taken from the client before this.
+    throttled_until: Instant,
     closing: Option<CloseReason>,
 }
 
@@ -186,6 +190,8 @@ impl Connection {
             last_progress: now,
             stall_looked_at: now,
             login_until: Instant::NEVER,
+            throttle_time: Duration::ZERO,
+            throttled_until: Instant::default(),
             refusal: None,
             closing: None,
         };
@@ -237,27 +243,44 @@ impl Connection {
     fn is_ahead(&self) -> bool {
         self.closing.is_some()
             || self.refusal.is_some()
+            || self.is_throttled()
             || self.slots.len() >= self.limits.pipelined_requests_max
             || self.writer.len() > self.limits.outgoing_bytes_max
     }
 
+    /// Whether nothing more is taken from the client because it is above a quota.
+    #[must_use]
+    pub fn is_throttled(&self) -> bool {
+        !self.throttle_time.is_zero() || self.throttled_until > Instant::default()
+    }
+
+    /// A throttle time begins when its answer is on its way.
+    fn follow_throttle_time(&mut self, now: Instant) {
+        let time = std::mem::take(&mut self.throttle_time);
+        if !time.is_zero() {
+            self.throttled_until = self.throttled_until.max(now + time);
+        } else if self.throttled_until <= now {
+            self.throttled_until = Instant::default();
+        }
+    }
+
     /// Where to read into; `None` while reading is to pause. When [`Connection::waits_for_memory`] it may go on once the
     /// budget wakes, otherwise after progress on this connection.
-    pub fn room(&mut self) -> Option<Limit<&mut BytesMut>> {
+    pub fn read_buffer(&mut self) -> Option<Limit<&mut BytesMut>> {
         if self.pauses() {
             return None;
         }
         if self.holds_overdraft || !self.budget.is_used_up() {
-            return Some(self.reader.room(None));
+            return Some(self.reader.read_buffer(None));
         }
         let held = self.reader.buffered() + self.charged_unanswered;
         if held < SMALL_BYTES_MAX {
-            return Some(self.reader.room(Some(SMALL_BYTES_MAX - held)));
+            return Some(self.reader.read_buffer(Some(SMALL_BYTES_MAX - held)));
         }
         // Answers to what is owed will free memory; only an unfinished request alone needs the overdraft.
         if self.slots.is_empty() && self.budget.take_overdraft() {
             self.holds_overdraft = true;
-            return Some(self.reader.room(None));
+            return Some(self.reader.read_buffer(None));
         }
         None
     }
@@ -271,7 +294,7 @@ impl Connection {
             && self.reader.buffered() + self.charged_unanswered >= SMALL_BYTES_MAX
     }
 
-    /// Notes that `bytes` were read into [`Connection::room`].
+    /// Notes that `bytes` were read into [`Connection::read_buffer`].
     pub fn on_read(&mut self, now: Instant, bytes: usize) {
         self.budget.charge(bytes);
         self.last_progress = now;
@@ -308,7 +331,7 @@ impl Connection {
     /// Cuts the next whole request out of what arrived.
     fn cut(&mut self) -> Option<Held> {
         if !self.speaks_kafka {
-            let first = *self.reader.room(Some(1)).get_ref().first_chunk()?;
+            let first = *self.reader.read_buffer(Some(1)).get_ref().first_chunk()?;
             if let Some(protocol) = ForeignProtocol::of(first) {
                 self.close(CloseReason::Foreign(protocol));
                 return None;
@@ -375,6 +398,12 @@ impl Connection {
                     self.refusal = Some((frame, why, at));
                 }
                 Some(Reply::Close(reason)) => self.close(CloseReason::Node(reason)),
+                Some(Reply::Throttled(frame, time)) => {
+                    self.throttle_time = self.throttle_time.max(time);
+                    if let Some(frame) = frame {
+                        self.write(frame);
+                    }
+                }
                 Some(Reply::Never | Reply::Later | Reply::Identified(..)) | None => {}
             }
         }
@@ -414,7 +443,12 @@ impl Connection {
     pub fn deadline(&self) -> Instant {
         let refusal = self.refusal.as_ref().map_or(Instant::NEVER, |it| it.2);
         let idle = self.last_progress + self.limits.idle_max;
-        let idle = idle.min(self.login_until).min(refusal);
+        let throttled = match (self.is_throttled(), self.throttle_time.is_zero()) {
+            (false, _) => Instant::NEVER,
+            (true, true) => self.throttled_until,
+            (true, false) => Instant::default(),
+        };
+        let idle = idle.min(self.login_until).min(refusal).min(throttled);
         if self.holds_much_unfinished() {
             idle.min(self.stall_deadline())
         } else {
@@ -428,6 +462,7 @@ impl Connection {
 
     /// Closes the connection when it stood still too long.
     pub fn on_deadline(&mut self, now: Instant) {
+        self.follow_throttle_time(now);
         if let Some((frame, why, _)) = self.refusal.take_if(|(.., at)| *at <= now) {
             self.write(frame);
             return self.close(CloseReason::Node(why));
@@ -471,13 +506,13 @@ impl Connection {
         self.reader.give_buffer(buffer);
     }
 
-    /// Copies `bytes` in, as far as there is room, and says how many: for drivers whose network is memory.
+    /// Copies `bytes` in, as far as there is space, and says how many: for drivers whose network is memory.
     pub fn feed(&mut self, now: Instant, bytes: &[u8]) -> usize {
-        let Some(mut room) = self.room() else {
+        let Some(mut space) = self.read_buffer() else {
             return 0;
         };
-        let taken = bytes.len().min(room.remaining_mut());
-        room.put_slice(bytes.get(..taken).unwrap_or_default());
+        let taken = bytes.len().min(space.remaining_mut());
+        space.put_slice(bytes.get(..taken).unwrap_or_default());
         self.on_read(now, taken);
         taken
     }

@@ -37,7 +37,8 @@ impl fmt::Display for ForeignProtocol {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
             Self::Tls => {
-                "the client speaks TLS, which this listener does not support: set security.protocol=PLAINTEXT in the client"
+                "the client speaks TLS, and this listener does not: set security.protocol in the client to PLAINTEXT, or to SASL_PLAINTEXT \
+                 where it logs in"
             }
             Self::Http => {
                 "the client speaks HTTP, and this is a listener for Kafka clients: metrics are at highwater.metrics.listener, and \

@@ -11,6 +11,7 @@ use types::BrokerId;
 use authorizer::{AuthorizerConfig, authorizer};
 
 use crate::cleaner::{CleanerConfig, cleaner};
+use crate::delegation_tokens::{DelegationTokensConfig, delegation_tokens};
 use crate::error::{ConfigError, Warning};
 use crate::in_file::InFile;
 use crate::listeners::{Listener, split_address};
@@ -18,6 +19,7 @@ use crate::node_listeners::{NodeListeners, node_listeners};
 use crate::parts::{group, log, network, offsets, quorum_config, replica};
 use crate::properties::Properties;
 use crate::quorum::{self, Roles, Voter};
+use crate::quotas::{QuotaConfig, quotas};
 use crate::read::Read;
 use crate::sasl::{self, SaslConfig};
 use crate::setting::{Setting, Treatment, list};
@@ -60,6 +62,8 @@ pub struct BrokerConfig {
     pub metadata_log_dir: PathBuf,
     /// Who may do what; none where everybody may do everything.
     pub authorizer: Option<AuthorizerConfig>,
+    /// Delegation tokens; none where the node has no key for them.
+    pub delegation_tokens: Option<DelegationTokensConfig>,
     /// `broker.heartbeat.interval.ms`.
     pub heartbeat_interval: Duration,
     /// `broker.session.timeout.ms`.
@@ -92,6 +96,8 @@ pub struct BrokerConfig {
     pub offsets: OffsetsConfig,
     /// Transactions.
     pub transactions: TransactionsConfig,
+    /// How quotas measure what is used.
+    pub quotas: QuotaConfig,
 }
 
 /// The quorum and the metadata log.
@@ -141,6 +147,8 @@ pub struct NetworkConfig {
     pub connections_max: u32,
     /// `max.connections.per.ip`.
     pub connections_per_ip_max: u32,
+    /// `max.connection.creation.rate`: most connections accepted in a second.
+    pub connection_rate_max: u32,
     /// `socket.connection.setup.timeout.ms`.
     pub connect_timeout: Duration,
     /// `fetch.max.bytes`.
@@ -213,6 +221,10 @@ pub struct ReplicaConfig {
     pub reads_by_rack: bool,
     /// `replica.socket.timeout.ms`.
     pub socket_timeout: Duration,
+    /// `leader.replication.throttled.rate`, in bytes per second.
+    pub leader_rate_max: u64,
+    /// `follower.replication.throttled.rate`, in bytes per second.
+    pub follower_rate_max: u64,
 }
 
 /// Groups.
@@ -369,10 +381,9 @@ impl BrokerConfig {
         warnings: &mut Vec<Warning>,
         errors: &mut Vec<ConfigError>,
     ) -> Option<Self> {
-        let dynamic = |_: &str| None;
         let read = Read {
             set: &set,
-            dynamic: &dynamic,
+            dynamic: &|_| None,
         };
         crate::empty::check(&read, errors);
         let (node_id, node_id_is_set) = node_id(&read, errors);
@@ -411,6 +422,7 @@ impl BrokerConfig {
             log_dirs,
             metadata_log_dir,
             authorizer: authorizer(&read, zookeeper.is_some(), errors),
+            delegation_tokens: delegation_tokens(&read, zookeeper.is_some(), warnings),
             heartbeat_interval,
             session_timeout,
             initial_registration_timeout: read.duration("initial.broker.registration.timeout.ms"),
@@ -427,6 +439,7 @@ impl BrokerConfig {
             group: group(&read),
             offsets: offsets(&read),
             transactions: transactions(&read),
+            quotas: quotas(&read),
             set: InFile(set.clone()),
         };
         crate::consistency::check(&config, &read, warnings, errors);

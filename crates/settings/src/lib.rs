@@ -3,9 +3,11 @@
 //! Everybody may ask; nothing here reads files, knows the wire or changes a value. A setting that is
 //! not in the table does not exist.
 
+mod authorization_server;
 mod broker;
 mod cleaner;
 mod consistency;
+mod delegation_tokens;
 mod describe;
 mod differences;
 mod empty;
@@ -21,6 +23,7 @@ mod parts;
 mod properties;
 mod providers;
 mod quorum;
+mod quotas;
 mod read;
 mod sasl;
 mod setting;
@@ -36,11 +39,13 @@ mod zookeeper;
 mod zookeeper_tls;
 
 pub use authentication::Secret;
+pub use authorization_server::{AuthorizationServer, TokenEndpoint};
 pub use broker::{
     BrokerConfig, Checked, GroupConfig, LogConfig, NetworkConfig, OffsetsConfig, QuorumConfig,
     ReplicaConfig,
 };
 pub use cleaner::CleanerConfig;
+pub use delegation_tokens::DelegationTokensConfig;
 pub use describe::{
     Described, Lookup, Source, Synonym, describe_broker, describe_broker_default, describe_topic,
     note,
@@ -53,12 +58,13 @@ pub use markdown::markdown;
 pub use properties::{Properties, PropertiesError};
 pub use providers::{Elsewhere, resolve};
 pub use quorum::{Roles, Voter};
+pub use quotas::{QuotaConfig, QuotaWindows};
 pub use sasl::{SaslConfig, SaslUses};
 pub use setting::{Check, Importance, Kind, Scope, Setting, Treatment, UpdateMode};
 pub use state_topics::StateTopicConfig;
 pub use table::{broker_setting, broker_settings, topic_setting, topic_settings};
 pub use tls::{ClientAuth, KeySource, TlsConfig, TrustSource, Uses};
-pub use tokens::TokenConfig;
+pub use tokens::{KeysEndpoint, SigningKeys, TokenConfig};
 pub use topic::{CleanupPolicy, Compression, TimestampType, TopicConfig};
 pub use transactions::TransactionsConfig;
 pub use validate::{

@@ -45,12 +45,15 @@ pub(crate) fn network(read: &Read<'_, '_>) -> NetworkConfig {
         refused_login_delay: read.duration("connection.failed.authentication.delay.ms"),
         connections_max: read.number("max.connections"),
         connections_per_ip_max: read.number("max.connections.per.ip"),
+        connection_rate_max: read.number(CONNECTION_RATE),
         connect_timeout: read.duration("socket.connection.setup.timeout.ms"),
         fetch_bytes_max: read.number("fetch.max.bytes"),
         fetch_sessions_max: read.number("max.incremental.fetch.session.cache.slots"),
         request_partitions_max: read.number("max.request.partition.size.limit"),
     }
 }
+
+const CONNECTION_RATE: &str = "max.connection.creation.rate";
 
 impl BrokerConfig {
     /// `max.connections.per.ip.overrides` by address or host name: `dynamic`, where it is set while the node runs, else what
@@ -61,6 +64,23 @@ impl BrokerConfig {
             .filter_map(host_limit)
             .map(|(host, limit)| (host.to_owned(), limit))
             .collect()
+    }
+}
+
+impl BrokerConfig {
+    /// `max.connection.creation.rate` of single listeners, by name: `dynamic`, where it is set while the node runs, else what the
+    /// file says.
+    pub fn listener_connection_rates<'a>(
+        &self,
+        dynamic: impl Fn(&str) -> Option<&'a str>,
+    ) -> BTreeMap<String, u32> {
+        let rates = self.listeners.iter().filter_map(|listener| {
+            let name = listener.name.to_lowercase();
+            let key = format!("listener.name.{name}.{CONNECTION_RATE}");
+            let own = dynamic(&key).or_else(|| self.set_value(&key))?;
+            Some((listener.name.clone(), own.trim().parse().ok()?))
+        });
+        rates.collect()
     }
 }
 
@@ -102,6 +122,8 @@ pub(crate) fn replica(read: &Read<'_, '_>) -> ReplicaConfig {
             .duration("replica.high.watermark.checkpoint.interval.ms"),
         reads_by_rack: read.set_text("replica.selector.class") == Some(RACK_AWARE_SELECTOR),
         socket_timeout: read.duration("replica.socket.timeout.ms"),
+        leader_rate_max: read.number("leader.replication.throttled.rate"),
+        follower_rate_max: read.number("follower.replication.throttled.rate"),
     }
 }
 

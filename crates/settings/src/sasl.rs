@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use authentication::{Credentials, Mechanism, Secret};
 
+use crate::authorization_server::{self, TokenEndpoint};
 use crate::error::ConfigError;
 use crate::jaas::LoginModule;
 use crate::of_listener::OfListener;
@@ -44,8 +45,10 @@ pub struct SaslConfig {
     pub tokens: Option<TokenConfig>,
     /// `connections.max.reauth.ms`: how long a login is valid. A mechanism without a limit is missing.
     pub valid_for: BTreeMap<Mechanism, Duration>,
-    /// With what this node logs in at such a listener of another node.
+    /// With what this node logs in at such a listener of another node. For OAUTHBEARER the password is missing: it is a token.
     pub own: Option<Credentials>,
+    /// Where this node gets the tokens with which it logs in.
+    pub own_tokens: Option<TokenEndpoint>,
 }
 
 /// Reads the SASL settings of the listeners of one name; none if they have errors.
@@ -70,6 +73,7 @@ pub(crate) fn of_listener(
         tokens: None,
         valid_for: BTreeMap::new(),
         own: None,
+        own_tokens: None,
         uses,
     };
     for mechanism in config.mechanisms.clone() {
@@ -89,7 +93,9 @@ pub(crate) fn of_listener(
         }
     }
     if let Some(key) = config.uses.connects_by {
-        config.own = reading.credentials(key, errors);
+        let credentials = reading.credentials(key, errors);
+        (config.own, config.own_tokens) =
+            credentials.map_or((None, None), |(own, tokens)| (Some(own), tokens));
     }
     if let (Some(own), Some(key)) = (&config.own, config.uses.connects_by)
         && config.uses.accepts
@@ -126,7 +132,7 @@ impl Reading<'_, '_, '_> {
         let mut mechanisms = Vec::new();
         // The default is Kafka's, which a file that does not name it means.
         for name in list(set.unwrap_or("GSSAPI")) {
-            match mechanism(name, &Mechanism::ALL) {
+            match mechanism(name) {
                 Ok(mechanism) if mechanisms.contains(&mechanism) => {}
                 Ok(mechanism) => mechanisms.push(mechanism),
                 Err(why) => errors.push(refused(&key, name, set.is_some(), &why)),
@@ -209,10 +215,14 @@ impl Reading<'_, '_, '_> {
     }
 
     /// With what this node logs in. `key` names the mechanism.
-    fn credentials(&self, key: &str, errors: &mut Vec<ConfigError>) -> Option<Credentials> {
+    fn credentials(
+        &self,
+        key: &str,
+        errors: &mut Vec<ConfigError>,
+    ) -> Option<(Credentials, Option<TokenEndpoint>)> {
         let set = self.own.current(key);
         let name = set.unwrap_or("GSSAPI");
-        let mechanism = match mechanism(name, &Mechanism::WITH_PASSWORD) {
+        let mechanism = match mechanism(name) {
             Ok(mechanism) => mechanism,
             Err(why) => {
                 errors.push(refused(key, name, set.is_some(), &why));
@@ -220,6 +230,17 @@ impl Reading<'_, '_, '_> {
             }
         };
         let (key, module) = self.module(mechanism, errors)?;
+        if mechanism == Mechanism::OauthBearer {
+            let reading = authorization_server::Reading(&self.own);
+            let endpoint = reading.token_endpoint(&module, errors)?;
+            let credentials = Credentials {
+                mechanism,
+                user: endpoint.client_id.clone(),
+                password: Secret::default(),
+                is_token: false,
+            };
+            return Some((credentials, Some(endpoint)));
+        }
         let option = |name: &str| {
             module.option(name).cloned().ok_or_else(|| {
                 let reason = format!("{key} has no {name}, with which this node logs in at others");
@@ -227,12 +248,15 @@ impl Reading<'_, '_, '_> {
             })
         };
         match (option("username"), option("password")) {
-            (Ok(user), Ok(password)) => Some(Credentials {
-                mechanism,
-                user: user.0,
-                password,
-                is_token: false,
-            }),
+            (Ok(user), Ok(password)) => {
+                let credentials = Credentials {
+                    mechanism,
+                    user: user.0,
+                    password,
+                    is_token: false,
+                };
+                Some((credentials, None))
+            }
             (Err(error), _) | (_, Err(error)) => {
                 errors.push(error);
                 None
@@ -279,12 +303,10 @@ impl Reading<'_, '_, '_> {
 }
 
 /// The mechanism of a name, or why it is not one of those that can be used.
-fn mechanism(name: &str, usable: &[Mechanism]) -> Result<Mechanism, String> {
-    let names: Vec<&str> = usable.iter().map(|it| it.name()).collect();
-    let names = names.join(", ");
+fn mechanism(name: &str) -> Result<Mechanism, String> {
+    let names = Mechanism::ALL.map(Mechanism::name).join(", ");
     match Mechanism::of(name) {
-        Some(mechanism) if usable.contains(&mechanism) => Ok(mechanism),
-        Some(_) => Err(format!("Nodes log in with a password. Use one of {names}")),
+        Some(mechanism) => Ok(mechanism),
         None if name == "GSSAPI" => Err(format!(
             "Kerberos (GSSAPI) is not supported. Highwater has {names}"
         )),

@@ -199,7 +199,7 @@ fn all_errors_are_reported_at_once_and_passwords_never() {
     let several =
         "listeners=SSL://:9\nnum.partitions=x\ncontroller.quorum.bootstrap.servers=a:1,b:2";
     assert_eq!(refused(several).lines().count(), 3);
-    let (_, warnings) = accepted("delegation.token.secret.key=hunter2");
+    let (_, warnings) = accepted("sasl.oauthbearer.assertion.private.key.passphrase=hunter2");
     assert!(!warnings[0].to_string().contains("hunter2"));
 }
 
@@ -310,7 +310,7 @@ fn brokers_change_live_only_what_may_change_live() {
         ("ssl.provider", "a", true),
         ("", "1", false),
         ("listener.name.plaintext.max.connections", "x", false),
-        ("leader.replication.throttled.rate", "1", true),
+        ("leader.replication.throttled.rate", "-1", true),
     ] {
         assert!(
             validate_broker_dynamic(key, value, per_broker).is_err(),

@@ -5,11 +5,13 @@ use std::time::Duration;
 
 use authentication::TokenRules;
 
+use crate::authorization_server::{AuthorizationServer, Reading};
 use crate::error::ConfigError;
 use crate::of_listener::OfListener;
 use crate::setting::list;
 
 const KEYS: &str = "sasl.oauthbearer.jwks.endpoint.url";
+const REFRESH: &str = "sasl.oauthbearer.jwks.endpoint.refresh.ms";
 const AUDIENCE: &str = "sasl.oauthbearer.expected.audience";
 const ANY_AUDIENCE: &str = "sasl.oauthbearer.allow.unverified.audience";
 const ISSUER: &str = "sasl.oauthbearer.expected.issuer";
@@ -23,11 +25,29 @@ const VALIDATORS: [&str; 2] = [
     "org.apache.kafka.common.security.oauthbearer.BrokerJwtValidator",
 ];
 
+/// Where the public keys are that sign tokens.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum SigningKeys {
+    /// In a file, which may change at any time.
+    File(PathBuf),
+    /// At an authorization server.
+    Endpoint(KeysEndpoint),
+}
+
+/// Where an authorization server has its public keys.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct KeysEndpoint {
+    /// `sasl.oauthbearer.jwks.endpoint.url`.
+    pub server: AuthorizationServer,
+    /// `sasl.oauthbearer.jwks.endpoint.refresh.ms`.
+    pub refresh: Duration,
+}
+
 /// What a listener wants of tokens.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct TokenConfig {
-    /// The file with the public keys of who signs them.
-    pub keys: PathBuf,
+    /// The public keys of who signs them.
+    pub keys: SigningKeys,
     /// What they have to say.
     pub rules: TokenRules,
 }
@@ -73,45 +93,27 @@ pub(crate) fn of_listener(
     })
 }
 
-struct Reading<'o, 'r, 'l, 'a>(&'o OfListener<'r, 'l, 'a>);
-
 impl Reading<'_, '_, '_, '_> {
-    /// The key under which a value is set for this mechanism alone.
-    fn of_mechanism(&self, key: &str) -> String {
-        format!("{}oauthbearer.{key}", self.0.prefix)
-    }
-
-    fn text(&self, key: &str) -> Option<&str> {
-        let own = self.0.current(&self.of_mechanism(key));
-        own.or_else(|| self.0.text(key))
-    }
-
-    fn named(&self, key: &str) -> String {
-        let own = self.of_mechanism(key);
-        match self.0.current(&own) {
-            Some(_) => own,
-            None => self.0.named(key),
-        }
-    }
-
-    fn keys(&self, errors: &mut Vec<ConfigError>) -> Option<PathBuf> {
+    fn keys(&self, errors: &mut Vec<ConfigError>) -> Option<SigningKeys> {
         let Some(url) = self.text(KEYS) else {
             let reason = format!("{KEYS} is missing: OAUTHBEARER needs the keys that sign tokens");
             errors.push(ConfigError::new(KEYS, None, reason).remedy(
-                "Set it to file:///PATH of a JSON Web Key Set of your authorization server",
+                "Set it to the URL of the JSON Web Key Set of your authorization server, or to file:///PATH of a copy",
             ));
             return None;
         };
         let path = url.strip_prefix("file://").or(url.strip_prefix("file:"));
         if let Some(path) = path.filter(|path| path.starts_with('/')) {
-            return Some(path.into());
+            return Some(SigningKeys::File(path.into()));
         }
-        let key = self.named(KEYS);
-        let error = ConfigError::new(&key, Some(url), "The keys are read from a file only");
-        errors.push(error.remedy(format!(
-            "Keep a copy of them in a file, which may change at any time, and set {key} to file:///PATH"
-        )));
-        None
+        let backoff = [
+            "sasl.oauthbearer.jwks.endpoint.retry.backoff.ms",
+            "sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms",
+        ];
+        Some(SigningKeys::Endpoint(KeysEndpoint {
+            server: self.server((KEYS, url), backoff, errors)?,
+            refresh: self.duration(REFRESH).unwrap_or_default(),
+        }))
     }
 
     /// As in Kafka, nobody forgets by accident to have something checked.

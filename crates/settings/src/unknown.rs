@@ -28,7 +28,7 @@ pub(crate) fn report(
         }
         return;
     }
-    // What providers are told is theirs.
+    // The parameters of providers are theirs.
     if key.starts_with("config.providers.") {
         return;
     }

@@ -1,4 +1,4 @@
-//! Nodes of a cluster in a simulated world.
+//! Nodes of a cluster in a simulation.
 
 use std::io;
 use std::path::Path;
@@ -9,12 +9,14 @@ use broker::Broker;
 use bytes::Bytes;
 use controller::{Controller, ControllerSettings};
 use coordination::{Memory, MemoryFaults};
+use environment::{Clock as _, Disk, Endpoint, Node, Output};
+use environment_sim::{
+    Crash, EnsembleModel, NodeSpec, ProcessId, SimListener, Simulation, SimulationSettings,
+};
 use node::{ControllerParts, NodeLogins};
 use partition_log::LogDirectory;
 use settings::{BrokerConfig, Properties};
 use types::{BrokerId, Uuid};
-use world::{Clock as _, Disk, Endpoint, Node, Output};
-use world_sim::{Crash, EnsembleModel, NodeSpec, ProcessId, SimListener, World, WorldSettings};
 
 use crate::clients::{Clients, Recorder};
 use crate::group_workload::{GroupSettings, GroupWorkload};
@@ -29,8 +31,8 @@ pub struct ClusterSettings {
     pub nodes: usize,
     /// Lines of `server.properties` for every node, after those that name and place it.
     pub properties: String,
-    /// The world.
-    pub world: WorldSettings,
+    /// The simulation.
+    pub simulation: SimulationSettings,
 }
 
 struct Member {
@@ -51,7 +53,7 @@ struct Member {
 /// A simulated cluster.
 pub struct Cluster {
     /// Where it runs.
-    pub world: World,
+    pub simulation: Simulation,
     members: Vec<Member>,
     bootstrap: Vec<Endpoint>,
     seen: Option<Arc<Seen>>,
@@ -176,10 +178,10 @@ impl Cluster {
     /// A cluster whose nodes do not run yet; so many of them, the first, vote.
     #[must_use]
     pub fn with_controllers(settings: &ClusterSettings, controllers: usize) -> Self {
-        let mut world = World::new(settings.world.clone());
+        let mut simulation = Simulation::new(settings.simulation.clone());
         let members = (0..settings.nodes)
             .map(|member| Member {
-                process: world.add_process(&host(member)),
+                process: simulation.add_process(&host(member)),
                 properties: properties(member, controllers, settings),
                 broker: None,
                 controller: None,
@@ -196,7 +198,7 @@ impl Cluster {
             })
             .collect();
         Self {
-            world,
+            simulation,
             members,
             bootstrap,
             seen: None,
@@ -207,7 +209,7 @@ impl Cluster {
     #[must_use]
     pub fn on_zookeeper(settings: &ClusterSettings, ensemble: EnsembleModel) -> Self {
         let mut cluster = Self::with_controllers(settings, 0);
-        cluster.world.add_ensemble(ensemble);
+        cluster.simulation.add_ensemble(ensemble);
         for (member, known) in cluster.members.iter_mut().enumerate() {
             let name = host(member);
             known.properties = format!(
@@ -227,7 +229,7 @@ impl Cluster {
     pub fn in_memory(settings: &ClusterSettings, controllers: usize, faults: MemoryFaults) -> Self {
         let mut cluster = Self::with_controllers(settings, controllers);
         let ids: Vec<_> = (0..controllers).map(controller_id).collect();
-        let stores = Memory::cluster(&ids, faults, settings.world.seed);
+        let stores = Memory::cluster(&ids, faults, settings.simulation.seed);
         for (number, member) in cluster.members.iter_mut().enumerate() {
             let voters = voters(101, controllers);
             member.properties = lines(number, "broker", &voters, "", settings);
@@ -242,7 +244,7 @@ impl Cluster {
     pub fn depose(&self) -> bool {
         let store = self.members.iter().find_map(|it| it.memory.as_ref());
         if let Some(store) = store {
-            store.depose(self.world.now());
+            store.depose(self.simulation.now());
         }
         store.is_some()
     }
@@ -361,17 +363,20 @@ impl Cluster {
                     .collect::<Vec<_>>()
                     .join("; ")
             })?;
-        let world_sim::Ports {
+        let environment_sim::Ports {
             clock,
             disk,
             entropy,
-        } = self.world.ports(process);
+        } = self.simulation.ports(process);
         let ports = node::Ports {
             disk: Arc::new(disk),
             entropy: Arc::new(entropy),
             now: clock.now(),
+            clock: Arc::new(clock),
+            key_servers: Arc::new(node::NoKeyServers),
         };
-        self.world.log_in_with(process, node::node_logins(&config));
+        self.simulation
+            .log_in_with(process, node::node_logins(&config));
         let sasl = config.sasl.clone();
         let own = self.controller_on_memory(member, &config, &ports)?;
         let listeners = broker_listeners(member, &config);
@@ -411,7 +416,7 @@ impl Cluster {
         self.members[member].broker = broker;
         self.members[member].controller = running;
         self.members[member].kept = assembled.kept;
-        self.world.start(process, nodes);
+        self.simulation.start(process, nodes);
         Ok(())
     }
 
@@ -422,18 +427,18 @@ impl Cluster {
         self.members[member].controller = None;
         self.members[member].kept.clear();
         self.leave_store(member);
-        self.world.crash(self.process(member), crash);
+        self.simulation.crash(self.process(member), crash);
     }
 
     fn leave_store(&self, member: usize) {
         if let Some(store) = &self.members[member].memory {
-            store.leave(self.world.now());
+            store.leave(self.simulation.now());
         }
     }
 
     /// Lets go of a node whose process ended by itself; says why it did.
     pub fn reap(&mut self, member: usize) -> Option<String> {
-        let reason = self.world.exited(self.process(member))?.to_owned();
+        let reason = self.simulation.exited(self.process(member))?.to_owned();
         let gone = &mut self.members[member];
         gone.broker.take()?;
         gone.controller = None;
@@ -453,10 +458,10 @@ impl Cluster {
         let process = self.process(member);
         let mut stopped = true;
         for node in (0..self.parts(member)).rev() {
-            self.world.stop(process, node);
+            self.simulation.stop(process, node);
             stopped &= self
-                .world
-                .run_until(limit, |world| world.has_stopped(process, node));
+                .simulation
+                .run_until(limit, |simulation| simulation.has_stopped(process, node));
         }
         self.crash(member, Crash::Process);
         stopped
@@ -472,7 +477,7 @@ impl Cluster {
         topic: &str,
         partition: i32,
     ) -> io::Result<Option<Bytes>> {
-        let disk = self.world.disk(self.process(member));
+        let disk = self.simulation.disk(self.process(member));
         let directory = Path::new(DATA).join(format!("{topic}-{partition}"));
         if !disk.exists(&directory) {
             return Ok(None);
@@ -492,7 +497,29 @@ impl Cluster {
     /// Clients log in as nodes do, where these have to.
     fn logins(&self) -> NodeLogins {
         let text = self.members.first().map(|member| &*member.properties);
-        let parsed = Properties::parse(text.unwrap_or_default()).unwrap_or_default();
+        Self::logins_by(text.unwrap_or_default())
+    }
+
+    /// Where clients can log in with a password, they are the user `client`.
+    fn logins_of_clients(&self) -> NodeLogins {
+        let text = self.members.first().map(|member| &*member.properties);
+        let text = text.unwrap_or_default();
+        if !text.contains("user_client=") {
+            return self.logins();
+        }
+        let brokers = "sasl.mechanism.inter.broker.protocol=";
+        let text = text
+            .replace("username=\"node\"", "username=\"client\"")
+            .replace(
+                &format!("{brokers}SCRAM-SHA-256"),
+                &format!("{brokers}PLAIN"),
+            );
+        Self::logins_by(&text)
+    }
+
+    /// The logins of a node with these settings.
+    fn logins_by(text: &str) -> NodeLogins {
+        let parsed = Properties::parse(text).unwrap_or_default();
         let config = BrokerConfig::from_properties(&parsed, "client").ok();
         config.map_or_else(NodeLogins::default, |(config, _)| {
             node::node_logins(&config)
@@ -501,10 +528,10 @@ impl Cluster {
 
     /// Adds a process with a workload, and starts it.
     pub fn start_workload(&mut self, settings: WorkloadSettings) -> Arc<Workload> {
-        let process = self.world.add_process("client");
+        let process = self.simulation.add_process("client");
         let logins = self.logins();
-        self.world.log_in_with(process, logins);
-        let random = self.world.random().fork(0x00c1_1e47);
+        self.simulation.log_in_with(process, logins);
+        let random = self.simulation.random().fork(0x00c1_1e47);
         let workload = Arc::new(Workload::new(settings, self.bootstrap.clone(), random));
         let node = NodeSpec {
             name: "workload",
@@ -512,14 +539,16 @@ impl Cluster {
             first: Vec::new(),
             listeners: Vec::new(),
         };
-        self.world.start(process, vec![node]);
+        self.simulation.start(process, vec![node]);
         workload
     }
 
     /// Adds a process with clients that write down their answers, and starts it.
     pub fn start_clients(&mut self, recorder: Recorder) -> (ProcessId, Arc<Clients>) {
-        let process = self.world.add_process("clients");
-        let random = self.world.random().fork(0x0c11_e575);
+        let process = self.simulation.add_process("clients");
+        let logins = self.logins_of_clients();
+        self.simulation.log_in_with(process, logins);
+        let random = self.simulation.random().fork(0x0c11_e575);
         let clients = Arc::new(Clients::new(self.members.len(), random, recorder));
         let node = NodeSpec {
             name: "all",
@@ -527,14 +556,16 @@ impl Cluster {
             first: Vec::new(),
             listeners: Vec::new(),
         };
-        self.world.start(process, vec![node]);
+        self.simulation.start(process, vec![node]);
         (process, clients)
     }
 
     /// Adds a process with consumers of one group, and starts it.
     pub fn start_group(&mut self, settings: GroupSettings) -> Arc<GroupWorkload> {
-        let process = self.world.add_process("consumers");
-        let random = self.world.random().fork(0x06e0_00b5);
+        let process = self.simulation.add_process("consumers");
+        let logins = self.logins_of_clients();
+        self.simulation.log_in_with(process, logins);
+        let random = self.simulation.random().fork(0x06e0_00b5);
         let consumers = Arc::new(GroupWorkload::new(settings, self.bootstrap.clone(), random));
         let node = NodeSpec {
             name: "consumers",
@@ -542,7 +573,7 @@ impl Cluster {
             first: Vec::new(),
             listeners: Vec::new(),
         };
-        self.world.start(process, vec![node]);
+        self.simulation.start(process, vec![node]);
         consumers
     }
 }

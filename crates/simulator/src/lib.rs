@@ -1,6 +1,6 @@
 //! Whole clusters in one thread from one seed, and the promises they are held to.
 //!
-//! A [`Cluster`] runs the real `Broker` and `Controller` in a simulated world; a [`Workload`] produces and consumes as
+//! A [`Cluster`] runs the real `Broker` and `Controller` in a simulation; a [`Workload`] produces and consumes as
 //! clients do, and remembers the answers; the [`checkers`] compare that with what can be read in the end.
 
 mod branches;

@@ -5,10 +5,10 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use bytes::Bytes;
 use codec::Frame;
+use environment::{ConnectionInfo, Event, Node, Output, Reply, RequestId};
 use protocol::messages::api_versions::ApiVersionsRequest;
 use protocol::{ApiKey, decode_request_header, decode_response, encode_response};
 use types::Now;
-use world::{ConnectionInfo, Event, Node, Output, Reply, RequestId};
 
 /// The highest versions that nodes of Kafka 4.0 have, where this release has higher ones.
 const HIGHEST: [(ApiKey, i16); 5] = [

@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use bytes::Bytes;
+use environment::{ConnectionInfo, ConnectionRates, Event, Node, Output, Reply, RequestId};
 use protocol::{Request, decode_request, decode_request_header};
 use types::Now;
-use world::{ConnectionInfo, Event, Node, Output, Reply, RequestId};
 
 /// One request that a node handled.
 #[derive(Clone, Debug)]
@@ -24,6 +24,7 @@ pub type ConnectionLimits = (usize, usize, BTreeMap<String, usize>);
 pub struct Seen {
     handled: Mutex<Vec<Handled>>,
     limits: Mutex<BTreeMap<(usize, &'static str), ConnectionLimits>>,
+    rates: Mutex<BTreeMap<(usize, &'static str), ConnectionRates>>,
 }
 
 fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
@@ -50,6 +51,14 @@ impl Seen {
     }
 }
 
+impl Seen {
+    /// The rates of new connections that a node of a member gave its driver last.
+    #[must_use]
+    pub fn connection_rates(&self, member: usize, node: &'static str) -> Option<ConnectionRates> {
+        lock(&self.rates).get(&(member, node)).cloned()
+    }
+}
+
 /// A node that is watched.
 pub(crate) struct Watched {
     pub(crate) member: usize,
@@ -61,6 +70,9 @@ pub(crate) struct Watched {
 impl Watched {
     fn look_through(&self, out: &[Output]) {
         for output in out {
+            if let Output::LimitConnectionRates(rates) = output {
+                lock(&self.seen.rates).insert((self.member, self.name), rates.clone());
+            }
             if let Output::LimitConnections {
                 total,
                 per_ip,

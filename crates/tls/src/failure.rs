@@ -15,6 +15,17 @@ pub(crate) fn why_unusable(is_version_1: bool, error: &Error) -> String {
     }
 }
 
+/// Whether the other end hung up instead of answering.
+fn is_hang_up(error: &io::Error) -> bool {
+    matches!(
+        error.kind(),
+        io::ErrorKind::UnexpectedEof
+            | io::ErrorKind::ConnectionReset
+            | io::ErrorKind::ConnectionAborted
+            | io::ErrorKind::BrokenPipe
+    )
+}
+
 /// Whether a certificate was refused because of its version.
 fn is_version_1(cause: &Error) -> bool {
     matches!(cause, Error::InvalidCertificate(CertificateError::Other(_)))
@@ -31,16 +42,25 @@ pub fn is_refusal(error: &io::Error) -> bool {
     matches!(cause(error), Some(Error::AlertReceived(_)))
 }
 
+/// Whether a server did not let a client in because of its certificate, or because it has none.
+#[must_use]
+pub fn is_untrusted_client(error: &io::Error) -> bool {
+    matches!(
+        cause(error),
+        Some(Error::InvalidCertificate(_) | Error::NoCertificatesPresented)
+    )
+}
+
 /// For the log of a server whose client did not come in.
 #[must_use]
 pub fn why_client_failed(error: &io::Error) -> String {
     let Some(cause) = cause(error) else {
-        return match error.kind() {
-            io::ErrorKind::UnexpectedEof => {
+        return match is_hang_up(error) {
+            true => {
                 "the client ended the connection. It may not trust the certificate of this listener"
                     .to_owned()
             }
-            _ => error.to_string(),
+            false => error.to_string(),
         };
     };
     let advice = match cause {
@@ -48,7 +68,7 @@ pub fn why_client_failed(error: &io::Error) -> String {
             return format!("the certificate of the client cannot be used: {VERSION_1}");
         }
         Error::InvalidMessage(_) => {
-            "the client does not speak TLS. Set security.protocol=SSL in its settings"
+            "the client does not speak TLS. Set security.protocol in its settings to SSL, or to SASL_SSL where it logs in"
         }
         Error::AlertReceived(AlertDescription::CertificateExpired) => {
             "the certificate of this listener has expired. Replace it"
@@ -85,11 +105,11 @@ pub fn why_client_failed(error: &io::Error) -> String {
 #[must_use]
 pub fn why_server_failed(error: &io::Error) -> String {
     let Some(cause) = cause(error) else {
-        return match error.kind() {
-            io::ErrorKind::UnexpectedEof => {
-                "the server ended the connection. Check that its listener has TLS".to_owned()
-            }
-            _ => error.to_string(),
+        return match is_hang_up(error) {
+            true => "the server ended the connection. Its listener may not have TLS: then set security.protocol to PLAINTEXT or \
+                     SASL_PLAINTEXT"
+                .to_owned(),
+            false => error.to_string(),
         };
     };
     let advice = match cause {

@@ -9,7 +9,7 @@ mod suites;
 mod verify;
 
 pub use client::{ClientTls, client_config};
-pub use failure::{is_refusal, why_client_failed, why_server_failed};
+pub use failure::{is_refusal, is_untrusted_client, why_client_failed, why_server_failed};
 pub use names::{expires_at, subject};
 pub use rustls;
 pub use server::{ServerTls, server_config};

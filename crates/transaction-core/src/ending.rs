@@ -32,7 +32,7 @@ pub struct Marker {
 pub enum MarkerOutcome {
     /// It is written, or there is nothing that it could end.
     Written,
-    /// The leader could not write it: again later, to whoever leads then.
+    /// The leader could not write it: again later, to the broker that leads then.
     Repeat,
 }
 

@@ -48,7 +48,7 @@ impl fmt::Debug for TransactionalId {
     }
 }
 
-/// A producer id and its epoch: a newer epoch fences whoever has an older one.
+/// A producer id and its epoch: a newer epoch fences a producer that has an older one.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Producer {
     /// The producer id.

@@ -35,7 +35,7 @@ pub struct Transactions {
     next_expiration_check: Instant,
 }
 
-/// For whoever drives the state.
+/// For the code that drives the state.
 impl Transactions {
     /// No transactional ids. New producer ids come from `ids`.
     #[must_use]
@@ -95,7 +95,7 @@ impl Transactions {
 
 /// Requests.
 impl Transactions {
-    /// A producer begins: it gets an epoch that fences whoever had the transactional id before.
+    /// A producer begins: it gets an epoch that fences the producer that had the transactional id before.
     pub fn init_producer(
         &mut self,
         ticket: Ticket,
@@ -371,7 +371,7 @@ impl Transactions {
     }
 
     /// Goes on with the first request that waited. Leaders of several partitions may have asked for the same transaction: these are
-    /// one decision, as two would not see each other before they are written. Whoever wants something else asks again.
+    /// one decision, as two would not see each other before they are written. A producer that wants something else asks again.
     fn resume(&mut self, id: &TransactionalId, step: &mut Step<'_, Self>) {
         let mut waiting = self.parked.take(id).into_iter();
         let mut add = match waiting.next() {

@@ -1,4 +1,4 @@
-//! Epochs: numbers that only rise, and fence whoever holds an older one.
+//! Epochs: numbers that only rise, and fence a node that holds an older one.
 
 macro_rules! epoch {
     ($(#[$doc:meta])* $name:ident($inner:ty)) => {

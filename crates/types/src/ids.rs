@@ -62,6 +62,20 @@ impl Uuid {
         Self(value.to_be_bytes())
     }
 
+    /// An id of random bytes that Kafka has not reserved.
+    #[must_use]
+    pub fn random(mut fill: impl FnMut(&mut [u8; 16])) -> Self {
+        loop {
+            let mut id = [0; 16];
+            fill(&mut id);
+            let id = Self(id);
+            // A dash at the start would look like an option on a command line.
+            if !id.is_reserved() && !id.to_string().starts_with('-') {
+                return id;
+            }
+        }
+    }
+
     /// Whether Kafka gives the id a meaning of its own (the first hundred values), so that nothing may be named by it.
     #[must_use]
     pub fn is_reserved(self) -> bool {

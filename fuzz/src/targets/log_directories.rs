@@ -6,6 +6,8 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, OnceLock};
 
 use bytes::Bytes;
+use environment::{Disk, Job as _, OpenMode};
+use environment_sim::{SimDisk, SimEntropy};
 use partition_log::{
     ClusterIdentity, FileCache, FlushScope, LeaderBatch, LogConfig, LogDirectory, LogError,
     PartitionLog, ReadRequest,
@@ -15,8 +17,6 @@ use types::{
     BrokerEpoch, BrokerId, Instant, LeaderEpoch, Now, Offset, PartitionIndex, ProducerEpoch,
     ProducerId, Timestamp, TopicId, TopicName, TopicPartition,
 };
-use world::{Disk, Job as _, OpenMode};
-use world_sim::{SimDisk, SimEntropy};
 
 use super::Target;
 use crate::damage::{Random, damage};
@@ -73,7 +73,7 @@ fn open(disk: &SimDisk) -> Result<(LogDirectory, PartitionLog), LogError> {
         cluster_id: Some("cluster".to_owned()),
         node_id: BrokerId(1),
     };
-    let entropy = SimEntropy::new(world_sim::Random::new(1));
+    let entropy = SimEntropy::new(environment_sim::Random::new(1));
     let directory = LogDirectory::open(files, &entropy, Path::new(ROOT), &identity)?;
     let config = LogConfig {
         segment_bytes: 1500,

@@ -4,7 +4,7 @@ use std::sync::OnceLock;
 
 use bytes::Bytes;
 use coordination::{Tree, survey};
-use world::{Stat, Write};
+use environment::{Stat, Write};
 
 use super::Target;
 use crate::damage::{Random, damage};

@@ -147,10 +147,14 @@ pub(super) fn document(versions: &[String], suites: &[Suite]) -> String {
     }
     let theirs = tally(suites, |suite| suite.kafka.as_ref());
     let mine = tally(suites, |suite| suite.ours.as_ref());
-    let _ = writeln!(
-        text,
-        "| all checks | {theirs} | {mine} | |\n\n| check | Kafka | Highwater |\n|---|---|---|"
-    );
+    let _ = writeln!(text, "| all checks | {theirs} | {mine} | |\n");
+    text.push_str(&checks(suites));
+    text
+}
+
+/// How each check ended on both sides.
+pub(super) fn checks(suites: &[Suite]) -> String {
+    let mut text = "| check | Kafka | Highwater |\n|---|---|---|\n".to_owned();
     for suite in suites {
         let mut names: Vec<&str> = suite
             .kafka()

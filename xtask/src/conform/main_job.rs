@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use conformance::brokers::{Kind, released};
 use conformance::checks::Clients;
+use conformance::cluster::Security;
 use conformance::goal::Verdict;
 use conformance::mission::Store;
 use conformance::{main_job, tools, write_report};
@@ -12,15 +13,15 @@ use conformance::{main_job, tools, write_report};
 use super::today;
 
 const USAGE: &str =
-    "usage: cargo xtask conformance main-job [--store quorum|zookeeper] [--only-kafka] [--seconds N] [--rate BYTES_PER_SECOND]
+    "usage: cargo xtask conformance main-job [--store quorum|zookeeper] [--secure] [--only-kafka] [--seconds N] [--rate BYTES_PER_SECOND]
 without a rate it measures the fastest one and offers half of it";
 
 /// Where ours is written down, how it was asked for, and what is hurt beside the brokers.
 fn reported(store: Store) -> (&'static str, &'static str, &'static str) {
     match store {
-        Store::Quorum => ("main-job.md", "", ""),
+        Store::Quorum => ("main-job", "", ""),
         Store::Zookeeper => (
-            "main-job-zookeeper.md",
+            "main-job-zookeeper",
             " --store zookeeper",
             ", as are the servers of the ZooKeeper ensemble of three that keeps them",
         ),
@@ -30,6 +31,7 @@ fn reported(store: Store) -> (&'static str, &'static str, &'static str) {
 /// Runs it. Against Highwater it writes a report.
 pub(super) fn run(arguments: &[String]) -> Result<(), String> {
     let (mut ours, mut store, mut seconds, mut rate) = (true, Store::Quorum, 300, None);
+    let mut security = Security::Plaintext;
     let mut words = arguments.iter();
     while let Some(word) = words.next() {
         if word == "--store" {
@@ -43,6 +45,7 @@ pub(super) fn run(arguments: &[String]) -> Result<(), String> {
         let mut number = || words.next().and_then(|word| word.parse().ok()).ok_or(USAGE);
         match word.as_str() {
             "--only-kafka" => ours = false,
+            "--secure" => security = Security::SaslSsl,
             "--seconds" => seconds = number()?,
             "--rate" => rate = Some(number()?),
             _ => return Err(USAGE.to_owned()),
@@ -60,7 +63,7 @@ pub(super) fn run(arguments: &[String]) -> Result<(), String> {
         }
     };
     let time = Duration::from_secs(seconds);
-    let goals = main_job::run((&kind, store), &clients, time, rate)?;
+    let goals = main_job::run((&kind, store), security, &clients, time, rate)?;
     let (document, option, too) = reported(store);
     let mut text = format!(
         "# The main job over faults\n\nWritten by `cargo xtask conformance main-job{option}`: franz-go, idempotent and with acks=all, streams \
@@ -78,7 +81,7 @@ pub(super) fn run(arguments: &[String]) -> Result<(), String> {
         );
     }
     if ours {
-        write_report(document, &text)?;
+        write_report(&format!("{document}{}.md", security.suffix()), &text)?;
     }
     match goals
         .iter()

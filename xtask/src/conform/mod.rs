@@ -9,6 +9,7 @@ mod mission;
 mod package;
 mod permissions;
 mod programs;
+mod quotas;
 mod riders;
 mod transfers;
 mod upgrade;
@@ -60,6 +61,7 @@ fn run_special(name: &str, rest: &[String]) -> Option<Result<(), String>> {
         "package" => package::run(rest),
         "permissions" => permissions::run(rest),
         "programs" => programs::run(rest),
+        "quotas" => quotas::run(rest),
         "released" => released(rest),
         "riders" => riders::run(rest),
         "takeover" => zookeeper::takeover(rest),
@@ -108,6 +110,9 @@ pub(crate) fn run(arguments: &[String]) -> Result<(), String> {
     }
     if choice.suites.is_empty() && choice.ours && choice.kafka {
         write(&clients.versions(), &suites, choice.nodes)?;
+    }
+    if !choice.suites.is_empty() {
+        println!("{}", compare::checks(&suites));
     }
     println!(
         "Kafka: {}",

@@ -1,5 +1,7 @@
 //! `cargo xtask conformance upgrade`: clusters of an earlier release that are upgraded while they run.
 
+use std::cell::LazyCell;
+
 use conformance::brokers::highwater;
 use conformance::checks::Clients;
 use conformance::cluster::Layout;
@@ -9,7 +11,8 @@ use crate::steps::Steps;
 
 /// The first release.
 const FIRST: &str = "fa2b89d";
-const USAGE: &str = "usage: cargo xtask conformance upgrade [--from COMMIT | --from BINARY] [combined | separate | zookeeper …]";
+const USAGE: &str = "usage: cargo xtask conformance upgrade [--from COMMIT | --from BINARY] \
+                     [combined | separate | zookeeper | transactions …]";
 
 type NewLayout = fn() -> Layout;
 
@@ -20,22 +23,31 @@ const LAYOUTS: [(&str, NewLayout); 3] = [
     ("zookeeper", || Layout::in_zookeeper(3, 1)),
 ];
 
+/// The check of transactions, which needs one cluster.
+const TRANSACTIONS: &str = "transactions";
+
 /// Builds the earlier release, and upgrades a cluster of each layout.
 pub(super) fn run(arguments: &[String]) -> Result<(), String> {
     let (commit, names) = match arguments {
         [option, commit, names @ ..] if option == "--from" => (commit.as_str(), names),
         names => (FIRST, names),
     };
-    let is_known = |name: &String| LAYOUTS.iter().any(|(known, _)| known == name);
+    let is_known =
+        |name: &String| name == TRANSACTIONS || LAYOUTS.iter().any(|(known, _)| known == name);
     if !names.iter().all(is_known) {
         return Err(USAGE.to_owned());
     }
     let earlier = upgrade::binary_of(commit)?;
     let today = highwater()?;
-    let clients = Clients::find();
+    // The check of transactions needs none.
+    let clients = LazyCell::new(Clients::find);
     let mut steps = Steps::new();
+    let is_wanted = |name: &str| names.is_empty() || names.iter().any(|wanted| wanted == name);
+    if is_wanted(TRANSACTIONS) {
+        steps.extend(upgrade::transactions::run(&earlier, &today)?);
+    }
     for (name, layout) in LAYOUTS {
-        if names.is_empty() || names.iter().any(|wanted| wanted == name) {
+        if is_wanted(name) {
             println!("{name}:");
             steps.extend(upgrade::run(&earlier, &today, &layout(), &clients)?);
         }

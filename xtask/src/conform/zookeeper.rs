@@ -38,12 +38,18 @@ pub(super) fn run(arguments: &[String]) -> Result<(), String> {
 
 /// A stopped Kafka 3.9 becomes a cluster of ours.
 pub(super) fn takeover(arguments: &[String]) -> Result<(), String> {
-    if !arguments.is_empty() {
-        return Err("usage: cargo xtask conformance takeover".to_owned());
-    }
     let kafka = kafka_3().map_err(|missing| missing.to_string())?;
-    let kcat = kcat().map_err(|missing| missing.to_string())?;
-    tell("takeover", &takeover::run(&highwater()?, &kafka, &kcat)?)
+    let (ours, mut outcomes) = (highwater()?, Vec::new());
+    match arguments {
+        [] => {
+            let kcat = kcat().map_err(|missing| missing.to_string())?;
+            outcomes.extend(takeover::run(&ours, &kafka, &kcat)?);
+        }
+        [word] if word == "clients" => {}
+        _ => return Err("usage: cargo xtask conformance takeover [clients]".to_owned()),
+    }
+    outcomes.extend(takeover::run_with_clients(&ours, &kafka)?);
+    tell("takeover", &outcomes)
 }
 
 fn tell(what: &str, outcomes: &[Outcome]) -> Result<(), String> {

@@ -14,7 +14,9 @@ pub(super) const TABLE: Table = Table {
         },
         Line {
             command: "cargo xtask mutants",
-            read: Read::LastLine("every planted bug is found in a minute, and nothing without one"),
+            read: Read::LastLine(
+                "every planted bug is found within 400 histories, and nothing without one",
+            ),
         },
         Line {
             command: "cargo xtask fuzz --seconds 20",

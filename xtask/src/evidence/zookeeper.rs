@@ -15,7 +15,7 @@ pub(super) const TABLE: Table = Table {
         },
         Line {
             command: "cargo xtask conformance takeover",
-            read: Read::Goals(8),
+            read: Read::Goals(12),
         },
         Line {
             command: "cargo xtask conformance mission --store zookeeper",

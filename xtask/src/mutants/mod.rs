@@ -3,6 +3,7 @@
 //! The production source knows nothing of them: they are replacements of text ([`table`]), made in a copy below the target
 //! folder. Each is switched on by a variable of the environment of the one simulator that is built there.
 
+mod permissions;
 mod table;
 mod transactions;
 
@@ -15,22 +16,29 @@ use std::time::{Instant, SystemTime};
 use conformance::{root, target};
 
 use crate::steps::git;
+use permissions::PERMISSIONS;
 use table::{MUTANTS, Mutant};
 use transactions::TRANSACTIONS;
 
 const SWITCH: &str = "HIGHWATER_MUTANT";
-/// Seconds of simulation for each.
-const SECONDS: &str = "60";
+/// Histories for each: most bugs are found within ten, and the two that hide best need about 200.
+const HISTORIES: &str = "400";
+/// Histories of the code as it is.
+const HISTORIES_WITHOUT: &str = "50";
+/// However slow the machine is: a bug counts as missed by histories, not by time.
+const MINUTES: &str = "600";
 /// The first edition of plans with retention and compaction, and the first that draws what all other bugs need: its histories are
 /// shorter.
 const WHOLE_EDITION: &str = "11";
 const SHORT_EDITION: &str = "6";
 /// The first edition of plans with transactions.
 const TRANSACTIONS_EDITION: &str = "12";
+/// The first edition of plans with permissions.
+const PERMISSIONS_EDITION: &str = "13";
 
 /// All bugs, with their numbers.
 fn all() -> impl Iterator<Item = (usize, &'static Mutant)> {
-    (1..).zip(MUTANTS.iter().chain(TRANSACTIONS))
+    (1..).zip(MUTANTS.iter().chain(TRANSACTIONS).chain(PERMISSIONS))
 }
 
 /// Plants, builds and hunts; with numbers or words, only the bugs of these numbers or with these words in their names.
@@ -49,7 +57,13 @@ pub(crate) fn run(only: &[String]) -> Result<(), String> {
     let mut survivors = Vec::new();
     println!("| bug | found by | histories | seconds |\n|---|---|---|---|");
     if only.is_empty() {
-        let (found, line) = hunt(&simulator, 0, "none: the code as it is", WHOLE_EDITION)?;
+        let none = "none: the code as it is";
+        let (found, line) = hunt(
+            &simulator,
+            (0, none),
+            PERMISSIONS_EDITION,
+            HISTORIES_WITHOUT,
+        )?;
         println!("{line}");
         if found {
             return Err(
@@ -61,7 +75,8 @@ pub(crate) fn run(only: &[String]) -> Result<(), String> {
         if !is_wanted(number, mutant) {
             continue;
         }
-        let (found, line) = hunt(&simulator, number, mutant.name, edition(mutant))?;
+        let bug = (number, mutant.name);
+        let (found, line) = hunt(&simulator, bug, edition(mutant), HISTORIES)?;
         println!("{line}");
         if !found {
             survivors.push(mutant.name);
@@ -76,8 +91,12 @@ pub(crate) fn run(only: &[String]) -> Result<(), String> {
 
 /// The edition of plans that finds a bug soonest.
 fn edition(mutant: &Mutant) -> &'static str {
-    if TRANSACTIONS.iter().any(|it| it.name == mutant.name) {
+    let is_in = |table: &[Mutant]| table.iter().any(|it| it.name == mutant.name);
+    if is_in(TRANSACTIONS) {
         return TRANSACTIONS_EDITION;
+    }
+    if is_in(PERMISSIONS) {
+        return PERMISSIONS_EDITION;
     }
     let is_of = |edit: &table::Edit| {
         let file = edit.file;
@@ -156,7 +175,7 @@ fn plant(tree: &Path) -> Result<(), String> {
     match edits.keys().next() {
         None => Ok(()),
         Some(path) => Err(format!(
-            "{path} is not there: mend xtask/src/mutants/table.rs"
+            "{path} is not there: correct xtask/src/mutants/table.rs"
         )),
     }
 }
@@ -194,7 +213,7 @@ fn with_bugs(
                 }
                 _ => {
                     return Err(format!(
-                        "{path} has {times} times {:?}: mend xtask/src/mutants/table.rs",
+                        "{path} has {times} times {:?}: correct xtask/src/mutants/table.rs",
                         edit.find
                     ));
                 }
@@ -210,15 +229,8 @@ fn build(tree: &Path) -> Result<PathBuf, String> {
     let built = Command::new(env!("CARGO"))
         .current_dir(tree)
         .env("CARGO_TARGET_DIR", tree.join("target"))
-        .args([
-            "build",
-            "--quiet",
-            "--locked",
-            "--package",
-            "highwater-simulator",
-            "--bin",
-            "sim",
-        ])
+        .args(["build", "--quiet", "--locked"])
+        .args(conformance::build::as_in_tests("sim"))
         .stdin(Stdio::null())
         .output()
         .map_err(|error| format!("cargo: {error}"))?;
@@ -233,16 +245,18 @@ fn build(tree: &Path) -> Result<PathBuf, String> {
 /// Runs histories until one breaks a promise; whether one did, and a line for the table.
 fn hunt(
     simulator: &Path,
-    number: usize,
-    name: &str,
+    (number, name): (usize, &str),
     edition: &str,
+    histories: &str,
 ) -> Result<(bool, String), String> {
     let began = Instant::now();
     let output = Command::new(simulator)
         .env(SWITCH, number.to_string())
         .args([
-            "--seconds",
-            SECONDS,
+            "--minutes",
+            MINUTES,
+            "--histories",
+            histories,
             "--from",
             "1",
             "--broken",
@@ -269,24 +283,34 @@ fn hunt(
     Ok((broken.is_some(), line))
 }
 
+/// Whether every text that a bug replaces is still in its file, once.
+pub(crate) fn check() -> Result<(), String> {
+    let mut texts: BTreeMap<&str, String> = BTreeMap::new();
+    for (number, mutant) in all() {
+        for edit in mutant.edits {
+            if !edit.replace.contains("MUTATED") {
+                return Err(format!("nothing switches on {:?}", mutant.name));
+            }
+            let path = root().join("crates").join(edit.file);
+            let text = match texts.remove(edit.file) {
+                Some(text) => text,
+                None => fs::read_to_string(&path)
+                    .map_err(|error| format!("{}: {error}", path.display()))?,
+            };
+            let made = with_bugs(edit.file, text.into_bytes(), &[(number, edit)])?;
+            texts.insert(edit.file, made);
+        }
+    }
+    Ok(())
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
 
     #[test]
     fn every_bug_finds_its_place() {
-        let mut texts: BTreeMap<&str, String> = BTreeMap::new();
-        for (number, mutant) in all() {
-            for edit in mutant.edits {
-                assert!(edit.replace.contains("MUTATED"), "{}", mutant.name);
-                let path = root().join("crates").join(edit.file);
-                let text = texts
-                    .remove(edit.file)
-                    .unwrap_or_else(|| fs::read_to_string(&path).expect("a file of the tree"));
-                let made = with_bugs(edit.file, text.into_bytes(), &[(number, edit)]);
-                texts.insert(edit.file, made.expect("once"));
-            }
-        }
+        assert_eq!(check(), Ok(()));
         assert!(all().count() >= 20);
     }
 }

@@ -162,7 +162,7 @@ pub(super) const MUTANTS: &[Mutant] = &[
         edits: &[edit(
             FOLLOWER,
             "return NextStep::Truncate(offset);",
-            "return NextStep::Truncate(if MUTATED { self.marks.high_watermark } else { offset });",
+            "return NextStep::Truncate(if MUTATED { self.offsets.high_watermark } else { offset });",
         )],
     },
     Mutant {
@@ -216,16 +216,16 @@ pub(super) const MUTANTS: &[Mutant] = &[
         name: "acks=all answers when the leader has written",
         edits: &[edit(
             ACKS,
-            "AppendTerms::Committed => self.marks.high_watermark >= until,",
-            "AppendTerms::Committed => MUTATED || self.marks.high_watermark >= until,",
+            "AppendTerms::Committed => self.offsets.high_watermark >= until,",
+            "AppendTerms::Committed => MUTATED || self.offsets.high_watermark >= until,",
         )],
     },
     Mutant {
         name: "consumers see what is not committed",
         edits: &[edit(
             REPLICA,
-            "Isolation::ReadUncommitted => self.marks.high_watermark,",
-            "Isolation::ReadUncommitted => if MUTATED { self.counted_end() } else { self.marks.high_watermark },",
+            "Isolation::ReadUncommitted => self.offsets.high_watermark,",
+            "Isolation::ReadUncommitted => if MUTATED { self.counted_end() } else { self.offsets.high_watermark },",
         )],
     },
     Mutant {
@@ -270,7 +270,7 @@ pub(super) const MUTANTS: &[Mutant] = &[
     Mutant {
         name: "what is not flushed counts as flushed",
         edits: &[edit(
-            "replica-core/src/marks.rs",
+            "replica-core/src/offsets.rs",
             "Durability::Flushed => self.flushed_end.max(self.log_start),",
             "Durability::Flushed => if MUTATED { self.log_end } else { self.flushed_end.max(self.log_start) },",
         )],
@@ -339,8 +339,8 @@ pub(super) const MUTANTS: &[Mutant] = &[
         name: "a new leader tells an end that may go back",
         edits: &[edit(
             REPLICA,
-            ".is_some_and(|leader| self.marks.high_watermark >= leader.epoch_start())",
-            ".is_some_and(|leader| MUTATED || self.marks.high_watermark >= leader.epoch_start())",
+            ".is_some_and(|leader| self.offsets.high_watermark >= leader.epoch_start())",
+            ".is_some_and(|leader| MUTATED || self.offsets.high_watermark >= leader.epoch_start())",
         )],
     },
     Mutant {
@@ -430,6 +430,14 @@ pub(super) const MUTANTS: &[Mutant] = &[
             FILTER,
             "map.get(key).is_none_or(|newest| record.offset >= newest);",
             "map.get(key).is_none_or(|newest| record.offset >= newest && !(MUTATED && record.offset == newest));",
+        )],
+    },
+    Mutant {
+        name: "compaction deletes the first and last batch of a leader epoch",
+        edits: &[edit(
+            FILTER,
+            "self.borders_an_epoch(header)",
+            "(!MUTATED && self.borders_an_epoch(header))",
         )],
     },
     Mutant {

@@ -4,14 +4,15 @@ use super::table::{Mutant, edit};
 
 const OFFSETS: &str = "group-core/src/offsets/transactions.rs";
 const GROUPS: &str = "group-core/src/groups.rs";
+const COORDINATOR: &str = "transaction-core/src/transactions.rs";
 
 pub(super) const TRANSACTIONS: &[Mutant] = &[
     Mutant {
         name: "an open transaction hides nothing from readers of committed records",
         edits: &[edit(
             "replica-core/src/replica.rs",
-            "first_unstable.map_or(self.marks.high_watermark, |first| {",
-            "first_unstable.filter(|_| !MUTATED).map_or(self.marks.high_watermark, |first| {",
+            "first_unstable.map_or(self.offsets.high_watermark, |first| {",
+            "first_unstable.filter(|_| !MUTATED).map_or(self.offsets.high_watermark, |first| {",
         )],
     },
     Mutant {
@@ -61,5 +62,28 @@ pub(super) const TRANSACTIONS: &[Mutant] = &[
             "self.offsets.hold(producer, record, false);",
             "if !MUTATED { self.offsets.hold(producer, record, false); }",
         )],
+    },
+    Mutant {
+        name: "the index of aborted transactions is not flushed with the log",
+        edits: &[edit(
+            "partition-log/src/flush.rs",
+            "if segment.has_unflushed_aborted {",
+            "if segment.has_unflushed_aborted && !MUTATED {",
+        )],
+    },
+    Mutant {
+        name: "a coordinator takes the requests of a producer that was fenced",
+        edits: &[
+            edit(
+                COORDINATOR,
+                "} else if known.producer.epoch != asked.epoch {",
+                "} else if known.producer.epoch != asked.epoch && !MUTATED {",
+            ),
+            edit(
+                COORDINATOR,
+                "if asked.epoch != current.epoch && !(is_repeated && known.state.has_ended()) {",
+                "if !MUTATED && asked.epoch != current.epoch && !(is_repeated && known.state.has_ended()) {",
+            ),
+        ],
     },
 ];

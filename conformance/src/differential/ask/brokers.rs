@@ -1,4 +1,4 @@
-//! Requests about brokers: their directories, the quorum, what has settings, access rules and logins.
+//! Requests about brokers: their directories, the quorum, what has settings, and logins.
 
 use kafka_protocol::messages::ApiKey;
 
@@ -19,12 +19,6 @@ pub(crate) enum BrokerAsk {
     Feature(&'static str, i16),
     /// Lists what has settings, by kinds as the protocol numbers them; without any, all kinds.
     Resources(Vec<i8>),
-    /// Lists access rules.
-    Rules,
-    /// Adds an access rule.
-    AddRule,
-    /// Removes access rules.
-    RemoveRules,
     /// Names a mechanism to log in with.
     Mechanism(&'static str),
     /// Sends what a mechanism asks for.
@@ -46,9 +40,6 @@ impl BrokerAsk {
             Self::Unregister(_) => ApiKey::UnregisterBroker,
             Self::Feature(..) => ApiKey::UpdateFeatures,
             Self::Resources(_) => ApiKey::ListConfigResources,
-            Self::Rules => ApiKey::DescribeAcls,
-            Self::AddRule => ApiKey::CreateAcls,
-            Self::RemoveRules => ApiKey::DeleteAcls,
             Self::Mechanism(_) => ApiKey::SaslHandshake,
             Self::Login => ApiKey::SaslAuthenticate,
             Self::ConsumerMember => ApiKey::ConsumerGroupHeartbeat,

@@ -2,11 +2,17 @@
 
 mod brokers;
 mod groups;
+mod security;
+mod transactions;
+
+use std::collections::BTreeSet;
 
 use kafka_protocol::messages::ApiKey;
 
 pub(crate) use brokers::BrokerAsk;
 pub(crate) use groups::{GroupAsk, Join, Who};
+pub(crate) use security::{Acl, Credential, Entity, Name, Quota, SecurityAsk};
+pub(crate) use transactions::{By, TransactionAsk};
 
 use super::batch::BatchShape;
 
@@ -248,6 +254,10 @@ pub(crate) enum Ask {
     Group(GroupAsk),
     /// About brokers.
     Broker(BrokerAsk),
+    /// About users.
+    Security(SecurityAsk),
+    /// Of transactional producers and about transactions.
+    Transaction(TransactionAsk),
 }
 
 impl Ask {
@@ -277,12 +287,17 @@ impl Ask {
             Self::Elect { .. } => ApiKey::ElectLeaders,
             Self::Group(ask) => ask.key(),
             Self::Broker(ask) => ask.key(),
+            Self::Security(ask) => ask.key(),
+            Self::Transaction(ask) => ask.key(),
         }
     }
 
     /// Whether it changes what other brokers and later requests see only after a while.
     #[must_use]
     pub(crate) fn changes_metadata(&self) -> bool {
+        if let Self::Security(ask) = self {
+            return ask.changes();
+        }
         matches!(
             self,
             Self::CreateTopic { .. }
@@ -295,12 +310,14 @@ impl Ask {
         )
     }
 
-    /// Whether it looks for the record with the newest time.
+    /// Whether it looks for the record with the newest time in one of these partitions.
     #[must_use]
-    pub(crate) fn wants_newest(&self) -> bool {
+    pub(crate) fn wants_newest_of(&self, places: &BTreeSet<Place>) -> bool {
         const NEWEST: When = When::Special(-3);
         match self {
-            Self::ListOffsets { of, .. } => of.iter().any(|(_, when)| *when == NEWEST),
+            Self::ListOffsets { of, .. } => of
+                .iter()
+                .any(|(place, when)| *when == NEWEST && places.contains(place)),
             _ => false,
         }
     }
@@ -308,7 +325,16 @@ impl Ask {
     /// Whether it changes what followers copy.
     #[must_use]
     pub(crate) fn changes_records(&self) -> bool {
-        matches!(self, Self::Produce { .. } | Self::DeleteRecords(_))
+        match self {
+            Self::Transaction(ask) => ask.changes_records(),
+            _ => matches!(self, Self::Produce { .. } | Self::DeleteRecords(_)),
+        }
+    }
+
+    /// Whether a transaction may end after the answer.
+    #[must_use]
+    pub(crate) fn ends_transaction(&self) -> bool {
+        matches!(self, Self::Transaction(ask) if ask.ends())
     }
 
     /// Whether it changes settings of brokers, which other sequences would notice.
@@ -395,6 +421,14 @@ impl Step {
         }
     }
 
+    /// The key of the request, unless it is several.
+    pub(crate) fn key(&self) -> Option<ApiKey> {
+        match self {
+            Self::Send { ask, .. } | Self::Damaged { ask, .. } => Some(ask.key()),
+            Self::Join(_) | Self::Compact(_) => None,
+        }
+    }
+
     /// Whether it is sent before the answer to `before` is read.
     pub(crate) fn goes_with(&self, before: &Self) -> bool {
         let connection = |step: &Self| match step {
@@ -406,6 +440,19 @@ impl Step {
 }
 
 impl Damage {
+    /// The version of the answer to a request that was sent in `version`; none if its messages are not known.
+    pub(crate) fn version(self, key: ApiKey, version: i16) -> Option<i16> {
+        let Self::Version(named) = self else {
+            return Some(version);
+        };
+        let known = key.valid_versions();
+        match (known.min..=known.max).contains(&named) {
+            true => Some(named),
+            // The answer says in its oldest version which ones there are.
+            false => (key == ApiKey::ApiVersions).then_some(0),
+        }
+    }
+
     /// Damages a frame, which begins with the header: key, version, correlation id, client id.
     pub(crate) fn apply(self, frame: &mut Vec<u8>) {
         const VERSION: std::ops::Range<usize> = 2..4;

@@ -6,7 +6,7 @@ use crate::differential::ask::BrokerAsk;
 /// What has settings, as the protocol numbers it: topics, brokers, their loggers, client metrics, groups, and nothing.
 const KINDS: [i8; 6] = [2, 4, 8, 16, 32, 99];
 
-/// None of them changes anything: there are no access rules here, and no such directory or broker.
+/// None of them changes anything: there is no such directory, broker or login.
 pub(super) fn ask(random: &mut Random) -> BrokerAsk {
     match random.below(16) {
         0..5 => BrokerAsk::Directories((!random.percent(20)).then(|| places(random))),
@@ -21,9 +21,7 @@ pub(super) fn ask(random: &mut Random) -> BrokerAsk {
             BrokerAsk::Feature(feature, level)
         }
         9 | 10 => BrokerAsk::Resources((0..random.below(3)).map(|_| random.one(&KINDS)).collect()),
-        11 => BrokerAsk::Rules,
-        12 => random.one(&[BrokerAsk::AddRule, BrokerAsk::RemoveRules]),
-        13 => BrokerAsk::Mechanism(random.one(&["PLAIN", "SCRAM-SHA-512", "GSSAPI"])),
+        11..14 => BrokerAsk::Mechanism(random.one(&["PLAIN", "SCRAM-SHA-512", "GSSAPI"])),
         14 => BrokerAsk::Login,
         _ => random.one(&[BrokerAsk::ConsumerMember, BrokerAsk::ShareMember]),
     }

@@ -41,7 +41,8 @@ pub(super) fn join(random: &mut Random) -> Join {
         sync_version: random.version(0, 5),
         protocols: random.mostly(&PROTOCOLS, &[&["sticky"]]).to_vec(),
         session_timeout_ms: match expires {
-            true => 1000,
+            // The least that a coordinator takes: on a busy machine, a member needs some of it to join.
+            true => 6000,
             false => random.mostly(&[600_000], &[10, 1 << 30]),
         },
         expires,

@@ -3,13 +3,15 @@
 mod admin;
 mod brokers;
 mod groups;
+mod security;
 mod several;
+mod transactions;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use kafka_protocol::messages::ApiKey;
 
-use super::ask::{Ask, Damage, Part, Place, Sequence, Session, Step, Wanted, When};
+use super::ask::{Ask, Damage, Part, Place, Sequence, Session, Step, TransactionAsk, Wanted, When};
 use super::batch::{BatchShape, Codec, Flaw, LIBRARIES, RecordShape};
 use super::known::{INVALID_TOPIC, MISSING_TOPIC, NAMELESS_TOPIC, TOPICS};
 use super::random::Random;
@@ -33,17 +35,40 @@ pub(crate) fn sequence(seed: u64, several: bool) -> Vec<Step> {
             0..6 => steps.push(Step::Join(groups::join(&mut random))),
             6..11 => steps.push(damaged(&mut random)),
             11..14 => steps.extend(at_once(&mut random, several)),
+            14..17 => steps.extend(transaction(&mut random)),
+            17..20 => {
+                let (version, ask) = transactions::ask(&mut random);
+                steps.push(of_transaction(&mut random, version, ask));
+            }
             _ => {
                 let ask = any(&mut random);
                 steps.push(send(&mut random, several, ask));
             }
         }
     }
+    keep_session_versions(&mut steps);
     // It takes as long as many requests.
     if random.percent(10) {
         steps.push(Step::Compact(random.next()));
     }
     steps
+}
+
+/// A client and a broker agree on one version, so a fetch session never changes its own.
+fn keep_session_versions(steps: &mut [Step]) {
+    let mut versions: BTreeMap<u8, i16> = BTreeMap::new();
+    for step in steps {
+        if let Step::Send {
+            client,
+            version,
+            ask: Ask::Fetch { session, .. },
+            ..
+        } = step
+            && *session != Session::None
+        {
+            *version = *versions.entry(*client).or_insert(*version);
+        }
+    }
 }
 
 /// The keys of all requests that sequences have.
@@ -66,6 +91,23 @@ fn spread(random: &mut Random, several: bool, ask: Ask) -> Ask {
     match several {
         true => several::spread(random, ask),
         false => ask,
+    }
+}
+
+/// The requests of one client in a transaction.
+fn transaction(random: &mut Random) -> Vec<Step> {
+    let asks = transactions::transaction(random).into_iter();
+    asks.map(|(version, ask)| of_transaction(random, version, ask))
+        .collect()
+}
+
+fn of_transaction(random: &mut Random, version: i16, ask: TransactionAsk) -> Step {
+    Step::Send {
+        client: 0,
+        broker: random.below(6),
+        at_once: false,
+        version,
+        ask: Ask::Transaction(ask),
     }
 }
 
@@ -118,11 +160,12 @@ fn at_once(random: &mut Random, several: bool) -> Vec<Step> {
 
 /// A request that changes nothing, with something wrong in its frame.
 fn damaged(random: &mut Random) -> Step {
-    let ask = match random.below(6) {
+    let ask = match random.below(7) {
         0 => list_offsets(random),
         1 => epoch_end(random),
         2 => Ask::DescribeProducers(places(random)),
         3 => Ask::Group(groups::question(random)),
+        4 => Ask::Transaction(TransactionAsk::Describe(vec![0, 1])),
         _ => admin::question(random),
     };
     let version = version(random, ask.key());
@@ -167,9 +210,10 @@ fn any(random: &mut Random) -> Ask {
             producer: u8::try_from(random.below(2)).unwrap_or(0),
             again: random.percent(50),
         },
-        15 => match random.below(3) {
+        15 => match random.below(7) {
             0 => Ask::DescribeProducers(places(random)),
             1 => epoch_end(random),
+            2..5 => Ask::Security(security::ask(random)),
             _ => Ask::Broker(brokers::ask(random)),
         },
         16 | 17 => Ask::Group(groups::ask(random)),
@@ -341,6 +385,26 @@ mod tests {
     fn a_seed_is_one_sequence() {
         assert_eq!(sequence(7, false), sequence(7, false));
         assert_ne!(sequence(7, false), sequence(8, false));
+    }
+
+    #[test]
+    fn a_fetch_session_keeps_its_version() {
+        for seed in 0..100 {
+            let mut versions: BTreeMap<u8, BTreeSet<i16>> = BTreeMap::new();
+            for step in sequence(seed, false) {
+                if let Step::Send {
+                    client,
+                    version,
+                    ask: Ask::Fetch { session, .. },
+                    ..
+                } = step
+                    && session != Session::None
+                {
+                    versions.entry(client).or_default().insert(version);
+                }
+            }
+            assert!(versions.values().all(|of| of.len() == 1), "seed {seed}");
+        }
     }
 
     #[test]

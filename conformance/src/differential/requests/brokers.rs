@@ -4,30 +4,20 @@ use bytes::Bytes;
 use kafka_protocol::messages::alter_replica_log_dirs_request::{
     AlterReplicaLogDir, AlterReplicaLogDirTopic,
 };
-use kafka_protocol::messages::create_acls_request::AclCreation;
-use kafka_protocol::messages::delete_acls_request::DeleteAclsFilter;
 use kafka_protocol::messages::describe_log_dirs_request::DescribableLogDirTopic;
 use kafka_protocol::messages::describe_quorum_request::{PartitionData, TopicData};
 use kafka_protocol::messages::update_features_request::FeatureUpdateKey;
 use kafka_protocol::messages::{
-    AlterReplicaLogDirsRequest, ConsumerGroupHeartbeatRequest, CreateAclsRequest,
-    DeleteAclsRequest, DescribeAclsRequest, DescribeLogDirsRequest, DescribeQuorumRequest, GroupId,
-    ListConfigResourcesRequest, RequestKind, SaslAuthenticateRequest, SaslHandshakeRequest,
-    ShareGroupHeartbeatRequest, TopicName, UnregisterBrokerRequest, UpdateFeaturesRequest,
+    AlterReplicaLogDirsRequest, ConsumerGroupHeartbeatRequest, DescribeLogDirsRequest,
+    DescribeQuorumRequest, GroupId, ListConfigResourcesRequest, RequestKind,
+    SaslAuthenticateRequest, SaslHandshakeRequest, ShareGroupHeartbeatRequest, TopicName,
+    UnregisterBrokerRequest, UpdateFeaturesRequest,
 };
 use kafka_protocol::protocol::StrBytes;
 
 use super::by_topic;
 use crate::differential::ask::{BrokerAsk, Place};
 use crate::differential::known::Known;
-
-/// Any kind, operation or permission in a filter of access rules.
-const ANY: i8 = 1;
-/// A rule about topics, for a literal name, that allows to read.
-const TOPIC: i8 = 2;
-const LITERAL: i8 = 3;
-const READ: i8 = 3;
-const ALLOW: i8 = 3;
 
 pub(super) fn request(ask: &BrokerAsk, version: i16, known: &Known) -> RequestKind {
     match ask {
@@ -86,7 +76,6 @@ pub(super) fn request(ask: &BrokerAsk, version: i16, known: &Known) -> RequestKi
                 ListConfigResourcesRequest::default().with_resource_types(kinds),
             )
         }
-        BrokerAsk::Rules | BrokerAsk::AddRule | BrokerAsk::RemoveRules => rules(ask),
         BrokerAsk::Mechanism(mechanism) => RequestKind::SaslHandshake(
             SaslHandshakeRequest::default().with_mechanism(StrBytes::from_static_str(mechanism)),
         ),
@@ -121,36 +110,4 @@ fn member(ask: &BrokerAsk, known: &Known) -> RequestKind {
 
 fn partitions(places: &[Place]) -> Vec<i32> {
     places.iter().map(|place| place.partition).collect()
-}
-
-fn rules(ask: &BrokerAsk) -> RequestKind {
-    let all = StrBytes::from_static_str("*");
-    match ask {
-        BrokerAsk::AddRule => {
-            let rule = AclCreation::default()
-                .with_resource_type(TOPIC)
-                .with_resource_name(all.clone())
-                .with_resource_pattern_type(LITERAL)
-                .with_principal(StrBytes::from_static_str("User:*"))
-                .with_host(all)
-                .with_operation(READ)
-                .with_permission_type(ALLOW);
-            RequestKind::CreateAcls(CreateAclsRequest::default().with_creations(vec![rule]))
-        }
-        BrokerAsk::RemoveRules => {
-            let filter = DeleteAclsFilter::default()
-                .with_resource_type_filter(ANY)
-                .with_pattern_type_filter(ANY)
-                .with_operation(ANY)
-                .with_permission_type(ANY);
-            RequestKind::DeleteAcls(DeleteAclsRequest::default().with_filters(vec![filter]))
-        }
-        _ => RequestKind::DescribeAcls(
-            DescribeAclsRequest::default()
-                .with_resource_type_filter(ANY)
-                .with_pattern_type_filter(ANY)
-                .with_operation(ANY)
-                .with_permission_type(ANY),
-        ),
-    }
 }

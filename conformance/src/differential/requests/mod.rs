@@ -3,8 +3,10 @@
 mod brokers;
 mod groups;
 mod records;
+mod security;
 mod settings;
 mod topics;
+mod transactions;
 
 use std::collections::BTreeMap;
 
@@ -18,8 +20,8 @@ use crate::Failure;
 
 pub(super) use groups::{join, sync};
 
-/// Longest wait of a request, in milliseconds.
-const TIMEOUT_MS: i32 = 10_000;
+/// Longest wait of a request, in milliseconds: longer than a busy machine stops a broker.
+const TIMEOUT_MS: i32 = 50_000;
 
 /// The bytes of a request behind its length.
 ///
@@ -91,6 +93,8 @@ pub(crate) fn request(
         Ask::Replace { of, only_check } => settings::replace(of, *only_check, known),
         Ask::Group(ask) => groups::request(ask, version, known),
         Ask::Broker(ask) => brokers::request(ask, version, known),
+        Ask::Security(ask) => security::request(ask, known),
+        Ask::Transaction(ask) => transactions::request(ask, version, known),
     })
 }
 

@@ -6,7 +6,7 @@ use base64ct::{Base64UrlUnpadded, Encoding as _};
 use ring::signature::{self, RsaParameters, RsaPublicKeyComponents, UnparsedPublicKey};
 use serde_json::Value;
 
-/// The keys, as they were last told.
+/// The keys, as they were last received.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct KeySet(Vec<Key>);
 
@@ -57,6 +57,14 @@ impl KeySet {
             )),
             false => Ok(Self(keys)),
         }
+    }
+
+    /// Whether a token names a key that is not among these: who signs tokens may have new ones.
+    #[must_use]
+    pub fn lacks_key_of(&self, token: &str) -> bool {
+        let header = token.split('.').next().and_then(super::token::json);
+        let id = header.as_ref().and_then(|it| it.get("kid")?.as_str());
+        id.is_some_and(|id| self.0.iter().all(|key| key.id.as_deref() != Some(id)))
     }
 
     /// Whether one of the keys has signed a message by an algorithm.

@@ -8,7 +8,7 @@ use types::Principal;
 use crate::exchange::{Proven, Refusal, Step, Users};
 
 pub use keys::{KeySet, KeySetError};
-pub use token::{Bearer, TokenRules};
+pub use token::{Bearer, TokenRules, token_expiry};
 
 /// The answer to a token that is not accepted. The client has to acknowledge it before the exchange ends.
 const INVALID: &str = "{\"status\":\"invalid_token\"}";
@@ -25,6 +25,7 @@ impl OauthServer {
             return Step::Refused(Refusal {
                 reported: Some(INVALID.to_owned()),
                 why,
+                user: None,
             });
         }
         let Some((act_as, token)) = read(message) else {
@@ -38,11 +39,14 @@ impl OauthServer {
                     until: Some(bearer.expires),
                 },
             ),
-            Ok(bearer) => Step::Refused(Refusal::open(&format!(
-                "Authentication failed: Client requested an authorization id ({act_as}) \
-                 that is different from the token's principal name ({})",
-                bearer.name
-            ))),
+            Ok(bearer) => {
+                let refusal = Refusal::open(&format!(
+                    "Authentication failed: Client requested an authorization id ({act_as}) \
+                     that is different from the token's principal name ({})",
+                    bearer.name
+                ));
+                Step::Refused(refusal.of(&bearer.name))
+            }
             Err(why) => {
                 self.refused = Some(format!("its token is not valid: {why}"));
                 Step::Continue(INVALID.as_bytes().to_vec())

@@ -54,6 +54,13 @@ fn a_token_is_accepted_if_a_known_key_signed_it_and_it_says_what_it_has_to() {
     let server = Server::new();
     let keys = KeySet::parse(server.keys().as_bytes()).expect("a set of keys");
     let check = |token: &str| rules().check(token, &keys, NOW);
+    let other = server.token(r#"{"alg":"ES256","kid":"two"}"#, CLAIMS);
+    assert!(keys.lacks_key_of(&other));
+    assert!(!keys.lacks_key_of(&server.token(HEADER, CLAIMS)) && !keys.lacks_key_of(""));
+    assert_eq!(
+        crate::token_expiry(&other),
+        Some(Timestamp(1_700_000_060_000))
+    );
     let bearer = Bearer {
         name: "alice".to_owned(),
         expires: Timestamp(1_700_000_060_000),
@@ -111,6 +118,10 @@ fn a_token_that_no_known_key_signed_is_never_accepted() {
 struct OneToken;
 
 impl Users for OneToken {
+    fn delegation_token(&self, _: Hash, _: &str) -> Option<crate::DelegationToken> {
+        None
+    }
+
     fn has_password(&self, _: &str, _: &str) -> bool {
         false
     }

@@ -30,9 +30,17 @@ pub struct Bearer {
     pub expires: Timestamp,
 }
 
-fn json(part: &str) -> Option<Value> {
+pub(super) fn json(part: &str) -> Option<Value> {
     let bytes = Base64UrlUnpadded::decode_vec(part).ok()?;
     serde_json::from_slice(&bytes).ok()
+}
+
+/// When a token ends, by its own words: for who uses it, not for who is to trust it.
+#[must_use]
+pub fn token_expiry(token: &str) -> Option<Timestamp> {
+    let seconds = json(token.split('.').nth(1)?)?.get("exp")?.as_f64()?;
+    let seconds = Duration::try_from_secs_f64(seconds).ok()?;
+    i64::try_from(seconds.as_millis()).ok().map(Timestamp)
 }
 
 impl TokenRules {

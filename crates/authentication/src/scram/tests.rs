@@ -3,7 +3,8 @@
 use std::num::NonZeroU32;
 
 use super::*;
-use crate::{Attempt, Credentials, Exchange, Mechanism, Secret, Step, Users};
+use crate::{Attempt, Credentials, DelegationToken, Exchange, Mechanism, Secret, Step, Users};
+use types::Timestamp;
 
 /// The only user and its keys.
 struct One(&'static str, Hash, ScramKeys);
@@ -15,6 +16,15 @@ impl Users for One {
 
     fn scram(&self, hash: Hash, user: &str) -> Option<ScramKeys> {
         (user == self.0 && hash == self.1).then(|| self.2.clone())
+    }
+
+    fn delegation_token(&self, hash: Hash, id: &str) -> Option<DelegationToken> {
+        let expires = Timestamp(7);
+        (id == "token" && hash == self.1).then(|| DelegationToken {
+            keys: self.2.clone(),
+            owner: "alice".to_owned(),
+            expires,
+        })
     }
 
     fn bearer(&self, _: &str) -> Result<crate::Bearer, String> {
@@ -116,6 +126,36 @@ fn who_knows_the_password_comes_in_and_nobody_else() {
         let unknown = with("bob", "secret").expect_err("unknown");
         assert!(unknown.contains("no credentials"), "{unknown}");
     }
+}
+
+#[test]
+fn a_delegation_token_lets_its_owner_in_until_it_expires() {
+    let users = one("bob", Hash::Sha512, "secret");
+    let log_in = |user: &str, is_token: bool| {
+        let credentials = credentials(user, "secret", Hash::Sha512);
+        let mut client = Attempt::new(
+            &Credentials {
+                is_token,
+                ..credentials
+            },
+            "client".to_owned(),
+        );
+        let mut server = Exchange::new(client.mechanism(), "server".to_owned());
+        let Step::Continue(answer) = server.next(&client.first(), &users) else {
+            return None;
+        };
+        let last = client.next(&answer).expect("trusted").expect("a proof");
+        match server.next(&last, &users) {
+            Step::Done(_, proven) => Some(proven),
+            other => panic!("{other:?}"),
+        }
+    };
+    let proven = log_in("token", true).expect("let in");
+    assert_eq!(proven.principal.to_string(), "User:alice");
+    assert!(proven.principal.token_authenticated);
+    assert_eq!(proven.until, Some(Timestamp(7)));
+    assert_eq!(log_in("token", false), None, "a token is no user");
+    assert_eq!(log_in("bob", true), None, "a user is no token");
 }
 
 #[test]

@@ -10,6 +10,7 @@ use group_core::{
     CommittedOffset, Generation, GroupMetadata, GroupRecord, GroupSettings, Groups, InstanceId,
     MemberId, MemberMetadata,
 };
+use metadata::internal_topics::CONSUMER_OFFSETS;
 use protocol::Message;
 use protocol::records::group::group_metadata::{
     GroupMetadataKey, GroupMetadataValue, MemberMetadata as WireMember,
@@ -47,7 +48,7 @@ pub(super) fn new(config: &BrokerConfig) -> Groups {
 }
 
 impl Stored for Groups {
-    const TOPIC: &'static str = "__consumer_offsets";
+    const TOPIC: &'static str = CONSUMER_OFFSETS;
     const CONTENT: &'static str = "consumer groups";
 
     fn storage(config: &BrokerConfig) -> Storage {

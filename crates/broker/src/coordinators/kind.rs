@@ -4,11 +4,11 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use coordinator_core::{Answers, Coordinator, Step, Ticket};
+use environment::{Output, Reply, RequestId};
 use log_state::Verification;
 use metadata::{Delta, Image, Removal};
 use protocol::Message;
 use types::{LeaderEpoch, Now, Offset, PartitionIndex, TopicName};
-use world::{Output, Reply, RequestId};
 
 use super::loading::{Loading, PAUSE};
 use super::log::PartitionWriter;

@@ -52,9 +52,9 @@ impl<S: Stored> Loading<S> {
         partition: &Arc<HostedPartition>,
     ) -> Result<bool, String> {
         if self.next.is_none() {
-            let marks = partition.lock().replica.marks();
-            self.next = Some(marks.log_start);
-            self.end = marks.log_end;
+            let offsets = partition.lock().replica.offsets();
+            self.next = Some(offsets.log_start);
+            self.end = offsets.log_end;
         }
         let offset = self.next.unwrap_or_default();
         if offset >= self.end {

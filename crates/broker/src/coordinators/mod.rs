@@ -19,6 +19,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use codec::{DecodeError, EncodeError};
 use coordinator_core::{Shard, Step};
+use environment::Output;
 use group_core::Groups;
 use metadata::{Delta, Image};
 use records::Compression;
@@ -26,7 +27,6 @@ use replica_core::AckOutcome;
 use settings::BrokerConfig;
 use transaction_core::Transactions;
 use types::{Instant, Offset, TopicName};
-use world::Output;
 
 use crate::producer_ids::ProducerIds;
 use replicas::context::Context;
@@ -36,11 +36,6 @@ use replicas::shared::Shared;
 use replicas::sync::{AtomicU64, Ordering};
 
 pub(crate) use kind::{Kind, Leadership, NotServed, partition_of};
-
-/// The topic that groups are kept in.
-pub(crate) const OFFSETS_TOPIC: &str = Groups::TOPIC;
-/// The topic that transactions are kept in.
-pub(crate) const TRANSACTIONS_TOPIC: &str = "__transaction_state";
 
 /// A state that is kept in an internal topic, with the form of its records there.
 pub(crate) trait Stored: Shard {

@@ -6,6 +6,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use codec::{DecodeError, EncodeError, Reader, Text};
 use metadata::Image;
+use metadata::internal_topics::TRANSACTION_STATE;
 use protocol::Message;
 use protocol::records::transaction::transaction_log::{
     PartitionsSchema, TransactionLogKey, TransactionLogValue,
@@ -19,7 +20,7 @@ use transaction_core::{
 };
 use types::{PartitionIndex, ProducerEpoch, ProducerId, Timestamp, TopicName, TopicPartition};
 
-use super::{Storage, Stored, TRANSACTIONS_TOPIC};
+use super::{Storage, Stored};
 
 /// How long an answer waits for its record to be committed.
 const COMMIT_TIMEOUT: Duration = Duration::from_secs(5);
@@ -37,7 +38,7 @@ pub(super) fn new(config: &BrokerConfig, ids: Box<dyn ProducerIds>) -> Transacti
 }
 
 impl Stored for Transactions {
-    const TOPIC: &'static str = TRANSACTIONS_TOPIC;
+    const TOPIC: &'static str = TRANSACTION_STATE;
     const CONTENT: &'static str = "transactions";
 
     fn storage(config: &BrokerConfig) -> Storage {

@@ -2,10 +2,10 @@
 
 use authorizer_core::AclFilter;
 use codec::Text;
+use environment::Reply;
 use protocol::ErrorCode;
 use protocol::messages::describe_acls::response::{AclDescription, DescribeAclsResource};
 use protocol::messages::describe_acls::{DescribeAclsRequest, DescribeAclsResponse};
-use world::Reply;
 
 use crate::access::{Operation, Resource};
 use crate::broker::Broker;

@@ -1,14 +1,15 @@
 //! AddOffsetsToTxn: a producer will commit offsets of a group in its transaction. Their partition becomes part of it.
 
+use environment::Reply;
+use metadata::internal_topics::CONSUMER_OFFSETS;
 use protocol::ErrorCode;
 use protocol::messages::add_offsets_to_txn::{AddOffsetsToTxnRequest, AddOffsetsToTxnResponse};
 use transaction_core::{AddPartitions, TransactionVersion};
 use types::{TopicName, TopicPartition};
-use world::Reply;
 
 use super::transactions::{Answer, known_to, may_commit_offsets, outcome_of, producer};
 use crate::broker::Broker;
-use crate::coordinators::{OFFSETS_TOPIC, partition_of};
+use crate::coordinators::partition_of;
 use crate::request::Request;
 use replicas::context::Context;
 
@@ -27,7 +28,7 @@ pub(crate) fn add_offsets_to_txn(
         return request.reply(&failed(version, error));
     }
     let image = broker.shared.image.load();
-    let offsets = request.topics(&image).internal(OFFSETS_TOPIC);
+    let offsets = request.topics(&image).internal(CONSUMER_OFFSETS);
     let error = match offsets {
         _ if body.transactional_id.is_empty() => ErrorCode::InvalidRequest,
         // A client that has read with a group has looked for its coordinator, which creates the topic.
@@ -41,7 +42,7 @@ pub(crate) fn add_offsets_to_txn(
         id: (&*body.transactional_id).into(),
         producer: producer(body.producer_id, body.producer_epoch),
         partitions: vec![TopicPartition {
-            topic: TopicName::trusted(OFFSETS_TOPIC),
+            topic: TopicName::trusted(CONSUMER_OFFSETS),
             partition: partition_of(&body.group_id, offsets.partition_count()),
         }],
         // Newer clients name no group here: the group's coordinator adds the partition.

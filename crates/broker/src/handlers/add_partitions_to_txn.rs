@@ -2,6 +2,7 @@
 //! Since version 4 partition leaders ask, each for the producers that write to it.
 
 use codec::Text;
+use environment::Reply;
 use metadata::Image;
 use protocol::ErrorCode;
 use protocol::messages::add_partitions_to_txn::{
@@ -11,7 +12,6 @@ use protocol::messages::add_partitions_to_txn::{
 };
 use transaction_core::{AddPartitions, TransactionVersion, VerifyPartitions};
 use types::{PartitionIndex, TopicName, TopicPartition};
-use world::Reply;
 
 use super::groups::Parts;
 use super::transactions::{Answer, known_to, outcome_of, partition, producer};

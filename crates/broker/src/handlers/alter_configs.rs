@@ -6,12 +6,12 @@ use std::collections::BTreeMap;
 
 use bytes::Bytes;
 use codec::{Frame, Text};
+use environment::Reply;
 use protocol::messages::alter_configs::AlterConfigsRequest;
 use protocol::messages::incremental_alter_configs::IncrementalAlterConfigsRequest;
 use protocol::messages::{alter_configs, incremental_alter_configs};
 use protocol::{ApiKey, ErrorCode, Request as WireRequest, decode_response, encode_request};
 use settings::broker_setting;
-use world::Reply;
 
 use crate::access::{self, Operation};
 use crate::broker::Broker;
@@ -136,7 +136,7 @@ fn thread_step(broker: &Broker, kind: i8, name: &Text, values: &[(Text, Text)]) 
 /// The controller's answer with the resources that were refused here.
 pub(crate) fn complete(to: ReturnAddress, answer: Bytes, refused: &Refused) -> Reply {
     match to.api {
-        _ if refused.is_empty() => Reply::Now(Frame::from(answer)),
+        _ if refused.is_empty() => to.pass_on(Frame::from(answer)),
         ApiKey::AlterConfigs => completed::<AlterConfigsRequest>(to, answer, refused),
         _ => completed::<IncrementalAlterConfigsRequest>(to, answer, refused),
     }

@@ -4,6 +4,7 @@
 use std::path::Path;
 
 use codec::Text;
+use environment::Reply;
 use partition_log::LogDirectory;
 use protocol::ErrorCode;
 use protocol::messages::alter_replica_log_dirs::{
@@ -11,7 +12,6 @@ use protocol::messages::alter_replica_log_dirs::{
     AlterReplicaLogDirsResponse,
 };
 use types::PartitionIndex;
-use world::Reply;
 
 use crate::access::{Operation, Resource, own_topic};
 use crate::broker::Broker;
@@ -94,7 +94,7 @@ fn place(broker: &Broker, topic: &Text, index: i32, path: &str) -> ErrorCode {
         }
         Some(hosted) if hosted.directory == named => ErrorCode::None,
         Some(hosted) => {
-            // The answer has no room for a reason.
+            // The answer has no space for a reason.
             tracing::warn!(
                 partition = %hosted.name, to = %path.display(),
                 "moving a replica between log directories of one broker is not supported: reassign it to another broker, request \

@@ -1,11 +1,11 @@
 //! ApiVersions: what is served, from the one table that dispatch uses too (KIP-35, KIP-511, KIP-584).
 
 use codec::Text;
+use environment::Reply;
 use protocol::ErrorCode;
 use protocol::messages::api_versions::{
     ApiVersion, ApiVersionsRequest, ApiVersionsResponse, FinalizedFeatureKey, SupportedFeatureKey,
 };
-use world::Reply;
 
 use crate::broker::Broker;
 use crate::lifecycle::controller_features;

@@ -4,6 +4,7 @@ use std::cell::OnceCell;
 use std::collections::BTreeSet;
 
 use codec::Text;
+use environment::Reply;
 use metadata::{Config, ConfigResource, ConfigResourceType, Image};
 use protocol::ErrorCode;
 use protocol::messages::describe_configs::{
@@ -15,7 +16,6 @@ use protocol::messages::list_config_resources::{
 };
 use settings::{Described, Kind, Source};
 use types::{PartitionIndex, TopicName, TopicPartition};
-use world::Reply;
 
 use crate::access::{Access, Operation, Resource, Topics, own_topic};
 use crate::broker::Broker;

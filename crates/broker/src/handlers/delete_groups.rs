@@ -1,11 +1,11 @@
 //! DeleteGroups: empty groups go, with their offsets.
 
+use environment::Reply;
 use group_core::Answer;
 use protocol::ErrorCode;
 use protocol::messages::delete_groups::{
     DeletableGroupResult, DeleteGroupsRequest, DeleteGroupsResponse,
 };
-use world::Reply;
 
 use super::groups::{Parts, outcome_of};
 use crate::access::{Operation, Resource};

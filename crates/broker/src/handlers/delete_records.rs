@@ -1,9 +1,11 @@
-//! DeleteRecords: raises the log start (KIP-107), and answers when no in-sync replica has records below: whoever leads next has
+//! DeleteRecords: raises the log start (KIP-107), and answers when no in-sync replica has records below: the broker that leads next has
 //! none either.
 
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
+use environment::{Output, Reply};
+use metadata::internal_topics::WRITTEN_BY_BROKERS;
 use protocol::ErrorCode;
 use protocol::messages::delete_records::{
     DeleteRecordsPartition, DeleteRecordsPartitionResult, DeleteRecordsRequest,
@@ -11,16 +13,14 @@ use protocol::messages::delete_records::{
 };
 use replica_core::{AckOutcome, AppendTerms, Consequences, Role};
 use types::{Now, Offset, PartitionIndex, TopicId};
-use world::{Output, Reply};
 
-use super::metadata::INTERNAL_TOPICS;
 use crate::access::Operation;
 use crate::broker::Broker;
 use crate::error_map;
 use crate::request::Request;
 use replicas::context::Context;
 use replicas::deadlines::Due;
-use replicas::partitions::{Hosted, HostedPartition, ReadFailure};
+use replicas::partitions::{HostedPartition, PartitionState, ReadFailure};
 use replicas::waiting::{Pending, PendingDelete, Slot, Waiter};
 
 /// Stands for the high watermark.
@@ -49,7 +49,7 @@ pub(crate) fn delete_records(
             };
             let result = match known {
                 Err(error) => Err(error),
-                Ok(_) if INTERNAL_TOPICS.contains(&&*topic.name) => {
+                Ok(_) if WRITTEN_BY_BROKERS.contains(&&*topic.name) => {
                     Err(ErrorCode::InvalidTopicException)
                 }
                 Ok(known) => {
@@ -107,7 +107,7 @@ fn delete_in(
                 Waiter::Delete(pending.clone(), slot)
             });
             let waits = outcome == AckOutcome::Waiting;
-            (hosted.replica.marks().log_start, waits)
+            (hosted.replica.offsets().log_start, waits)
         });
         (started, Consequences::default())
     });
@@ -160,21 +160,21 @@ fn places(body: &DeleteRecordsRequest) -> DeleteRecordsResponse {
 }
 
 /// Deletes here; says below which offset.
-fn delete_below(hosted: &mut Hosted, now: Now, offset: i64) -> Result<Offset, ReadFailure> {
+fn delete_below(hosted: &mut PartitionState, now: Now, offset: i64) -> Result<Offset, ReadFailure> {
     if !matches!(hosted.replica.role(), Role::Leader(_)) {
         return Err(ReadFailure::NotLeader);
     }
-    let marks = hosted.replica.marks();
+    let offsets = hosted.replica.offsets();
     let below = if offset == TO_HIGH_WATERMARK {
-        marks.high_watermark
+        offsets.high_watermark
     } else {
         Offset(offset)
     };
-    if below < Offset::ZERO || below > marks.high_watermark {
-        let log_start = marks.log_start;
+    if below < Offset::ZERO || below > offsets.high_watermark {
+        let log_start = offsets.log_start;
         return Err(ReadFailure::OutOfRange { log_start });
     }
-    if below > marks.log_start {
+    if below > offsets.log_start {
         hosted
             .log
             .advance_log_start(below, now)

@@ -1,11 +1,11 @@
 //! DescribeCluster: the brokers, or none of the controllers (which answer for themselves) (KIP-700, KIP-919, KIP-1073).
 
 use codec::Text;
+use environment::Reply;
 use protocol::ErrorCode;
 use protocol::messages::describe_cluster::{
     DescribeClusterBroker, DescribeClusterRequest, DescribeClusterResponse,
 };
-use world::Reply;
 
 use super::operations;
 use crate::broker::Broker;

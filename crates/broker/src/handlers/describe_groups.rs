@@ -1,11 +1,11 @@
 //! DescribeGroups: groups with their members.
 
 use codec::Text;
+use environment::Reply;
 use protocol::ErrorCode;
 use protocol::messages::describe_groups::{
     DescribeGroupsRequest, DescribeGroupsResponse, DescribedGroup, DescribedGroupMember,
 };
-use world::Reply;
 
 use super::groups::instance_text;
 use crate::access::{Operation, Resource};

@@ -1,15 +1,15 @@
-//! DescribeLogDirs: what lies where, and how much room is left (KIP-113, KIP-827).
+//! DescribeLogDirs: what lies where, and how much space is left (KIP-113, KIP-827).
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use codec::Text;
+use environment::Reply;
 use protocol::ErrorCode;
 use protocol::messages::describe_log_dirs::{
     DescribeLogDirsPartition, DescribeLogDirsRequest, DescribeLogDirsResponse,
     DescribeLogDirsResult, DescribeLogDirsTopic,
 };
 use replica_core::Role;
-use world::Reply;
 
 use crate::access::{Operation, Resource};
 use crate::broker::Broker;
@@ -93,10 +93,12 @@ fn sizes_by_directory(
             continue;
         }
         let state = hosted.lock();
-        let marks = state.replica.marks();
+        let offsets = state.replica.offsets();
         let lag = match state.replica.role() {
             Role::Leader(_) => 0,
-            Role::Follower(_) | Role::Leaderless => (marks.high_watermark - marks.log_end).max(0),
+            Role::Follower(_) | Role::Leaderless => {
+                (offsets.high_watermark - offsets.log_end).max(0)
+            }
         };
         let partition = DescribeLogDirsPartition {
             partition_index: index,

@@ -1,13 +1,13 @@
 //! DescribeProducers: who writes to a partition (KIP-664).
 
 use codec::Text;
+use environment::Reply;
 use protocol::ErrorCode;
 use protocol::messages::describe_producers::{
     DescribeProducersRequest, DescribeProducersResponse, PartitionResponse, ProducerState,
     TopicResponse,
 };
 use types::{PartitionIndex, TopicId, TopicName};
-use world::Reply;
 
 use crate::access::Operation;
 use crate::broker::Broker;

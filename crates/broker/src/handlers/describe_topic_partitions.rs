@@ -1,6 +1,8 @@
 //! DescribeTopicPartitions: partitions page by page, with their eligible leaders (KIP-966).
 
 use codec::Text;
+use environment::Reply;
+use metadata::internal_topics::WRITTEN_BY_BROKERS;
 use metadata::{Image, PartitionRegistration, Topic};
 use protocol::ErrorCode;
 use protocol::messages::describe_topic_partitions::{
@@ -9,9 +11,8 @@ use protocol::messages::describe_topic_partitions::{
     response::Cursor,
 };
 use types::{BrokerId, PartitionIndex, TopicName};
-use world::Reply;
 
-use super::metadata::{INTERNAL_TOPICS, is_offline};
+use super::metadata::is_offline;
 use super::operations;
 use crate::access::{Access, Operation, Resource};
 use crate::broker::Broker;
@@ -125,7 +126,7 @@ fn unknown(
     };
     DescribeTopicPartitionsResponseTopic {
         error_code: error.code(),
-        is_internal: INTERNAL_TOPICS.contains(&&*name),
+        is_internal: WRITTEN_BY_BROKERS.contains(&&*name),
         topic_authorized_operations: access.operations(Resource::topic(&name)),
         name: Some(name),
         ..DescribeTopicPartitionsResponseTopic::default()
@@ -150,7 +151,7 @@ fn page(
     let described = DescribeTopicPartitionsResponseTopic {
         name: Some(Text::from(topic.name.as_str())),
         topic_id: topic.id,
-        is_internal: INTERNAL_TOPICS.contains(&topic.name.as_str()),
+        is_internal: WRITTEN_BY_BROKERS.contains(&topic.name.as_str()),
         partitions,
         ..DescribeTopicPartitionsResponseTopic::default()
     };

@@ -1,12 +1,12 @@
 //! DescribeTransactions: where transactional ids are, and the partitions of their open transactions.
 
 use codec::Text;
+use environment::Reply;
 use protocol::ErrorCode;
 use protocol::messages::describe_transactions::{
     DescribeTransactionsRequest, DescribeTransactionsResponse, TopicData, TransactionState,
 };
 use transaction_core::Transaction;
-use world::Reply;
 
 use crate::access::{Access, Operation, Resource};
 use crate::broker::Broker;

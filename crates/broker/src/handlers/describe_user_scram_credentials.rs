@@ -1,7 +1,8 @@
-//! DescribeUserScramCredentials (50): who can log in with SCRAM. Nobody is told keys.
+//! DescribeUserScramCredentials (50): who can log in with SCRAM. No answer contains keys.
 
 use std::collections::BTreeMap;
 
+use environment::Reply;
 use protocol::messages::describe_user_scram_credentials::response::{
     CredentialInfo, DescribeUserScramCredentialsResult,
 };
@@ -9,7 +10,6 @@ use protocol::messages::describe_user_scram_credentials::{
     DescribeUserScramCredentialsRequest, DescribeUserScramCredentialsResponse,
 };
 use protocol::{ErrorCode, Text};
-use world::Reply;
 
 use crate::access::{Operation, Resource};
 use crate::broker::Broker;

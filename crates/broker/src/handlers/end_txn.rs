@@ -1,9 +1,9 @@
 //! EndTxn: a producer commits or aborts its transaction. The answer leaves when that is recorded; markers follow.
 
+use environment::Reply;
 use protocol::ErrorCode;
 use protocol::messages::end_txn::{EndTxnRequest, EndTxnResponse};
 use transaction_core::{EndTransaction, TransactionVersion};
-use world::Reply;
 
 use super::transactions::{Answer, known_to, outcome_of, producer};
 use crate::access::{Operation, Resource};

@@ -2,17 +2,18 @@
 
 use authorizer_core::Requester;
 use codec::Text;
+use environment::Reply;
 use metadata::Image;
+use metadata::internal_topics::{CONSUMER_OFFSETS, TRANSACTION_STATE};
 use protocol::ErrorCode;
 use protocol::messages::find_coordinator::{
     Coordinator, FindCoordinatorRequest, FindCoordinatorResponse,
 };
 use types::TopicName;
-use world::Reply;
 
 use crate::access::{Operation, Resource, Topics};
 use crate::broker::Broker;
-use crate::coordinators::{OFFSETS_TOPIC, TRANSACTIONS_TOPIC, partition_of};
+use crate::coordinators::partition_of;
 use crate::leader_queries::{self, LeaderQuery, WaitingRequest};
 use crate::producer_ids::transactions;
 use crate::request::Request;
@@ -82,8 +83,8 @@ fn resource(key_type: i8, key: &str) -> Option<Resource<'_>> {
 /// The topic that the keys of a request belong to.
 pub(crate) fn topic_of(key_type: i8) -> Option<&'static str> {
     match key_type {
-        GROUP => Some(OFFSETS_TOPIC),
-        TRANSACTION => Some(TRANSACTIONS_TOPIC),
+        GROUP => Some(CONSUMER_OFFSETS),
+        TRANSACTION => Some(TRANSACTION_STATE),
         _ => None,
     }
 }

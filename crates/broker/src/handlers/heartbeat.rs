@@ -1,9 +1,9 @@
 //! Heartbeat: a member says that it lives, and learns of a rebalance.
 
+use environment::Reply;
 use group_core::{Answer, Generation, Heartbeat};
 use protocol::ErrorCode;
 use protocol::messages::heartbeat::{HeartbeatRequest, HeartbeatResponse};
-use world::Reply;
 
 use super::groups::{instance, outcome_of};
 use crate::access::{Operation, Resource};

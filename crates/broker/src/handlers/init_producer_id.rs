@@ -1,10 +1,10 @@
 //! InitProducerId: a producer gets its id and epoch. One with a transactional id gets them from its coordinator.
 
+use environment::Reply;
 use protocol::ErrorCode;
 use protocol::messages::init_producer_id::{InitProducerIdRequest, InitProducerIdResponse};
 use transaction_core::{InitProducer, Producer};
 use types::ProducerEpoch;
-use world::Reply;
 
 use super::transactions::{known_to, outcome_of, producer};
 use crate::access::{Operation, Resource};
@@ -62,7 +62,7 @@ pub(crate) fn init_producer_id(
         to: request.to,
         transactional,
     };
-    match broker.producers.ids.has_next() {
+    match broker.clients.producer_ids.has_next() {
         true => init_with_ids(broker, cx, request),
         false => producer_ids::wait(broker, cx, request),
     }
@@ -99,7 +99,7 @@ pub(crate) fn init_with_ids(
     let InitProducerId { to, transactional } = request;
     let Some(init) = transactional else {
         let epoch = ProducerEpoch(0);
-        return match broker.producers.ids.next() {
+        return match broker.clients.producer_ids.next() {
             Some(id) => to.reply(&given(Producer { id, epoch })),
             None => producer_ids::wait(broker, cx, InitProducerId { to, transactional }),
         };

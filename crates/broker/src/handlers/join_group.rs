@@ -3,12 +3,12 @@
 use std::sync::Arc;
 
 use codec::Text;
+use environment::Reply;
 use group_core::{Answer, Join, JoinProtocol, Joined};
 use protocol::ErrorCode;
 use protocol::messages::join_group::{
     JoinGroupRequest, JoinGroupResponse, JoinGroupResponseMember,
 };
-use world::Reply;
 
 use super::groups::{detached, instance, instance_text, shared};
 use crate::access::{Operation, Resource};

@@ -1,10 +1,10 @@
 //! LeaveGroup: members leave, or are removed by an administrator (KIP-345).
 
 use codec::Text;
+use environment::Reply;
 use group_core::{Answer, Leave, LeaveOutcome, LeavingMember};
 use protocol::ErrorCode;
 use protocol::messages::leave_group::{LeaveGroupRequest, LeaveGroupResponse, MemberResponse};
-use world::Reply;
 
 use super::groups::{instance, instance_text, outcome_of};
 use crate::access::{Operation, Resource};

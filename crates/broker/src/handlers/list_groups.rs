@@ -1,8 +1,8 @@
 //! ListGroups: the groups that are coordinated here, by state and type.
 
 use codec::Text;
+use environment::Reply;
 use protocol::messages::list_groups::{ListGroupsRequest, ListGroupsResponse, ListedGroup};
-use world::Reply;
 
 use crate::access::{Operation, Resource};
 use crate::broker::Broker;

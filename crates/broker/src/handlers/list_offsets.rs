@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use codec::Text;
+use environment::Reply;
 use partition_log::FoundTimestamp;
 use protocol::ErrorCode;
 use protocol::messages::list_offsets::{
@@ -11,14 +12,13 @@ use protocol::messages::list_offsets::{
 };
 use replica_core::{Isolation, Role};
 use types::{LeaderEpoch, Offset, PartitionIndex, Timestamp};
-use world::Reply;
 
 use crate::access::{Operation, Topics};
 use crate::broker::Broker;
 use crate::error_map;
 use crate::request::Request;
 use replicas::context::Context;
-use replicas::partitions::{Hosted, ReadFailure};
+use replicas::partitions::{PartitionState, ReadFailure};
 
 /// The end of the log, as far as the reader may see it.
 const LATEST: i64 = -1;
@@ -168,7 +168,7 @@ fn list_offset(
 }
 
 fn find_offset(
-    hosted: &mut Hosted,
+    hosted: &mut PartitionState,
     epoch: LeaderEpoch,
     timestamp: i64,
     isolation: Isolation,
@@ -188,14 +188,14 @@ fn find_offset(
     };
     match timestamp {
         EARLIEST | EARLIEST_LOCAL | EARLIEST_PENDING_UPLOAD => {
-            let start = hosted.replica.marks().log_start;
+            let start = hosted.replica.offsets().log_start;
             let epochs = hosted.log.epochs().map_err(log_failed)?;
             let epoch = epochs.epoch_for_offset(start).unwrap_or(LeaderEpoch::NONE);
             Ok(Some(at(start, epoch)))
         }
         LATEST_TIERED => Ok(None),
         LATEST => {
-            if isolation != Isolation::Replica && !hosted.replica.may_tell_end() {
+            if isolation != Isolation::Replica && !hosted.replica.may_report_end() {
                 return Err(Refusal::NotAvailable);
             }
             Ok(Some(at(end, hosted.replica.leader_epoch())))
@@ -218,13 +218,13 @@ fn find_offset(
 /// A record that was found, if the reader may see it. Where a new leader cannot say yet whether its predecessor has shown
 /// it, the reader is to ask again.
 fn committed(
-    hosted: &Hosted,
+    hosted: &PartitionState,
     found: Option<FoundTimestamp>,
     end: Offset,
     isolation: Isolation,
 ) -> Result<Option<FoundTimestamp>, Refusal> {
     let hidden = found.is_some_and(|found| found.offset >= end);
-    if hidden && isolation != Isolation::Replica && !hosted.replica.may_tell_end() {
+    if hidden && isolation != Isolation::Replica && !hosted.replica.may_report_end() {
         return Err(Refusal::NotAvailable);
     }
     Ok(found.filter(|_| !hidden))

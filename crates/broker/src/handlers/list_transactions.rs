@@ -1,6 +1,7 @@
 //! ListTransactions: the transactional ids that are coordinated here, by state, producer, duration and name.
 
 use codec::Text;
+use environment::Reply;
 use protocol::ErrorCode;
 use protocol::messages::list_transactions::{
     ListTransactionsRequest, ListTransactionsResponse, TransactionState,
@@ -8,7 +9,6 @@ use protocol::messages::list_transactions::{
 use regex::{Regex, RegexBuilder};
 use transaction_core::{State, Transaction, TransactionalId};
 use types::Timestamp;
-use world::Reply;
 
 use crate::access::{Operation, Resource};
 use crate::broker::Broker;

@@ -4,6 +4,8 @@ use std::collections::BTreeSet;
 
 use authorizer_core::Requester;
 use codec::Text;
+use environment::Reply;
+use metadata::internal_topics::WRITTEN_BY_BROKERS;
 use metadata::{BrokerRegistration, Image, PartitionRegistration, Topic};
 use protocol::ErrorCode;
 use protocol::messages::metadata::{
@@ -11,7 +13,6 @@ use protocol::messages::metadata::{
     MetadataResponsePartition, MetadataResponseTopic,
 };
 use types::{BrokerId, Now, TopicName, Uuid};
-use world::Reply;
 
 use super::operations;
 use crate::access::{Access, Operation, Resource};
@@ -24,12 +25,6 @@ use replicas::return_address::ReturnAddress;
 
 /// From here on topics may be named by their ids (KIP-516).
 const TOPIC_ID_VERSION: i16 = 12;
-/// Topics that only the brokers write.
-pub(crate) const INTERNAL_TOPICS: [&str; 3] = [
-    "__consumer_offsets",
-    "__transaction_state",
-    "__share_group_state",
-];
 
 pub(crate) fn metadata(
     broker: &Broker,
@@ -205,7 +200,7 @@ fn asked_topic(
         is_internal: asked
             .name
             .as_ref()
-            .is_some_and(|name| INTERNAL_TOPICS.contains(&&**name)),
+            .is_some_and(|name| WRITTEN_BY_BROKERS.contains(&&**name)),
         topic_authorized_operations: operations::NOT_ASKED,
         ..MetadataResponseTopic::default()
     }
@@ -321,7 +316,7 @@ fn described(image: &Image, listener: &str, topic: &Topic) -> MetadataResponseTo
     MetadataResponseTopic {
         name: Some(Text::from(topic.name.as_str())),
         topic_id: topic.id,
-        is_internal: INTERNAL_TOPICS.contains(&topic.name.as_str()),
+        is_internal: WRITTEN_BY_BROKERS.contains(&topic.name.as_str()),
         partitions: partitions.collect(),
         topic_authorized_operations: operations::NOT_ASKED,
         ..MetadataResponseTopic::default()

@@ -9,8 +9,10 @@ pub(crate) mod alter_configs;
 mod alter_replica_log_dirs;
 mod api_versions;
 mod configs;
+mod delegation_tokens;
 mod delete_groups;
 mod delete_records;
+mod describe_client_quotas;
 mod describe_cluster;
 mod describe_groups;
 mod describe_log_dirs;
@@ -43,10 +45,10 @@ mod txn_offset_commit;
 pub(crate) mod write_txn_markers;
 
 use bytes::Bytes;
+use environment::Reply;
 use protocol::messages::alter_configs::AlterConfigsRequest;
 use protocol::messages::incremental_alter_configs::IncrementalAlterConfigsRequest;
 use protocol::{ApiKey, Reader, Request as WireRequest, RequestHeader, decode_request};
-use world::Reply;
 
 use crate::broker::Broker;
 use crate::forwarding;
@@ -163,12 +165,18 @@ pub(crate) const APIS: &[Api] = &[
     api!(DescribeLogDirs, here describe_log_dirs::describe_log_dirs),
     api!(SaslAuthenticate, here not_supported::sasl_authenticate),
     api!(CreatePartitions, controller unchanged),
+    api!(CreateDelegationToken, controller delegation_tokens::create),
+    api!(RenewDelegationToken, controller delegation_tokens::renew),
+    api!(ExpireDelegationToken, controller delegation_tokens::expire),
+    api!(DescribeDelegationToken, here delegation_tokens::describe),
     api!(DeleteGroups, here delete_groups::delete_groups),
     api!(ElectLeaders, controller unchanged),
     api!(IncrementalAlterConfigs, here alter_configs::alter_configs::<IncrementalAlterConfigsRequest>),
     api!(AlterPartitionReassignments, controller unchanged),
     api!(ListPartitionReassignments, reads controller),
     api!(OffsetDelete, here offset_delete::offset_delete),
+    api!(DescribeClientQuotas, here describe_client_quotas::describe_client_quotas),
+    api!(AlterClientQuotas, controller unchanged),
     api!(DescribeUserScramCredentials, here describe_user_scram_credentials::describe_user_scram_credentials),
     api!(AlterUserScramCredentials, controller unchanged),
     api!(DescribeQuorum, reads controller),

@@ -1,6 +1,7 @@
 //! Requests that are listed in ApiVersions although what they ask for is not supported: clients learn why from the error,
 //! while many of them report nothing when the API is missing.
 
+use environment::Reply;
 use protocol::ErrorCode;
 use protocol::messages::consumer_group_heartbeat::{
     ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse,
@@ -13,7 +14,6 @@ use protocol::messages::share_group_heartbeat::{
 use protocol::messages::streams_group_heartbeat::{
     StreamsGroupHeartbeatRequest, StreamsGroupHeartbeatResponse,
 };
-use world::Reply;
 
 use crate::broker::Broker;
 use crate::request::Request;

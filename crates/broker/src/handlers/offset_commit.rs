@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use environment::Reply;
 use group_core::{Answer, Commit, Generation, OffsetToCommit, PartitionOutcome};
 use metadata::Topic;
 use protocol::ErrorCode;
@@ -10,7 +11,6 @@ use protocol::messages::offset_commit::{
     OffsetCommitResponsePartition, OffsetCommitResponseTopic,
 };
 use types::{LeaderEpoch, Offset, PartitionIndex};
-use world::Reply;
 
 use super::groups::{instance, outcome_of};
 use crate::access::{Operation, Resource, Topics};

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use codec::Text;
+use environment::Reply;
 use group_core::{Answer, DeleteOffsets};
 use protocol::ErrorCode;
 use protocol::messages::offset_delete::{
@@ -10,7 +11,6 @@ use protocol::messages::offset_delete::{
     OffsetDeleteResponseTopic,
 };
 use types::{PartitionIndex, TopicName};
-use world::Reply;
 
 use super::groups::outcome_of;
 use crate::access::{Operation, Resource};

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use codec::Text;
+use environment::Reply;
 use group_core::{Answer, FetchOffsets, FetchedOffset, FetchedTopic, TopicToFetch};
 use metadata::Image;
 use protocol::ErrorCode;
@@ -12,7 +13,6 @@ use protocol::messages::offset_fetch::{
     OffsetFetchResponseTopic, OffsetFetchResponseTopics,
 };
 use types::{PartitionIndex, TopicId, TopicName, Uuid};
-use world::Reply;
 
 use super::groups::{Parts, outcome_of};
 use crate::access::{Access, Operation, Resource, authorizer, own_topic};

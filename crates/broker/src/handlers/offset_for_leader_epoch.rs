@@ -1,6 +1,7 @@
 //! OffsetForLeaderEpoch: where an epoch ends, so that a follower or a client finds out where its log diverges (KIP-101,
 //! KIP-320).
 
+use environment::Reply;
 use protocol::ErrorCode;
 use protocol::messages::offset_for_leader_epoch::{
     EpochEndOffset, OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse,
@@ -8,7 +9,6 @@ use protocol::messages::offset_for_leader_epoch::{
 };
 use replica_core::Role;
 use types::{LeaderEpoch, PartitionIndex, TopicId};
-use world::Reply;
 
 use crate::access::{Operation, Resource, own_topic};
 use crate::broker::Broker;
@@ -70,17 +70,14 @@ fn end_of_epoch(
     if !matches!(hosted.replica.role(), Role::Leader(_)) {
         return unknown(asked, ErrorCode::NotLeaderOrFollower);
     }
-    let end = hosted.log.log_end_offset();
-    match hosted.log.epochs() {
-        Ok(epochs) => match epochs.end_offset_for(LeaderEpoch(asked.leader_epoch), end) {
-            Some(found) => EpochEndOffset {
-                partition: asked.partition,
-                leader_epoch: found.epoch.0,
-                end_offset: found.end_offset.0,
-                ..EpochEndOffset::default()
-            },
-            None => unknown(asked, ErrorCode::None),
+    match hosted.log.end_of_epoch(LeaderEpoch(asked.leader_epoch)) {
+        Ok(Some(found)) => EpochEndOffset {
+            partition: asked.partition,
+            leader_epoch: found.epoch.0,
+            end_offset: found.end_offset.0,
+            ..EpochEndOffset::default()
         },
+        Ok(None) => unknown(asked, ErrorCode::None),
         Err(error) => unknown(asked, error_map::log_error(&error)),
     }
 }

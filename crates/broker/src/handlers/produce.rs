@@ -7,8 +7,10 @@ use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use codec::Text;
+use environment::{Output, Reply};
 use log_state::AppendOrigin;
 use metadata::Image;
+use metadata::internal_topics::WRITTEN_BY_BROKERS;
 use protocol::ErrorCode;
 use protocol::messages::produce::{
     BatchIndexAndErrorMessage, LeaderIdAndEpoch, NodeEndpoint, PartitionProduceData,
@@ -18,12 +20,12 @@ use protocol::messages::produce::{
 use records::{Batch, BatchError, Compression};
 use replica_core::{AckOutcome, Acks};
 use types::{Offset, PartitionIndex, TopicId, TopicName, TopicPartition};
-use world::{Output, Reply};
 
-use super::metadata::{INTERNAL_TOPICS, client_endpoint};
+use super::metadata::client_endpoint;
 use crate::access::{Operation, Resource, Topics, own_topic};
 use crate::broker::Broker;
 use crate::error_map;
+use crate::quotas;
 use crate::request::Request;
 use replicas::context::Context;
 use replicas::deadlines::Due;
@@ -52,6 +54,8 @@ pub(crate) fn produce(
     request: &Request<'_>,
     body: ProduceRequest,
 ) -> Reply {
+    let throttled = throttled(broker, cx, request, &body);
+    let request = throttled.as_ref().unwrap_or(request);
     let acks = match body.acks {
         0 => Some(Acks::None),
         1 => Some(Acks::Leader),
@@ -80,6 +84,27 @@ pub(crate) fn produce(
     }
 }
 
+/// The same request, of a client that is above its quota. As in Kafka, who wants no answer is not throttled for the time that its
+/// requests take.
+fn throttled<'a>(
+    broker: &Broker,
+    cx: &Context<'_>,
+    request: &Request<'a>,
+    body: &ProduceRequest,
+) -> Option<Request<'a>> {
+    let (client, now) = (request.client(), cx.now.instant);
+    let by_bytes = broker.clients.quotas.produced(client, request.bytes, now);
+    if body.acks == 0 {
+        request.takes_time.set(false);
+    }
+    let by_time = match body.acks {
+        0 => Duration::ZERO,
+        _ => broker.clients.quotas.throttle_by_time(client, now),
+    };
+    let time = by_bytes.max(by_time);
+    (!time.is_zero()).then(|| request.throttled(quotas::milliseconds(time)))
+}
+
 /// Appends the batches of a request, as far as the coordinators of their transactions allow it.
 fn append_all(
     broker: &Broker,
@@ -104,7 +129,16 @@ fn append_all(
     };
     for (topic_at, topic) in body.topic_data.iter().enumerate() {
         let known = find_topic(request.topics(&image), request.version(), topic);
+        let mut is_named = false;
         for (partition_at, data) in topic.partition_data.iter().enumerate() {
+            if cx.effects.has_new_log
+                && !std::mem::replace(&mut is_named, true)
+                && let Ok((topic_id, _)) = &known
+            {
+                let next = topic.partition_data.iter().skip(partition_at);
+                let next = next.map(|data| (*topic_id, PartitionIndex(data.index)));
+                broker.replicas.name_new_logs(next);
+            }
             let slot = Slot {
                 topic: topic_at,
                 partition: partition_at,
@@ -221,7 +255,7 @@ fn append_produced(
             }
             let mut result = append_failed(&hosted.name, data.index, &failure);
             if has_log_start(result.error_code) {
-                result.log_start_offset = hosted.lock().replica.marks().log_start.0;
+                result.log_start_offset = hosted.lock().replica.offsets().log_start.0;
             }
             (result, false)
         }
@@ -277,7 +311,7 @@ fn answer_produce(
         return if failed {
             Reply::Close("a produce request with acks=0 failed".into())
         } else {
-            Reply::Never
+            request.to.without_answer()
         };
     }
     match answer {
@@ -285,10 +319,8 @@ fn answer_produce(
         None => {
             let timeout = Duration::from_millis(u64::try_from(body.timeout_ms).unwrap_or(0));
             let due = Due::Produce(Arc::downgrade(pending));
-            broker
-                .shared
-                .deadlines
-                .enter(cx.now.instant + timeout, due, cx.out);
+            let at = cx.now.instant + timeout;
+            broker.shared.deadlines.enter(at, due, cx.out);
             Reply::Later
         }
     }
@@ -337,6 +369,7 @@ fn with_leaders(
     pending: &PendingProduce,
     mut response: ProduceResponse,
 ) -> ProduceResponse {
+    response.throttle_time_ms = pending.to.throttle_time_ms;
     let version = pending.to.version;
     if version < 10 {
         return response;
@@ -468,7 +501,7 @@ fn has_log_start(error_code: i16) -> bool {
 /// Whether a client may not write into a topic: only the brokers know what has to be in an internal one. As in Kafka, one
 /// client id is excepted.
 fn is_closed_to(request: &Request<'_>, topic: &TopicName) -> bool {
-    INTERNAL_TOPICS.contains(&topic.as_str())
+    WRITTEN_BY_BROKERS.contains(&topic.as_str())
         && request.client_id.as_deref() != Some(ADMIN_CLIENT_ID)
 }
 

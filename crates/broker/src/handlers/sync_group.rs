@@ -1,10 +1,10 @@
 //! SyncGroup: a member asks for its part of the generation; the leader brings everybody's.
 
 use codec::Text;
+use environment::Reply;
 use group_core::{Answer, Generation, Sync};
 use protocol::ErrorCode;
 use protocol::messages::sync_group::{SyncGroupRequest, SyncGroupResponse};
-use world::Reply;
 
 use super::groups::{detached, instance, outcome_of, shared};
 use crate::access::{Operation, Resource};

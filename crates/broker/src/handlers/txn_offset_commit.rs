@@ -2,23 +2,24 @@
 
 use codec::Text;
 use coordinator_core::Producer;
+use environment::Reply;
 use group_core::{Answer, Commit, Generation};
 use log_state::{FirstBatch, Verification};
 use metadata::Topic;
+use metadata::internal_topics::CONSUMER_OFFSETS;
 use protocol::ErrorCode;
 use protocol::messages::txn_offset_commit::{
     TxnOffsetCommitRequest, TxnOffsetCommitRequestTopic, TxnOffsetCommitResponse,
     TxnOffsetCommitResponsePartition, TxnOffsetCommitResponseTopic,
 };
 use types::{PartitionIndex, ProducerEpoch, ProducerId, TopicName};
-use world::Reply;
 
 use super::groups::{instance, outcome_of};
 use super::offset_commit::offset_to_commit;
 use super::transactions::may_commit_offsets;
 use crate::access::{Operation, Topics};
 use crate::broker::Broker;
-use crate::coordinators::{NotServed, OFFSETS_TOPIC, partition_of};
+use crate::coordinators::{NotServed, partition_of};
 use crate::error_map;
 use crate::request::Request;
 use crate::verification::{self, ClientSupport, Question, Turn};
@@ -124,7 +125,8 @@ impl Committing {
             _ => ClientSupport::AddsPartitions,
         };
         let has_epoch_for_each = support == ClientSupport::LeaderAdds;
-        if !has_epoch_for_each && !verification::is_enabled(broker) {
+        let image = broker.shared.image.load();
+        if !has_epoch_for_each && !verification::is_enabled(broker, &image) {
             return Turn::Done(self.commit(broker, cx, Verification::Off));
         }
         let batch = FirstBatch {
@@ -132,8 +134,7 @@ impl Committing {
             producer_epoch: self.producer.epoch,
             base_sequence: NO_SEQUENCE,
         };
-        let image = broker.shared.image.load();
-        let topic = Topics::new(&image).internal(OFFSETS_TOPIC);
+        let topic = Topics::new(&image).internal(CONSUMER_OFFSETS);
         let hosted = topic.and_then(|topic| {
             let index = partition_of(&self.group_id, topic.partition_count());
             broker.replicas.partitions.get(topic.id, index)
@@ -148,7 +149,7 @@ impl Committing {
                 return Turn::Done(self.to.reply(&self.refused(ErrorCode::NotCoordinator)));
             }
         };
-        let partition = (TopicName::trusted(OFFSETS_TOPIC), hosted.name.partition);
+        let partition = (TopicName::trusted(CONSUMER_OFFSETS), hosted.name.partition);
         let question = Question {
             transactional_id: self.transactional_id.clone(),
             producer_id: self.producer.id,

@@ -3,18 +3,18 @@
 use std::sync::{Arc, Weak};
 
 use coordinator_core::{Producer, TransactionEnd};
+use environment::{Output, Reply};
 use group_core::Answer;
 use metadata::Image;
+use metadata::internal_topics::CONSUMER_OFFSETS;
 use protocol::ErrorCode;
 use protocol::messages::write_txn_markers::{WritableTxnMarker, WriteTxnMarkersRequest};
 use replica_core::AckOutcome;
 use types::{PartitionIndex, ProducerEpoch, ProducerId};
-use world::{Output, Reply};
 
 use super::groups::outcome_of;
 use crate::access::{Operation, Resource, own_topic};
 use crate::broker::Broker;
-use crate::coordinators::OFFSETS_TOPIC;
 use crate::error_map;
 use crate::request::Request;
 use replicas::context::Context;
@@ -110,7 +110,7 @@ impl Writing<'_> {
         let hosted = hosted.ok_or(ErrorCode::UnknownTopicOrPartition);
         match hosted {
             Err(error) => (error, false),
-            Ok(_) if topic == OFFSETS_TOPIC => {
+            Ok(_) if topic == CONSUMER_OFFSETS => {
                 self.end_for_groups(broker, cx, marker, index, slot);
                 (ErrorCode::None, true)
             }

@@ -8,6 +8,7 @@
 use std::time::Duration;
 
 use codec::Text;
+use environment::{CallError, Output};
 use metadata::Endpoint;
 use partition_log::LogDirectory;
 use protocol::ErrorCode;
@@ -16,7 +17,6 @@ use protocol::messages::broker_registration::{
 };
 use settings::BrokerConfig;
 use types::{BrokerEpoch, BrokerId, IncarnationId, Instant};
-use world::{CallError, Output};
 
 use super::{Obstacle, controller_features};
 use crate::broker::Broker;

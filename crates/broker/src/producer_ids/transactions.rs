@@ -79,7 +79,7 @@ impl RefusedTransactions {
 
 /// Logs that a transactional id is refused, once for each.
 fn log_refused(broker: &Broker, request: &Request<'_>, id: &str, without: BrokerId) {
-    let news = broker.producers.ids.refused.note(id);
+    let news = broker.clients.producer_ids.refused.note(id);
     let is_last = matches!(news, News::LastId(_));
     if let News::Id(id) | News::LastId(id) = news {
         let client = request.client_id.as_deref().unwrap_or_default();

@@ -75,7 +75,7 @@ impl Ask {
     }
 
     /// The next request of the follower's session, with new positions or none: it waits for more than ever comes, so that
-    /// whoever wakes it has it wait again.
+    /// the thread that wakes it has it wait again.
     pub(super) fn wait_in(session_id: i32, session_epoch: i32, offsets: &[i64]) -> Self {
         let replica_state = ReplicaState {
             replica_id: FOLLOWER,

@@ -6,6 +6,10 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use bytes::Bytes;
+use environment::{
+    Clock, ConnectionId, ConnectionInfo, Entropy, Event, Node, Output, Reply, RequestId, Response,
+};
+use environment_sim::SimDisk;
 use metadata::records::register_broker::BrokerEndpoint;
 use metadata::records::{
     PartitionChangeRecord, PartitionRecord, RegisterBrokerRecord, RemoveTopicRecord, TopicRecord,
@@ -16,10 +20,6 @@ use protocol::messages::create_topics::{CreatableTopicResult, CreateTopicsRespon
 use protocol::{ApiKey, encode_response};
 use settings::{BrokerConfig, Properties};
 use types::{BrokerId, ControllerEpoch, Instant, Now, Offset, Timestamp, Uuid};
-use world::{
-    ConnectionId, ConnectionInfo, Entropy, Event, Node, Output, Reply, RequestId, Response,
-};
-use world_sim::SimDisk;
 
 use super::requests::{Ask, Reported};
 use crate::metadata_applier;
@@ -59,6 +59,12 @@ impl Entropy for Counting {
     }
 }
 
+impl Clock for Counting {
+    fn now(&self) -> Now {
+        at(Duration::ZERO)
+    }
+}
+
 /// The broker, and all answers that it has given.
 pub(super) struct Stage {
     broker: Broker,
@@ -90,11 +96,12 @@ fn broker() -> Broker {
         port: 9092,
         security_protocol: SecurityProtocol::PLAINTEXT,
     };
-    let controller = world::Endpoint {
+    let controller = environment::Endpoint {
         host: "localhost".to_owned(),
         port: 9093,
     };
     let parts = BrokerParts {
+        clock: entropy.clone(),
         entropy,
         config: Arc::new(config),
         cluster_id: identity.cluster_id,
@@ -285,7 +292,7 @@ impl Stage {
     }
 
     /// The controller says of a topic that is to be made that it is there.
-    fn is_there(&self, call: world::CallId) {
+    fn is_there(&self, call: environment::CallId) {
         let topic = CreatableTopicResult {
             name: "late".into(),
             error_code: protocol::ErrorCode::TopicAlreadyExists.code(),

@@ -1,10 +1,9 @@
 //! What topics are like that are created on demand.
 
 use codec::Text;
+use metadata::internal_topics::{CONSUMER_OFFSETS, TRANSACTION_STATE};
 use protocol::messages::create_topics::{CreatableTopic, CreatableTopicConfig};
 use settings::{BrokerConfig, StateTopicConfig};
-
-use crate::coordinators::TRANSACTIONS_TOPIC;
 
 /// A topic whose partitions, replicas and settings are those of a coordinator.
 struct Internal {
@@ -62,7 +61,7 @@ pub(super) fn wanted(config: &BrokerConfig, name: &str, live: usize) -> Creatabl
 /// `most` is how many replicas there can be.
 fn internal(config: &BrokerConfig, name: &str, most: i16) -> Option<Internal> {
     match name {
-        "__consumer_offsets" => {
+        CONSUMER_OFFSETS => {
             let offsets = &config.offsets;
             Some(Internal {
                 partitions: offsets.topic_partitions,
@@ -75,7 +74,7 @@ fn internal(config: &BrokerConfig, name: &str, most: i16) -> Option<Internal> {
                 ],
             })
         }
-        TRANSACTIONS_TOPIC => Some(state(
+        TRANSACTION_STATE => Some(state(
             &config.transaction_topic(),
             most,
             "transaction.state.log.replication.factor",

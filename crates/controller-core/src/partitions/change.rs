@@ -136,7 +136,7 @@ impl<'a> PartitionChange<'a> {
         self.policy.min_in_sync_replicas.min(self.replicas.len())
     }
 
-    /// KIP-966: while too few are in sync nothing is committed, so whoever leaves the in-sync set
+    /// KIP-966: while too few are in sync nothing is committed, so a replica that leaves the in-sync set
     /// then still holds everything that ever was, unless it lost its disk's unflushed part. Where the feature was disabled while
     /// nobody was in sync, nothing has been committed since: who was eligible then stays so until somebody leads.
     fn update_eligible_leaders(&mut self) {

@@ -5,9 +5,9 @@ use types::BrokerId;
 /// How far an election may go.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Election {
-    /// The first replica if it may lead, else whoever leads now, else any that may.
+    /// The first replica if it may lead, else the current leader, else any that may.
     Preferred,
-    /// Whoever leads now, else any replica that may.
+    /// The current leader, else any replica that may.
     Online,
     /// As online; if nobody may lead, the first replica that is up, whatever it lacks.
     Unclean,

@@ -3,6 +3,7 @@
 //! Requests that a decision answers say in [`crate::job::Decide::NEEDS`] what they need.
 
 use authorizer_core::{AclFilter, Client, Operation, Requester, Resource};
+use environment::{ConnectionInfo, LoginState, Reply};
 use protocol::messages::begin_quorum_epoch::BeginQuorumEpochResponse;
 use protocol::messages::broker_heartbeat::BrokerHeartbeatResponse;
 use protocol::messages::describe_acls::response::{AclDescription, DescribeAclsResource};
@@ -15,7 +16,6 @@ use protocol::messages::fetch::FetchResponse;
 use protocol::messages::fetch_snapshot::FetchSnapshotResponse;
 use protocol::messages::vote::VoteResponse;
 use protocol::{ApiKey, ErrorCode, Text};
-use world::{ConnectionInfo, LoginState, Reply};
 
 use super::{Incoming, read};
 use crate::reply::ReplyTo;

@@ -6,6 +6,7 @@ use authorizer_core::{
     AclFilter, Operation, UnknownFilter, decide_create_acls, decide_delete_acls,
 };
 use controller_core::random_topic_id;
+use metadata::Record;
 use metadata::records::AccessControlEntryRecord;
 use protocol::messages::create_acls::{AclCreationResult, CreateAclsRequest, CreateAclsResponse};
 use protocol::messages::delete_acls::request::DeleteAclsFilter;
@@ -14,20 +15,20 @@ use protocol::messages::delete_acls::{DeleteAclsRequest, DeleteAclsResponse};
 use protocol::{ErrorCode, Text};
 
 use crate::error_map::ToErrorCode;
-use crate::job::{Decide, Needs, Outcome, Situation, listed};
+use crate::job::{Decide, DecisionContext, Needs, Outcome, listed};
 
 const NO_AUTHORIZER: &str = "No Authorizer is configured.";
 
 impl Decide for CreateAclsRequest {
     const NEEDS: Needs = Needs::Cluster(Operation::Alter);
 
-    fn decide(&self, _version: i16, situation: &Situation<'_>) -> Outcome<CreateAclsResponse> {
-        if situation.authorizer.is_none() {
+    fn decide(&self, _version: i16, context: &DecisionContext<'_>) -> Outcome<CreateAclsResponse> {
+        if context.authorizer.is_none() {
             return Outcome::answer(self.refuse(ErrorCode::SecurityDisabled));
         }
         let entries = self.creations.iter().map(|asked| {
             let mut id = [0; 16];
-            situation.entropy.fill(&mut id);
+            context.entropy.fill(&mut id);
             AccessControlEntryRecord {
                 id: random_topic_id(id),
                 resource_type: asked.resource_type,
@@ -40,16 +41,33 @@ impl Decide for CreateAclsRequest {
             }
         });
         let entries: Vec<_> = entries.collect();
-        let (records, outcome) = decide_create_acls(situation.image, &entries);
-        let results = outcome.into_iter().map(|answer| match answer {
-            Ok(()) => AclCreationResult {
-                error_message: None,
-                ..AclCreationResult::default()
-            },
-            Err(error) => AclCreationResult {
-                error_code: error.error_code().code(),
-                error_message: Some(error.to_string().into()),
-            },
+        let (mut records, outcome) = decide_create_acls(context.image, &entries);
+        let refusals = entries.iter().zip(&outcome).map(|(entry, answer)| {
+            let record = answer.is_ok().then(|| Record::from(entry.clone()))?;
+            context.store.cannot_store(&[record])
+        });
+        let refusals: Vec<Option<String>> = refusals.collect();
+        let is_refused = |record: &Record| {
+            let mut refused = entries.iter().zip(&refusals);
+            refused.any(|(entry, refusal)| {
+                refusal.is_some()
+                    && matches!(record, Record::AccessControlEntry(it) if it.id == entry.id)
+            })
+        };
+        if refusals.iter().any(Option::is_some) {
+            records.retain(|record| !is_refused(record));
+        }
+        let results = outcome.into_iter().zip(refusals);
+        let results = results.map(|(answer, refusal)| {
+            let (code, message) = match (answer, refusal) {
+                (Ok(()), None) => (ErrorCode::None, None),
+                (Ok(()), Some(why)) => (ErrorCode::InvalidRequest, Some(why)),
+                (Err(error), _) => (error.error_code(), Some(error.to_string())),
+            };
+            AclCreationResult {
+                error_code: code.code(),
+                error_message: message.map(Into::into),
+            }
         });
         let response = CreateAclsResponse {
             results: results.collect(),
@@ -106,13 +124,13 @@ fn deleted(entry: &Arc<AccessControlEntryRecord>) -> DeleteAclsMatchingAcl {
 impl Decide for DeleteAclsRequest {
     const NEEDS: Needs = Needs::Cluster(Operation::Alter);
 
-    fn decide(&self, _version: i16, situation: &Situation<'_>) -> Outcome<DeleteAclsResponse> {
-        if situation.authorizer.is_none() {
+    fn decide(&self, _version: i16, context: &DecisionContext<'_>) -> Outcome<DeleteAclsResponse> {
+        if context.authorizer.is_none() {
             return Outcome::answer(self.refuse(ErrorCode::SecurityDisabled));
         }
         let filters: Vec<_> = self.filters.iter().map(filter).collect();
         let known: Vec<_> = filters.iter().flatten().cloned().collect();
-        let (records, outcome) = match decide_delete_acls(situation.image, &known) {
+        let (records, outcome) = match decide_delete_acls(context.image, &known) {
             Ok(deletion) => deletion,
             Err(error) => {
                 let mut refused = self.refuse(ErrorCode::InvalidRequest);

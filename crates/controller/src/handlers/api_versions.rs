@@ -1,11 +1,11 @@
 //! ApiVersions (18).
 
 use controller_core::supported_features;
+use environment::{Reply, RequestId};
 use protocol::messages::api_versions::{
     ApiVersion, ApiVersionsRequest, ApiVersionsResponse, FinalizedFeatureKey, SupportedFeatureKey,
 };
 use protocol::{ApiKey, ErrorCode};
-use world::{Reply, RequestId};
 
 use super::{Incoming, SERVED, read};
 use crate::reply::ReplyTo;

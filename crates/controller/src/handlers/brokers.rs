@@ -12,6 +12,7 @@ use controller_core::{
     decide_register_controller, decide_unregister_broker, decide_unregister_controller,
 };
 use coordination::{SessionEpoch, Store};
+use environment::Reply;
 use metadata::{Endpoint, FeatureRange, SecurityProtocol};
 use protocol::ErrorCode;
 use protocol::messages::allocate_producer_ids::{
@@ -35,11 +36,10 @@ use protocol::messages::unregister_controller::{
     UnregisterControllerRequest, UnregisterControllerResponse,
 };
 use types::{BrokerEpoch, BrokerId, Offset, PartitionIndex};
-use world::Reply;
 
 use super::{Incoming, read};
 use crate::error_map::ToErrorCode;
-use crate::job::{After, Decide, Job, Needs, Outcome, Requested, Situation};
+use crate::job::{After, Decide, DecisionContext, Job, Needs, Outcome, QuotaClient, Requested};
 use crate::state::State;
 
 impl Decide for BrokerRegistrationRequest {
@@ -48,7 +48,7 @@ impl Decide for BrokerRegistrationRequest {
     fn decide(
         &self,
         version: i16,
-        situation: &Situation<'_>,
+        context: &DecisionContext<'_>,
     ) -> Outcome<BrokerRegistrationResponse> {
         let broker = BrokerId(self.broker_id);
         if broker < BrokerId(0) {
@@ -84,11 +84,11 @@ impl Decide for BrokerRegistrationRequest {
             previous_broker_epoch: (version >= 3)
                 .then_some(BrokerEpoch(self.previous_broker_epoch)),
         };
-        let Some(terms) = terms(&request, situation) else {
+        let Some(terms) = terms(&request, context) else {
             tracing::debug!("broker {broker} is not registered: it has no ZooKeeper session yet");
             return Outcome::answer(self.refuse(ErrorCode::BrokerNotAvailable));
         };
-        match decide_register_broker(situation.cluster(), &request, terms) {
+        match decide_register_broker(context.cluster(), &request, terms) {
             Ok(decision) => {
                 let broker_epoch = decision.outcome.epoch.0;
                 let response = BrokerRegistrationResponse {
@@ -120,14 +120,14 @@ impl Decide for BrokerRegistrationRequest {
 }
 
 /// What a registration rests on; none where the store keeps sessions and has none of this broker.
-fn terms(request: &Registration, situation: &Situation<'_>) -> Option<RegistrationTerms> {
-    let existing = situation.image.broker(request.id);
-    match situation.store.session_epoch(request.id) {
+fn terms(request: &Registration, context: &DecisionContext<'_>) -> Option<RegistrationTerms> {
+    let existing = context.image.broker(request.id);
+    match context.store.session_epoch(request.id) {
         SessionEpoch::Offset => {
-            let sessions = situation.sessions;
+            let sessions = context.sessions;
             // A broker of the controller's own node runs in the controller's process, so its former run has ended. A process
             // elsewhere with this id has other directories.
-            let is_own = request.id == situation.node_id
+            let is_own = request.id == context.node_id
                 && !sessions.has_heard(request.id)
                 && existing.is_some_and(|existing| {
                     let mut directories = request.log_dirs.iter();
@@ -135,10 +135,10 @@ fn terms(request: &Registration, situation: &Situation<'_>) -> Option<Registrati
                 });
             let registered = match is_own {
                 true => RegisteredProcess::WithoutSession,
-                false => sessions.registered_process(request.id, situation.now.instant),
+                false => sessions.registered_process(request.id, context.now.instant),
             };
             Some(RegistrationTerms {
-                epoch: BrokerEpoch(situation.next_offset.0),
+                epoch: BrokerEpoch(context.next_offset.0),
                 registered,
                 renews_epoch: false,
             })
@@ -169,6 +169,7 @@ fn is_of_session(broker: BrokerId, epoch: BrokerEpoch, store: &dyn Store) -> Opt
 pub(super) fn heartbeat(state: &mut State, incoming: Incoming<'_>) -> Reply {
     let (now, to, connection) = (incoming.now, incoming.to, incoming.from.id);
     let requester = state.requester(incoming.from);
+    let client = QuotaClient::of(&incoming);
     let request = match read::<BrokerHeartbeatRequest>(incoming) {
         Ok(request) => request,
         Err(reply) => return reply,
@@ -184,13 +185,14 @@ pub(super) fn heartbeat(state: &mut State, incoming: Incoming<'_>) -> Reply {
         request,
         to,
         requester,
+        client,
     };
     if state.is_active() && known {
         let offset = Offset(job.request.current_metadata_offset);
         state.heard_of(broker);
         let sessions = &mut state.sessions;
         sessions.touch(broker, epoch, offset, connection, now.instant);
-        let decided = job.decide(&state.situation(now));
+        let decided = job.decide(&state.context(now));
         if decided.records.is_empty() {
             let reached = state.image().position().offset;
             state.remember(now, vec![(decided.after, reached)]);
@@ -203,9 +205,13 @@ pub(super) fn heartbeat(state: &mut State, incoming: Incoming<'_>) -> Reply {
 impl Decide for BrokerHeartbeatRequest {
     const NEEDS: Needs = Needs::Cluster(Operation::ClusterAction);
 
-    fn decide(&self, _version: i16, situation: &Situation<'_>) -> Outcome<BrokerHeartbeatResponse> {
+    fn decide(
+        &self,
+        _version: i16,
+        context: &DecisionContext<'_>,
+    ) -> Outcome<BrokerHeartbeatResponse> {
         let (broker, broker_epoch) = (BrokerId(self.broker_id), BrokerEpoch(self.broker_epoch));
-        let is_of_session = is_of_session(broker, broker_epoch, situation.store);
+        let is_of_session = is_of_session(broker, broker_epoch, context.store);
         if is_of_session == Some(false) {
             tracing::debug!(
                 "rejected a heartbeat of broker {broker}: it belongs to another session"
@@ -223,10 +229,10 @@ impl Decide for BrokerHeartbeatRequest {
         };
         let liveness = Liveness {
             may_unfence: is_of_session == Some(true),
-            shutdown_offset: situation.sessions.shutdown_offset(broker),
-            lowest_active_offset: situation.sessions.lowest_active_offset(situation.image),
+            shutdown_offset: context.sessions.shutdown_offset(broker),
+            lowest_active_offset: context.sessions.lowest_active_offset(context.image),
         };
-        match decide_heartbeat(situation.cluster(), &heartbeat, liveness) {
+        match decide_heartbeat(context.cluster(), &heartbeat, liveness) {
             Ok(decision) => {
                 let outcome = decision.outcome;
                 let response = BrokerHeartbeatResponse {
@@ -237,7 +243,7 @@ impl Decide for BrokerHeartbeatRequest {
                 };
                 let begins = outcome.state == BrokerState::ControlledShutdown
                     && (outcome.before != outcome.state
-                        || situation.sessions.shutdown_offset(broker).is_none());
+                        || context.sessions.shutdown_offset(broker).is_none());
                 let after = match outcome.state {
                     _ if begins => After::HandedOver(broker),
                     BrokerState::ShutdownNow => After::MayStop(broker),
@@ -271,9 +277,9 @@ impl Decide for UnregisterBrokerRequest {
     fn decide(
         &self,
         _version: i16,
-        situation: &Situation<'_>,
+        context: &DecisionContext<'_>,
     ) -> Outcome<UnregisterBrokerResponse> {
-        match decide_unregister_broker(situation.cluster(), BrokerId(self.broker_id)) {
+        match decide_unregister_broker(context.cluster(), BrokerId(self.broker_id)) {
             Ok(decision) => Outcome::new(decision.records, UnregisterBrokerResponse::default()),
             Err(error) => Outcome::answer(UnregisterBrokerResponse {
                 error_code: ErrorCode::BrokerIdNotRegistered.code(),
@@ -297,10 +303,10 @@ impl Decide for UnregisterControllerRequest {
     fn decide(
         &self,
         _version: i16,
-        situation: &Situation<'_>,
+        context: &DecisionContext<'_>,
     ) -> Outcome<UnregisterControllerResponse> {
-        let (controller, active) = (BrokerId(self.controller_id), situation.node_id);
-        match decide_unregister_controller(situation.cluster(), controller, active) {
+        let (controller, active) = (BrokerId(self.controller_id), context.node_id);
+        match decide_unregister_controller(context.cluster(), controller, active) {
             Ok(decision) => Outcome::new(decision.records, UnregisterControllerResponse::default()),
             Err(error) => Outcome::answer(UnregisterControllerResponse {
                 error_code: error.error_code().code(),
@@ -324,10 +330,10 @@ impl Decide for AllocateProducerIdsRequest {
     fn decide(
         &self,
         _version: i16,
-        situation: &Situation<'_>,
+        context: &DecisionContext<'_>,
     ) -> Outcome<AllocateProducerIdsResponse> {
         let (broker, epoch) = (BrokerId(self.broker_id), BrokerEpoch(self.broker_epoch));
-        match decide_allocate_producer_ids(situation.cluster(), broker, epoch) {
+        match decide_allocate_producer_ids(context.cluster(), broker, epoch) {
             Ok(decision) => {
                 let response = AllocateProducerIdsResponse {
                     producer_id_start: decision.outcome.first.0,
@@ -354,7 +360,7 @@ impl Decide for ControllerRegistrationRequest {
     fn decide(
         &self,
         _version: i16,
-        situation: &Situation<'_>,
+        context: &DecisionContext<'_>,
     ) -> Outcome<ControllerRegistrationResponse> {
         let request = OwnRegistration {
             id: BrokerId(self.controller_id),
@@ -381,7 +387,7 @@ impl Decide for ControllerRegistrationRequest {
                 })
                 .collect(),
         };
-        let decision = decide_register_controller(situation.cluster(), request);
+        let decision = decide_register_controller(context.cluster(), request);
         Outcome::new(decision.records, ControllerRegistrationResponse::default())
     }
 
@@ -399,7 +405,7 @@ impl Decide for AssignReplicasToDirsRequest {
     fn decide(
         &self,
         _version: i16,
-        situation: &Situation<'_>,
+        context: &DecisionContext<'_>,
     ) -> Outcome<AssignReplicasToDirsResponse> {
         let mut assignments = Vec::new();
         for directory in &self.directories {
@@ -417,7 +423,7 @@ impl Decide for AssignReplicasToDirsRequest {
             }
         }
         let (broker, epoch) = (BrokerId(self.broker_id), BrokerEpoch(self.broker_epoch));
-        let cluster = situation.cluster();
+        let cluster = context.cluster();
         match decide_assign_replicas_to_directories(cluster, broker, epoch, &assignments) {
             Ok(decision) => {
                 let mut answers = decision.outcome.into_iter();

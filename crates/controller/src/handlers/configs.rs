@@ -17,7 +17,7 @@ use protocol::{ErrorCode, Text};
 use types::TopicName;
 
 use crate::error_map::ToErrorCode;
-use crate::job::{Decide, Needs, Outcome, Situation, listed};
+use crate::job::{Decide, DecisionContext, Needs, Outcome, listed};
 
 fn resource(resource_type: i8, name: &Text) -> ConfigResource {
     ConfigResource::new(ConfigResourceType(resource_type), name.as_str())
@@ -71,7 +71,7 @@ impl Decide for IncrementalAlterConfigsRequest {
     fn decide(
         &self,
         _version: i16,
-        situation: &Situation<'_>,
+        context: &DecisionContext<'_>,
     ) -> Outcome<IncrementalAlterConfigsResponse> {
         use incremental_alter_configs::response::AlterConfigsResourceResponse;
         let mut alterations = Vec::with_capacity(self.resources.len());
@@ -85,7 +85,7 @@ impl Decide for IncrementalAlterConfigsRequest {
                     Some((config.name.as_str().to_owned(), operation))
                 })
                 .collect();
-            let denied = denied(situation.access, asked.resource_type, &asked.resource_name);
+            let denied = denied(context.access, asked.resource_type, &asked.resource_name);
             let keys = keys.filter(|_| denied.is_none());
             readable.push((keys.is_some(), denied));
             if let Some(keys) = keys {
@@ -93,7 +93,7 @@ impl Decide for IncrementalAlterConfigsRequest {
                 alterations.push(ConfigAlteration { resource, keys });
             }
         }
-        let cluster = situation.cluster();
+        let cluster = context.cluster();
         let decision = decide_incremental_alter_configs(cluster, &alterations, self.validate_only);
         let mut answers = decision.outcome.iter();
         let responses = self
@@ -151,10 +151,14 @@ impl Decide for IncrementalAlterConfigsRequest {
 impl Decide for AlterConfigsRequest {
     const NEEDS: Needs = Needs::EachResource;
 
-    fn decide(&self, _version: i16, situation: &Situation<'_>) -> Outcome<AlterConfigsResponse> {
+    fn decide(
+        &self,
+        _version: i16,
+        context: &DecisionContext<'_>,
+    ) -> Outcome<AlterConfigsResponse> {
         use alter_configs::response::AlterConfigsResourceResponse;
         let denied = |asked: &alter_configs::request::AlterConfigsResource| {
-            denied(situation.access, asked.resource_type, &asked.resource_name)
+            denied(context.access, asked.resource_type, &asked.resource_name)
         };
         let alterations: Vec<_> = self
             .resources
@@ -171,7 +175,7 @@ impl Decide for AlterConfigsRequest {
                 }
             })
             .collect();
-        let cluster = situation.cluster();
+        let cluster = context.cluster();
         let decision = decide_alter_configs(cluster, &alterations, self.validate_only);
         let mut answers = decision.outcome.iter();
         let responses = self.resources.iter().map(|asked| {
@@ -224,7 +228,11 @@ impl Decide for AlterConfigsRequest {
 impl Decide for UpdateFeaturesRequest {
     const NEEDS: Needs = Needs::Cluster(Operation::Alter);
 
-    fn decide(&self, version: i16, situation: &Situation<'_>) -> Outcome<UpdateFeaturesResponse> {
+    fn decide(
+        &self,
+        version: i16,
+        context: &DecisionContext<'_>,
+    ) -> Outcome<UpdateFeaturesResponse> {
         let mut updates = Vec::with_capacity(self.feature_updates.len());
         for update in &self.feature_updates {
             let upgrade_type = match (version, update.upgrade_type) {
@@ -240,7 +248,7 @@ impl Decide for UpdateFeaturesRequest {
                 upgrade_type,
             });
         }
-        match decide_update_features(situation.cluster(), &updates, self.validate_only) {
+        match decide_update_features(context.cluster(), &updates, self.validate_only) {
             Ok(decision) => {
                 // From version 2 on the results are left out: all or nothing is changed.
                 let results = self.feature_updates.iter().filter(|_| version < 2);

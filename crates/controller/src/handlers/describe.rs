@@ -1,9 +1,9 @@
 //! DescribeCluster (60), which on this listener tells of the controllers (KIP-919).
 
+use environment::Reply;
 use protocol::ErrorCode;
 use protocol::messages::describe_cluster::response::DescribeClusterBroker;
 use protocol::messages::describe_cluster::{DescribeClusterRequest, DescribeClusterResponse};
-use world::Reply;
 
 use super::{Incoming, read};
 use crate::state::State;

@@ -5,9 +5,9 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use coordination::Effects;
+use environment::{ConnectionInfo, LoginState, Reply};
 use protocol::messages::envelope::{EnvelopeRequest, EnvelopeResponse};
 use protocol::{ApiKey, ErrorCode, decode_principal, decode_request_header};
-use world::{ConnectionInfo, LoginState, Reply};
 
 use super::{Incoming, read, route};
 use crate::reply::{ReplyTo, Wrapped};
@@ -24,9 +24,13 @@ fn is_forwardable(api: ApiKey) -> bool {
             | ApiKey::AlterConfigs
             | ApiKey::CreateAcls
             | ApiKey::DeleteAcls
+            | ApiKey::CreateDelegationToken
+            | ApiKey::RenewDelegationToken
+            | ApiKey::ExpireDelegationToken
             | ApiKey::ElectLeaders
             | ApiKey::AlterPartitionReassignments
             | ApiKey::ListPartitionReassignments
+            | ApiKey::AlterClientQuotas
             | ApiKey::AlterUserScramCredentials
             | ApiKey::UnregisterBroker
             | ApiKey::UnregisterController
@@ -61,7 +65,7 @@ pub(super) fn handle(state: &mut State, incoming: Incoming<'_>, effects: &mut Ef
     let Some(host) = address(&request.client_host_address) else {
         return refuse(ErrorCode::InvalidRequest);
     };
-    // What is inside is the client's request, whoever brings it.
+    // What is inside is the client's request, whichever broker brings it.
     let client = ConnectionInfo {
         privileged: false,
         host: host.to_string().into(),

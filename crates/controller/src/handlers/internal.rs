@@ -5,15 +5,16 @@ use std::sync::Arc;
 
 use controller_core::{
     ControllerRegistrationRequest, decide_activation, decide_fence, decide_leaders_for_leaderless,
-    decide_preferred_leaders, decide_register_controller, supported_features,
+    decide_preferred_leaders, decide_register_controller, decide_remove_expired_delegation_tokens,
+    supported_features,
 };
 use coordination::SessionEpoch;
+use environment::Reply;
 use metadata::Endpoint;
 use protocol::ErrorCode;
 use types::BrokerId;
-use world::Reply;
 
-use crate::job::{After, Decided, Job, Situation, Sweep};
+use crate::job::{After, Decided, DecisionContext, Job, Sweep};
 use crate::reply::ReplyTo;
 use crate::settings::ControllerSettings;
 
@@ -37,8 +38,8 @@ macro_rules! silent {
 pub(crate) struct Activation;
 
 impl Job for Activation {
-    fn decide(&self, situation: &Situation<'_>) -> Decided {
-        let decision = decide_activation(situation.cluster());
+    fn decide(&self, context: &DecisionContext<'_>) -> Decided {
+        let decision = decide_activation(context.cluster());
         Decided::silent(decision.records, After::Activated)
     }
 
@@ -50,7 +51,7 @@ impl Job for Activation {
 pub(crate) struct OwnRegistration(ControllerRegistrationRequest);
 
 impl OwnRegistration {
-    pub(crate) fn of(settings: &ControllerSettings, own: Option<world::Endpoint>) -> Self {
+    pub(crate) fn of(settings: &ControllerSettings, own: Option<environment::Endpoint>) -> Self {
         let endpoint = own.map(|own| Endpoint {
             name: Arc::clone(&settings.listener_name),
             host: own.host.as_str().into(),
@@ -68,8 +69,8 @@ impl OwnRegistration {
 }
 
 impl Job for OwnRegistration {
-    fn decide(&self, situation: &Situation<'_>) -> Decided {
-        let decision = decide_register_controller(situation.cluster(), self.0.clone());
+    fn decide(&self, context: &DecisionContext<'_>) -> Decided {
+        let decision = decide_register_controller(context.cluster(), self.0.clone());
         Decided::silent(decision.records, After::Nothing)
     }
 
@@ -81,8 +82,8 @@ impl Job for OwnRegistration {
 pub(crate) struct Fencing(pub(crate) Vec<BrokerId>);
 
 impl Job for Fencing {
-    fn decide(&self, situation: &Situation<'_>) -> Decided {
-        let decision = decide_fence(situation.cluster(), &self.0);
+    fn decide(&self, context: &DecisionContext<'_>) -> Decided {
+        let decision = decide_fence(context.cluster(), &self.0);
         Decided::silent(decision.records, After::Fenced(self.0.clone()))
     }
 
@@ -94,16 +95,33 @@ impl Job for Fencing {
 pub(crate) struct SessionEnded(pub(crate) BrokerId);
 
 impl Job for SessionEnded {
-    fn decide(&self, situation: &Situation<'_>) -> Decided {
-        let registered = situation.image.broker(self.0).map(|broker| broker.epoch);
-        let session = match situation.store.session_epoch(self.0) {
+    fn decide(&self, context: &DecisionContext<'_>) -> Decided {
+        let registered = context.image.broker(self.0).map(|broker| broker.epoch);
+        let session = match context.store.session_epoch(self.0) {
             SessionEpoch::Session(epoch) => Some(epoch),
             SessionEpoch::Offset | SessionEpoch::None => None,
         };
         if registered.is_none() || registered == session {
             return Decided::silent(Vec::new(), After::Nothing);
         }
-        Fencing(vec![self.0]).decide(situation)
+        Fencing(vec![self.0]).decide(context)
+    }
+
+    silent!();
+}
+
+/// Delegation tokens expire.
+#[derive(Debug)]
+pub(crate) struct RemoveExpiredTokens;
+
+impl Job for RemoveExpiredTokens {
+    fn decide(&self, context: &DecisionContext<'_>) -> Decided {
+        let now = context.now.wall;
+        let decision = decide_remove_expired_delegation_tokens(context.cluster(), now);
+        if decision.outcome > 0 {
+            tracing::info!("removing {} expired delegation tokens", decision.outcome);
+        }
+        Decided::silent(decision.records, After::Nothing)
     }
 
     silent!();
@@ -114,8 +132,8 @@ impl Job for SessionEnded {
 pub(crate) struct SweepPartitions(pub(crate) Sweep);
 
 impl Job for SweepPartitions {
-    fn decide(&self, situation: &Situation<'_>) -> Decided {
-        let cluster = situation.cluster();
+    fn decide(&self, context: &DecisionContext<'_>) -> Decided {
+        let cluster = context.cluster();
         let decision = match self.0 {
             Sweep::Leaderless => decide_leaders_for_leaderless(cluster, ELECTIONS_PER_SWEEP),
             Sweep::Preferred => decide_preferred_leaders(cluster, ELECTIONS_PER_SWEEP),

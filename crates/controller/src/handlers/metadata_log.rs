@@ -1,11 +1,11 @@
 //! Fetch (1) and FetchSnapshot (59) of the metadata log.
 
 use coordination::{Effects, wire};
+use environment::Reply;
 use protocol::ErrorCode;
 use protocol::messages::fetch::{FetchRequest, FetchResponse};
 use protocol::messages::fetch_snapshot::FetchSnapshotRequest;
 use quorum_core::FetchAnswer;
-use world::Reply;
 
 use super::{Incoming, read};
 use crate::publisher::Parked;

@@ -5,12 +5,14 @@ mod acls;
 mod api_versions;
 mod brokers;
 mod configs;
+mod delegation_tokens;
 mod describe;
 mod envelope;
 pub(crate) mod internal;
 mod metadata_log;
 mod partitions;
 mod quorum;
+mod quotas;
 mod sasl;
 mod scram;
 mod topics;
@@ -18,17 +20,27 @@ mod topics;
 use bytes::Bytes;
 use codec::Reader;
 use coordination::Effects;
+use environment::{ConnectionInfo, Reply, RequestId};
 use protocol::messages as m;
+use protocol::messages::allocate_producer_ids::AllocateProducerIdsRequest;
+use protocol::messages::alter_client_quotas::AlterClientQuotasRequest;
+use protocol::messages::alter_partition::AlterPartitionRequest;
+use protocol::messages::assign_replicas_to_dirs::AssignReplicasToDirsRequest;
+use protocol::messages::broker_registration::BrokerRegistrationRequest;
+use protocol::messages::controller_registration::ControllerRegistrationRequest;
+use protocol::messages::create_partitions::CreatePartitionsRequest;
+use protocol::messages::unregister_broker::UnregisterBrokerRequest;
+use protocol::messages::unregister_controller::UnregisterControllerRequest;
+use protocol::messages::update_features::UpdateFeaturesRequest;
 use protocol::{ApiKey, HeaderError, RequestHeader, decode_request, decode_request_header};
 use types::Now;
-use world::{ConnectionInfo, Reply, RequestId};
 
-use crate::job::{Decide, Requested};
+use crate::job::{Decide, QuotaClient, Requested};
 use crate::reply::ReplyTo;
 use crate::state::State;
 
 /// What is served here, by this file's `dispatch`.
-pub(crate) const SERVED: [ApiKey; 32] = [
+pub(crate) const SERVED: [ApiKey; 36] = [
     ApiKey::Fetch,
     ApiKey::SaslHandshake,
     ApiKey::ApiVersions,
@@ -39,11 +51,15 @@ pub(crate) const SERVED: [ApiKey; 32] = [
     ApiKey::CreateAcls,
     ApiKey::DeleteAcls,
     ApiKey::CreatePartitions,
+    ApiKey::CreateDelegationToken,
+    ApiKey::RenewDelegationToken,
+    ApiKey::ExpireDelegationToken,
     ApiKey::ElectLeaders,
     ApiKey::SaslAuthenticate,
     ApiKey::IncrementalAlterConfigs,
     ApiKey::AlterPartitionReassignments,
     ApiKey::ListPartitionReassignments,
+    ApiKey::AlterClientQuotas,
     ApiKey::AlterUserScramCredentials,
     ApiKey::Vote,
     ApiKey::BeginQuorumEpoch,
@@ -126,35 +142,19 @@ fn route(state: &mut State, incoming: Incoming<'_>, effects: &mut Effects) -> Re
         ApiKey::DescribeCluster => describe::cluster(state, incoming),
         ApiKey::Envelope => envelope::handle(state, incoming, effects),
         ApiKey::BrokerHeartbeat => brokers::heartbeat(state, incoming),
-        ApiKey::BrokerRegistration => {
-            submit::<m::broker_registration::BrokerRegistrationRequest>(state, incoming)
-        }
-        ApiKey::UnregisterBroker => {
-            submit::<m::unregister_broker::UnregisterBrokerRequest>(state, incoming)
-        }
-        ApiKey::UnregisterController => {
-            submit::<m::unregister_controller::UnregisterControllerRequest>(state, incoming)
-        }
-        ApiKey::AllocateProducerIds => {
-            submit::<m::allocate_producer_ids::AllocateProducerIdsRequest>(state, incoming)
-        }
-        ApiKey::AssignReplicasToDirs => {
-            submit::<m::assign_replicas_to_dirs::AssignReplicasToDirsRequest>(state, incoming)
-        }
-        ApiKey::ControllerRegistration => {
-            submit::<m::controller_registration::ControllerRegistrationRequest>(state, incoming)
-        }
-        ApiKey::AlterPartition => {
-            submit::<m::alter_partition::AlterPartitionRequest>(state, incoming)
-        }
+        ApiKey::BrokerRegistration => submit::<BrokerRegistrationRequest>(state, incoming),
+        ApiKey::UnregisterBroker => submit::<UnregisterBrokerRequest>(state, incoming),
+        ApiKey::UnregisterController => submit::<UnregisterControllerRequest>(state, incoming),
+        ApiKey::AllocateProducerIds => submit::<AllocateProducerIdsRequest>(state, incoming),
+        ApiKey::AssignReplicasToDirs => submit::<AssignReplicasToDirsRequest>(state, incoming),
+        ApiKey::ControllerRegistration => submit::<ControllerRegistrationRequest>(state, incoming),
+        ApiKey::AlterPartition => submit::<AlterPartitionRequest>(state, incoming),
         ApiKey::CreateTopics => submit::<m::create_topics::CreateTopicsRequest>(state, incoming),
         ApiKey::DeleteTopics => submit::<m::delete_topics::DeleteTopicsRequest>(state, incoming),
         ApiKey::DescribeAcls => access::describe_acls(state, incoming),
         ApiKey::CreateAcls => submit::<m::create_acls::CreateAclsRequest>(state, incoming),
         ApiKey::DeleteAcls => submit::<m::delete_acls::DeleteAclsRequest>(state, incoming),
-        ApiKey::CreatePartitions => {
-            submit::<m::create_partitions::CreatePartitionsRequest>(state, incoming)
-        }
+        ApiKey::CreatePartitions => submit::<CreatePartitionsRequest>(state, incoming),
         ApiKey::IncrementalAlterConfigs => {
             submit::<m::incremental_alter_configs::IncrementalAlterConfigsRequest>(state, incoming)
         }
@@ -168,12 +168,23 @@ fn route(state: &mut State, incoming: Incoming<'_>, effects: &mut Effects) -> Re
             type Request = m::list_partition_reassignments::ListPartitionReassignmentsRequest;
             submit::<Request>(state, incoming)
         }
-        ApiKey::UpdateFeatures => {
-            submit::<m::update_features::UpdateFeaturesRequest>(state, incoming)
-        }
+        ApiKey::UpdateFeatures => submit::<UpdateFeaturesRequest>(state, incoming),
+        ApiKey::AlterClientQuotas => submit::<AlterClientQuotasRequest>(state, incoming),
         ApiKey::AlterUserScramCredentials => {
             type Request = m::alter_user_scram_credentials::AlterUserScramCredentialsRequest;
             submit::<Request>(state, incoming)
+        }
+        ApiKey::CreateDelegationToken => {
+            type Request = m::create_delegation_token::CreateDelegationTokenRequest;
+            delegation_tokens::submit_if_identified::<Request>(state, incoming)
+        }
+        ApiKey::RenewDelegationToken => {
+            type Request = m::renew_delegation_token::RenewDelegationTokenRequest;
+            delegation_tokens::submit_if_identified::<Request>(state, incoming)
+        }
+        ApiKey::ExpireDelegationToken => {
+            type Request = m::expire_delegation_token::ExpireDelegationTokenRequest;
+            delegation_tokens::submit_if_identified::<Request>(state, incoming)
         }
         ApiKey::SaslHandshake => sasl::handshake(incoming),
         ApiKey::SaslAuthenticate => sasl::authenticate(incoming),
@@ -197,6 +208,7 @@ fn read<R: protocol::Request>(incoming: Incoming<'_>) -> Result<R, Reply> {
 fn submit<R: Decide + 'static>(state: &mut State, incoming: Incoming<'_>) -> Reply {
     let (now, to) = (incoming.now, incoming.to);
     let requester = state.requester(incoming.from);
+    let client = QuotaClient::of(&incoming);
     match read::<R>(incoming) {
         Ok(request) => state.submit(
             now,
@@ -204,6 +216,7 @@ fn submit<R: Decide + 'static>(state: &mut State, incoming: Incoming<'_>) -> Rep
                 request,
                 to,
                 requester,
+                client,
             }),
         ),
         Err(reply) => reply,

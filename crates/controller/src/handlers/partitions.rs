@@ -10,7 +10,7 @@ use controller_core::{
 use metadata::LeaderRecoveryState;
 use protocol::ErrorCode;
 use protocol::messages::alter_partition::response::{PartitionData, TopicData};
-use protocol::messages::alter_partition::{AlterPartitionRequest, AlterPartitionResponse};
+use protocol::messages::alter_partition::{AlterPartitionRequest, AlterPartitionResponse, request};
 use protocol::messages::alter_partition_reassignments::response::{
     ReassignablePartitionResponse, ReassignableTopicResponse,
 };
@@ -25,10 +25,10 @@ use protocol::messages::list_partition_reassignments::response::{
 use protocol::messages::list_partition_reassignments::{
     ListPartitionReassignmentsRequest, ListPartitionReassignmentsResponse,
 };
-use types::{BrokerEpoch, BrokerId, LeaderEpoch, PartitionEpoch, PartitionIndex};
+use types::{BrokerEpoch, BrokerId, LeaderEpoch, PartitionEpoch, PartitionIndex, TopicId};
 
 use crate::error_map::ToErrorCode;
-use crate::job::{Decide, Needs, Outcome, Situation};
+use crate::job::{Decide, DecisionContext, Needs, Outcome};
 
 fn ids(brokers: &[BrokerId]) -> Vec<i32> {
     brokers.iter().map(|broker| broker.0).collect()
@@ -46,36 +46,43 @@ fn recovery_state(number: i8) -> LeaderRecoveryState {
     }
 }
 
+fn proposal(topic: TopicId, partition: &request::PartitionData, version: i16) -> IsrProposal {
+    let in_sync = if version >= 3 {
+        let members = partition.new_isr_with_epochs.iter();
+        members
+            .map(|member| (BrokerId(member.broker_id), BrokerEpoch(member.broker_epoch)))
+            .collect()
+    } else {
+        let members = partition.new_isr.iter();
+        members
+            .map(|&member| (BrokerId(member), BrokerEpoch::NONE))
+            .collect()
+    };
+    IsrProposal {
+        topic,
+        partition: PartitionIndex(partition.partition_index),
+        leader_epoch: LeaderEpoch(partition.leader_epoch),
+        partition_epoch: PartitionEpoch(partition.partition_epoch),
+        in_sync,
+        leader_recovery_state: recovery_state(partition.leader_recovery_state),
+    }
+}
+
 impl Decide for AlterPartitionRequest {
     const NEEDS: Needs = Needs::Cluster(Operation::ClusterAction);
 
-    fn decide(&self, version: i16, situation: &Situation<'_>) -> Outcome<AlterPartitionResponse> {
+    fn decide(
+        &self,
+        version: i16,
+        context: &DecisionContext<'_>,
+    ) -> Outcome<AlterPartitionResponse> {
         let mut proposals = Vec::new();
         for topic in &self.topics {
-            proposals.extend(topic.partitions.iter().map(|partition| IsrProposal {
-                topic: topic.topic_id,
-                partition: PartitionIndex(partition.partition_index),
-                leader_epoch: LeaderEpoch(partition.leader_epoch),
-                partition_epoch: PartitionEpoch(partition.partition_epoch),
-                in_sync: if version >= 3 {
-                    let members = partition.new_isr_with_epochs.iter();
-                    members
-                        .map(|member| {
-                            (BrokerId(member.broker_id), BrokerEpoch(member.broker_epoch))
-                        })
-                        .collect()
-                } else {
-                    let members = partition.new_isr.iter();
-                    members
-                        .map(|&member| (BrokerId(member), BrokerEpoch::NONE))
-                        .collect()
-                },
-                leader_recovery_state: recovery_state(partition.leader_recovery_state),
-            }));
+            let of_topic = |partition| proposal(topic.topic_id, partition, version);
+            proposals.extend(topic.partitions.iter().map(of_topic));
         }
         let (broker, epoch) = (BrokerId(self.broker_id), BrokerEpoch(self.broker_epoch));
-        let decision = match decide_alter_partitions(situation.cluster(), broker, epoch, &proposals)
-        {
+        let decision = match decide_alter_partitions(context.cluster(), broker, epoch, &proposals) {
             Ok(decision) => decision,
             Err(_) => return Outcome::answer(self.refuse(ErrorCode::StaleBrokerEpoch)),
         };
@@ -131,7 +138,7 @@ impl Decide for AlterPartitionRequest {
 impl Decide for ElectLeadersRequest {
     const NEEDS: Needs = Needs::Cluster(Operation::Alter);
 
-    fn decide(&self, version: i16, situation: &Situation<'_>) -> Outcome<ElectLeadersResponse> {
+    fn decide(&self, version: i16, context: &DecisionContext<'_>) -> Outcome<ElectLeadersResponse> {
         let election = match self.election_type {
             0 => ElectionType::Preferred,
             1 if version >= 1 => ElectionType::Unclean,
@@ -153,7 +160,7 @@ impl Decide for ElectLeadersRequest {
                 PartitionsToElect::These(targets.collect())
             }
         };
-        let decision = decide_elect_leaders(situation.cluster(), election, &partitions);
+        let decision = decide_elect_leaders(context.cluster(), election, &partitions);
         let mut topics: BTreeMap<String, Vec<PartitionResult>> = BTreeMap::new();
         for (target, answer) in decision.outcome {
             let (error_code, error_message) = match answer {
@@ -212,7 +219,7 @@ impl Decide for AlterPartitionReassignmentsRequest {
     fn decide(
         &self,
         _version: i16,
-        situation: &Situation<'_>,
+        context: &DecisionContext<'_>,
     ) -> Outcome<AlterPartitionReassignmentsResponse> {
         let mut targets = Vec::new();
         for topic in &self.topics {
@@ -228,7 +235,7 @@ impl Decide for AlterPartitionReassignmentsRequest {
             }));
         }
         let may_change = self.allow_replication_factor_change;
-        let decision = decide_alter_reassignments(situation.cluster(), &targets, may_change);
+        let decision = decide_alter_reassignments(context.cluster(), &targets, may_change);
         let mut answers = decision.outcome.into_iter();
         let mut responses = Vec::with_capacity(self.topics.len());
         for topic in &self.topics {
@@ -284,7 +291,7 @@ impl Decide for ListPartitionReassignmentsRequest {
     fn decide(
         &self,
         _version: i16,
-        situation: &Situation<'_>,
+        context: &DecisionContext<'_>,
     ) -> Outcome<ListPartitionReassignmentsResponse> {
         let asked: Option<Vec<(String, Vec<PartitionIndex>)>> = self.topics.as_ref().map(|topics| {
             let indexes = |topic: &[i32]| topic.iter().copied().map(PartitionIndex).collect();
@@ -294,7 +301,7 @@ impl Decide for ListPartitionReassignmentsRequest {
             topics.iter().map(topic).collect()
         });
         let mut topics: Vec<OngoingTopicReassignment> = Vec::new();
-        for ongoing in list_reassignments(situation.cluster(), asked.as_deref()) {
+        for ongoing in list_reassignments(context.cluster(), asked.as_deref()) {
             let partition = OngoingPartitionReassignment {
                 partition_index: ongoing.partition.0,
                 replicas: ids(&ongoing.replicas),

@@ -2,7 +2,9 @@
 
 use std::time::Duration;
 
-use coordination::{Effects, wire};
+use coordination::Effects;
+use environment::Reply;
+use metadata::internal_topics::CLUSTER_METADATA;
 use protocol::ErrorCode;
 use protocol::messages::begin_quorum_epoch::{BeginQuorumEpochRequest, BeginQuorumEpochResponse};
 use protocol::messages::describe_quorum::response::{
@@ -13,7 +15,6 @@ use protocol::messages::end_quorum_epoch::{EndQuorumEpochRequest, EndQuorumEpoch
 use protocol::messages::vote::{VoteRequest, VoteResponse};
 use quorum_core::ReplicaProgress;
 use types::{Instant, Now, Offset};
-use world::Reply;
 
 use super::{Incoming, read};
 use crate::state::State;
@@ -78,7 +79,7 @@ pub(super) fn describe(state: &mut State, incoming: Incoming<'_>) -> Reply {
         Err(reply) => return reply,
     };
     let known = request.topics.iter().all(|topic| {
-        topic.topic_name.as_str() == wire::TOPIC
+        topic.topic_name.as_str() == CLUSTER_METADATA
             && topic
                 .partitions
                 .iter()
@@ -126,7 +127,7 @@ pub(super) fn describe(state: &mut State, incoming: Incoming<'_>) -> Reply {
         });
     to.reply(&DescribeQuorumResponse {
         topics: vec![TopicData {
-            topic_name: wire::TOPIC.into(),
+            topic_name: CLUSTER_METADATA.into(),
             partitions: vec![partition],
         }],
         nodes: nodes.collect(),

@@ -1,9 +1,9 @@
 //! SaslHandshake (17) and SaslAuthenticate (36) on a listener without SASL: the error names the client's mistake.
 
+use environment::Reply;
 use protocol::ErrorCode;
 use protocol::messages::sasl_authenticate::{SaslAuthenticateRequest, SaslAuthenticateResponse};
 use protocol::messages::sasl_handshake::{SaslHandshakeRequest, SaslHandshakeResponse};
-use world::Reply;
 
 use super::{Incoming, read};
 

@@ -10,7 +10,7 @@ use protocol::messages::alter_user_scram_credentials::{
 };
 
 use crate::error_map::ToErrorCode;
-use crate::job::{Decide, Outcome, Situation};
+use crate::job::{Decide, DecisionContext, Outcome};
 
 impl ToErrorCode for AlterScramError {
     fn error_code(&self) -> ErrorCode {
@@ -30,7 +30,7 @@ impl Decide for AlterUserScramCredentialsRequest {
     fn decide(
         &self,
         _version: i16,
-        situation: &Situation<'_>,
+        context: &DecisionContext<'_>,
     ) -> Outcome<AlterUserScramCredentialsResponse> {
         let deletions = self.deletions.iter().map(|asked| ScramAlteration {
             user: asked.name.as_str().to_owned(),
@@ -47,7 +47,7 @@ impl Decide for AlterUserScramCredentialsRequest {
             }),
         });
         let alterations: Vec<ScramAlteration> = deletions.chain(upsertions).collect();
-        let decision = decide_alter_scram_credentials(situation.cluster(), &alterations);
+        let decision = decide_alter_scram_credentials(context.cluster(), &alterations);
         let results = decision.outcome.into_iter().map(|(user, answer)| {
             let error = answer.err();
             let code = error

@@ -7,6 +7,7 @@ use controller_core::{
     CreatedTopic, NewPartitions, NewTopic, decide_create_partitions, decide_create_topics,
     decide_delete_topics, random_topic_id,
 };
+use metadata::internal_topics::CLUSTER_METADATA;
 use metadata::{Config, ConfigResource};
 use protocol::messages::create_partitions::response::CreatePartitionsTopicResult;
 use protocol::messages::create_partitions::{CreatePartitionsRequest, CreatePartitionsResponse};
@@ -20,10 +21,8 @@ use settings::Source;
 use types::{BrokerId, PartitionIndex, TopicId};
 
 use crate::error_map::ToErrorCode;
-use crate::job::{Decide, Needs, Outcome, Situation, listed};
-
-/// What only the controllers write.
-const METADATA_TOPIC: &str = "__cluster_metadata";
+use crate::job::{Decide, DecisionContext, Needs, Outcome, listed};
+use crate::mutations::RefusedTopics;
 
 /// How often each name is there.
 fn counted<'a>(names: impl Iterator<Item = &'a Text>) -> BTreeMap<&'a Text, usize> {
@@ -55,9 +54,9 @@ fn created_unseen(name: &Text, topic_id: TopicId) -> CreatableTopicResult {
     }
 }
 
-fn new_topic(asked: &CreatableTopic, situation: &Situation<'_>) -> NewTopic {
+fn new_topic(asked: &CreatableTopic, context: &DecisionContext<'_>) -> NewTopic {
     let mut id = [0; 16];
-    situation.entropy.fill(&mut id);
+    context.entropy.fill(&mut id);
     let brokers = |ids: &[i32]| ids.iter().copied().map(BrokerId).collect();
     NewTopic {
         name: asked.name.as_str().to_owned(),
@@ -77,19 +76,19 @@ fn new_topic(asked: &CreatableTopic, situation: &Situation<'_>) -> NewTopic {
                 (it.name.as_str().to_owned(), value)
             })
             .collect(),
-        seed: situation.random(),
+        seed: context.random(),
     }
 }
 
 /// The settings that hold for a new topic: its own, those of the brokers, and the defaults.
-fn configs(created: &CreatedTopic, situation: &Situation<'_>) -> Vec<CreatableTopicConfigs> {
-    let Some(node) = situation.node else {
+fn configs(created: &CreatedTopic, context: &DecisionContext<'_>) -> Vec<CreatableTopicConfigs> {
+    let Some(node) = context.node else {
         return Vec::new();
     };
-    let of_node = situation
+    let of_node = context
         .image
-        .config(&ConfigResource::broker(situation.node_id));
-    let of_all = situation.image.config(&ConfigResource::all_brokers());
+        .config(&ConfigResource::broker(context.node_id));
+    let of_all = context.image.config(&ConfigResource::all_brokers());
     let described = settings::describe_topic(
         &|key| look_up(Some(&created.config), key),
         &|key| look_up(of_node, key),
@@ -123,22 +122,37 @@ fn source(source: Source) -> i8 {
 
 impl Decide for CreateTopicsRequest {
     const NEEDS: Needs = Needs::EachResource;
+    const QUOTA_REFUSES_SINCE: Option<i16> = Some(6);
 
-    fn decide(&self, _version: i16, situation: &Situation<'_>) -> Outcome<CreateTopicsResponse> {
+    fn note_quota(response: &mut CreateTopicsResponse, refused: &RefusedTopics, time: i32) {
+        response.throttle_time_ms = time;
+        for topic in &mut response.topics {
+            if let Some((_, why)) = refused.error(&topic.name) {
+                let error = ErrorCode::ThrottlingQuotaExceeded;
+                *topic = not_created(&topic.name, error, why);
+            }
+        }
+    }
+
+    fn decide(
+        &self,
+        _version: i16,
+        context: &DecisionContext<'_>,
+    ) -> Outcome<CreateTopicsResponse> {
         let counts = counted(self.topics.iter().map(|topic| &topic.name));
         let is_once = |topic: &&CreatableTopic| counts.get(&topic.name) == Some(&1);
-        let may_be = |topic: &&CreatableTopic| topic.name.as_str() != METADATA_TOPIC;
+        let may_be = |topic: &&CreatableTopic| topic.name.as_str() != CLUSTER_METADATA;
         let asked = self.topics.iter().filter(is_once).filter(may_be);
-        let access = situation.access;
+        let access = context.access;
         let creates_all = access.may(Operation::Create, Resource::CLUSTER);
         let (asked, denied): (Vec<_>, Vec<_>) = asked.partition(|topic| {
             creates_all || access.may(Operation::Create, Resource::topic(&topic.name))
         });
         let topics: Vec<_> = asked
             .iter()
-            .map(|topic| new_topic(topic, situation))
+            .map(|topic| new_topic(topic, context))
             .collect();
-        let decision = decide_create_topics(situation.cluster(), &topics, self.validate_only);
+        let decision = decide_create_topics(context.cluster(), &topics, self.validate_only);
         let results = asked
             .iter()
             .zip(decision.outcome)
@@ -155,7 +169,7 @@ impl Decide for CreateTopicsRequest {
                     num_partitions: i32::try_from(created.partition_count).unwrap_or(i32::MAX),
                     replication_factor: i16::try_from(created.replication_factor)
                         .unwrap_or(i16::MAX),
-                    configs: Some(configs(&created, situation)),
+                    configs: Some(configs(&created, context)),
                     ..CreatableTopicResult::default()
                 },
                 Err(error) => not_created(
@@ -167,7 +181,7 @@ impl Decide for CreateTopicsRequest {
         let refused = counts.iter().filter_map(|(name, count)| {
             let why = if *count > 1 {
                 "Duplicate topic name."
-            } else if name.as_str() == METADATA_TOPIC {
+            } else if name.as_str() == CLUSTER_METADATA {
                 "The topic name __cluster_metadata is reserved for the controllers: choose another name."
             } else {
                 return None;
@@ -284,16 +298,16 @@ fn sorted_out(
 /// The topics that the requester may delete, and what the others get. A topic that may not be seen has no name in the answer to its
 /// id.
 fn allowed_to_go(
-    situation: &Situation<'_>,
+    context: &DecisionContext<'_>,
     asked: Vec<Named>,
 ) -> (Vec<Named>, Vec<DeletableTopicResult>) {
-    let access = situation.access;
+    let access = context.access;
     if access.may(Operation::Delete, Resource::CLUSTER) {
         return (asked, Vec::new());
     }
     let mut denied = Vec::new();
     let allowed = asked.into_iter().filter(|(name, id)| {
-        let known = situation.image.topics().by_id(*id);
+        let known = context.image.topics().by_id(*id);
         let known = known.map(|topic| topic.name.as_str());
         let Some(topic) = name.as_deref().or(known) else {
             return true;
@@ -304,7 +318,7 @@ fn allowed_to_go(
             return true;
         }
         // Who sees a topic that does not exist may know that.
-        if sees && name.is_some() && situation.image.topic(topic).is_none() {
+        if sees && name.is_some() && context.image.topic(topic).is_none() {
             return true;
         }
         let shown = name.clone().or_else(|| sees.then(|| topic.into()));
@@ -335,21 +349,32 @@ fn deletion_disabled(request: &DeleteTopicsRequest, version: i16) -> DeleteTopic
 
 impl Decide for DeleteTopicsRequest {
     const NEEDS: Needs = Needs::EachResource;
+    const QUOTA_REFUSES_SINCE: Option<i16> = Some(5);
 
-    fn decide(&self, version: i16, situation: &Situation<'_>) -> Outcome<DeleteTopicsResponse> {
-        if !situation.settings.delete_topics {
+    fn note_quota(response: &mut DeleteTopicsResponse, refused: &RefusedTopics, time: i32) {
+        response.throttle_time_ms = time;
+        for topic in &mut response.responses {
+            let error = topic.name.as_deref().and_then(|name| refused.error(name));
+            if let Some(error) = error {
+                (topic.error_code, topic.error_message) = error;
+            }
+        }
+    }
+
+    fn decide(&self, version: i16, context: &DecisionContext<'_>) -> Outcome<DeleteTopicsResponse> {
+        if !context.settings.delete_topics {
             return Outcome::answer(deletion_disabled(self, version));
         }
-        let image = situation.image;
+        let image = context.image;
         let id_of = |topic: &Named| match topic {
             (Some(name), _) => image.topics().id_of(name.as_str()),
             (None, id) => Some(*id),
         };
         let (topics, mut responses) = sorted_out(named(self, version), id_of);
-        let (topics, denied) = allowed_to_go(situation, topics);
+        let (topics, denied) = allowed_to_go(context, topics);
         responses.extend(denied);
         let ids: Vec<_> = topics.iter().filter_map(id_of).collect();
-        let decision = decide_delete_topics(situation.cluster(), &ids);
+        let decision = decide_delete_topics(context.cluster(), &ids);
         let mut answers = decision.outcome.into_iter();
         for topic in topics {
             let id = id_of(&topic);
@@ -412,11 +437,21 @@ impl Decide for DeleteTopicsRequest {
 
 impl Decide for CreatePartitionsRequest {
     const NEEDS: Needs = Needs::EachResource;
+    const QUOTA_REFUSES_SINCE: Option<i16> = Some(3);
+
+    fn note_quota(response: &mut CreatePartitionsResponse, refused: &RefusedTopics, time: i32) {
+        response.throttle_time_ms = time;
+        for topic in &mut response.results {
+            if let Some(error) = refused.error(&topic.name) {
+                (topic.error_code, topic.error_message) = error;
+            }
+        }
+    }
 
     fn decide(
         &self,
         _version: i16,
-        situation: &Situation<'_>,
+        context: &DecisionContext<'_>,
     ) -> Outcome<CreatePartitionsResponse> {
         let brokers = |ids: &[i32]| ids.iter().copied().map(BrokerId).collect();
         let counts = counted(self.topics.iter().map(|topic| &topic.name));
@@ -424,7 +459,7 @@ impl Decide for CreatePartitionsRequest {
         let once = once.filter(|topic| counts.get(&topic.name) == Some(&1));
         let (asked, denied): (Vec<_>, Vec<_>) = once.partition(|topic| {
             let resource = Resource::topic(&topic.name);
-            situation.access.may(Operation::Alter, resource)
+            context.access.may(Operation::Alter, resource)
         });
         let topics: Vec<_> = asked
             .iter()
@@ -437,10 +472,10 @@ impl Decide for CreatePartitionsRequest {
                         .map(|it| brokers(&it.broker_ids))
                         .collect()
                 }),
-                seed: situation.random(),
+                seed: context.random(),
             })
             .collect();
-        let decision = decide_create_partitions(situation.cluster(), &topics, self.validate_only);
+        let decision = decide_create_partitions(context.cluster(), &topics, self.validate_only);
         let results = asked.iter().zip(decision.outcome).map(|(asked, answer)| {
             let (error_code, error_message) = match answer {
                 Ok(()) => (ErrorCode::None.code(), None),

@@ -5,14 +5,16 @@ use std::time::Duration;
 
 use controller_core::RegistrationError;
 use coordination::Effects;
+use environment::{CallError, CallId, Endpoint, Response};
 use metadata::BrokerRegistration;
 use protocol::ErrorCode;
 use types::{BrokerEpoch, BrokerId, ControllerEpoch, Instant, Now, Offset};
-use world::{CallError, CallId, Endpoint, Response};
 
 use super::{State, authorizer};
-use crate::handlers::internal::{Activation, Fencing, OwnRegistration, SweepPartitions};
-use crate::job::{After, Ground, Sweep};
+use crate::handlers::internal::{
+    Activation, Fencing, OwnRegistration, RemoveExpiredTokens, SweepPartitions,
+};
+use crate::job::{After, DecisionInputs, Sweep};
 
 /// How long a request waits for an active controller to be found before it is sent elsewhere.
 pub(super) const REFUSE_AFTER: Duration = Duration::from_secs(2);
@@ -29,10 +31,11 @@ impl State {
             Some(interval) => now.instant + interval,
             None => Instant::NEVER,
         };
+        self.next_token_check = self.token_check_after(now.instant);
         // A broker that died before this controller began has no connection that could end.
         let brokers = self.image.brokers().values();
         let in_service: Vec<_> = brokers.filter(|it| !it.fenced).map(|it| it.id).collect();
-        if let Some((broker, epoch)) = self.proofs.take_kept() {
+        if let Some((broker, epoch)) = self.probes.take_kept() {
             self.take_proof_of_death(now, broker, epoch);
         }
         for broker in in_service {
@@ -47,9 +50,10 @@ impl State {
         tracing::info!("this node is no longer the active controller");
         self.active = None;
         self.sessions.end();
-        self.proofs.cancel_all();
+        self.probes.cancel_all();
         self.next_leaderless = Instant::NEVER;
         self.next_preferred = Instant::NEVER;
+        self.next_token_check = Instant::NEVER;
         self.driver.refuse_all(ErrorCode::NotController, effects);
     }
 
@@ -75,7 +79,7 @@ impl State {
                             "fenced broker {broker}, because its session ended: electing other leaders for its partitions"
                         );
                         self.sessions.fenced(broker);
-                        self.proofs.cancel(broker);
+                        self.probes.cancel(broker);
                     }
                 }
                 After::Again(sweep) => {
@@ -91,7 +95,7 @@ impl State {
     }
 
     pub(super) fn do_what_is_due(&mut self, now: Now, effects: &mut Effects) {
-        self.proofs.dial(now.instant, &mut effects.outputs);
+        self.probes.probe(now.instant, &mut effects.outputs);
         if self.active.is_none() {
             let moment = now.instant - REFUSE_AFTER;
             self.driver
@@ -107,6 +111,10 @@ impl State {
             self.driver
                 .push(Box::new(SweepPartitions(Sweep::Leaderless)), now.instant);
         }
+        if self.next_token_check <= now.instant {
+            self.next_token_check = self.token_check_after(now.instant);
+            self.driver.push(Box::new(RemoveExpiredTokens), now.instant);
+        }
         if self.next_preferred <= now.instant {
             let interval = self.settings.leader_imbalance_check_interval;
             self.next_preferred =
@@ -116,9 +124,18 @@ impl State {
         }
     }
 
+    /// When expired delegation tokens are removed next; never where there are none.
+    fn token_check_after(&self, now: Instant) -> Instant {
+        let node = self.settings.node.as_deref();
+        let tokens = node.and_then(|node| node.delegation_tokens.as_ref());
+        tokens.map_or(Instant::NEVER, |it| now + it.expiry_check_interval)
+    }
+
     pub(super) fn drive(&mut self, now: Now, effects: &mut Effects) {
         let Some(epoch) = self.active else { return };
-        let ground = Ground {
+        self.mutations.follow(&self.image);
+        let quota = &mut self.mutations.quota;
+        let inputs = DecisionInputs {
             image: &self.image,
             settings: &self.cluster_settings,
             node: self.settings.node.as_deref(),
@@ -130,14 +147,14 @@ impl State {
         };
         let done = self
             .driver
-            .drive(now, epoch, self.store.port(), ground, effects);
+            .drive(now, epoch, self.store.port(), inputs, quota, effects);
         self.remember(now, done);
     }
 
     /// Dials the broker of a connection that has ended.
     pub(super) fn look_for_proof_of_death(&mut self, now: Now, broker: BrokerId) {
         if self.active.is_some() && self.sessions.heeds_refusals(broker, now.instant) {
-            self.dial_for_proof_of_death(now, broker);
+            self.probe_broker(now, broker);
         }
     }
 
@@ -145,13 +162,13 @@ impl State {
     /// first commit fences it: the refusal that began the election stands for the end of its connection to a controller.
     pub(super) fn look_after_fallen_leader(&mut self, now: Now, leader: Option<BrokerId>) {
         match (self.leader.1, leader) {
-            (Some(fallen), None) => self.dial_for_proof_of_death(now, fallen),
-            (_, Some(leader)) if leader != self.settings.node_id => self.proofs.cancel_all(),
+            (Some(fallen), None) => self.probe_broker(now, fallen),
+            (_, Some(leader)) if leader != self.settings.node_id => self.probes.cancel_all(),
             _ => {}
         }
     }
 
-    fn dial_for_proof_of_death(&mut self, now: Now, broker: BrokerId) {
+    fn probe_broker(&mut self, now: Now, broker: BrokerId) {
         let may = self.settings.fence_on_refused && broker != self.settings.node_id;
         let registered = self.image.broker(broker);
         // One that is fenced is dialled too while it has a session: its next run asks for its id.
@@ -166,11 +183,11 @@ impl State {
             host: listener.host.to_string(),
             port: listener.port,
         };
-        self.proofs
+        self.probes
             .begin(broker, registered.epoch, endpoint, now.instant);
     }
 
-    pub(super) fn dial_ended(
+    pub(super) fn probe_ended(
         &mut self,
         now: Now,
         call: CallId,
@@ -178,16 +195,16 @@ impl State {
         effects: &mut Effects,
     ) {
         if matches!(result, Err(CallError::Refused))
-            && let Some((broker, epoch)) = self.proofs.dialled(call)
+            && let Some((broker, epoch)) = self.probes.probed(call)
         {
             self.sessions.refuses(broker, epoch);
         }
-        match self.proofs.on_called(call, result, now.instant) {
+        match self.probes.on_called(call, result, now.instant) {
             Some((broker, epoch)) if self.active.is_some() => {
                 self.take_proof_of_death(now, broker, epoch);
             }
             Some((broker, epoch)) => {
-                self.proofs.keep_for_the_next_controller(broker, epoch);
+                self.probes.keep_for_the_next_controller(broker, epoch);
                 self.usurp(now, broker, epoch, effects);
             }
             None => {}
@@ -220,6 +237,6 @@ impl State {
 
     /// A broker has reported.
     pub(crate) fn heard_of(&mut self, broker: BrokerId) {
-        self.proofs.cancel(broker);
+        self.probes.cancel(broker);
     }
 }

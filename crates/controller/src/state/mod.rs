@@ -13,17 +13,18 @@ use authorizer_core::{Access, Authorizer, Requester};
 use bytes::Bytes;
 use controller_core::ClusterSettings;
 use coordination::{CommittedBatch, Effects, StoreEvent};
+use environment::{ConnectionInfo, Entropy, Event, Output, Reply, RequestId};
 use metadata::{Image, Position, replay};
 use protocol::ErrorCode;
 use quorum_core::LogPosition;
 use types::{BrokerId, ControllerEpoch, Instant, LeaderEpoch, Now, Offset, Timestamp};
-use world::{ConnectionInfo, Entropy, Event, Output, Reply, RequestId};
 
 use crate::counting::Counters;
-use crate::death_proof::DeathProofs;
 use crate::driver::StoreDriver;
-use crate::job::{Ground, Job, Situation};
+use crate::job::{DecisionContext, DecisionInputs, Job};
+use crate::mutations::Mutations;
 use crate::publisher::Publisher;
+use crate::refusal_probes::RefusalProbes;
 use crate::sessions::BrokerSessions;
 use crate::settings::{ControllerError, ControllerSettings, ControllerStore};
 use crate::state::leading::REFUSE_AFTER;
@@ -31,7 +32,7 @@ use crate::state::refusals::Refusals;
 use crate::state::registration::Registration;
 
 /// Lanes of a controller's own calls. A broker's are below.
-pub const LANES: [u8; 2] = [registration::LANE, crate::death_proof::LANE];
+pub const LANES: [u8; 2] = [registration::LANE, crate::refusal_probes::LANE];
 /// Called so much later than asked, the controller was held up itself.
 const HELD_UP_AFTER: Duration = Duration::from_millis(300);
 /// What a session lasts at least after that: two heartbeats, as brokers send them by default.
@@ -50,13 +51,15 @@ pub(crate) struct State {
     leader: (ControllerEpoch, Option<BrokerId>),
     pub(crate) sessions: BrokerSessions,
     driver: StoreDriver,
-    proofs: DeathProofs,
+    mutations: Mutations,
+    probes: RefusalProbes,
     refusals: Refusals,
     registration: Registration,
     pub(crate) publisher: Publisher,
     counters: Counters,
     next_leaderless: Instant,
     next_preferred: Instant,
+    next_token_check: Instant,
     next_snapshot: Instant,
     contesting: bool,
     /// When the next call was asked for at the latest.
@@ -122,13 +125,15 @@ impl State {
             active: None,
             leader: (ControllerEpoch(0), None),
             driver: StoreDriver::default(),
-            proofs: DeathProofs::default(),
+            mutations: Mutations::new(settings.node.as_deref()),
+            probes: RefusalProbes::default(),
             refusals: Refusals::default(),
             registration: Registration::default(),
             publisher: Publisher::default(),
             counters: Counters::default(),
             next_leaderless: Instant::NEVER,
             next_preferred: Instant::NEVER,
+            next_token_check: Instant::NEVER,
             next_snapshot: Instant::NEVER,
             contesting: false,
             asked_for: Instant::NEVER,
@@ -226,7 +231,7 @@ impl State {
             Event::Called(call, result) => {
                 let port = self.store.port();
                 if !port.on_called(now, call, &result, &mut effects) {
-                    self.dial_ended(now, call, &result, &mut effects);
+                    self.probe_ended(now, call, &result, &mut effects);
                     self.registration_ended(now, call, &result);
                 }
             }
@@ -273,9 +278,9 @@ impl State {
     }
 
     /// What a decision would look at now.
-    pub(crate) fn situation(&self, now: Now) -> Situation<'_> {
+    pub(crate) fn context(&self, now: Now) -> DecisionContext<'_> {
         let store = self.store.view();
-        let ground = Ground {
+        let inputs = DecisionInputs {
             image: &self.image,
             settings: &self.cluster_settings,
             node: self.settings.node.as_deref(),
@@ -285,7 +290,7 @@ impl State {
             now,
             node_id: self.settings.node_id,
         };
-        Situation::new(ground, &self.image, store.next_offset(), store)
+        DecisionContext::new(inputs, &self.image, store.next_offset(), store)
     }
 
     /// Takes in the events of the store, decides and commits what waits, and answers, until nothing is left.
@@ -454,12 +459,13 @@ impl State {
             .port()
             .next_deadline()
             .min(self.publisher.next_deadline())
-            .min(self.proofs.next_deadline());
+            .min(self.probes.next_deadline());
         if self.active.is_some() {
             deadline = deadline
                 .min(self.sessions.next_deadline(&self.image))
                 .min(self.next_leaderless)
-                .min(self.next_preferred);
+                .min(self.next_preferred)
+                .min(self.next_token_check);
         } else {
             deadline = deadline.min(self.registration.next_deadline());
             if let Some(oldest) = self.driver.oldest() {

@@ -3,11 +3,11 @@
 use std::time::Duration;
 
 use coordination::Effects;
+use environment::{Call, CallError, CallId, Output, Response};
 use protocol::ErrorCode;
 use protocol::messages::controller_registration::ControllerRegistrationRequest;
 use protocol::messages::controller_registration::request::{Feature, Listener};
 use types::{Instant, Now};
-use world::{Call, CallError, CallId, Output, Response};
 
 use super::State;
 use controller_core::supported_features;
@@ -79,7 +79,7 @@ impl State {
             id,
             peer: leader,
             endpoint,
-            role: world::Role::Controller,
+            role: environment::Role::Controller,
             lane: LANE,
             question,
             deadline,

@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 
 use coordination::{BrokerAddress, Effects, SessionEpoch, Store as _};
+use environment::Endpoint;
 use quorum_core::{QuorumDescription, ReplicaProgress};
 use types::{BrokerEpoch, BrokerId, ControllerEpoch, LeaderEpoch, Now, Offset};
-use world::Endpoint;
 
 use super::State;
 use crate::handlers::internal::SessionEnded;
@@ -113,7 +113,7 @@ impl State {
         if let (SessionEpoch::Session(session), Some(endpoint)) =
             (session, self.endpoint_of(leader))
         {
-            self.proofs.begin(leader, session, endpoint, now.instant);
+            self.probes.begin(leader, session, endpoint, now.instant);
         }
     }
 

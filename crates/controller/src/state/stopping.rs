@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use coordination::Effects;
+use environment::Output;
 use types::Now;
-use world::Output;
 
 use super::State;
 use crate::settings::ControllerStore;

@@ -1,4 +1,4 @@
-//! Three controllers and three brokers that only register, report and ask for topics, in a simulated world.
+//! Three controllers and three brokers that only register, report and ask for topics, in a simulation.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -7,6 +7,13 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use controller::{Controller, ControllerSettings};
+use environment::{
+    Call, CallError, CallId, Clock as _, ConnectionInfo, Disk, Endpoint, Entropy as _, Event, Node,
+    Output, Reply, RequestId,
+};
+use environment_sim::{
+    Crash, NodeSpec, Ports, ProcessId, SimListener, Simulation, SimulationSettings,
+};
 use partition_log::{ClusterIdentity, FileCache, LogConfig, LogDirectory};
 use protocol::messages::broker_heartbeat::BrokerHeartbeatRequest;
 use protocol::messages::broker_registration::BrokerRegistrationRequest;
@@ -15,11 +22,6 @@ use protocol::messages::create_topics::CreateTopicsRequest;
 use protocol::messages::create_topics::request::CreatableTopic;
 use protocol::{ErrorCode, Request, decode_response, encode_request};
 use types::{BrokerId, Now, PartitionIndex, TopicName, TopicPartition, Uuid};
-use world::{
-    Call, CallError, CallId, Clock as _, ConnectionInfo, Disk, Endpoint, Entropy as _, Event, Node,
-    Output, Reply, RequestId,
-};
-use world_sim::{Crash, NodeSpec, Ports, ProcessId, SimListener, World, WorldSettings};
 
 const REPORT_EVERY: Duration = Duration::from_millis(100);
 const REGISTRATION: i16 = 4;
@@ -161,7 +163,7 @@ impl Stub {
             id,
             peer,
             endpoint: endpoint(peer),
-            role: world::Role::Controller,
+            role: environment::Role::Controller,
             lane: 0,
             question: Arc::new(
                 encode_request(version, correlation, None, request).expect("a request"),
@@ -331,7 +333,7 @@ impl Node for Stub {
 }
 
 pub(crate) struct Cluster {
-    pub(crate) world: World,
+    pub(crate) simulation: Simulation,
     processes: BTreeMap<BrokerId, ProcessId>,
     controllers: BTreeMap<BrokerId, Arc<Controller>>,
     pub(crate) shared: Arc<Mutex<Shared>>,
@@ -339,16 +341,16 @@ pub(crate) struct Cluster {
 
 impl Cluster {
     pub(crate) fn new(seed: u64) -> Self {
-        let mut world = World::new(WorldSettings {
+        let mut simulation = Simulation::new(SimulationSettings {
             seed,
-            ..WorldSettings::default()
+            ..SimulationSettings::default()
         });
         let all = controller_ids().into_iter().chain(broker_ids());
         let processes = all
-            .map(|id| (id, world.add_process(&format!("node-{id}"))))
+            .map(|id| (id, simulation.add_process(&format!("node-{id}"))))
             .collect();
         Self {
-            world,
+            simulation,
             processes,
             controllers: BTreeMap::new(),
             shared: Arc::default(),
@@ -361,7 +363,7 @@ impl Cluster {
 
     pub(crate) fn start(&mut self, id: BrokerId) {
         let process = self.process(id);
-        let ports = self.world.ports(process);
+        let ports = self.simulation.ports(process);
         let listener = SimListener {
             name: "CONTROLLER".into(),
             endpoint: endpoint(id),
@@ -397,17 +399,17 @@ impl Cluster {
             first: Vec::new(),
             listeners: vec![listener],
         };
-        self.world.start(process, vec![spec]);
+        self.simulation.start(process, vec![spec]);
     }
 
     pub(crate) fn is_running(&self, id: BrokerId) -> bool {
-        self.world.is_running(self.process(id))
+        self.simulation.is_running(self.process(id))
     }
 
     pub(crate) fn crash(&mut self, id: BrokerId, crash: Crash) {
         let process = self.process(id);
         self.controllers.remove(&id);
-        self.world.crash(process, crash);
+        self.simulation.crash(process, crash);
     }
 
     pub(crate) fn start_all(&mut self) {
@@ -434,9 +436,9 @@ impl Cluster {
     }
 
     pub(crate) fn run_for(&mut self, time: Duration) {
-        let end = self.world.now() + time;
-        while self.world.now() < end {
-            self.world.run_for(Duration::from_millis(5));
+        let end = self.simulation.now() + time;
+        while self.simulation.now() < end {
+            self.simulation.run_for(Duration::from_millis(5));
             self.look();
         }
     }
@@ -444,7 +446,7 @@ impl Cluster {
     /// Lets the brokers know the cluster's id, and checks that no controller gave up.
     fn look(&mut self) {
         for (id, process) in &self.processes {
-            assert_eq!(self.world.exited(*process), None, "{id} has ended");
+            assert_eq!(self.simulation.exited(*process), None, "{id} has ended");
         }
         if let Some(active) = self.active() {
             let mut shared = self.shared.lock().expect("sound");
@@ -461,18 +463,18 @@ impl Cluster {
         limit: Duration,
         done: impl Fn(&Self) -> bool,
     ) -> Duration {
-        let began = self.world.now();
+        let began = self.simulation.now();
         while !done(self) {
-            let passed = self.world.now().since(began);
+            let passed = self.simulation.now().since(began);
             assert!(
                 passed < limit,
                 "not within {limit:?}: {what}\n{}",
                 self.describe()
             );
-            self.world.run_for(Duration::from_millis(1));
+            self.simulation.run_for(Duration::from_millis(1));
             self.look();
         }
-        self.world.now().since(began)
+        self.simulation.now().since(began)
     }
 
     pub(crate) fn describe(&self) -> String {

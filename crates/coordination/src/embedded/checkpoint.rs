@@ -7,13 +7,13 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use codec::Message as _;
+use environment::{Disk, File, OpenMode};
 use metadata::Record;
 use metadata::records::UserScramCredentialRecord;
 use protocol::records::control::{SnapshotFooterRecord, SnapshotHeaderRecord};
 use quorum_core::LogPosition;
 use records::{Batch, BatchBuilder, ControlRecordType};
 use types::{ControllerEpoch, LeaderEpoch, Offset, Timestamp};
-use world::{Disk, File, OpenMode};
 
 use super::voter_records::VoterRecords;
 use crate::{decode_batch, encode_batch};
@@ -340,7 +340,7 @@ mod tests {
 
     #[test]
     fn snapshots_keep_the_voters_that_kafka_has_formatted() {
-        let (disk, directory) = (world_sim::SimDisk::new(), Path::new("/log"));
+        let (disk, directory) = (environment_sim::SimDisk::new(), Path::new("/log"));
         disk.create_dir_all(directory).expect("a directory");
         let voters = [
             (ControlRecordType::KRaftVersion, Bytes::from_static(b"one")),
@@ -385,7 +385,7 @@ mod tests {
             "/data/bootstrap.checkpoint",
             "/data/log/00000000000000000000-0000000000.checkpoint",
         ] {
-            let (disk, directory) = (world_sim::SimDisk::new(), Path::new("/data/log"));
+            let (disk, directory) = (environment_sim::SimDisk::new(), Path::new("/data/log"));
             disk.create_dir_all(directory).expect("a directory");
             let read = || formatted(&disk, directory).expect("readable");
             assert_eq!(read(), Formatted::default());

@@ -4,11 +4,11 @@ use std::collections::VecDeque;
 use std::fmt::Display;
 use std::sync::Arc;
 
+use environment::{Call, CallError, CallId, JobId, Output, Response};
 use metadata::{Level, METADATA_VERSION, Record};
 use partition_log::LogError;
 use quorum_core::{Action, Failure, LogPosition, Request, RequestTag};
 use types::{BrokerId, ControllerEpoch, Now, Offset};
-use world::{Call, CallError, CallId, JobId, Output, Response};
 
 use super::{Asked, Embedded, EmbeddedError, snapshot_event, wire};
 use crate::{Effects, StoreEvent};
@@ -67,7 +67,7 @@ impl Embedded {
                 }
                 self.unsaved_election = Some(election);
             }
-            Action::PersistStanding(standing) => self.unsaved_standing = Some(standing),
+            Action::PersistMembership(membership) => self.unsaved_membership = Some(membership),
             Action::Send { tag, to, request } => {
                 self.save()?;
                 self.send(now, tag, to, &request, effects);
@@ -101,7 +101,7 @@ impl Embedded {
                 self.save()?;
                 return self.keep_chunk(now, snapshot, position, last, effects);
             }
-            Action::HighWatermark(high_watermark) => self.tell_committed(high_watermark, effects),
+            Action::HighWatermark(high_watermark) => self.report_committed(high_watermark, effects),
             Action::LeaderChanged { epoch, leader } => {
                 let epoch = ControllerEpoch(epoch.0);
                 effects
@@ -113,7 +113,7 @@ impl Embedded {
                 self.won = Some(epoch);
                 effects.events.push(StoreEvent::Won { epoch });
             }
-            Action::Lost(_) => self.tell_lost(effects),
+            Action::Lost(_) => self.report_lost(effects),
             Action::Fail(why) => return Err(EmbeddedError::Damaged(why)),
         }
         Ok(Changed::Nothing)
@@ -126,11 +126,11 @@ impl Embedded {
             let voters = self.settings.voters.keys().copied();
             self.files.store_election(&*disk, election, voters)?;
         }
-        if let Some(standing) = self.unsaved_standing.take() {
-            if let (true, Some(cluster_id)) = (standing.settled, &standing.cluster_id) {
+        if let Some(membership) = self.unsaved_membership.take() {
+            if let (true, Some(cluster_id)) = (membership.settled, &membership.cluster_id) {
                 self.log.set_cluster_id(cluster_id)?;
             }
-            self.files.store_standing(&*disk, &standing)?;
+            self.files.store_membership(&*disk, &membership)?;
         }
         Ok(())
     }
@@ -139,7 +139,7 @@ impl Embedded {
         let payload = self.payload.take().unwrap_or_default();
         match self.log.append_fetched(payload, now) {
             Ok(()) => Ok(Changed::Appended),
-            // Nothing was appended, and the next fetch asks for the same again. While there is no room the others commit without
+            // Nothing was appended, and the next fetch asks for the same again. While there is no space the others commit without
             // this voter.
             Err(
                 error @ (EmbeddedError::BadRecords(_)
@@ -209,7 +209,7 @@ impl Embedded {
         Ok(())
     }
 
-    fn tell_committed(&mut self, high_watermark: Offset, effects: &mut Effects) {
+    fn report_committed(&mut self, high_watermark: Offset, effects: &mut Effects) {
         for batch in self.log.take_committed(high_watermark) {
             let last_offset = batch.last_offset;
             self.note_level(&batch.records);
@@ -238,7 +238,7 @@ impl Embedded {
         self.level = levels.last().or(self.level);
     }
 
-    fn tell_lost(&mut self, effects: &mut Effects) {
+    fn report_lost(&mut self, effects: &mut Effects) {
         for (ticket, _) in self.pending.drain(..) {
             effects.events.push(StoreEvent::Unknown { ticket });
         }
@@ -251,7 +251,7 @@ impl Embedded {
     pub(crate) fn fail(&mut self, error: &dyn Display, effects: &mut Effects) {
         if !self.failed {
             self.failed = true;
-            self.tell_lost(effects);
+            self.report_lost(effects);
             effects.outputs.push(Output::Exit(error.to_string()));
         }
     }
@@ -287,7 +287,7 @@ impl Embedded {
             id,
             peer: to,
             endpoint,
-            role: world::Role::Controller,
+            role: environment::Role::Controller,
             lane,
             question,
             deadline,

@@ -8,6 +8,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use codec::{Message as _, Records};
+use environment::Disk;
 use metadata::Record;
 use partition_log::{
     Flush, FlushScope, LeaderBatch, LogError, PartitionLog, ReadRequest, Scrub, ScrubPlace,
@@ -17,7 +18,6 @@ use protocol::records::control::{LeaderChangeMessage, leader_change_message};
 use quorum_core::{LogFacts, LogPosition};
 use records::{Batch, BatchBuilder, ControlRecordType};
 use types::{BrokerId, ControllerEpoch, Instant, LeaderEpoch, Now, Offset, Timestamp};
-use world::Disk;
 
 use super::EmbeddedError;
 use super::checkpoint::Checkpoints;

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use environment::{CallError, Endpoint};
 use types::{BrokerId, Instant};
-use world::{CallError, Endpoint};
 
 /// An election takes less, also where nodes are started one after the other.
 const ELECTION_TAKES: Duration = Duration::from_secs(3);

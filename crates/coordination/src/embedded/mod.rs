@@ -22,14 +22,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use environment::{CallError, CallId, Disk, Endpoint, JobId, Response};
 use metadata::{Level, Record};
 use partition_log::{LogError, PartitionLog};
 use quorum_core::{
-    ElectionState, LogPosition, Quorum, QuorumDescription, QuorumSettings, RequestTag, Standing,
+    ElectionState, LogPosition, Membership, Quorum, QuorumDescription, QuorumSettings, RequestTag,
     State,
 };
 use types::{BrokerId, ControllerEpoch, Instant, Now, Offset, Timestamp};
-use world::{CallError, CallId, Disk, Endpoint, JobId, Response};
 
 use crate::{Effects, FetchedLog, LogFetch, Store, StoreEvent, Ticket};
 pub use checkpoint::Formatted;
@@ -186,7 +186,7 @@ pub struct Embedded {
     pub(crate) pending: VecDeque<(Ticket, Offset)>,
     /// What is to be stored before anything leaves.
     pub(crate) unsaved_election: Option<ElectionState>,
-    pub(crate) unsaved_standing: Option<Standing>,
+    pub(crate) unsaved_membership: Option<Membership>,
     /// The flush under way, and how far it reaches; less when the log was cut meanwhile.
     pub(crate) flush: Option<(JobId, Offset)>,
     pub(crate) next_job: u64,
@@ -231,7 +231,7 @@ impl Embedded {
         let directory = settings.directory.clone();
         let files = StateFiles::new(directory.clone());
         let election = files.load_election(&*disk)?;
-        let standing = files.load_standing(&*disk)?;
+        let membership = files.load_membership(&*disk)?;
         let formatted = checkpoint::formatted(&*disk, &directory)?;
         let (log, snapshot) = MetadataLog::load(disk, log, directory.clone(), now)?;
         let may_found = !log.is_blank() || settings.partition.is_none();
@@ -251,10 +251,10 @@ impl Embedded {
                 voted: None,
             };
         }
-        let mut standing = known_standing(standing, &settings, &election, &log)?;
-        standing.full &= may_found;
+        let mut membership = known_membership(membership, &settings, &election, &log)?;
+        membership.full &= may_found;
         let quorum_settings = quorum_settings(&settings, may_found);
-        let quorum = Quorum::new(quorum_settings, election, standing, now.instant);
+        let quorum = Quorum::new(quorum_settings, election, membership, now.instant);
         let scrubbing = Scrubbing::new(settings.scrub_interval, now.instant);
         let mut member = Self {
             level: None,
@@ -266,7 +266,7 @@ impl Embedded {
             files,
             pending: VecDeque::new(),
             unsaved_election: None,
-            unsaved_standing: None,
+            unsaved_membership: None,
             flush: None,
             next_job: 0,
             missing: MissingVoters::default(),
@@ -287,9 +287,9 @@ impl Embedded {
     /// The cluster's id, once something is known to be committed under it: no other will be accepted.
     #[must_use]
     pub fn cluster_id(&self) -> Option<&str> {
-        let standing = self.quorum.standing();
-        let id = standing.cluster_id.as_deref();
-        id.filter(|_| standing.settled)
+        let membership = self.quorum.membership();
+        let id = membership.cluster_id.as_deref();
+        id.filter(|_| membership.settled)
     }
 
     /// What the member is.
@@ -370,32 +370,34 @@ fn reported_of_loss(settings: &EmbeddedSettings) -> Result<(), EmbeddedError> {
 }
 
 /// What a member knows of its past, from its file, its log and its node's settings.
-fn known_standing(
-    stored: Option<Standing>,
+fn known_membership(
+    stored: Option<Membership>,
     settings: &EmbeddedSettings,
     election: &ElectionState,
     log: &MetadataLog,
-) -> Result<Standing, EmbeddedError> {
+) -> Result<Membership, EmbeddedError> {
     // A directory that Kafka created lacks this file: its content shows whether the node still knows its votes.
     let full = !log.is_blank() || election.voted.is_some();
-    let mut standing = stored.unwrap_or(Standing {
+    let mut membership = stored.unwrap_or(Membership {
         full,
-        ..Standing::default()
+        ..Membership::default()
     });
-    standing.full |= election.voted.is_some();
+    membership.full |= election.voted.is_some();
     let Some(expected) = settings.cluster_id.clone() else {
-        return Ok(standing);
+        return Ok(membership);
     };
-    match standing.cluster_id {
-        Some(found) if standing.settled && found != expected => Err(EmbeddedError::OtherCluster {
-            directory: settings.directory.clone(),
-            found,
-            expected,
-        }),
-        _ => Ok(Standing {
+    match membership.cluster_id {
+        Some(found) if membership.settled && found != expected => {
+            Err(EmbeddedError::OtherCluster {
+                directory: settings.directory.clone(),
+                found,
+                expected,
+            })
+        }
+        _ => Ok(Membership {
             cluster_id: Some(expected),
             settled: true,
-            full: standing.full,
+            full: membership.full,
         }),
     }
 }

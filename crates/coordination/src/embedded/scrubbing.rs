@@ -7,9 +7,9 @@ use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
+use environment::{JobId, Output};
 use partition_log::{Scrub, ScrubPlace};
 use types::{Instant, Now};
-use world::{JobId, Output};
 
 use super::{Embedded, EmbeddedError};
 use crate::Effects;

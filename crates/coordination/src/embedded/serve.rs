@@ -67,7 +67,8 @@ impl Embedded {
         request: &SnapshotRequest,
         bytes_max: u64,
     ) -> Result<SnapshotPart, EpochRefusal> {
-        if request.cluster_id.is_some() && request.cluster_id != self.quorum.standing().cluster_id {
+        if request.cluster_id.is_some() && request.cluster_id != self.quorum.membership().cluster_id
+        {
             return Err(EpochRefusal::ClusterId);
         }
         let epoch = self.quorum.epoch();

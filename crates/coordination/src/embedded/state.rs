@@ -3,10 +3,10 @@
 use std::io;
 use std::path::{Path, PathBuf};
 
-use quorum_core::{ElectionState, Standing};
+use environment::Disk;
+use quorum_core::{ElectionState, Membership};
 use serde_json::{Value, json};
 use types::{BrokerId, LeaderEpoch};
-use world::Disk;
 
 const QUORUM_STATE: &str = "quorum-state";
 const VOTER_STATE: &str = "voter-state";
@@ -87,8 +87,8 @@ impl StateFiles {
         disk.write_atomically(&self.directory.join(QUORUM_STATE), content.as_bytes())
     }
 
-    /// The standing, or none where no file says it.
-    pub(crate) fn load_standing(&self, disk: &dyn Disk) -> io::Result<Option<Standing>> {
+    /// The membership, or none where no file says it.
+    pub(crate) fn load_membership(&self, disk: &dyn Disk) -> io::Result<Option<Membership>> {
         let Some((path, value)) = self.load(disk, VOTER_STATE)? else {
             return Ok(None);
         };
@@ -96,7 +96,7 @@ impl StateFiles {
             let flag = value.get(field).and_then(Value::as_bool);
             flag.ok_or_else(|| damaged(&path, &format!("it has no flag \"{field}\"")))
         };
-        Ok(Some(Standing {
+        Ok(Some(Membership {
             cluster_id: value
                 .get("clusterId")
                 .and_then(Value::as_str)
@@ -106,13 +106,17 @@ impl StateFiles {
         }))
     }
 
-    /// Writes the standing; durable when it returns.
-    pub(crate) fn store_standing(&self, disk: &dyn Disk, standing: &Standing) -> io::Result<()> {
+    /// Writes the membership; durable when it returns.
+    pub(crate) fn store_membership(
+        &self,
+        disk: &dyn Disk,
+        membership: &Membership,
+    ) -> io::Result<()> {
         let content = json!({
             "version": 1,
-            "clusterId": standing.cluster_id,
-            "settled": standing.settled,
-            "full": standing.full,
+            "clusterId": membership.cluster_id,
+            "settled": membership.settled,
+            "full": membership.full,
         });
         disk.write_atomically(
             &self.directory.join(VOTER_STATE),

@@ -6,10 +6,10 @@ use std::path::Path;
 
 use bytes::Bytes;
 use codec::Message as _;
+use environment::Disk;
 use protocol::records::control::VotersRecord;
 use records::{Batch, ControlRecordType};
 use types::Offset;
-use world::Disk;
 
 /// The records of a log and of the snapshot below it, by their offset.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]

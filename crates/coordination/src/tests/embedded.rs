@@ -8,7 +8,10 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
+use environment::{Call, CallError, CallId, Disk, Endpoint, File, Job, JobId, Output, Response};
+use environment_sim::{Random, SimDisk, SimEntropy};
 use metadata::Record;
+use metadata::internal_topics::CLUSTER_METADATA;
 use partition_log::{ClusterIdentity, FileCache, LogConfig, LogDirectory};
 use protocol::messages::{begin_quorum_epoch, end_quorum_epoch, fetch, fetch_snapshot, vote};
 use protocol::{
@@ -19,8 +22,6 @@ use types::{
     ControllerEpoch, Instant, Now, Offset, PartitionIndex, Timestamp, TopicName, TopicPartition,
     Uuid,
 };
-use world::{Call, CallError, CallId, Disk, Endpoint, File, Job, JobId, Output, Response};
-use world_sim::{Random, SimDisk, SimEntropy};
 
 use super::{
     Cluster, account, an_epoch_that_has_ended_commits_nothing,
@@ -90,7 +91,7 @@ fn open(
     let opened = LogDirectory::open(files, &entropy, Path::new("/data"), &identity);
     let opened = opened.expect("a directory");
     let partition = TopicPartition {
-        topic: TopicName::trusted(wire::TOPIC),
+        topic: TopicName::trusted(CLUSTER_METADATA),
         partition: PartitionIndex(0),
     };
     let config = LogConfig {

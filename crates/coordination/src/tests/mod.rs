@@ -25,13 +25,13 @@ trait Cluster {
         ticket: Ticket,
         records: Vec<Record>,
     );
-    /// Takes the controllership from whoever has it, however the store does that.
+    /// Takes the controllership from the node that has it, however the store does that.
     fn depose(&mut self, instance: usize, epoch: ControllerEpoch);
     /// Lets time pass; ends what [`Cluster::depose`] began.
     fn pass(&mut self, time: Duration);
     fn reported(&self, instance: usize) -> &[StoreEvent];
     /// Has every instance hear what is committed, where only the winner hears what others have committed.
-    fn tell_everybody(&mut self) {}
+    fn notify_all(&mut self) {}
 }
 
 /// All events that an instance got, and what must hold of them at any time.
@@ -226,7 +226,7 @@ fn commits_are_reported_in_order_and_to_everybody(cluster: &mut dyn Cluster) {
     wait_for(cluster, "all commits end", |cluster| {
         account(cluster, instance).ends.len() == 5
     });
-    cluster.tell_everybody();
+    cluster.notify_all();
     wait_for(cluster, "everybody has them", |cluster| {
         (0..cluster.instances()).all(|instance| account(cluster, instance).content.len() == 15)
     });
@@ -265,7 +265,7 @@ fn an_epoch_that_has_ended_commits_nothing(cluster: &mut dyn Cluster) {
     wait_for(cluster, "the commit of the new epoch ends", |cluster| {
         account(cluster, instance).ends.contains_key(&Ticket(3))
     });
-    cluster.tell_everybody();
+    cluster.notify_all();
     wait_for(
         cluster,
         "everybody has the commit of the new epoch",
@@ -322,7 +322,7 @@ fn ends_agree_with_the_log(cluster: &mut dyn Cluster, seed: u64, rounds: u64) {
             .ends
             .contains_key(&Ticket(1_000_000))
     });
-    cluster.tell_everybody();
+    cluster.notify_all();
     wait_for(cluster, "everybody has everything", |cluster| {
         let counts =
             (0..cluster.instances()).map(|instance| account(cluster, instance).content.len());

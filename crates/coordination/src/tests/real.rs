@@ -5,15 +5,15 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use conformance::tools::{ZookeeperServers, zookeeper};
-use metadata::Record;
-use types::{ControllerEpoch, Instant, Now};
-use world::{
+use environment::{
     Answer, ConnectionInfo, Endpoint, EnsembleError, EnsembleEvent, EnsembleRequest,
     EnsembleSettings, Event, Node, Operation, OperationId, Output, Reply, RequestId, SessionNumber,
     SessionState, Stat, Write,
 };
-use world_os::{Driver, DriverSettings, Hosted, OsClock};
-use world_sim::{Ensemble, EnsembleClient, EnsembleModel, Random};
+use environment_os::{Driver, DriverSettings, Hosted, OsClock};
+use environment_sim::{Ensemble, EnsembleClient, EnsembleModel, Random};
+use metadata::Record;
+use types::{ControllerEpoch, Instant, Now};
 
 use super::{
     Cluster, an_epoch_that_has_ended_commits_nothing,
@@ -205,8 +205,8 @@ fn hosted(node: Arc<dyn Node>) -> Hosted {
         listeners: Vec::new(),
         control: true,
         control_lanes: Vec::new(),
-        tls: world_os::NodeTls::default(),
-        logins: Arc::new(world_os::NodeLogins::default),
+        tls: environment_os::NodeTls::default(),
+        logins: Arc::new(environment_os::NodeLogins::default),
     }
 }
 
@@ -319,7 +319,7 @@ impl Cluster for Real {
         });
     }
 
-    fn depose(&mut self, _door: usize, _epoch: ControllerEpoch) {
+    fn depose(&mut self, _instance: usize, _epoch: ControllerEpoch) {
         if self.kills && self.random.below(2) == 0 {
             let server = usize::try_from(self.random.below(3)).expect("one of three");
             self.servers.kill(server);
@@ -337,7 +337,7 @@ impl Cluster for Real {
         &self.reported[instance]
     }
 
-    fn tell_everybody(&mut self) {
+    fn notify_all(&mut self) {
         self.take_reported();
         let before: Vec<_> = self.reported.iter().map(Vec::len).collect();
         let has_won = |reported: &[StoreEvent]| {
@@ -403,7 +403,11 @@ fn operation(random: &mut Random) -> Operation {
     let mut change = |path: String| {
         let version =
             (random.below(2) == 0).then(|| i32::try_from(random.below(3)).expect("small"));
-        match random.below(5) {
+        match random.below(6) {
+            5 => Write::CreateNumbered {
+                path,
+                data: Bytes::from_static(b"next"),
+            },
             0 | 1 => Write::Create {
                 path,
                 data: Bytes::from_static(b"new"),

@@ -1,11 +1,12 @@
 //! Operations on their way to the ensemble, what each was for, and what its answer means.
 
-use types::{BrokerId, Now};
-use world::{
+use environment::{
     Answer, Change, EnsembleError, EnsembleRequest, Operation, OperationId, Output, SessionState,
     Write,
 };
+use types::{BrokerId, Now};
 
+use super::znodes::shared::is_shared;
 use super::znodes::{content, paths};
 use super::{Role, Zookeeper};
 use crate::Effects;
@@ -39,6 +40,15 @@ pub(super) enum Asked {
     Settled,
     Commit(u64),
     Resigned,
+    /// To have a folder that may exist.
+    Folder(String),
+    /// To see what another program has made of a znode.
+    Shared(String),
+    SharedChildren(String),
+    /// To see which notifications there are in a folder.
+    Notifications(&'static str),
+    /// To delete a znode that may be gone.
+    Deletion,
 }
 
 type Result = std::result::Result<Answer, EnsembleError>;
@@ -163,7 +173,10 @@ impl Zookeeper {
                 self.follow(effects);
                 self.ask(Asked::Settled, Operation::Sync, effects);
             }
-            Role::Active(_) => self.get(Asked::LastCommit, paths::COMMIT, effects),
+            Role::Active(_) => {
+                self.watch_shared(effects);
+                self.get(Asked::LastCommit, paths::COMMIT, effects);
+            }
         }
     }
 
@@ -263,7 +276,17 @@ impl Zookeeper {
                 self.take_over_when_complete(now, effects);
             }
             Asked::Commit(sequence) => self.on_committed(now, sequence, result, effects),
-            Asked::Resigned => {}
+            Asked::Folder(path) => {
+                if let Err(EnsembleError::Refused { error, .. }) = result
+                    && *error != EnsembleError::NodeExists
+                {
+                    tracing::error!("the znode {path} cannot be created: {error}");
+                }
+            }
+            Asked::Shared(path) => self.on_shared(now, path, result, effects),
+            Asked::SharedChildren(path) => self.on_shared_children(&path, result, effects),
+            Asked::Notifications(parent) => self.on_notifications(parent, result),
+            Asked::Resigned | Asked::Deletion => {}
         }
     }
 
@@ -299,6 +322,8 @@ impl Zookeeper {
             }
         } else if !matches!(self.role, Role::Active(_)) {
             self.on_watched(path, change, effects);
+        } else if is_shared(path) {
+            self.look_at_shared(path, effects);
         }
     }
 }
@@ -320,12 +345,7 @@ fn below(chroot: &str, operation: Operation) -> Operation {
         },
         Operation::Write(writes) => {
             let writes = writes.into_iter().map(|mut write| {
-                match &mut write {
-                    Write::Create { path, .. }
-                    | Write::Set { path, .. }
-                    | Write::Delete { path, .. }
-                    | Write::Check { path, .. } => path.insert_str(0, chroot),
-                }
+                write.move_below(chroot);
                 write
             });
             Operation::Write(writes.collect())

@@ -1,7 +1,8 @@
 //! Commits: sent one behind the other, each resting on the one before it, and reported when they are answered.
 
+use bytes::Bytes;
+use environment::{Answer, EnsembleError, Operation, Write};
 use types::{Now, Offset};
-use world::{Answer, EnsembleError, Operation};
 
 use super::asking::Asked;
 use super::lead::Flying;
@@ -31,6 +32,14 @@ impl Zookeeper {
     }
 
     fn send(&mut self, flying: Flying, effects: &mut Effects) {
+        for path in flying.folders {
+            let create = Write::Create {
+                path: path.clone(),
+                data: Bytes::new(),
+                ephemeral: false,
+            };
+            self.ask(Asked::Folder(path), Operation::Write(vec![create]), effects);
+        }
         let asked = Asked::Commit(flying.sequence);
         self.ask(asked, Operation::Write(flying.writes), effects);
     }
@@ -49,10 +58,15 @@ impl Zookeeper {
             Ok(_) => self.confirm(sequence, effects),
             Err(error) => {
                 if !lead.ending {
-                    tracing::warn!(
-                        "ZooKeeper rejected a write, because another controller is active: {error}. This node stops being the active \
-                         controller"
-                    );
+                    match lead.changed_by_others(sequence, &error) {
+                        Some(path) => tracing::warn!(
+                            "another program changed the znode {path} at the same time as this controller: it reads the metadata again"
+                        ),
+                        None => tracing::warn!(
+                            "ZooKeeper rejected a write, because another controller is active: {error}. This node stops being the \
+                             active controller"
+                        ),
+                    }
                 }
                 // Every later write rests on this one: none of them is made.
                 lead.ending = true;
@@ -89,6 +103,9 @@ impl Zookeeper {
             };
             lead.log.append(&batch);
             effects.events.push(StoreEvent::Batch(batch));
+            if flying.is_from_outside {
+                continue;
+            }
             let is_unfinished = flying.assigned.is_some();
             effects
                 .events
@@ -125,6 +142,7 @@ impl Zookeeper {
             for flying in again {
                 self.send(flying, effects);
             }
+            self.look_at_all_shared(effects);
         }
         self.pump(now, effects);
     }

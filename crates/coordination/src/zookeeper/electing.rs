@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
+use environment::{Answer, EnsembleError, Operation, Write};
 use metadata::{Image, Position};
 use types::{BrokerEpoch, BrokerId, ControllerEpoch, Instant, Now, Offset};
-use world::{Answer, EnsembleError, Operation, Write};
 
 use super::asking::{Asked, describe};
 use super::lead::{Lead, Term, log_start};
@@ -158,12 +158,12 @@ impl Zookeeper {
         }
         if matches!(self.role, Role::Standby) {
             let leader = holder.map(|(broker, _)| broker).filter(|_| !is_own);
-            self.tell_leader(epoch, leader, effects);
+            self.report_leader(epoch, leader, effects);
         }
         self.consider(now, effects);
     }
 
-    pub(super) fn tell_leader(
+    pub(super) fn report_leader(
         &mut self,
         epoch: ControllerEpoch,
         leader: Option<BrokerId>,
@@ -350,21 +350,21 @@ impl Zookeeper {
         let picture = std::mem::take(&mut self.picture);
         self.unfollow(effects);
         let epoch = term.epoch;
-        let lead = Lead::new(term, image, &picture, now.wall, &records);
+        let lead = Lead::new(term, image, &picture, now, &records);
         self.role = Role::Active(Box::new(lead));
         effects.events.push(StoreEvent::Snapshot {
             last_offset,
             epoch,
             records,
         });
-        self.tell_leader(epoch, Some(self.settings.node), effects);
+        self.report_leader(epoch, Some(self.settings.node), effects);
         effects.events.push(StoreEvent::Won { epoch });
-        self.tell_sessions(effects);
+        self.report_sessions(effects);
         self.pump(now, effects);
     }
 
     /// Which registered brokers have a session, for a controller that begins.
-    fn tell_sessions(&mut self, effects: &mut Effects) {
+    fn report_sessions(&mut self, effects: &mut Effects) {
         let Role::Active(lead) = &self.role else {
             return;
         };
@@ -417,7 +417,7 @@ impl Zookeeper {
             self.release(&term, effects);
         }
         let epoch = term.epoch;
-        self.tell_leader(epoch, None, effects);
+        self.report_leader(epoch, None, effects);
         effects.events.push(StoreEvent::Lost { epoch });
         if self.connected {
             self.picture.clear();

@@ -1,8 +1,8 @@
 //! A standby's picture of the tree: read once, and kept by watches.
 
 use bytes::Bytes;
+use environment::{Answer, Change, EnsembleError, Operation, Stat};
 use types::Now;
-use world::{Answer, Change, EnsembleError, Operation, Stat};
 
 use super::asking::{Asked, describe};
 use super::znodes::{Needed, needed, paths};
@@ -30,11 +30,14 @@ impl Zookeeper {
         for path in paths::WATCHED {
             self.watch(path, true, effects);
         }
-        for path in READ.into_iter().chain(paths::config_folders()) {
+        self.watch_shared(effects);
+        let read = READ.into_iter().chain(paths::SHARED);
+        for path in read.chain(paths::config_folders()) {
             self.read(path, effects);
         }
     }
 
+    /// Stops watching what only a controller changes.
     pub(super) fn unfollow(&mut self, effects: &mut Effects) {
         for path in paths::WATCHED {
             let path = path.to_owned();

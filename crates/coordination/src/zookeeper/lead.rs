@@ -1,15 +1,17 @@
 //! What an active controller's store holds: the image after all that it has asked to commit, and what is under way.
 
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
+use environment::{EnsembleError, Write};
 use metadata::{Image, Record, Topic, replay};
 use types::{ControllerEpoch, Now, Offset, Timestamp, TopicId};
-use world::Write;
 
+use super::notifications::OldNotifications;
 use super::served::ServedLog;
+use super::znodes::shared::{AclIds, Shared, SharedNode, differences, is_shared, refusal};
 use super::znodes::{
-    Change, Known, Needed, Picture, Planned, cleanup, content, missing_partitions, needed, paths,
-    writes,
+    Change, Known, Needed, Picture, Planned, cleanup, content, missing_partitions,
+    move_from_earlier_place, needed, paths, writes,
 };
 use crate::{Effects, StoreEvent, Ticket};
 
@@ -66,6 +68,10 @@ pub(super) struct Flying {
     pub(super) written_at: Timestamp,
     /// None for a write that only clears away.
     pub(super) records: Vec<Record>,
+    /// Whether another program has made the change that the records tell: no commit waits for them.
+    pub(super) is_from_outside: bool,
+    /// Folders that are created before, unless they exist.
+    pub(super) folders: Vec<String>,
     pub(super) writes: Vec<Write>,
     /// See [`Planned::assigned`].
     pub(super) assigned: Option<TopicId>,
@@ -78,12 +84,18 @@ pub(super) struct Lead {
     /// After everything that is sent.
     pub(super) image: Image,
     known: Known,
+    /// ACLs, users and quotas as their znodes are after everything that is sent.
+    pub(super) shared: Shared,
+    acl_ids: AclIds,
+    /// Shared znodes that another program has changed; none for those that it has deleted.
+    outside: BTreeMap<String, Option<SharedNode>>,
+    pub(super) old_notifications: OldNotifications,
     commits: VecDeque<Commit>,
     /// Ends of commits of which nothing could be written.
     pub(super) broken: Vec<StoreEvent>,
     /// Writes without records, which go before anything else: they delete what is left of removed topics, and create partitions
     /// that an earlier controller has only assigned.
-    cleanups: VecDeque<Vec<Write>>,
+    cleanups: VecDeque<Planned>,
     /// See [`Planned::assigned`].
     assigned: Option<TopicId>,
     pub(super) flight: VecDeque<Flying>,
@@ -105,7 +117,7 @@ impl Lead {
         term: Term,
         image: Image,
         picture: &Picture,
-        now: Timestamp,
+        now: Now,
         records: &[Record],
     ) -> Self {
         let start = log_start(term.epoch);
@@ -124,13 +136,20 @@ impl Lead {
         let marked = picture
             .keys()
             .filter_map(|path| path.strip_prefix(&below_deletions));
-        let mut cleanups = VecDeque::new();
+        let mut cleanups: VecDeque<Planned> = VecDeque::new();
         for topic in marked {
             cleanups.extend(in_parts(cleanup(topic, &all)));
         }
-        cleanups.extend(missing_partitions(&image, picture, term.epoch));
+        let missing = missing_partitions(&image, picture, term.epoch);
+        cleanups.extend(missing.into_iter().map(Planned::from));
+        let mut shared = Shared::of_picture(picture);
+        cleanups.extend(move_from_earlier_place(picture, &image, &mut shared));
         Self {
-            log: ServedLog::new(start, term.epoch, now, records),
+            shared,
+            acl_ids: AclIds::after(term.epoch, &image),
+            outside: BTreeMap::new(),
+            old_notifications: OldNotifications::new(now.instant),
+            log: ServedLog::new(start, term.epoch, now.wall, records),
             term,
             image,
             known,
@@ -170,13 +189,13 @@ impl Lead {
 
     /// The next write to send, if there is any: records in their order, as many as fit, cut between two of them.
     pub(super) fn plan(&mut self, now: Now) -> Option<Flying> {
-        if let Some(writes) = self.cleanups.pop_front() {
-            return Some(self.fly(now, Vec::new(), writes, None));
+        if let Some(planned) = self.cleanups.pop_front() {
+            return Some(self.fly(now, Vec::new(), planned, false));
         }
-        let place = self
-            .commits
-            .iter()
-            .position(|commit| !commit.records.is_empty())?;
+        let mut commits = self.commits.iter();
+        let Some(place) = commits.position(|commit| !commit.records.is_empty()) else {
+            return self.plan_outside(now);
+        };
         let commit = self.commits.get_mut(place)?;
         let waiting = commit.records.make_contiguous();
         let least = cut(waiting, 1);
@@ -189,18 +208,19 @@ impl Lead {
                 assigned: self.assigned,
                 is_least: count == least,
             };
-            match fit(
-                &self.image,
-                &self.known,
-                self.planned,
-                self.term.epoch,
-                &part,
-            ) {
+            let base = Before {
+                image: &self.image,
+                known: &self.known,
+                shared: &self.shared,
+                offset: self.planned,
+                epoch: self.term.epoch,
+            };
+            match base.fit(&part) {
                 Ok((image, planned)) => {
                     let records: Vec<Record> = commit.records.drain(..count).collect();
                     commit.sent += count;
                     self.take_in(image, &planned);
-                    return Some(self.fly(now, records, planned.writes, planned.assigned));
+                    return Some(self.fly(now, records, planned, false));
                 }
                 Err(_) if count > least => count = cut(waiting, count / 2),
                 Err(why) => {
@@ -212,6 +232,64 @@ impl Lead {
                 }
             }
         }
+    }
+
+    /// Why records cannot be kept, if so.
+    pub(super) fn refusal(&self, records: &[Record]) -> Option<String> {
+        refusal(records, &self.image, &self.shared)
+    }
+
+    /// A shared znode as the ensemble has it; none where it does not exist.
+    pub(super) fn see(&mut self, path: String, found: Option<SharedNode>) {
+        let is_it = |write: &Write| write.path() == path;
+        let mut flight = self.flight.iter();
+        // The znode is read again when the write under way is made.
+        if !flight.any(|flying| flying.writes.iter().any(is_it)) {
+            self.outside.insert(path, found);
+        }
+    }
+
+    /// The shared znode because of which a write was refused.
+    pub(super) fn changed_by_others(&self, sequence: u64, error: &EnsembleError) -> Option<&str> {
+        let EnsembleError::Refused { index, .. } = error else {
+            return None;
+        };
+        let mut flight = self.flight.iter();
+        let refused = flight.find(|flying| flying.sequence == sequence)?;
+        let path = refused.writes.get(*index)?.path();
+        is_shared(path).then_some(path)
+    }
+
+    /// Tells in records what another program has changed. They come after everything that was asked for: the controller has decided
+    /// that by the offsets that it expects.
+    fn plan_outside(&mut self, now: Now) -> Option<Flying> {
+        let mut records = Vec::new();
+        for (path, found) in std::mem::take(&mut self.outside) {
+            if self.shared.get(&path) == found.as_ref() {
+                continue;
+            }
+            let data = found.as_ref().map(|node| &*node.data).unwrap_or_default();
+            let kept = self.image.security_and_quotas();
+            match differences(&path, data, kept, &mut self.acl_ids) {
+                Ok(more) => records.extend(more),
+                Err(error) => tracing::error!(
+                    "{error}. Another program has changed it; until it is repaired, what it said before holds and cannot be changed"
+                ),
+            }
+            self.shared.set(path, found);
+        }
+        if records.is_empty() {
+            return None;
+        }
+        match replay(&self.image, self.planned, self.term.epoch, &records) {
+            Ok((image, _)) => self.image = image,
+            Err(error) => {
+                tracing::error!("cannot take in what another program has changed: {error}");
+                return None;
+            }
+        }
+        self.next_offset = self.next_offset + i64::try_from(records.len()).unwrap_or(i64::MAX);
+        Some(self.fly(now, records, Planned::default(), true))
     }
 
     /// The rest of a commit cannot be written. It must not be decided again, so clients learn that the outcome is unknown.
@@ -247,6 +325,8 @@ impl Lead {
             .map(|topic| paths::deletion(topic))
             .collect();
         self.known.extend(planned.made.difference(&marks).cloned());
+        self.known.extend(planned.folders.iter().cloned());
+        self.shared.apply(&planned.shared);
         self.image = image;
         self.assigned = planned.assigned;
     }
@@ -255,8 +335,8 @@ impl Lead {
         &mut self,
         now: Now,
         records: Vec<Record>,
-        mut changes: Vec<Write>,
-        assigned: Option<TopicId>,
+        mut planned: Planned,
+        is_from_outside: bool,
     ) -> Flying {
         let sequence = self.next_sequence;
         self.next_sequence += 1;
@@ -272,7 +352,7 @@ impl Lead {
             },
         ];
         self.term.commit_version += 1;
-        writes.append(&mut changes);
+        writes.append(&mut planned.writes);
         let base_offset = self.planned;
         self.planned = self.planned + i64::try_from(records.len()).unwrap_or(i64::MAX);
         let flying = Flying {
@@ -280,8 +360,10 @@ impl Lead {
             base_offset,
             written_at: now.wall,
             records,
+            is_from_outside,
+            folders: planned.folders,
             writes,
-            assigned,
+            assigned: planned.assigned,
         };
         self.flight.push_back(flying.clone());
         flying
@@ -367,11 +449,9 @@ fn parts(topic: &Topic, known: &Known) -> BTreeSet<String> {
     parts
 }
 
-fn in_parts(writes: Vec<Write>) -> Vec<Vec<Write>> {
-    writes
-        .chunks(CLEANUP_CHANGES)
-        .map(<[Write]>::to_vec)
-        .collect()
+fn in_parts(writes: Vec<Write>) -> Vec<Planned> {
+    let parts = writes.chunks(CLEANUP_CHANGES);
+    parts.map(|part| part.to_vec().into()).collect()
 }
 
 /// Records that are written together, of those that a commit has left.
@@ -398,46 +478,55 @@ fn cut(records: &[Record], most: usize) -> usize {
     }
 }
 
-/// What some records write, if they fit into one write.
-fn fit(
-    image: &Image,
-    known: &Known,
-    base: Offset,
+/// What is there before some records are written.
+struct Before<'a> {
+    image: &'a Image,
+    known: &'a Known,
+    shared: &'a Shared,
+    offset: Offset,
     epoch: ControllerEpoch,
-    part: &Part<'_>,
-) -> Result<(Image, Planned), String> {
-    let records = part.records;
-    let (after, delta) = replay(image, base, epoch, records).map_err(|error| error.to_string())?;
-    let change = Change {
-        before: image,
-        after: &after,
-        delta: &delta,
-        records,
-        later: part.later,
-        assigned: part.assigned,
-        epoch,
-    };
-    let planned = writes(&change, known)?;
-    if !planned.marked.is_empty() && records.len() > 1 {
-        return Err("a large topic needs a separate write to be deleted".to_owned());
+}
+
+impl Before<'_> {
+    /// What some records write, if they fit into one write.
+    fn fit(&self, part: &Part<'_>) -> Result<(Image, Planned), String> {
+        let (records, epoch) = (part.records, self.epoch);
+        let replayed = replay(self.image, self.offset, epoch, records);
+        let (after, delta) = replayed.map_err(|error| error.to_string())?;
+        let change = Change {
+            before: self.image,
+            after: &after,
+            delta: &delta,
+            records,
+            later: part.later,
+            assigned: part.assigned,
+            epoch,
+            shared: self.shared,
+        };
+        let planned = writes(&change, self.known)?;
+        if !planned.marked.is_empty() && records.len() > 1 {
+            return Err("a large topic needs a separate write to be deleted".to_owned());
+        }
+        let bytes: usize = planned.writes.iter().map(size).sum();
+        let limit = if part.is_least {
+            RECORD_BYTES_MAX
+        } else {
+            WRITE_BYTES_MAX
+        };
+        if bytes > limit {
+            return Err(format!(
+                "{bytes} bytes exceed ZooKeeper's limit of {limit} bytes for one write (jute.maxbuffer)"
+            ));
+        }
+        Ok((after, planned))
     }
-    let bytes: usize = planned.writes.iter().map(size).sum();
-    let limit = if part.is_least {
-        RECORD_BYTES_MAX
-    } else {
-        WRITE_BYTES_MAX
-    };
-    if bytes > limit {
-        return Err(format!(
-            "{bytes} bytes exceed ZooKeeper's limit of {limit} bytes for one write (jute.maxbuffer)"
-        ));
-    }
-    Ok((after, planned))
 }
 
 fn size(write: &Write) -> usize {
     let data = match write {
-        Write::Create { data, .. } | Write::Set { data, .. } => data.len(),
+        Write::Create { data, .. }
+        | Write::CreateNumbered { data, .. }
+        | Write::Set { data, .. } => data.len(),
         Write::Delete { .. } | Write::Check { .. } => 0,
     };
     CHANGE_BYTES + write.path().len() + data

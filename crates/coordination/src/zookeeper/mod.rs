@@ -1,6 +1,6 @@
 //! The store that keeps a cluster in a ZooKeeper ensemble, in the znodes of Kafka 3.9.
 //!
-//! The controller is whoever created the ephemeral `/controller`, under the epoch that the same write put into
+//! The controller is the node that created the ephemeral `/controller`, under the epoch that the same write put into
 //! `/controller_epoch`. Every later write checks that epoch, so what an earlier controller still asks for changes nothing. A
 //! standby keeps a picture of the tree, and reads only what it lacks when it takes over. What is committed is then reported, and
 //! served to brokers, as batches of a metadata log that begins at `epoch << 32` with a snapshot of the tree.
@@ -11,6 +11,8 @@ mod electing;
 mod following;
 mod import;
 mod lead;
+mod notifications;
+mod outside;
 mod ownership;
 mod served;
 mod sessions;
@@ -19,13 +21,13 @@ pub(crate) mod znodes;
 use std::collections::BTreeMap;
 use std::io;
 
+use environment::{
+    CallError, CallId, EnsembleEvent, EnsembleRequest, EnsembleSettings, OperationId, Output,
+    Response, SessionNumber,
+};
 use metadata::Record;
 use quorum_core::LogPosition;
 use types::{BrokerEpoch, BrokerId, ControllerEpoch, Instant, Now, Offset, Timestamp};
-use world::{
-    CallError, CallId, EnsembleEvent, EnsembleRequest, EnsembleSettings, JobId, OperationId,
-    Output, Response, SessionNumber,
-};
 
 use crate::{Effects, FetchedLog, LogFetch, SessionEpoch, Store, StoreEvent, Ticket};
 use asking::Asked;
@@ -300,16 +302,6 @@ impl Store for Zookeeper {
         }
     }
 
-    fn on_ran(
-        &mut self,
-        _now: Now,
-        _job: JobId,
-        _result: &io::Result<()>,
-        _effects: &mut Effects,
-    ) -> bool {
-        false
-    }
-
     fn on_called(
         &mut self,
         now: Now,
@@ -341,6 +333,13 @@ impl Store for Zookeeper {
         }
     }
 
+    fn cannot_store(&self, records: &[Record]) -> Option<String> {
+        match &self.role {
+            Role::Active(lead) => lead.refusal(records),
+            _ => None,
+        }
+    }
+
     fn session_epoch(&self, broker: BrokerId) -> SessionEpoch {
         match self.brokers.get(&broker) {
             Some(session) => SessionEpoch::Session(BrokerEpoch(session.created)),
@@ -364,6 +363,9 @@ impl Store for Zookeeper {
         if self.elect_at <= now.instant {
             self.consider(now, effects);
         }
+        if self.connected {
+            self.delete_old_notifications(now, effects);
+        }
     }
 
     fn next_deadline(&self) -> Instant {
@@ -379,7 +381,11 @@ impl Store for Zookeeper {
             true => Instant::NEVER,
             false => self.may_end_at,
         };
-        let waits = self.look_at.min(self.give_up_at);
+        let old_notifications = match &self.role {
+            Role::Active(lead) if self.connected => lead.old_notifications.look_at,
+            _ => Instant::NEVER,
+        };
+        let waits = self.look_at.min(self.give_up_at).min(old_notifications);
         elect_at.min(may_end_at).min(waits)
     }
 }

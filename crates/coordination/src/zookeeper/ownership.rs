@@ -10,11 +10,13 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
+use environment::{
+    Call, CallError, CallId, Disk, Endpoint, Operation, Output, Response, Stat, Write,
+};
 use protocol::encode_request;
 use protocol::messages::api_versions::ApiVersionsRequest;
 use serde_json::{Value, json};
 use types::{Instant, Now};
-use world::{Call, CallError, CallId, Disk, Endpoint, Operation, Output, Response, Stat, Write};
 
 use super::Zookeeper;
 use super::asking::Asked;
@@ -161,7 +163,7 @@ impl Zookeeper {
                     id,
                     peer: self.settings.node,
                     endpoint,
-                    role: world::Role::Broker,
+                    role: environment::Role::Broker,
                     lane: LANE,
                     question: Arc::new(frame),
                     deadline: now.instant + PATIENCE,

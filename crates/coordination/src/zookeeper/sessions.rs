@@ -1,8 +1,8 @@
 //! The brokers' sessions: `/brokers/ids/N` lives as long as the session of the node that made it, and the transaction that
 //! made it is the broker's epoch (KIP-380).
 
+use environment::{Answer, Change, EnsembleError, Operation, Stat, Write};
 use types::{BrokerId, Instant, Now};
-use world::{Answer, Change, EnsembleError, Operation, Stat, Write};
 
 use super::asking::Asked;
 use super::znodes::paths;

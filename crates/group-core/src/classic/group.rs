@@ -341,7 +341,7 @@ impl Group {
     }
 
     /// Whether a member of this id may take part in the coming generation, by the limit on members.
-    pub(crate) fn has_room(&self, member: &MemberId, members_max: usize) -> bool {
+    pub(crate) fn has_space(&self, member: &MemberId, members_max: usize) -> bool {
         let known = self.members.get(member);
         match self.state {
             GroupState::Empty | GroupState::Dead => true,

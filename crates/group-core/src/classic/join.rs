@@ -17,7 +17,7 @@ impl GroupStep<'_, '_> {
             Some(GroupError::NotAvailable)
         } else if !self
             .group
-            .has_room(&request.member, self.settings.members_max)
+            .has_space(&request.member, self.settings.members_max)
         {
             let member = std::mem::take(&mut request.member);
             self.remove_member(&member, GroupError::UnknownMember);

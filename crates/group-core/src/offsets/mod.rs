@@ -123,7 +123,7 @@ impl Offsets {
         self.tidy(group, topic, *partition);
     }
 
-    /// What readers see of a group. Those that `require_stable` are told where a transaction may still change it.
+    /// What readers see of a group. Those that `require_stable` learn where a transaction may still change it.
     pub(crate) fn fetch(
         &self,
         group: &GroupId,

@@ -19,7 +19,7 @@ impl Groups {
     pub fn commit(&mut self, ticket: Ticket, request: Commit, step: &mut Step<'_, Self>) {
         let check = match self.groups.get(&request.group) {
             Some(group) => check_commit(group, &request, false),
-            // Whoever only keeps offsets makes a group by it.
+            // A client that only keeps offsets makes a group by it.
             None if request.generation < Generation(0) => Ok(()),
             None => Err(GroupError::GroupNotFound),
         };

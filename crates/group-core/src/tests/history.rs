@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 use coordinator_core::{NotCommitted, Ticket};
 use types::Uuid;
 
-use super::world::*;
+use super::simulation::*;
 use crate::*;
 
 /// SplitMix64.
@@ -53,7 +53,7 @@ struct Client {
 const PARTITIONS: i32 = 4;
 
 struct History {
-    world: World,
+    simulation: Simulation,
     random: Random,
     clients: Vec<Client>,
     /// Who owns a partition in a generation.
@@ -80,7 +80,7 @@ impl History {
         });
         let clients = clients.collect();
         Self {
-            world: World::with(settings),
+            simulation: Simulation::with(settings),
             random,
             clients,
             owners: BTreeMap::new(),
@@ -91,23 +91,23 @@ impl History {
     }
 
     fn step(&mut self) {
-        self.world.commits_at_once = !self.random.one_in(3);
-        self.world.log.refuses = self.random.one_in(20).then_some(NotCommitted::NotAvailable);
+        self.simulation.commits_at_once = !self.random.one_in(3);
+        self.simulation.log.refuses = self.random.one_in(20).then_some(NotCommitted::NotAvailable);
         match self.random.below(60) {
             0 => self.lose_leadership(),
-            1 => self.world.seconds(20),
+            1 => self.simulation.seconds(20),
             2..7 => {
                 let milliseconds = self.random.below(4_000);
-                self.world
+                self.simulation
                     .pass(std::time::Duration::from_millis(milliseconds));
             }
             7..15 => {
-                let end = self.world.log.records.len();
-                let start = self.world.high_watermark;
+                let end = self.simulation.log.records.len();
+                let start = self.simulation.high_watermark;
                 let further = self
                     .random
                     .below(u64::try_from(end - start + 1).expect("small"));
-                self.world
+                self.simulation
                     .commit_to(start + usize::try_from(further).expect("small"));
             }
             _ => {
@@ -115,7 +115,7 @@ impl History {
                 self.act(client);
             }
         }
-        for generation in std::mem::take(&mut self.world.generations) {
+        for generation in std::mem::take(&mut self.simulation.generations) {
             let before = self.last_generation;
             assert!(
                 generation >= before,
@@ -126,10 +126,10 @@ impl History {
         self.check_offsets();
     }
 
-    /// The coordinator changes: what was not committed is gone, and so is whoever waited.
+    /// The coordinator changes: what was not committed is gone, and so is every request that waited.
     fn lose_leadership(&mut self) {
-        self.world.resign();
-        self.world.restart();
+        self.simulation.resign();
+        self.simulation.restart();
         // What a member knows was committed, so a successor cannot be behind it. Generations that were only joined may be
         // given again, to others: nobody owns anything in them.
         let generation = self
@@ -151,16 +151,16 @@ impl History {
                 0 => self.die(number),
                 1 => {
                     let id = joined.member.as_str().to_owned();
-                    self.world.log.refuses = None;
-                    self.world.commits_at_once = true;
-                    self.world.leave(&[(&id, None)]);
+                    self.simulation.log.refuses = None;
+                    self.simulation.commits_at_once = true;
+                    self.simulation.leave(&[(&id, None)]);
                     self.die(number);
                 }
                 2 => self.start_join(number),
                 3..6 => self.commit(&joined, &partitions),
                 _ => {
                     if self
-                        .world
+                        .simulation
                         .heartbeat(&joined.member, joined.generation)
                         .is_err()
                     {
@@ -184,12 +184,12 @@ impl History {
         if self.random.one_in(4) {
             request.protocols[0].metadata = subscription(&["t", "u"]);
         }
-        let ticket = self.world.join(request);
+        let ticket = self.simulation.join(request);
         self.clients[number].doing = Doing::Joining(ticket);
     }
 
     fn on_join(&mut self, number: usize, ticket: Ticket) {
-        match self.world.answers.get(&ticket).cloned() {
+        match self.simulation.answers.get(&ticket).cloned() {
             None => {
                 if self.random.one_in(10) {
                     self.start_join(number);
@@ -222,7 +222,7 @@ impl History {
                     .iter()
                     .map(|(id, text)| (*id, text.as_str()))
                     .collect();
-                let sync = self.world.sync(&joined, &given);
+                let sync = self.simulation.sync(&joined, &given);
                 self.clients[number].doing = Doing::Syncing(sync, joined);
             }
             Some(other) => panic!("{other:?} to a join"),
@@ -230,7 +230,7 @@ impl History {
     }
 
     fn on_sync(&mut self, number: usize, ticket: Ticket, joined: Joined) {
-        match self.world.answers.get(&ticket).cloned() {
+        match self.simulation.answers.get(&ticket).cloned() {
             None => {
                 if self.random.one_in(10) {
                     self.start_join(number);
@@ -279,7 +279,7 @@ impl History {
         };
         let offset = self.next_offset;
         self.next_offset += 1;
-        self.world.commit(
+        self.simulation.commit(
             joined.member.as_str(),
             joined.generation.0,
             &[("t", *partition, offset)],
@@ -289,7 +289,7 @@ impl History {
     /// Offsets are committed in rising order, so what readers see must rise.
     fn check_offsets(&mut self) {
         for partition in 0..PARTITIONS {
-            let now = self.world.fetch("t", partition).unwrap_or(0);
+            let now = self.simulation.fetch("t", partition).unwrap_or(0);
             let before = self.seen.insert(partition, now).unwrap_or(0);
             assert!(
                 now >= before,
@@ -300,19 +300,19 @@ impl History {
 
     /// Everybody goes; the group comes to rest.
     fn finish(&mut self) {
-        self.world.log.refuses = None;
-        self.world.commits_at_once = true;
-        self.world.commit_all();
-        self.world.seconds(900);
+        self.simulation.log.refuses = None;
+        self.simulation.commits_at_once = true;
+        self.simulation.commit_all();
+        self.simulation.seconds(900);
         for client in &self.clients {
             if let Doing::Joining(ticket) | Doing::Syncing(ticket, _) = &client.doing {
-                assert!(!self.world.waits(*ticket), "{ticket:?} waits for ever");
+                assert!(!self.simulation.waits(*ticket), "{ticket:?} waits for ever");
             }
         }
         assert!(
-            matches!(self.world.state(), None | Some(GroupState::Empty)),
+            matches!(self.simulation.state(), None | Some(GroupState::Empty)),
             "{:?}",
-            self.world.state()
+            self.simulation.state()
         );
     }
 }

@@ -3,5 +3,5 @@
 mod history;
 mod membership;
 mod offsets;
+mod simulation;
 mod transactions;
-mod world;

@@ -2,6 +2,7 @@
 
 mod access;
 mod operating;
+mod quota;
 mod user;
 
 use std::path::PathBuf;
@@ -13,6 +14,7 @@ pub(crate) use operating::{
     ClusterCommand, DescribeCommand, ElectCommand, ElectionKind, ExplainCommand, ImportCommand,
     ReassignCommand, TransactionCommand,
 };
+pub(crate) use quota::{EntityName, QuotaCommand};
 pub(crate) use user::{ScramMechanism, UserCommand};
 
 /// A replicated, highly available, partitioned log that speaks Kafka's protocol.
@@ -89,6 +91,9 @@ pub(crate) enum Command {
     /// List, add and remove users who log in with SCRAM.
     #[command(subcommand)]
     User(UserCommand),
+    /// List, set and remove quotas of users, client ids and addresses.
+    #[command(subcommand)]
+    Quota(QuotaCommand),
     /// List, describe and abort transactions.
     #[command(subcommand)]
     Transaction(TransactionCommand),

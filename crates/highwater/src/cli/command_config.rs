@@ -24,7 +24,7 @@ pub(super) struct Security {
 
 /// Reads the file.
 pub(super) fn read(path: &Path) -> Result<Security, Failure> {
-    let read = world_os::read_text(path).map_err(|error| error.to_string());
+    let read = environment_os::read_text(path).map_err(|error| error.to_string());
     let parsed = read.and_then(|text| Properties::parse(&text).map_err(|error| error.to_string()));
     parsed
         .and_then(|properties| security(&properties))

@@ -2,10 +2,10 @@
 
 use std::path::Path;
 
+use environment::Disk as _;
+use environment_os::OsDisk;
 use partition_log::LogDirectory;
 use settings::{BrokerConfig, Properties};
-use world::Disk as _;
-use world_os::OsDisk;
 
 use super::arguments::ServerCommand;
 use super::{Failure, broker_id, log, server};

@@ -61,7 +61,9 @@ pub(crate) fn run(command: &ImportCommand, output: &Output) -> Result<(), Failur
         }
     }
     ensemble.close();
-    tell(command.dry_run, &survey, &held, output)
+    let has_authorizer = configs.iter().all(|config| config.authorizer.is_some());
+    let notes = notes(&survey, &held, has_authorizer);
+    tell(command.dry_run, &survey, &held, notes, output)
 }
 
 fn one_ensemble(configs: &[BrokerConfig]) -> Result<&settings::ZookeeperConfig, Failure> {
@@ -331,8 +333,33 @@ fn partition_rows(survey: &Survey) -> Vec<Vec<Value>> {
     rows
 }
 
-fn notes(survey: &Survey, held: &[Directory]) -> Vec<String> {
-    let mut notes = Vec::new();
+/// What the cluster knows of its clients.
+fn of_clients(survey: &Survey, has_authorizer: bool) -> Vec<String> {
+    let kept = survey.image.security_and_quotas();
+    let acls = kept.access_control_entries.len();
+    let users: BTreeSet<_> = kept
+        .scram_credentials
+        .keys()
+        .map(|(user, _)| user)
+        .collect();
+    let counts = [
+        (acls, "ACL"),
+        (users.len(), "SCRAM user"),
+        (kept.client_quotas.len(), "quota"),
+    ];
+    let counts = counts.into_iter().filter(|(count, _)| *count > 0);
+    let mut notes: Vec<_> = counts
+        .map(|(count, what)| format!("taken over: {}", shown::count(count, what)))
+        .collect();
+    if acls > 0 && !has_authorizer {
+        let why = "the ACLs have no effect: a file has no authorizer.class.name, so every client can do everything";
+        notes.push(why.to_owned());
+    }
+    notes
+}
+
+fn notes(survey: &Survey, held: &[Directory], has_authorizer: bool) -> Vec<String> {
+    let mut notes = of_clients(survey, has_authorizer);
     for left in &survey.left_behind {
         notes.push(format!(
             "not taken over: {} of {}: {}",
@@ -391,9 +418,9 @@ fn tell(
     dry_run: bool,
     survey: &Survey,
     held: &[Directory],
+    notes: Vec<String>,
     output: &Output,
 ) -> Result<(), Failure> {
-    let notes = notes(survey, held);
     let partitions = partition_rows(survey);
     if output.is_json() {
         let directories = held.iter().map(|it| {

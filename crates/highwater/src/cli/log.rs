@@ -111,7 +111,7 @@ impl Lines {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Never waits for whoever reads the log.
+    /// Never waits for the program that reads the log.
     fn push(&self, line: Vec<u8>) {
         let mut waiting = self.lock();
         if waiting.lines.len() < WAITING_MAX {

@@ -25,6 +25,7 @@ mod output;
 mod plan;
 mod produce;
 mod progress;
+mod quota;
 mod reassign;
 mod server;
 mod shown;
@@ -78,6 +79,7 @@ fn dispatch(arguments: &Arguments) -> Result<(), Failure> {
         Command::Group(command) => group::run(command, &mut connect(arguments)?, &output),
         Command::Acl(command) => acl::run(command, &mut connect(arguments)?, &output),
         Command::User(command) => user::run(command, &mut connect(arguments)?, &output),
+        Command::Quota(command) => quota::run(command, &mut connect(arguments)?, &output),
         Command::Transaction(command) => {
             transaction::run(command, &mut connect(arguments)?, &output)
         }

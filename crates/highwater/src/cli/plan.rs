@@ -360,7 +360,7 @@ mod tests {
     fn a_new_broker_gets_its_share_and_nothing_else_moves() {
         let current = round_robin(12, 3, 2);
         let brokers = places(&[(1, ""), (2, ""), (3, ""), (4, "")]);
-        let plan = place(&current, &brokers, None).expect("there is room");
+        let plan = place(&current, &brokers, None).expect("there is space");
         assert_eq!(
             counts(&plan),
             BTreeMap::from([(1, 6), (2, 6), (3, 6), (4, 6)])
@@ -388,7 +388,7 @@ mod tests {
     fn replicas_go_to_different_racks_where_there_are_some() {
         let brokers = places(&[(1, "a"), (2, "a"), (3, "b"), (4, "b")]);
         let current: Plan = (0..8).map(|index| (name(index), vec![9, 8])).collect();
-        let plan = place(&current, &brokers, None).expect("there is room");
+        let plan = place(&current, &brokers, None).expect("there is space");
         for replicas in plan.values() {
             let racks: BTreeSet<bool> = replicas.iter().map(|it| *it <= 2).collect();
             assert_eq!(racks.len(), 2, "{replicas:?}");

@@ -5,9 +5,9 @@ use std::io::{self, IsTerminal as _, Write as _};
 use std::thread;
 use std::time::Duration;
 
+use environment_os::read_text;
 use protocol::ErrorCode;
 use serde_json::{Value, json};
-use world_os::read_text;
 
 use super::arguments::ReassignCommand;
 use super::failure::{REFUSED, USAGE};

@@ -5,8 +5,8 @@ pub(super) mod check;
 use std::io::{Error, ErrorKind};
 use std::path::Path;
 
+use environment_os::read_text;
 use settings::{BrokerConfig, Checked, ConfigError, Elsewhere, Properties};
-use world_os::read_text;
 
 use super::arguments::ServerCommand;
 use super::failure::USAGE;
@@ -123,9 +123,21 @@ pub(super) fn config(properties: &Properties, origin: &str) -> Result<BrokerConf
     config.ok_or_else(|| unusable(origin, &errors))
 }
 
+/// Which URLs of authorization servers are allowed is a property of the virtual machine in Kafka, which people set in `KAFKA_OPTS`.
+fn add_allowed_urls(properties: &mut Properties) {
+    const KEY: &str = "org.apache.kafka.sasl.oauthbearer.allowed.urls";
+    let options = std::env::var("KAFKA_OPTS").unwrap_or_default();
+    let mut options = options.split_whitespace();
+    let value = options.find_map(|it| it.strip_prefix("-D")?.strip_prefix(KEY)?.strip_prefix('='));
+    if let (Some(value), None) = (value, properties.get(KEY)) {
+        properties.set(KEY, value.trim_matches(['"', '\'']));
+    }
+}
+
 /// Checks properties. The log directories say whose they are; the file need not.
 fn check_settings(properties: &Properties) -> Checked {
     let mut properties = properties.clone();
+    add_allowed_urls(&mut properties);
     broker_id::add_known(&mut properties);
     voters::add_stored(&mut properties);
     let host_name = wiring::host_name();

@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
 use std::time::Duration;
 
-use world_os::Ended;
+use environment_os::Ended;
 
 use super::Failure;
 use super::arguments::WithParentCommand;

@@ -4,9 +4,9 @@ use std::io::{self, BufRead as _};
 use std::num::NonZeroU32;
 
 use authentication::{Hash, ITERATIONS_MIN};
+use environment::Entropy as _;
+use environment_os::OsEntropy;
 use serde_json::{Value, json};
-use world::Entropy as _;
-use world_os::OsEntropy;
 
 use super::Failure;
 use super::arguments::{ScramMechanism, UserCommand};

@@ -3,8 +3,8 @@
 
 use std::path::Path;
 
+use environment_os::OsDisk;
 use settings::{Properties, broker_setting};
-use world_os::OsDisk;
 
 const VOTERS: &str = "controller.quorum.voters";
 const BOOTSTRAP: &str = "controller.quorum.bootstrap.servers";

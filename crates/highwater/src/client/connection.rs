@@ -7,12 +7,12 @@ use std::time::Duration;
 
 use authentication::{Attempt, Credentials};
 use bytes::Bytes;
+use environment::Entropy as _;
+use environment_os::OsEntropy;
 use protocol::messages::api_versions::ApiVersionsRequest;
 use protocol::messages::sasl_authenticate::SaslAuthenticateRequest;
 use protocol::messages::sasl_handshake::SaslHandshakeRequest;
 use protocol::{ApiKey, ErrorCode, Message, Request, decode_response, encode_request};
-use world::Entropy as _;
-use world_os::OsEntropy;
 
 use super::stream::Stream;
 use super::{ClientError, Options};
@@ -80,7 +80,18 @@ impl Connection {
             correlation_id: 0,
             waiting: VecDeque::new(),
         };
-        connection.agree()?;
+        let agreed = connection.agree();
+        agreed.map_err(|error| match error {
+            // A listener with TLS ends a connection that has none without a word.
+            ClientError::Disconnected { address, reason } if options.encryption.is_none() => {
+                let reason = format!(
+                    "{reason}. If the listener has TLS, set security.protocol to SSL, or to SASL_SSL where it asks for a login, in the \
+                     file of --command-config"
+                );
+                ClientError::Disconnected { address, reason }
+            }
+            error => error,
+        })?;
         if let Some(credentials) = &options.login {
             connection.log_in(credentials)?;
         }

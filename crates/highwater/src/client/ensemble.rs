@@ -5,12 +5,12 @@ use std::sync::{Arc, Condvar, Mutex, MutexGuard};
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
-use types::Now;
-use world::{
+use environment::{
     Answer, ConnectionInfo, EnsembleError, EnsembleEvent, EnsembleRequest, Event, Node, Operation,
     OperationId, Output, Reply, RequestId, SessionNumber, SessionState, Stat, Write,
 };
-use world_os::{Driver, DriverSettings, Hosted, OsClock};
+use environment_os::{Driver, DriverSettings, Hosted, OsClock};
+use types::Now;
 
 /// How many operations are on their way at once.
 const AT_ONCE: usize = 500;
@@ -135,8 +135,8 @@ impl Ensemble {
             listeners: Vec::new(),
             control: true,
             control_lanes: Vec::new(),
-            tls: world_os::NodeTls::default(),
-            logins: Arc::new(world_os::NodeLogins::default),
+            tls: environment_os::NodeTls::default(),
+            logins: Arc::new(environment_os::NodeLogins::default),
         };
         let driver = Driver::start(vec![hosted], OsClock::new(), DriverSettings::default());
         let driver = driver.map_err(|error| error.to_string())?;
@@ -235,12 +235,7 @@ impl Ensemble {
     /// Makes one write.
     pub(crate) fn write(&mut self, mut writes: Vec<Write>) -> Result<(), String> {
         for write in &mut writes {
-            match write {
-                Write::Create { path, .. }
-                | Write::Set { path, .. }
-                | Write::Delete { path, .. }
-                | Write::Check { path, .. } => path.insert_str(0, &self.chroot),
-            }
+            write.move_below(&self.chroot);
         }
         let answers = self.ask(vec![Operation::Write(writes)])?;
         match answers.into_iter().next() {

@@ -1,6 +1,6 @@
 //! A small blocking Kafka client for the command line: one thread, one request after the other where that is enough.
 //!
-//! It speaks the protocol only through the rooms that the broker uses too, and works against any Kafka from 3.0 on.
+//! It speaks the protocol only through the crates that the broker uses too, and works against any Kafka from 3.0 on.
 
 mod acls;
 mod admin;
@@ -18,6 +18,7 @@ mod partitioner;
 mod partitions;
 mod probe;
 mod producer;
+mod quotas;
 mod stream;
 mod transactions;
 mod users;
@@ -37,5 +38,6 @@ pub(crate) use nodes::{LogDirectoryState, Member, Quorum, QuorumReplica};
 pub(crate) use partitions::{Answers, Election, PartitionName, Reassignment};
 pub(crate) use probe::{EpochEnd, ReplicaLog};
 pub(crate) use producer::{Delivered, Producer, ProducerOptions};
+pub(crate) use quotas::QuotaChange;
 pub(crate) use transactions::TransactionState;
 pub(crate) use users::SaltedPassword;

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use metadata::internal_topics::CLUSTER_METADATA;
 use protocol::messages::describe_cluster::DescribeClusterRequest;
 use protocol::messages::describe_log_dirs::{
     DescribableLogDirTopic, DescribeLogDirsRequest, DescribeLogDirsResponse, DescribeLogDirsResult,
@@ -112,7 +113,7 @@ impl Cluster {
     pub(crate) fn quorum(&mut self) -> Result<Option<Quorum>, ClientError> {
         let request = DescribeQuorumRequest {
             topics: vec![request::TopicData {
-                topic_name: "__cluster_metadata".into(),
+                topic_name: CLUSTER_METADATA.into(),
                 partitions: vec![request::PartitionData { partition_index: 0 }],
             }],
         };

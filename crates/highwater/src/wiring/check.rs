@@ -3,9 +3,9 @@
 use std::sync::Arc;
 
 use authentication::KeySet;
-use settings::BrokerConfig;
-use world::{Clock as _, Disk};
-use world_os::{DryRunDisk, OsClock, OsEntropy};
+use environment::{Clock as _, Disk};
+use environment_os::{DryRunDisk, OsClock, OsEntropy};
+use settings::{BrokerConfig, SigningKeys};
 
 use super::own_address;
 use crate::certificates;
@@ -80,10 +80,14 @@ fn check_addresses(config: &BrokerConfig) -> Findings {
 fn check_token_keys(config: &BrokerConfig) -> Option<String> {
     let mut tokens = config.sasl.values().filter_map(|it| it.tokens.as_ref());
     tokens.find_map(|tokens| {
-        let read = std::fs::read(&tokens.keys).map_err(|error| error.to_string());
+        // A server may be down for a while, and a file is there or not.
+        let SigningKeys::File(path) = &tokens.keys else {
+            return None;
+        };
+        let read = std::fs::read(path).map_err(|error| error.to_string());
         let keys = read.and_then(|text| KeySet::parse(&text).map_err(|error| error.to_string()));
         let why = keys.err()?;
-        let shown = tokens.keys.display();
+        let shown = path.display();
         Some(format!(
             "sasl.oauthbearer.jwks.endpoint.url names {shown}, which cannot be used: {why}. Name a JSON Web Key Set"
         ))
@@ -91,9 +95,12 @@ fn check_token_keys(config: &BrokerConfig) -> Option<String> {
 }
 
 fn ports(disk: Arc<dyn Disk>) -> node::Ports {
+    let clock = OsClock::new();
     node::Ports {
         disk,
         entropy: Arc::new(OsEntropy),
-        now: OsClock::new().now(),
+        now: clock.now(),
+        clock: Arc::new(clock),
+        key_servers: Arc::new(node::NoKeyServers),
     }
 }

@@ -8,6 +8,7 @@ use std::path::PathBuf;
 use std::process::{Child, ChildStderr, Command, Stdio};
 
 use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, IsCa, KeyPair, date_time_ymd};
+use rustix::process::{Pid, Resource, Rlimit, prlimit};
 
 pub(crate) type Ca = CertifiedIssuer<'static, KeyPair>;
 
@@ -116,6 +117,24 @@ impl Node {
             seen.push(line);
         }
         panic!("no \"{text}\" in {seen:#?}");
+    }
+
+    pub(crate) fn open_files(&self) -> u64 {
+        let descriptors = std::fs::read_dir(format!("/proc/{}/fd", self.process.id()));
+        descriptors.expect("a running node").count() as u64
+    }
+
+    pub(crate) fn limit_open_files(&self, files: u64) {
+        let limit = Rlimit {
+            current: Some(files),
+            maximum: Some(files),
+        };
+        prlimit(
+            Some(Pid::from_child(&self.process)),
+            Resource::Nofile,
+            limit,
+        )
+        .expect("lowered");
     }
 
     pub(crate) fn path(&self, name: &str) -> PathBuf {

@@ -77,13 +77,24 @@ impl AccessControl {
         })
     }
 
+    /// The entries of exactly this pattern.
+    #[must_use]
+    pub fn of_pattern(
+        &self,
+        resource_type: i8,
+        pattern_type: i8,
+        name: &str,
+    ) -> Option<&EntriesOfPattern> {
+        let patterns = self.by_type.get(&resource_type)?;
+        patterns.of(pattern_type)?.get(name)
+    }
+
     /// The entries of exactly this pattern and principal.
     #[must_use]
     pub fn alike(&self, record: &AccessControlEntryRecord) -> &[AccessControlEntry] {
         let found = || {
-            let patterns = self.by_type.get(&record.resource_type)?;
-            let patterns = patterns.of(record.pattern_type)?;
-            let entries = patterns.get(record.resource_name.as_str())?;
+            let name = record.resource_name.as_str();
+            let entries = self.of_pattern(record.resource_type, record.pattern_type, name)?;
             entries.get(&principal(record)?)
         };
         found().map_or(&[], |entries| entries)

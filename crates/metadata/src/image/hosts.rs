@@ -13,7 +13,7 @@ pub enum Hosts {
     Address(IpAddr),
     /// From a range of addresses.
     Range(AddressRange),
-    /// From whoever has this text for an address.
+    /// From a client that has this text for an address.
     Text(Arc<str>),
 }
 

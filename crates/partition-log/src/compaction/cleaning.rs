@@ -6,10 +6,10 @@ use std::ops::{ControlFlow, Range};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
+use environment::{File, Job};
 use log_state::AbortedTransaction;
 use records::{AppendLimits, Batch, BatchError};
 use types::{Offset, ProducerId};
-use world::{File, Job};
 
 use super::copying::{Met, Output, Source, Walk, damaged, is_changed_log};
 use super::filter::{Group, LastBatch, Rules};
@@ -231,6 +231,7 @@ impl Cleaning {
         };
         let mut is_full = false;
         if has_keys {
+            map.prefetch(&batch);
             let noted = batch.for_each_key(self.rules.inflated_bytes_max, |record| {
                 let key = record.key.filter(|_| record.offset >= from);
                 is_full = key.is_some_and(|key| !map.put(key, record.offset));
@@ -286,6 +287,7 @@ impl Cleaning {
             }
         };
         *bytes += batch.header().size_in_bytes() as u64;
+        map.prefetch(&batch);
         let judged = self
             .rules
             .judge(&copying.group, map, &mut copying.transactions, &batch)

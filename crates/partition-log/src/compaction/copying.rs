@@ -3,10 +3,10 @@
 use std::io::ErrorKind;
 use std::sync::Arc;
 
+use environment::{File, OpenMode};
 use log_state::AbortedTransaction;
 use records::Batch;
 use types::{Offset, Timestamp};
-use world::{File, OpenMode};
 
 use crate::config::LogConfig;
 use crate::error::{Doing, LogError};
@@ -178,7 +178,7 @@ impl Output {
     fn write(&mut self, files: &LogFiles) -> Result<u64, LogError> {
         let bytes = self.pending.len() as u64;
         let what = || format!("compacting {}", files.partition);
-        if !files.environment.has_spare_room(bytes) {
+        if !files.environment.has_spare_space(bytes) {
             let why = format!("{} (only highwater.disk.reserve.bytes are free)", what());
             return Err(LogError::DiskFull { what: why });
         }

@@ -35,6 +35,8 @@ pub(super) struct Rules {
     pub(super) inflated_bytes_max: u64,
     /// Where the cleaning ends.
     pub(super) below: Offset,
+    /// Where one leader epoch ends and the next begins, in ascending order.
+    pub(super) epoch_boundaries: Vec<Offset>,
 }
 
 /// What the batches of one new segment are judged by.
@@ -103,11 +105,20 @@ impl Rules {
         Ok(Judged { batch, without_key })
     }
 
-    /// Whether a batch stays without records: for what it says of its producer, or because the log or a segment would end earlier.
+    /// Whether a batch stays without records: for what it says of its producer or its leader epoch, or because the log or a segment
+    /// would end earlier.
     fn must_stay(&self, group: &Group, header: &BatchHeader) -> bool {
         let last = group.producers.get(&header.producer_id);
         let is_last = header.has_producer() && last.is_some_and(|last| last.is(header));
-        is_last || header.next_offset() == self.below || header.next_offset() == group.end
+        let end = header.next_offset();
+        is_last || end == self.below || end == group.end || self.borders_an_epoch(header)
+    }
+
+    /// A new replica learns the leader epochs from the batches. If it learned a later start, then as a leader it would let followers
+    /// keep records that were never committed.
+    fn borders_an_epoch(&self, header: &BatchHeader) -> bool {
+        let is_boundary = |offset| self.epoch_boundaries.binary_search(&offset).is_ok();
+        is_boundary(header.base_offset) || is_boundary(header.next_offset())
     }
 }
 

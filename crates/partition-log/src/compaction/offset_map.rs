@@ -1,9 +1,14 @@
 //! The newest offset of each key, in a bounded amount of memory: hashes of keys instead of keys.
 
 use std::hash::Hasher as _;
+use std::hint::black_box;
+use std::ops::ControlFlow;
 
+use records::Batch;
 use siphasher::sip128::{Hasher128 as _, SipHasher13};
 use types::Offset;
+
+use super::cleaning::INFLATED_BYTES_MAX;
 
 /// Two halves of a hash, and the offset plus one; zeroes where nothing is.
 type Slot = [u64; 3];
@@ -11,6 +16,10 @@ type Slot = [u64; 3];
 const SLOT_BYTES: u64 = size_of::<Slot>() as u64;
 /// Kafka's buffer is an array, which ends here.
 const BYTES_MAX: u64 = i32::MAX as u64;
+/// Fewer slots stay in the processor's cache by themselves.
+const PREFETCHED_FROM: usize = 20_000;
+/// Keys of one batch whose slots are loaded ahead.
+const PREFETCHED_MAX: usize = 2048;
 
 /// An open hash table that never grows. A slot takes 24 bytes, as in Kafka, so that the same settings take the same keys.
 pub(super) struct OffsetMap {
@@ -50,8 +59,8 @@ impl OffsetMap {
         }
     }
 
-    /// The slot of a key: where it is, or would be.
-    fn find(&self, key: &[u8]) -> (usize, [u64; 2]) {
+    /// The first slot that a key may be in, and its hash.
+    fn hash(&self, key: &[u8]) -> (usize, [u64; 2]) {
         let mut hasher = SipHasher13::new_with_key(&self.hash_key);
         hasher.write(key);
         let hash = hasher.finish128();
@@ -59,7 +68,36 @@ impl OffsetMap {
         let count = self.slots.len();
         // The upper half of the product spreads hashes evenly over any number of slots.
         let place = (u128::from(hash[0]) * count as u128) >> 64;
-        let mut at = usize::try_from(place).unwrap_or(0);
+        (usize::try_from(place).unwrap_or(0), hash)
+    }
+
+    /// Loads the slots of a batch's keys into the processor's cache. In a short loop these loads overlap, while each search waits
+    /// for its own. A compressed batch is not worth inflating twice.
+    pub(super) fn prefetch(&self, batch: &Batch) {
+        if self.slots.len() < PREFETCHED_FROM || batch.header().is_compressed() {
+            return;
+        }
+        let mut places = Vec::with_capacity(PREFETCHED_MAX);
+        // The caller reads the same records, and reports those that are malformed.
+        let _ = batch.for_each_key(INFLATED_BYTES_MAX, |record| {
+            places.extend(record.key.map(|key| self.hash(key).0));
+            match places.len() {
+                PREFETCHED_MAX => ControlFlow::Break(()),
+                _ => ControlFlow::Continue(()),
+            }
+        });
+        let load = |at: usize| self.slots.get(at).map_or(0, |slot| slot[0]);
+        black_box(
+            places
+                .iter()
+                .fold(0, |all, at| all ^ load(*at) ^ load(at + 2)),
+        );
+    }
+
+    /// The slot of a key: where it is, or would be.
+    fn find(&self, key: &[u8]) -> (usize, [u64; 2]) {
+        let (mut at, hash) = self.hash(key);
+        let count = self.slots.len();
         while let Some([one, two, offset]) = self.slots.get(at) {
             if *offset == 0 || [*one, *two] == hash {
                 break;

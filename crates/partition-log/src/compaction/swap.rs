@@ -62,6 +62,7 @@ impl PartitionLog {
                 delete_retention: self.config.delete_retention_ms,
                 inflated_bytes_max: INFLATED_BYTES_MAX,
                 below,
+                epoch_boundaries: self.epoch_boundaries()?,
             },
             old_tombstones_since,
             truncations: self.truncations,
@@ -77,6 +78,12 @@ impl PartitionLog {
             sources,
         };
         Ok(Cleaning::new(begun))
+    }
+
+    /// The log start counts too, because a follower may still have an older epoch below it.
+    fn epoch_boundaries(&mut self) -> Result<Vec<Offset>, LogError> {
+        let starts = self.epochs()?.entries().iter().map(|it| it.start_offset);
+        Ok(starts.filter(|start| *start > Offset::ZERO).collect())
     }
 
     fn source(&self, place: usize) -> Option<Source> {
@@ -242,7 +249,7 @@ impl PartitionLog {
         work.totals.bytes_after += output.segment.size;
         let places = first..first + replaced.len();
         self.segments.splice(places, [output.segment]);
-        self.marks.clear();
+        self.positions.clear();
         self.replacements += 1;
         self.flush.directory_changed = true;
         Ok(Some(transactions))

@@ -2,8 +2,8 @@
 
 use std::path::Path;
 
+use environment::{Disk, Entropy};
 use types::{BrokerId, DirectoryId, Uuid};
-use world::{Disk, Entropy};
 
 use super::read_if_present;
 use crate::error::{Doing, LogError};
@@ -176,15 +176,10 @@ fn check(key: Key, path: &Path, stored: Option<&str>, wanted: &str) -> Result<()
 
 /// A random id that has no meaning of its own and does not look like an option on a command line.
 fn new_directory_id(entropy: &dyn Entropy) -> DirectoryId {
-    loop {
-        let mut bytes = [0; 16];
-        entropy.fill(&mut bytes);
+    Uuid::random(|id| {
+        entropy.fill(id);
         // Version 4, as Kafka's ids are.
-        bytes[6] = bytes[6] & 0x0f | 0x40;
-        bytes[8] = bytes[8] & 0x3f | 0x80;
-        let id = Uuid(bytes);
-        if !id.is_reserved() && !id.to_string().starts_with('-') {
-            return id;
-        }
-    }
+        id[6] = id[6] & 0x0f | 0x40;
+        id[8] = id[8] & 0x3f | 0x80;
+    })
 }

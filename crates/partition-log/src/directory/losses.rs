@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use world::OpenMode;
+use environment::OpenMode;
 
 use super::{LogDirectory, read_if_present};
 use crate::error::{Doing, LogError};

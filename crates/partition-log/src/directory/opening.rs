@@ -5,7 +5,7 @@ use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use world::Entropy;
+use environment::Entropy;
 
 use super::{ClusterIdentity, LogDirectory};
 use crate::error::LogError;

@@ -2,8 +2,8 @@
 
 use std::path::Path;
 
+use environment::Disk;
 use types::BrokerEpoch;
-use world::Disk;
 
 use super::read_if_present;
 use crate::error::{Doing, LogError};

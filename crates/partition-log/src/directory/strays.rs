@@ -6,8 +6,8 @@
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
 
+use environment::Disk;
 use types::{PartitionIndex, Timestamp, TopicId, TopicPartition};
-use world::Disk;
 
 use super::{ListedDirectory, read_if_present};
 use crate::error::{Doing, LogError};
@@ -28,7 +28,7 @@ struct Stray {
     partition: PartitionIndex,
     /// None where its directory does not say: no record can name it.
     topic_id: Option<TopicId>,
-    /// None until it was looked at: whoever set it aside left no note.
+    /// None until it was looked at: the broker that moved it left no note.
     since: Option<Timestamp>,
     /// Whether a record removed its topic or this replica.
     removed: bool,

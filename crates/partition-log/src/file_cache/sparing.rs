@@ -4,7 +4,7 @@ use std::io;
 use std::path::Path;
 use std::sync::Arc;
 
-use world::{Disk, DiskUsage, Entry, File, OpenMode, is_out_of_descriptors};
+use environment::{Disk, DiskUsage, Entry, File, OpenMode, is_out_of_descriptors};
 
 use super::Cached;
 
@@ -58,6 +58,10 @@ impl Disk for SparingDisk {
 
     fn sync_dir(&self, path: &Path) -> io::Result<()> {
         self.attempt(|disk| disk.sync_dir(path))
+    }
+
+    fn sync_volume(&self, path: &Path) -> io::Result<()> {
+        self.attempt(|disk| disk.sync_volume(path))
     }
 
     fn usage(&self, path: &Path) -> io::Result<DiskUsage> {

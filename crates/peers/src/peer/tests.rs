@@ -27,7 +27,7 @@ fn asking(id: u64, question: Arc<dyn Question>, deadline: Instant) -> Call {
         id: CallId(id),
         peer: BrokerId(2),
         endpoint: there(),
-        role: world::Role::Broker,
+        role: environment::Role::Broker,
         lane: 0,
         question,
         deadline,
@@ -96,9 +96,9 @@ fn sent(peer: &mut Peer) -> Vec<(ApiKey, i16, i32)> {
     let mut reader = FrameReader::new(1 << 20);
     let mut requests = Vec::new();
     while !all.is_empty() {
-        let mut room = reader.room(None);
-        let some = all.len().min(room.remaining_mut());
-        room.put_slice(&all[..some]);
+        let mut space = reader.read_buffer(None);
+        let some = all.len().min(space.remaining_mut());
+        space.put_slice(&all[..some]);
         all.drain(..some);
         while let Some(frame) = reader.next_frame().expect("whole") {
             let (header, _) = decode_request_header(frame).expect("a request");

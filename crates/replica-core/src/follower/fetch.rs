@@ -60,12 +60,12 @@ impl Replica {
         let Role::Follower(follower) = &self.role else {
             return NextStep::Ignore;
         };
-        if !current || fetched_at != self.marks.log_end {
+        if !current || fetched_at != self.offsets.log_end {
             return NextStep::Ignore;
         }
-        let is_beyond_me = self.marks.log_start < leader_log_start;
+        let is_beyond_me = self.offsets.log_start < leader_log_start;
         if let Some(diverging) = diverging {
-            let offset = diverging.truncation_offset(own_epochs, self.marks.log_end);
+            let offset = diverging.truncation_offset(own_epochs, self.offsets.log_end);
             if is_beyond_me && offset <= leader_log_start {
                 return NextStep::Restart(leader_log_start);
             }
@@ -76,7 +76,7 @@ impl Replica {
             // The leader's first kept record may lie inside a batch, which then starts below what was asked for.
             Some(first)
                 if first < fetched_at
-                    && (keeps_nothing || self.marks.log_end == self.marks.log_start) =>
+                    && (keeps_nothing || self.offsets.log_end == self.offsets.log_start) =>
             {
                 NextStep::Restart(first)
             }
@@ -95,7 +95,7 @@ impl Replica {
         refusal: FetchRefusal,
     ) -> NextStep {
         let current = self.check_epoch(fetched_under) == EpochCheck::Current
-            && fetched_at == self.marks.log_end;
+            && fetched_at == self.offsets.log_end;
         let Role::Follower(follower) = &mut self.role else {
             return NextStep::Ignore;
         };
@@ -111,9 +111,9 @@ impl Replica {
                 leader_log_start,
                 leader_log_end,
             } => {
-                if leader_log_end < self.marks.log_end {
+                if leader_log_end < self.offsets.log_end {
                     NextStep::Truncate(leader_log_end)
-                } else if leader_log_start > self.marks.log_end {
+                } else if leader_log_start > self.offsets.log_end {
                     NextStep::Restart(leader_log_start)
                 } else {
                     NextStep::Retry
@@ -135,8 +135,9 @@ impl Replica {
         };
         follower.agrees = true;
         self.on_log_start(log_start);
-        let before = self.marks.high_watermark;
-        self.marks.high_watermark = high_watermark.clamp(self.marks.log_start, self.marks.log_end);
-        (self.marks.high_watermark != before).then_some(self.marks.high_watermark)
+        let before = self.offsets.high_watermark;
+        self.offsets.high_watermark =
+            high_watermark.clamp(self.offsets.log_start, self.offsets.log_end);
+        (self.offsets.high_watermark != before).then_some(self.offsets.high_watermark)
     }
 }

@@ -38,7 +38,7 @@ pub enum AppendTerms {
     Flushed,
     /// Answer when the high watermark has passed it.
     Committed,
-    /// Answer when no member of the in-sync set has records below (KIP-107): whoever leads next has none either.
+    /// Answer when no member of the in-sync set has records below (KIP-107): the broker that leads next has none either.
     Deleted,
 }
 
@@ -102,9 +102,9 @@ impl Replica {
         };
         let reached = match terms {
             AppendTerms::Written => true,
-            AppendTerms::Flushed => self.marks.flushed_end >= until,
-            AppendTerms::Committed => self.marks.high_watermark >= until,
-            AppendTerms::Deleted => leader.low_watermark(self.marks.log_start) >= until,
+            AppendTerms::Flushed => self.offsets.flushed_end >= until,
+            AppendTerms::Committed => self.offsets.high_watermark >= until,
+            AppendTerms::Deleted => leader.low_watermark(self.offsets.log_start) >= until,
         };
         if !reached {
             return AckOutcome::Waiting;

@@ -5,7 +5,7 @@ use types::{BrokerEpoch, BrokerId, Instant, Offset, PartitionEpoch};
 use super::Leader;
 use crate::{
     BrokerView, CommittedIsr, Consequences, FollowerProgress, InSync, IsrProposal, LeaderRecovery,
-    Marks, ProposalAnswer, Replica, Role,
+    ProposalAnswer, Replica, ReplicaOffsets, Role,
 };
 
 impl Leader {
@@ -23,18 +23,18 @@ impl Leader {
     pub(crate) fn decide_expand(
         &mut self,
         broker: BrokerId,
-        marks: Marks,
+        offsets: ReplicaOffsets,
         partition_epoch: PartitionEpoch,
         brokers: &dyn BrokerView,
     ) -> Option<IsrProposal> {
-        let high_watermark = marks.high_watermark;
+        let high_watermark = offsets.high_watermark;
         let InSync::Committed(committed) = &self.in_sync else {
             return None;
         };
         let progress = self.followers.get(&broker)?;
         let log_end = progress.log_end()?;
         let has_all = log_end >= high_watermark && log_end >= self.epoch_start;
-        let has_only = progress.log_start() >= marks.log_start;
+        let has_only = progress.log_start() >= offsets.log_start;
         if committed.contains(broker) || !has_all || !has_only || !self.may_join(broker, brokers) {
             return None;
         }
@@ -113,7 +113,7 @@ impl Replica {
     /// change was open. To be called when either may have changed, and regularly, for a refusal is no event.
     pub fn decide_join(&mut self, now: Instant, brokers: &dyn BrokerView) -> Consequences {
         let (own_end, lag_max) = (self.counted_end(), self.settings.lag_max);
-        let (marks, partition_epoch) = (self.marks, self.partition_epoch);
+        let (offsets, partition_epoch) = (self.offsets, self.partition_epoch);
         let Role::Leader(leader) = &mut self.role else {
             return Consequences::default();
         };
@@ -123,7 +123,7 @@ impl Replica {
         let candidates: Vec<BrokerId> = leader.followers.iter().filter_map(near).collect();
         let proposal = candidates
             .into_iter()
-            .find_map(|broker| leader.decide_expand(broker, marks, partition_epoch, brokers));
+            .find_map(|broker| leader.decide_expand(broker, offsets, partition_epoch, brokers));
         Consequences {
             high_watermark: None,
             proposal,

@@ -12,7 +12,7 @@ use types::{BrokerId, Instant, LeaderEpoch, Offset};
 
 pub use append::{AckOutcome, Acks, AppendRefusal, AppendTerms};
 pub use progress::{FollowerFetch, FollowerProgress};
-pub use readers::Vicinity;
+pub use readers::ReplicaSelector;
 
 use crate::{Assignment, CommittedIsr, InSync, LeaderRecovery};
 

@@ -98,7 +98,7 @@ impl FollowerProgress {
 }
 
 impl Leader {
-    /// The leader's end moves on from `end`: whoever has reached it was caught up until now.
+    /// The leader's end moves on from `end`: a follower that has reached it was caught up until now.
     pub(crate) fn note_caught_up(&mut self, now: Instant, end: Offset) {
         for progress in self.followers.values_mut() {
             if progress.log_end.is_some_and(|reached| reached >= end) {
@@ -130,7 +130,7 @@ impl Replica {
         }
         progress.record(now, fetch, leader_end);
         let proposal =
-            leader.decide_expand(fetch.broker, self.marks, self.partition_epoch, brokers);
+            leader.decide_expand(fetch.broker, self.offsets, self.partition_epoch, brokers);
         let consequences = self.advance_high_watermark(now, brokers);
         Some(Consequences {
             proposal,

@@ -5,12 +5,12 @@ use types::{BrokerId, Offset};
 use crate::Replica;
 
 /// Which brokers are where a consumer is, and can be reached by it.
-pub trait Vicinity {
+pub trait ReplicaSelector {
     /// Whether this one is.
     fn contains(&self, broker: BrokerId) -> bool;
 }
 
-impl<F: Fn(BrokerId) -> bool> Vicinity for F {
+impl<F: Fn(BrokerId) -> bool> ReplicaSelector for F {
     fn contains(&self, broker: BrokerId) -> bool {
         self(broker)
     }
@@ -21,7 +21,7 @@ impl Replica {
     /// of several the one that is furthest. None when this broker had best serve it: it does not lead, is next to the
     /// consumer itself, or nobody else is.
     #[must_use]
-    pub fn preferred_reader(&self, offset: Offset, near: &dyn Vicinity) -> Option<BrokerId> {
+    pub fn preferred_reader(&self, offset: Offset, near: &dyn ReplicaSelector) -> Option<BrokerId> {
         let leader = self.leader()?;
         if near.contains(self.local) {
             return None;

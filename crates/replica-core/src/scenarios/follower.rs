@@ -34,7 +34,7 @@ fn decide_from(
         epoch: LeaderEpoch(e),
         end_offset: Offset(o),
     });
-    let end = story.replica.marks().log_end;
+    let end = story.replica.offsets().log_end;
     story.replica.decide_fetched(
         LeaderEpoch(6),
         end,
@@ -150,5 +150,5 @@ fn the_watermark_comes_from_the_leader_and_stays_within_the_log() {
         story.replica.on_leader_watermark(Offset(50), Offset(3)),
         Some(Offset(20))
     );
-    assert_eq!(story.replica.marks().log_start, Offset(3));
+    assert_eq!(story.replica.offsets().log_start, Offset(3));
 }

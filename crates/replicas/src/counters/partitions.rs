@@ -53,8 +53,8 @@ impl Tally {
             let state = hosted.lock();
             let size_bytes = state.log.size_bytes();
             let Role::Leader(leader) = state.replica.role() else {
-                let marks = state.replica.marks();
-                let lag = (marks.high_watermark - marks.log_end).max(0);
+                let offsets = state.replica.offsets();
+                let lag = (offsets.high_watermark - offsets.log_end).max(0);
                 tally.lag_max = tally.lag_max.max(lag);
                 drop(state);
                 tally.add(hosted, size_bytes, None);

@@ -1,20 +1,21 @@
 //! What a leader's answer to a fetch does, partition by partition: none of them stops the others.
 
 use codec::Records;
+use environment::CallError;
 use metadata::Image;
 use protocol::ErrorCode;
 use protocol::messages::fetch::{FetchResponse, PartitionData};
 use records::{Batch, BatchError};
 use replica_core::{DivergingEpoch, FetchRefusal};
 use types::{LeaderEpoch, Offset, PartitionIndex};
-use world::CallError;
 
-use super::{Asked, Key, SessionId};
+use super::{Asked, Key, Session, SessionId};
 use crate::Replicas;
 use crate::calls::describe;
 use crate::context::Context;
 use crate::partitions::{Fetched, HostedPartition, Outcome, Refused};
 use crate::shared::ImageView;
+use crate::throttles::is_in_sync;
 
 impl Replicas {
     /// Takes the end of the fetch `serial` of a session, and makes the next.
@@ -82,7 +83,14 @@ impl Replicas {
         let image = self.shared.image.load();
         let mut outside = Vec::new();
         for topic in response.responses {
-            for data in topic.partitions {
+            let mut is_named = false;
+            let mut partitions = topic.partitions.into_iter();
+            while let Some(data) = partitions.next() {
+                if cx.effects.has_new_log && !std::mem::replace(&mut is_named, true) {
+                    let next = partitions.as_slice().iter().chain([&data]);
+                    let next = next.map(|it| (topic.topic_id, PartitionIndex(it.partition_index)));
+                    self.name_new_logs(next);
+                }
                 let key = (topic.topic_id, PartitionIndex(data.partition_index));
                 let asked = self.fetcher.with(id, |session| session.asked(serial, key));
                 let Some(asked) = asked.flatten() else {
@@ -92,11 +100,31 @@ impl Replicas {
                     outside.push((key, asked));
                     continue;
                 }
+                let bytes = data.records.as_ref().map_or(0, Records::len);
                 self.take_partition(cx, &image, (id, key), &asked, data);
+                self.hold_back(cx, &image, (id, key), bytes);
             }
         }
         if !outside.is_empty() {
             self.ask_where_logs_end(cx, id, outside);
+        }
+    }
+
+    /// Leaves a partition out of its session for as long as its replication is throttled.
+    fn hold_back(
+        &self,
+        cx: &mut Context<'_>,
+        image: &Image,
+        (id, key): (SessionId, Key),
+        bytes: u64,
+    ) {
+        let throttle = &self.throttles.followers;
+        let until = throttle.record(key.0, key.1, bytes, cx.now.instant);
+        let until = until.filter(|_| !is_in_sync(image, key.0, key.1, self.shared.id));
+        let Some(until) = until else { return };
+        let held_back = |session: &mut Session| session.hold_back(key, until);
+        if self.fetcher.with(id, held_back) == Some(true) {
+            self.enter_fetch_due(until, id, cx.out);
         }
     }
 

@@ -16,13 +16,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use codec::Text;
+use environment::Output;
 use metadata::Delta;
 use protocol::messages::fetch::{
     FetchPartition, FetchRequest, FetchTopic, ForgottenTopic, ReplicaState,
 };
 use replica_core::Durability;
 use types::{BrokerEpoch, BrokerId, Instant, TopicId};
-use world::Output;
 
 use crate::Replicas;
 use crate::calls::{LANE_FETCH, LANE_FETCH_FLUSHED, Target};
@@ -195,7 +195,7 @@ impl Replicas {
         let to = Target {
             node: id.leader,
             endpoint,
-            role: world::Role::Broker,
+            role: environment::Role::Broker,
             lane,
             patience: self.fetch_patience(),
         };

@@ -4,13 +4,13 @@
 use std::collections::BTreeMap;
 
 use codec::Text;
+use environment::CallError;
 use protocol::ErrorCode;
 use protocol::messages::list_offsets::{
     ListOffsetsPartition, ListOffsetsRequest, ListOffsetsResponse, ListOffsetsTopic,
 };
 use replica_core::FetchRefusal;
 use types::{Offset, PartitionIndex};
-use world::CallError;
 
 use super::answer::refused;
 use super::{Asked, Key, SessionId};
@@ -90,7 +90,7 @@ impl Replicas {
         let to = Target {
             node: outside.id.leader,
             endpoint,
-            role: world::Role::Broker,
+            role: environment::Role::Broker,
             lane: LANE_CONTROL,
             patience: self.fetch_patience(),
         };

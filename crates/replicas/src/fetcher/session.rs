@@ -133,13 +133,22 @@ impl Session {
         }
         let until = now + pause(followed.failures, pause_max);
         followed.failures += 1;
+        self.hold_back(key, until).then_some(until)
+    }
+
+    /// Leaves a partition out until a moment, because its replication is throttled. Says whether it did.
+    pub(crate) fn hold_back(&mut self, key: Key, until: Instant) -> bool {
+        let followed = self.partitions.get_mut(&key);
+        let Some(followed) = followed.filter(|followed| followed.paused_until.is_none()) else {
+            return false;
+        };
         followed.paused_until = Some(until);
         self.paused.insert((until, key));
         self.changed.remove(&key);
         if std::mem::take(&mut followed.sent_in) != 0 {
             self.forgotten.insert(key);
         }
-        Some(until)
+        true
     }
 
     /// How often a partition has failed in a row.
@@ -361,7 +370,7 @@ mod tests {
         assert_eq!(asked.offset, Offset(15));
         assert!(session.asked(2, key(2)).is_some(), "it was not touched");
         assert!(session.end(2));
-        let ask = session.ask(now(0), 4).expect("there is room again");
+        let ask = session.ask(now(0), 4).expect("there is space again");
         assert_eq!(named(&ask), [0]);
     }
 
@@ -396,6 +405,18 @@ mod tests {
             .ask(now(21), 4)
             .expect("a new position ends the pause");
         assert_eq!((named(&ask), ask.forgotten), (vec![1], Vec::new()));
+    }
+
+    #[test]
+    fn a_partition_that_is_held_back_leaves_the_session_until_its_time() {
+        let mut session = open();
+        assert!(session.hold_back(key(1), now(3000)));
+        assert!(!session.hold_back(key(1), now(5000)), "it is already");
+        let ask = session.ask(now(0), 2).expect("the others go on");
+        assert_eq!(ask.forgotten, [key(1)]);
+        assert!(session.end(2));
+        session.resume_due(now(3000));
+        assert_eq!(named(&session.ask(now(3000), 3).expect("comes back")), [1]);
     }
 
     #[test]

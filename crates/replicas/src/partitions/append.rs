@@ -12,7 +12,7 @@ use replica_core::{
 };
 use types::{LeaderEpoch, Now, Offset, Timestamp};
 
-use super::{Hosted, HostedPartition};
+use super::{HostedPartition, PartitionState};
 use crate::context::Effects;
 use crate::waiting::Waiter;
 
@@ -96,7 +96,7 @@ impl HostedPartition {
         now: Now,
         waiter: impl FnOnce() -> Waiter,
         effects: &mut Effects,
-        append: impl FnOnce(&mut Hosted) -> Result<(Written, Consequences), AppendFailure>,
+        append: impl FnOnce(&mut PartitionState) -> Result<(Written, Consequences), AppendFailure>,
     ) -> Result<Appended, AppendFailure> {
         self.change(now, effects, |hosted| {
             let (written, consequences) = match append(hosted) {
@@ -179,7 +179,7 @@ impl super::PartitionSettings {
     }
 }
 
-impl Hosted {
+impl PartitionState {
     fn append_validated(
         &mut self,
         now: Now,
@@ -204,7 +204,7 @@ impl Hosted {
             let appended = Appended {
                 base_offset,
                 log_append_time: timestamp,
-                log_start: self.replica.marks().log_start,
+                log_start: self.replica.offsets().log_start,
                 leader_epoch: self.replica.leader_epoch(),
                 outcome: AckOutcome::Waiting,
             };
@@ -229,7 +229,7 @@ impl Hosted {
         brokers: &dyn BrokerView,
     ) -> Result<(Written, Consequences), AppendFailure> {
         let leader_epoch = self.replica.leader_epoch();
-        let log_start = self.replica.marks().log_start;
+        let log_start = self.replica.offsets().log_start;
         let written = self
             .log
             .append_as_leader(&[batch], leader_epoch, now)

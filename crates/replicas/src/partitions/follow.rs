@@ -8,7 +8,7 @@ use records::Batch;
 use replica_core::{BrokerView, Consequences, DivergingEpoch, Durability, FetchRefusal, NextStep};
 use types::{BrokerId, LeaderEpoch, Now, Offset};
 
-use super::{Hosted, HostedPartition};
+use super::{HostedPartition, PartitionState};
 use crate::context::Effects;
 use crate::losses::Loss;
 use crate::sync::{AtomicU64, Ordering};
@@ -169,18 +169,18 @@ enum Taken {
     Again,
 }
 
-impl Hosted {
+impl PartitionState {
     fn next_fetch(&mut self, generations: &FetchGenerations) -> Result<NextFetch, LogError> {
         let generation = generations.next();
         let durability = self.replica.settings().durability;
-        let marks = self.replica.marks();
+        let offsets = self.replica.offsets();
         let leader = self
             .replica
             .follower()
             .filter(|follower| !follower.is_parked())
             .map(replica_core::Follower::leader)
             // A fetch says that everything below it counts here.
-            .filter(|_| self.replica.counted_end() == marks.log_end);
+            .filter(|_| self.replica.counted_end() == offsets.log_end);
         let Some(leader) = leader else {
             return Ok(NextFetch {
                 generation,
@@ -191,10 +191,10 @@ impl Hosted {
         let position = FetchPosition {
             leader,
             leader_epoch: self.replica.leader_epoch(),
-            offset: marks.log_end,
+            offset: offsets.log_end,
             last_epoch: last.map_or(LeaderEpoch::NONE, |last| last.epoch),
-            log_start: marks.log_start,
-            high_watermark: marks.high_watermark,
+            log_start: offsets.log_start,
+            high_watermark: offsets.high_watermark,
             durability,
         };
         Ok(NextFetch {
@@ -252,7 +252,7 @@ impl Hosted {
         consequences.high_watermark = self
             .replica
             .on_leader_watermark(fetched.high_watermark, fetched.log_start);
-        let log_start = self.replica.marks().log_start;
+        let log_start = self.replica.offsets().log_start;
         self.log.advance_log_start(log_start, now)?;
         Ok(Taken::Done(None))
     }
@@ -296,23 +296,23 @@ impl Hosted {
         offset: Offset,
         last_unclean: LeaderEpoch,
     ) -> Result<Option<Cut>, LogError> {
-        let marks = self.replica.marks();
+        let offsets = self.replica.offsets();
         let last = self.log.epochs()?.latest();
         let is_unclean = last.is_some_and(|last| last.epoch < last_unclean);
         let Some(follower) = self.replica.follower() else {
             return Ok(None);
         };
         let leader = follower.leader();
-        if offset >= marks.log_end || !(is_unclean || offset < marks.high_watermark) {
+        if offset >= offsets.log_end || !(is_unclean || offset < offsets.high_watermark) {
             return Ok(None);
         }
-        let offsets = offset.max(marks.log_start)..marks.log_end;
+        let cut = offset.max(offsets.log_start)..offsets.log_end;
         Ok(Some(Cut {
             leader,
             leader_epoch: self.replica.leader_epoch(),
-            extent: self.log.extent(offsets.clone())?,
-            offsets,
-            committed_below: marks.high_watermark,
+            extent: self.log.extent(cut.clone())?,
+            offsets: cut,
+            committed_below: offsets.high_watermark,
             is_unclean,
         }))
     }

@@ -1,6 +1,6 @@
 //! One hosted partition.
 //!
-//! A thread holds at most one partition's lock, and inside of it only leaf locks. Nothing outside of this room is called
+//! A thread holds at most one partition's lock, and inside of it only leaf locks. Nothing outside of this crate is called
 //! under it: what a change calls for is returned as [`Effects`].
 
 use std::sync::{Arc, OnceLock, Weak};
@@ -39,12 +39,12 @@ pub struct HostedPartition {
     /// Tells this hosting from an earlier one of the same partition; never zero.
     pub serial: u64,
     counters: OnceLock<Arc<TopicCounters>>,
-    state: Mutex<Hosted>,
+    state: Mutex<PartitionState>,
 }
 
 /// What is under the lock.
 #[derive(Debug)]
-pub struct Hosted {
+pub struct PartitionState {
     /// What decides.
     pub replica: Replica,
     /// What is written.
@@ -69,7 +69,7 @@ impl HostedPartition {
         log: PartitionLog,
         settings: PartitionSettings,
     ) -> Arc<Self> {
-        let state = Hosted {
+        let state = PartitionState {
             replica,
             log,
             settings,
@@ -104,7 +104,7 @@ impl HostedPartition {
     }
 
     /// Takes the partition's lock.
-    pub fn lock(&self) -> MutexGuard<'_, Hosted> {
+    pub fn lock(&self) -> MutexGuard<'_, PartitionState> {
         locked(&self.state)
     }
 
@@ -118,11 +118,12 @@ impl HostedPartition {
         self: &Arc<Self>,
         now: Now,
         effects: &mut Effects,
-        change: impl FnOnce(&mut Hosted) -> (T, Consequences),
+        change: impl FnOnce(&mut PartitionState) -> (T, Consequences),
     ) -> T {
         let mut hosted = self.lock();
-        let before = hosted.visible();
+        let (before, existed) = (hosted.visible(), hosted.log.exists());
         let (result, consequences) = change(&mut hosted);
+        effects.has_new_log |= !existed && hosted.log.exists();
         hosted.gather(now, self, before, consequences, effects);
         let deletions = hosted.log.take_deletions();
         drop(hosted);
@@ -230,13 +231,13 @@ pub(crate) struct Visible {
     leader_epoch: LeaderEpoch,
 }
 
-impl Hosted {
+impl PartitionState {
     pub(crate) fn visible(&mut self) -> Visible {
-        let marks = self.replica.marks();
+        let offsets = self.replica.offsets();
         Visible {
-            high_watermark: marks.high_watermark,
+            high_watermark: offsets.high_watermark,
             counted_end: self.replica.counted_end(),
-            log_start: marks.log_start,
+            log_start: offsets.log_start,
             last_stable: self.last_stable_offset(),
             leader_epoch: self.replica.leader_epoch(),
         }
@@ -251,7 +252,7 @@ impl Hosted {
     /// They are in memory since the hosting began, so that nothing is read here. Producers that were read again, as after the log
     /// was cut, do not know yet which ends of transactions are committed.
     pub fn first_unstable(&mut self) -> Option<Offset> {
-        let high_watermark = self.replica.marks().high_watermark;
+        let high_watermark = self.replica.offsets().high_watermark;
         let producers = self.log.producers_mut().ok()?;
         producers.on_high_watermark(high_watermark);
         producers.first_unstable_offset()

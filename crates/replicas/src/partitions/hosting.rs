@@ -4,19 +4,20 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use metadata::{Image, PartitionRegistration};
-use partition_log::{LogError, PartitionLog, Recovery};
-use replica_core::{Marks, Replica, Role};
-use types::{Now, Offset, TopicId, TopicPartition};
+use metadata::PartitionRegistration;
+use partition_log::{LogDirectory, LogError, PartitionLog, Recovery};
+use replica_core::{Replica, ReplicaOffsets, Role};
+use types::{Now, Offset, PartitionIndex, TopicId, TopicPartition};
 
-use super::HostedPartition;
 use super::transactions::log_open_transactions;
+use super::{HostedPartition, PartitionSettings, PartitionState};
 use crate::Replicas;
 use crate::context::{Context, Effects};
 use crate::deadlines::{Due, Task};
 use crate::directories::NotHosted;
 use crate::locked;
 use crate::shared::ImageView;
+use crate::sync::MutexGuard;
 
 /// How often `flush.ms` is looked at, where `log.flush.scheduler.interval.ms` does not say.
 const FLUSH_INTERVAL: Duration = Duration::from_millis(500);
@@ -24,6 +25,8 @@ const FLUSH_INTERVAL: Duration = Duration::from_millis(500);
 const FLUSH_INTERVAL_MIN: Duration = Duration::from_millis(10);
 /// How often members of in-sync sets that lag are looked for.
 const LAG_INTERVAL: Duration = Duration::from_secs(1);
+/// From so many logs on a stop flushes whole volumes, and not file by file. That also flushes what others have written there.
+const FLUSHED_TOGETHER_FROM: usize = 100;
 /// When open transactions are looked at for the first time.
 const OPEN_TRANSACTIONS_DELAY: Duration = Duration::from_secs(10);
 
@@ -32,12 +35,11 @@ impl Replicas {
     pub(crate) fn host(
         &self,
         now: Now,
-        image: &Image,
+        settings: PartitionSettings,
         topic_id: TopicId,
         name: TopicPartition,
         registration: &PartitionRegistration,
     ) -> Result<Arc<HostedPartition>, NotHosted> {
-        let settings = self.shared.partition_settings(image, name.topic.as_str());
         let place = self.directory_for(now.wall, topic_id, &name, registration)?;
         let failed = |error| NotHosted::Log(place, error);
         let directories = locked(&self.directories);
@@ -48,27 +50,48 @@ impl Replicas {
         let (mut log, recovery) = directory
             .open_log(&name, Some(topic_id), settings.log.clone(), now)
             .map_err(failed)?;
-        tell_recovery(&name, &recovery);
+        report_recovery(&name, &recovery);
         // What is beyond may be what the leader had this replica cut, and must not be shown as committed. The leader says anew
         // how far it is.
         let believed = recovery.flushed_end.unwrap_or(Offset(i64::MAX));
         let high_watermark = directory.checkpointed_high_watermark(&name);
         drop(directories);
-        let marks = Marks {
+        let offsets = ReplicaOffsets {
             log_start: log.log_start_offset(),
             high_watermark: high_watermark.unwrap_or(Offset::ZERO).min(believed),
             log_end: log.log_end_offset(),
             flushed_end: log.flushed_end().max(log.log_start_offset()),
         };
-        let replica = Replica::new(self.shared.id, marks, settings.replica);
+        let replica = Replica::new(self.shared.id, offsets, settings.replica);
         let serial = self.partitions.next_serial();
         let producers = log.producers_mut().map_err(failed)?;
-        producers.on_log_start(marks.log_start);
-        producers.on_high_watermark(marks.high_watermark);
+        producers.on_log_start(offsets.log_start);
+        producers.on_high_watermark(offsets.high_watermark);
         log_open_transactions(&name, producers);
         let hosted = HostedPartition::new(topic_id, name, place, serial, replica, log, settings);
         self.partitions.insert(hosted.clone());
         Ok(hosted)
+    }
+
+    /// Makes sure that logs can be made without a flush for each, where there are none yet of these partitions.
+    pub fn name_new_logs(&self, partitions: impl Iterator<Item = (TopicId, PartitionIndex)>) {
+        let mut new: BTreeMap<usize, Vec<_>> = BTreeMap::new();
+        for (topic_id, index) in partitions {
+            let hosted = self.partitions.get(topic_id, index);
+            if let Some(hosted) = hosted.filter(|hosted| !hosted.lock().log.exists()) {
+                let logs = new.entry(hosted.directory).or_default();
+                logs.push((hosted.name.clone(), topic_id));
+            }
+        }
+        for (place, logs) in new {
+            let directories = locked(&self.directories);
+            let Some(Some(directory)) = directories.get(place) else {
+                continue;
+            };
+            if let Err(error) = directory.name_new_logs(&logs) {
+                tracing::debug!(%error, "cannot name new logs together: each is made by itself");
+            }
+        }
     }
 
     /// Enters the tasks that come round.
@@ -130,13 +153,9 @@ impl Replicas {
                 }
                 Err(error) => tracing::warn!(%error, "cannot delete stray partition directories"),
             }
-            match directory.delete_due(cx.now.instant) {
-                Ok(next) => next_removal = [next_removal, next].into_iter().flatten().min(),
-                Err(error) => {
-                    tracing::warn!(%error, "cannot remove the files of deleted partitions")
-                }
-            }
         }
+        // An earlier run may have left some.
+        self.remove_deleted_logs(cx.now);
         let regular = cx.now.instant + self.retention_interval();
         // The regular interval may be shorter than the other.
         let next = next_removal.map_or(regular, |at| {
@@ -145,6 +164,15 @@ impl Replicas {
         self.shared
             .deadlines
             .enter(next, Due::Task(Task::Retention), cx.out);
+    }
+
+    /// Removes the directories of deleted partitions whose `file.delete.delay.ms` is over.
+    pub fn remove_deleted_logs(&self, now: Now) {
+        for directory in locked(&self.directories).iter().flatten() {
+            if let Err(error) = directory.delete_due(now.instant) {
+                tracing::warn!(%error, "cannot remove the files of deleted partitions");
+            }
+        }
     }
 
     /// Flushes what `flush.ms` makes due.
@@ -222,7 +250,7 @@ impl Replicas {
 
     /// Writes where all logs and replicas stand; the places of the directories that failed, and why.
     fn write_checkpoints(&self) -> Vec<(usize, LogError)> {
-        let mut marks = vec![BTreeMap::new(); locked(&self.directories).len()];
+        let mut offsets = vec![BTreeMap::new(); locked(&self.directories).len()];
         let mut failed = Vec::new();
         for hosted in self.partitions.all() {
             let mut state = hosted.lock();
@@ -230,15 +258,17 @@ impl Replicas {
                 failed.push((hosted.directory, error));
             }
             if state.log.exists()
-                && let Some(marks) = marks.get_mut(hosted.directory)
+                && let Some(offsets) = offsets.get_mut(hosted.directory)
             {
-                marks.insert(hosted.name.clone(), state.replica.marks().high_watermark);
+                offsets.insert(hosted.name.clone(), state.replica.offsets().high_watermark);
             }
         }
-        for ((place, directory), marks) in locked(&self.directories).iter().enumerate().zip(marks) {
+        for ((place, directory), offsets) in
+            locked(&self.directories).iter().enumerate().zip(offsets)
+        {
             let Some(directory) = directory else { continue };
             let written = directory
-                .write_high_watermarks(marks)
+                .write_high_watermarks(offsets)
                 .and_then(|()| directory.write_checkpoints());
             if let Err(error) = written {
                 failed.push((place, error));
@@ -269,7 +299,7 @@ impl Replicas {
     /// Closes every log; directories whose logs all closed in order are marked so.
     pub fn close_logs(&self, cx: &mut Context<'_>) {
         let mut failed = Vec::new();
-        for hosted in self.partitions.all() {
+        for hosted in self.close_together(cx.now, &mut failed) {
             if let Err(error) = hosted.close(cx.now) {
                 tracing::error!(partition = %hosted.name, %error, "cannot close the log of a partition: the next start recovers it");
                 failed.push(hosted.directory);
@@ -295,7 +325,41 @@ impl Replicas {
     }
 }
 
-fn tell_recovery(name: &TopicPartition, recovery: &Recovery) {
+impl Replicas {
+    /// Closes the logs where there are many, with one flush for each log directory. Returns those that are to be closed one by one,
+    /// and adds the places of directories whose disks failed.
+    fn close_together(&self, now: Now, failed: &mut Vec<usize>) -> Vec<Arc<HostedPartition>> {
+        let partitions = self.partitions.all();
+        if partitions.len() < FLUSHED_TOGETHER_FROM {
+            return partitions;
+        }
+        // What cannot be written shows again when it is closed by itself.
+        let (written, mut left): (Vec<_>, Vec<_>) = partitions
+            .into_iter()
+            .partition(|hosted| hosted.begin_close(now).is_ok());
+        let mut flushed = Vec::new();
+        for (place, directory) in locked(&self.directories).iter().enumerate() {
+            match directory.as_ref().map(LogDirectory::flush_volume) {
+                Some(Ok(true)) => flushed.push(place),
+                Some(Err(error)) => {
+                    tracing::error!(%error, "cannot close a log directory: the next start recovers its logs");
+                    failed.push(place);
+                }
+                Some(Ok(false)) | None => {}
+            }
+        }
+        for hosted in written {
+            match flushed.contains(&hosted.directory) {
+                true => hosted.lock().log.finish_close(),
+                false => left.push(hosted),
+            }
+        }
+        left.retain(|hosted| !failed.contains(&hosted.directory));
+        left
+    }
+}
+
+fn report_recovery(name: &TopicPartition, recovery: &Recovery) {
     if recovery.scanned {
         tracing::info!(
             name: "a log is recovered", partition = %name, truncated_bytes = recovery.cut_bytes,
@@ -327,7 +391,7 @@ impl HostedPartition {
         // Only what the leader has dropped goes from a follower; it learns of it with its next fetch.
         self.change(now, effects, |hosted| {
             let mut work = || {
-                let high_watermark = hosted.replica.marks().high_watermark;
+                let high_watermark = hosted.replica.offsets().high_watermark;
                 if matches!(hosted.replica.role(), Role::Leader(_)) {
                     let retained = hosted.log.enforce_retention(high_watermark, now)?;
                     if retained.dropped_segments > 0 {
@@ -346,11 +410,21 @@ impl HostedPartition {
         })
     }
 
+    /// Writes what is left to write; nothing is appended to the log any more.
+    fn begin_close(&self, now: Now) -> Result<(), LogError> {
+        self.resigned(now).log.begin_close()
+    }
+
     /// Closes the log; nothing is appended to it any more.
     fn close(&self, now: Now) -> Result<(), LogError> {
+        self.resigned(now).log.close_clean()
+    }
+
+    /// The partition after it has given up its leadership, so that nothing is appended any more.
+    fn resigned(&self, now: Now) -> MutexGuard<'_, PartitionState> {
         let mut hosted = self.lock();
         let _ = hosted.resign(now);
-        hosted.log.close_clean()
+        hosted
     }
 
     /// Ends the hosting: waiting requests are answered, and `end` disposes of the log.
@@ -370,7 +444,7 @@ impl HostedPartition {
     }
 }
 
-impl super::Hosted {
+impl super::PartitionState {
     /// Neither leads nor follows any more, whatever answers still come.
     fn resign(&mut self, now: Now) -> replica_core::Consequences {
         let gone = replica_core::Assignment {

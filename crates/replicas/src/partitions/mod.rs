@@ -11,7 +11,7 @@ mod transactions;
 
 pub use append::{AppendFailure, Appended, NewBatch};
 pub(crate) use follow::{FetchGenerations, FetchPosition, Fetched, NextFetch, Outcome, Refused};
-pub use hosted::{Hosted, HostedPartition, PartitionSettings};
+pub use hosted::{HostedPartition, PartitionSettings, PartitionState};
 pub(crate) use proposals::Proposals;
 pub use read::{Consumer, ReadFailure, ReadOutcome, ReadRequest, Reader};
 pub use table::Table;

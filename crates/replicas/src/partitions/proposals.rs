@@ -4,6 +4,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use environment::CallError;
 use protocol::ErrorCode;
 use protocol::messages::alter_partition::request::{BrokerState, PartitionData, TopicData};
 use protocol::messages::alter_partition::{
@@ -11,7 +12,6 @@ use protocol::messages::alter_partition::{
 };
 use replica_core::{IsrProposal, LeaderRecovery, ProposalAnswer};
 use types::{BrokerId, LeaderEpoch, PartitionEpoch, PartitionIndex, TopicId};
-use world::CallError;
 
 use super::HostedPartition;
 use crate::Replicas;

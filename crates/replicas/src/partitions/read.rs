@@ -6,11 +6,12 @@ use codec::Records;
 use log_state::{AbortedTransaction, EpochEnd};
 use partition_log::{LogError, ReadRequest as LogRead};
 use replica_core::{
-    BrokerView, Consequences, DivergingEpoch, EpochCheck, FollowerFetch, Isolation, Role, Vicinity,
+    BrokerView, Consequences, DivergingEpoch, EpochCheck, FollowerFetch, Isolation,
+    ReplicaSelector, Role,
 };
 use types::{BrokerId, LeaderEpoch, Now, Offset};
 
-use super::{Hosted, HostedPartition};
+use super::{HostedPartition, PartitionState};
 use crate::context::Effects;
 use crate::waiting::{FetchSession, SessionKey};
 
@@ -95,7 +96,7 @@ impl HostedPartition {
         self: &Arc<Self>,
         now: Now,
         request: &ReadRequest,
-        near: Option<&dyn Vicinity>,
+        near: Option<&dyn ReplicaSelector>,
         watch: Option<(&Arc<FetchSession>, &SessionKey)>,
         brokers: &dyn BrokerView,
         effects: &mut Effects,
@@ -111,7 +112,7 @@ impl HostedPartition {
     }
 }
 
-impl Hosted {
+impl PartitionState {
     /// Compares the epoch that a request carries with the one known here.
     pub fn check_epoch(&self, requested: LeaderEpoch) -> Result<(), ReadFailure> {
         // As in Kafka, any number below zero stands for none.
@@ -126,18 +127,18 @@ impl Hosted {
         &mut self,
         now: Now,
         request: &ReadRequest,
-        near: Option<&dyn Vicinity>,
+        near: Option<&dyn ReplicaSelector>,
         brokers: &dyn BrokerView,
         consequences: &mut Consequences,
     ) -> Result<ReadOutcome, ReadFailure> {
         self.check_epoch(request.current_leader_epoch)?;
         let leads = matches!(self.replica.role(), Role::Leader(_));
         let from_follower = matches!(request.reader, Reader::Consumer(c) if c.from_follower);
-        // As in Kafka, whoever may read from a follower may read from one whose leader is gone: what it knows to be committed.
+        // As in Kafka, a consumer that may read from a follower may read from one whose leader is gone: what it knows to be committed.
         if self.retired || (!leads && !from_follower) {
             return Err(ReadFailure::NotLeader);
         }
-        let marks = self.replica.marks();
+        let offsets = self.replica.offsets();
         if let Some(diverging) = self.diverging(request)? {
             return Ok(self.outcome(Records::default(), Some(diverging), Vec::new()));
         }
@@ -147,9 +148,9 @@ impl Hosted {
         };
         let first_unstable = self.first_unstable();
         let end = self.replica.readable_end(isolation, first_unstable);
-        let log_start = marks.log_start;
+        let log_start = offsets.log_start;
         // What was committed under the last leader may lie above this one's watermark for a moment: such a reader waits.
-        let log_end = marks.log_end;
+        let log_end = offsets.log_end;
         if request.offset < log_start || request.offset > log_end {
             return Err(ReadFailure::OutOfRange { log_start });
         }
@@ -210,14 +211,14 @@ impl Hosted {
         diverging: Option<DivergingEpoch>,
         aborted: Vec<AbortedTransaction>,
     ) -> ReadOutcome {
-        let marks = self.replica.marks();
+        let offsets = self.replica.offsets();
         ReadOutcome {
             records,
             diverging,
-            high_watermark: marks.high_watermark,
+            high_watermark: offsets.high_watermark,
             last_stable: self.last_stable_offset(),
             preferred: None,
-            log_start: marks.log_start,
+            log_start: offsets.log_start,
             aborted,
             cut: false,
         }
@@ -228,15 +229,16 @@ impl Hosted {
         if request.last_fetched_epoch == LeaderEpoch::NONE {
             return Ok(None);
         }
-        let marks = self.replica.marks();
+        let offsets = self.replica.offsets();
         let out_of_range = || ReadFailure::OutOfRange {
-            log_start: marks.log_start,
+            log_start: offsets.log_start,
         };
-        let epochs = self.log.epochs().map_err(ReadFailure::Log)?;
-        let EpochEnd { epoch, end_offset } = epochs
-            .end_offset_for(request.last_fetched_epoch, marks.log_end)
+        let EpochEnd { epoch, end_offset } = self
+            .log
+            .end_of_epoch(request.last_fetched_epoch)
+            .map_err(ReadFailure::Log)?
             .ok_or_else(out_of_range)?;
-        if request.offset < marks.log_start {
+        if request.offset < offsets.log_start {
             return Err(out_of_range());
         }
         let diverges = epoch < request.last_fetched_epoch || end_offset < request.offset;

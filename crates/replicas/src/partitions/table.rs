@@ -7,12 +7,15 @@ use types::{PartitionIndex, TopicId};
 
 use super::HostedPartition;
 
-use crate::sync::{AtomicU64, Ordering, RwLock};
+use crate::locked;
+use crate::sync::{AtomicU64, Mutex, Ordering, RwLock};
 
 /// Hosted partitions by topic id and number.
 #[derive(Debug, Default)]
 pub struct Table {
     partitions: RwLock<BTreeMap<(TopicId, PartitionIndex), Arc<HostedPartition>>>,
+    /// How many each log directory has, by its place.
+    counts: Mutex<BTreeMap<usize, usize>>,
     serial: AtomicU64,
 }
 
@@ -36,6 +39,7 @@ impl Table {
     /// # Panics
     /// When it is hosted already: two logs over one directory would destroy each other.
     pub(crate) fn insert(&self, partition: Arc<HostedPartition>) {
+        *locked(&self.counts).entry(partition.directory).or_default() += 1;
         let key = (partition.topic_id, partition.name.partition);
         let mut partitions = self
             .partitions
@@ -59,7 +63,15 @@ impl Table {
             .partitions
             .write()
             .unwrap_or_else(PoisonError::into_inner);
-        partitions.remove(&(topic, partition))
+        let removed = partitions.remove(&(topic, partition))?;
+        drop(partitions);
+        *locked(&self.counts).entry(removed.directory).or_default() -= 1;
+        Some(removed)
+    }
+
+    /// How many the log directory at a place has.
+    pub(crate) fn count_in(&self, directory: usize) -> usize {
+        locked(&self.counts).get(&directory).copied().unwrap_or(0)
     }
 
     /// All of them, in order.

@@ -9,10 +9,10 @@ use log_state::{
 use partition_log::LeaderBatch;
 use records::{Batch, BatchError, EndTransactionMarker};
 use replica_core::{Acks, AppendRefusal, BrokerView, Consequences, Role};
-use types::{Now, Offset, ProducerEpoch, ProducerId, TopicPartition};
+use types::{Now, Offset, ProducerEpoch, ProducerId, Timestamp, TopicPartition};
 
 use super::append::Written;
-use super::{AppendFailure, Appended, Hosted, HostedPartition};
+use super::{AppendFailure, Appended, HostedPartition, PartitionState};
 use crate::context::Effects;
 use crate::waiting::Waiter;
 
@@ -56,6 +56,8 @@ pub struct OpenTransaction {
     pub coordinator_epoch: i32,
     /// Where it begins.
     pub first_offset: Offset,
+    /// The time of the producer's newest batch.
+    pub last_timestamp: Timestamp,
 }
 
 impl HostedPartition {
@@ -94,6 +96,7 @@ impl HostedPartition {
             producer_epoch: producer.producer_epoch,
             coordinator_epoch: producer.coordinator_epoch.max(0),
             first_offset,
+            last_timestamp: producer.last_timestamp,
         });
         open.collect()
     }
@@ -147,7 +150,7 @@ impl HostedPartition {
     }
 }
 
-impl Hosted {
+impl PartitionState {
     /// Whether a batch may follow what its producer has written, and belongs to a transaction that its coordinator knows of.
     pub(super) fn check_producer(
         &mut self,
@@ -220,8 +223,6 @@ pub(super) fn log_open_transactions(partition: &TopicPartition, producers: &Prod
 
 #[cfg(test)]
 mod tests {
-    use types::Timestamp;
-
     use super::*;
 
     #[test]

@@ -10,13 +10,15 @@ use std::sync::Arc;
 
 use authorizer_core::Requester;
 use codec::Text;
+use environment::ConnectionId;
 use replica_core::Isolation;
-use types::{BrokerEpoch, BrokerId, LeaderEpoch, Offset, PartitionIndex, TopicId, TopicName};
-use world::ConnectionId;
+use types::{
+    BrokerEpoch, BrokerId, LeaderEpoch, Offset, PartitionIndex, Principal, TopicId, TopicName,
+};
 
 use crate::locked;
 use crate::return_address::ReturnAddress;
-use crate::sync::Mutex;
+use crate::sync::{AtomicU64, Mutex, Ordering};
 
 /// A topic as a client names it: by id where the version has it, else by name.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -64,6 +66,9 @@ pub struct SessionPartition {
     pub watched: u64,
 }
 
+/// A consumer as quotas distinguish it: its principal and its client id.
+pub type Consumer = (Arc<Principal>, Option<Text>);
+
 /// Who reads and how much, as the request that is being answered says.
 #[derive(Clone, Debug)]
 pub struct ParkedFetch {
@@ -73,6 +78,8 @@ pub struct ParkedFetch {
     pub listener: Arc<str>,
     /// Who reads: it needs its permission as long as it waits.
     pub requester: Requester,
+    /// Whose quotas the answer uses; none for a follower, and where nobody has one.
+    pub consumer: Option<Consumer>,
     /// The follower and its registration; none for a consumer.
     pub replica: Option<(BrokerId, BrokerEpoch)>,
     /// Up to which offset it may read.
@@ -107,6 +114,8 @@ pub struct FetchSession {
     pub id: i32,
     /// The connection of the follower whose session it is; none for a consumer's.
     pub follower: Option<ConnectionId>,
+    /// The number of the newest wait. Deadlines read it under their own lock.
+    waits: AtomicU64,
     state: Mutex<State>,
 }
 
@@ -125,7 +134,6 @@ struct State {
     dirty: BTreeSet<SessionKey>,
     marked: bool,
     parked: Option<ParkedFetch>,
-    waits: u64,
     /// The newest sequence number: that fetch may wait.
     sequence: u64,
     /// A time is entered at which the new watermark is sent.
@@ -148,6 +156,7 @@ impl FetchSession {
         Arc::new(Self {
             id,
             follower,
+            waits: AtomicU64::new(0),
             state: Mutex::new(state),
         })
     }
@@ -256,12 +265,16 @@ impl FetchSession {
         }
         assert!(state.parked.is_none(), "a fetch waits once");
         if fetch.wait == 0 {
-            state.waits += 1;
-            fetch.wait = state.waits;
+            fetch.wait = self.waits.fetch_add(1, Ordering::Relaxed) + 1;
         }
         let wait = fetch.wait;
         state.parked = Some(fetch);
         Ok(wait)
+    }
+
+    /// Whether no fetch has begun to wait after the wait of this number.
+    pub(crate) fn is_newest_wait(&self, wait: u64) -> bool {
+        self.waits.load(Ordering::Relaxed) == wait
     }
 
     /// Notes that the new watermark is to be sent; false when that was noted before.
@@ -274,7 +287,7 @@ impl FetchSession {
         locked(&self.state).has_update = false;
     }
 
-    /// Takes the parked fetch: whoever gets it answers or parks it again.
+    /// Takes the parked fetch: the thread that gets it answers or parks it again.
     pub fn take_parked(&self) -> Option<ParkedFetch> {
         locked(&self.state).parked.take()
     }

@@ -13,7 +13,7 @@ use replica_core::AppendTerms;
 use types::{LeaderEpoch, Offset};
 
 pub use fetch_session::{
-    FetchSession, NotNext, ParkedFetch, SessionKey, SessionPartition, TopicRef, Unparked,
+    Consumer, FetchSession, NotNext, ParkedFetch, SessionKey, SessionPartition, TopicRef, Unparked,
 };
 pub use markers::{Markers, PendingMarkers};
 pub use pending::{Pending, PendingDelete, PendingProduce, Slot};

@@ -38,7 +38,7 @@ pub type PendingProduce = Pending<ProduceResponse>;
 /// A request to delete records.
 pub type PendingDelete = Pending<DeleteRecordsResponse>;
 
-/// One request. It is answered exactly once: by whoever settles its last open partition, or by its deadline.
+/// One request. It is answered exactly once: by the thread that settles its last open partition, or by its deadline.
 #[derive(Debug)]
 pub struct Pending<R> {
     /// Where the answer goes.
@@ -172,9 +172,9 @@ impl Places for DeleteRecordsResponse {
 
 #[cfg(test)]
 mod tests {
+    use environment::{ConnectionId, RequestId};
     use protocol::messages::produce::TopicProduceResponse;
     use protocol::{ApiKey, ErrorCode};
-    use world::{ConnectionId, RequestId};
 
     use super::*;
 
@@ -193,6 +193,7 @@ mod tests {
             api: ApiKey::Produce,
             version: 12,
             correlation_id: 1,
+            throttle_time_ms: 0,
         };
         let topic = TopicProduceResponse {
             partition_responses: vec![PartitionProduceResponse::default()],

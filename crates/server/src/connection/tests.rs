@@ -114,7 +114,10 @@ fn a_request_begins_when_it_cannot_miss_what_those_before_it_did() {
     let bytes = apis.map(request_of).concat();
     feed(&mut connection, &bytes, &mut requests);
     assert_eq!(requests, [0, 1]);
-    assert!(connection.room().is_none(), "no more is read meanwhile");
+    assert!(
+        connection.read_buffer().is_none(),
+        "no more is read meanwhile"
+    );
     connection.complete(1, reply("b"));
     assert!(connection.next_request().is_none(), "one is under way");
     connection.complete(0, reply("a"));
@@ -235,7 +238,7 @@ fn lengths_that_are_not_allowed_close_it_and_name_the_setting() {
         assert_eq!(requests, [0]);
         let reason = connection.closing().expect("closed").to_string();
         assert!(reason.contains(says), "{reason}");
-        assert!(connection.room().is_none());
+        assert!(connection.read_buffer().is_none());
     }
 }
 
@@ -250,7 +253,7 @@ fn a_client_that_does_not_read_or_runs_ahead_is_not_read_from() {
     let mut requests = Vec::new();
     feed(&mut connection, &request(9).repeat(3), &mut requests);
     assert_eq!(requests, [0, 1]);
-    assert!(connection.room().is_none());
+    assert!(connection.read_buffer().is_none());
     connection.complete(0, reply("0123456789"));
     assert!(
         connection.next_request().is_none(),
@@ -286,7 +289,7 @@ fn a_used_up_budget_lets_small_requests_and_one_large_one_through() {
     assert_eq!(requests, [0]);
 
     second.complete(0, Reply::Never);
-    assert!(!third.waits_for_memory() || third.room().is_some());
+    assert!(!third.waits_for_memory() || third.read_buffer().is_some());
     feed(&mut third, &large[taken..], &mut requests);
     assert_eq!(requests, [0, 0]);
     drop((first, second, third, fourth));
@@ -323,4 +326,34 @@ fn standing_still_ends_a_connection_unless_it_is_owed_replies() {
     );
     assert_eq!(owed.closing(), None);
     assert!(owed.deadline() > later);
+}
+
+#[test]
+fn nothing_is_taken_from_a_client_while_it_is_throttled() {
+    let mut connection = connection(Limits::default(), &plenty());
+    let mut requests = Vec::new();
+    feed(&mut connection, &request(9), &mut requests);
+    let time = Duration::from_secs(2);
+    let Reply::Now(answer) = reply("a") else {
+        panic!("an answer");
+    };
+    connection.complete(0, Reply::Throttled(Some(answer), time));
+    assert_eq!(
+        sent(&mut connection),
+        b"\0\0\0\x01a",
+        "the answer leaves at once"
+    );
+    assert_eq!(feed(&mut connection, &request(9), &mut requests), 0);
+    // The time begins when the driver looks next.
+    assert!(connection.deadline() <= NOW);
+    connection.on_deadline(NOW);
+    assert_eq!(connection.deadline(), NOW + time);
+    connection.on_deadline(NOW + time / 2);
+    assert!(connection.is_throttled());
+    connection.on_deadline(NOW + time);
+    assert!(!connection.is_throttled());
+    feed(&mut connection, &request(9), &mut requests);
+    assert_eq!(requests, [0, 1]);
+    connection.complete(1, Reply::Throttled(None, time));
+    assert!(connection.writer().is_empty() && connection.is_throttled());
 }

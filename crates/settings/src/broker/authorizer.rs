@@ -12,6 +12,12 @@ const SUPER_USERS: &str = "super.users";
 const BY_DEFAULT: &str = "allow.everyone.if.no.acl.found";
 /// Kafka's authorizer, whose rules are in the metadata of the cluster.
 const STANDARD: &str = "org.apache.kafka.metadata.authorizer.StandardAuthorizer";
+/// Kafka's authorizer in a cluster that is kept in ZooKeeper, whose rules are in znodes.
+const ON_ZOOKEEPER: &str = "kafka.security.authorizer.AclAuthorizer";
+/// Where that one would look for its rules, if not in the ensemble of the cluster.
+const ELSEWHERE: &str = "authorizer.zookeeper.url";
+
+const CONNECT: &str = "zookeeper.connect";
 
 /// What would name clients in another way.
 const BUILDER: &str = "principal.builder.class";
@@ -34,17 +40,27 @@ pub(crate) fn authorizer(
     errors: &mut Vec<ConfigError>,
 ) -> Option<AuthorizerConfig> {
     let class = read.set_text(CLASS)?;
-    if class != STANDARD {
-        errors.push(
-            ConfigError::new(CLASS, Some(class), "Highwater has no such authorizer")
-                .remedy(format!("Set {CLASS}={STANDARD}")),
-        );
-    } else if on_zookeeper {
-        let reason = "Permissions are not supported yet in a cluster that is kept in ZooKeeper";
-        errors.push(
-            ConfigError::new(CLASS, Some(class), reason)
-                .remedy(format!("Remove {CLASS} to start without permissions")),
-        );
+    let (expected, reason) = match (on_zookeeper, class) {
+        (true, STANDARD) => (
+            ON_ZOOKEEPER,
+            "It is for clusters in KRaft mode, and zookeeper.connect keeps this one in ZooKeeper",
+        ),
+        (true, _) => (ON_ZOOKEEPER, "Highwater has no such authorizer"),
+        (false, ON_ZOOKEEPER) => (
+            STANDARD,
+            "It is for clusters that are kept in ZooKeeper, and zookeeper.connect is missing",
+        ),
+        (false, _) => (STANDARD, "Highwater has no such authorizer"),
+    };
+    if class != expected {
+        let error = ConfigError::new(CLASS, Some(class), reason);
+        errors.push(error.remedy(format!("Set {CLASS}={expected}")));
+    }
+    let elsewhere = read.set.get(ELSEWHERE).map(String::as_str);
+    if let Some(elsewhere) = elsewhere.filter(|it| Some(it.trim()) != read.set_text(CONNECT)) {
+        let reason = "ACLs are kept where zookeeper.connect points";
+        let error = ConfigError::new(ELSEWHERE, Some(elsewhere), reason);
+        errors.push(error.remedy(format!("Remove {ELSEWHERE}, and copy the ACLs")));
     }
     // Permissions of other names than those that clients have would let in whom they should keep out.
     let builders = read.set.iter().filter(|(name, value)| {
@@ -108,6 +124,21 @@ mod tests {
     }
 
     #[test]
+    fn a_cluster_in_zookeeper_has_kafkas_authorizer_for_it() {
+        let of_kafka = "broker.id=1\nzookeeper.connect=zk/a\nauthorizer.class.name=kafka.security.authorizer.AclAuthorizer\n";
+        for more in ["", "authorizer.zookeeper.url=zk/a"] {
+            let config = check(&format!("{of_kafka}{more}")).expect("accepted");
+            assert!(config.authorizer.is_some());
+        }
+        let refused = check(&format!("{of_kafka}authorizer.zookeeper.url=other"));
+        let refused = refused.expect_err("another ensemble");
+        assert!(
+            refused.contains("where zookeeper.connect points"),
+            "{refused}"
+        );
+    }
+
+    #[test]
     fn an_authorizer_that_cannot_be_honoured_stops_the_start() {
         let standard = format!("authorizer.class.name={}\n", super::STANDARD);
         for (text, why) in [
@@ -123,7 +154,7 @@ mod tests {
             ),
             (
                 &format!("{standard}broker.id=1\nzookeeper.connect=zk"),
-                "kept in ZooKeeper",
+                "Set authorizer.class.name=kafka.security.authorizer.AclAuthorizer",
             ),
         ] {
             let refused = check(text).expect_err(text);

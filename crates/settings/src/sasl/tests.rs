@@ -1,11 +1,9 @@
 //! SASL settings as files have them: what is taken, and what stops the start.
 
-use std::path::Path;
-
 use authentication::Hash;
 
 use super::*;
-use crate::{BrokerConfig, Properties};
+use crate::{BrokerConfig, Properties, SigningKeys};
 
 const NODE: &str = "listeners=CLIENTS://:9092,INSIDE://:9094\nlistener.security.protocol.map=CLIENTS:SASL_PLAINTEXT,INSIDE:PLAINTEXT\n\
                     inter.broker.listener.name=INSIDE\n";
@@ -93,7 +91,7 @@ fn tokens_need_keys_an_audience_and_an_issuer() {
         sasl.oauthbearer.clock.skew.seconds=5\nsasl.oauthbearer.sub.claim.name=client\n";
     let config = check(&format!("{NODE}{tokens}")).expect("accepted");
     let known = config.sasl["CLIENTS"].tokens.as_ref().expect("tokens");
-    assert_eq!(known.keys, Path::new("/etc/keys.json"));
+    assert_eq!(known.keys, SigningKeys::File("/etc/keys.json".into()));
     assert_eq!(known.rules.audiences, ["kafka", "other"]);
     assert_eq!(known.rules.issuer.as_deref(), Some("https://login"));
     assert_eq!(known.rules.clock_skew, Duration::from_secs(5));
@@ -117,7 +115,12 @@ fn tokens_need_keys_an_audience_and_an_issuer() {
         (
             "file:///etc/keys.json",
             "https://login/keys",
-            "from a file only",
+            "does not allow this URL",
+        ),
+        (
+            "file:///etc/keys.json",
+            "ftp://login/keys",
+            "begins with https://",
         ),
         ("=kafka, other", "=", "expected.audience is missing"),
         ("=https://login", "=", "expected.issuer is missing"),
@@ -137,13 +140,30 @@ fn tokens_need_keys_an_audience_and_an_issuer() {
         assert!(said, "{why}: {errors:?}");
     }
     let between = format!("{BETWEEN}{tokens}sasl.mechanism.inter.broker.protocol=OAUTHBEARER\n");
-    let errors = check(&between.replace("clients", "sasl_plaintext")).expect_err("no password");
-    assert!(
-        errors[0]
-            .to_string()
-            .contains("Nodes log in with a password"),
-        "{errors:?}"
-    );
+    let between = between.replace("clients", "sasl_plaintext");
+    let module = "listener.name.sasl_plaintext.oauthbearer.sasl.jaas.config=\
+        org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required clientId=\"node\" clientSecret=\"hunter2\";\n";
+    let tokens = "org.apache.kafka.sasl.oauthbearer.allowed.urls=https://login/token\n\
+        sasl.oauthbearer.token.endpoint.url=https://login/token\n";
+    for (more, why) in [
+        (String::new(), "sasl.jaas.config is missing"),
+        (module.to_owned(), "token.endpoint.url is missing"),
+        (
+            format!("{tokens}{}", module.replace("clientSecret", "x")),
+            "clientSecret",
+        ),
+        (
+            format!("{tokens}{module}sasl.oauthbearer.jwt.retriever.class=com.example.Any\n"),
+            "a client id and its secret only",
+        ),
+    ] {
+        let errors = check(&format!("{between}{more}")).expect_err(why);
+        assert!(errors[0].to_string().contains(why), "{errors:?}");
+    }
+    let config = check(&format!("{between}{module}{tokens}")).expect("accepted");
+    let own = config.sasl["SASL_PLAINTEXT"].own_tokens.as_ref();
+    assert_eq!(own.map(|own| &*own.client_id), Some("node"));
+    assert!(!format!("{config:?}").contains("hunter2"));
 }
 
 #[test]

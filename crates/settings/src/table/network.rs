@@ -86,8 +86,10 @@ pub(super) const SETTINGS: &[Setting] = &[
     )
     .at_least(0)
     .cluster_wide()
-    .ignored(why::QUOTAS)
-    .doc("Most connections accepted in a second."),
+    .doc(
+        "Most connections accepted in a second, over all listeners but one that only brokers use; more wait. \
+             listener.name.NAME.max.connection.creation.rate is for one listener.",
+    ),
     Setting::broker("queued.max.requests", Kind::Int, Some("500"))
         .at_least(1)
         .high()
@@ -144,18 +146,15 @@ pub(super) const SETTINGS: &[Setting] = &[
     Setting::broker("quota.window.num", Kind::Int, Some("11"))
         .at_least(1)
         .low()
-        .ignored(why::QUOTAS)
-        .doc("Samples kept for client quotas."),
+        .doc("How many samples the rates of client quotas and of new connections are measured over."),
     Setting::broker("quota.window.size.seconds", Kind::Int, Some("1"))
         .at_least(1)
         .low()
-        .ignored(why::QUOTAS)
-        .doc("Span of a sample for client quotas."),
+        .doc("Length of such a sample."),
     Setting::broker("replication.quota.window.num", Kind::Int, Some("11"))
         .at_least(1)
         .low()
-        .ignored(why::QUOTAS)
-        .doc("Samples kept for replication quotas."),
+        .doc("How many samples the rate of throttled replication is measured over."),
     Setting::broker(
         "replication.quota.window.size.seconds",
         Kind::Int,
@@ -163,18 +162,18 @@ pub(super) const SETTINGS: &[Setting] = &[
     )
     .at_least(1)
     .low()
-    .ignored(why::QUOTAS)
-    .doc("Span of a sample for replication quotas."),
+    .doc("Length of such a sample."),
     Setting::broker("controller.quota.window.num", Kind::Int, Some("11"))
         .at_least(1)
         .low()
-        .ignored(why::QUOTAS)
-        .doc("Samples kept for quotas of controller changes."),
+        .doc(
+            "How many samples controller_mutation_rate is measured over: a client may create or delete as many partitions at once \
+             as are allowed in that time.",
+        ),
     Setting::broker("controller.quota.window.size.seconds", Kind::Int, Some("1"))
         .at_least(1)
         .low()
-        .ignored(why::QUOTAS)
-        .doc("Span of a sample for quotas of controller changes."),
+        .doc("Length of such a sample."),
     Setting::broker(
         "alter.log.dirs.replication.quota.window.num",
         Kind::Int,
@@ -182,7 +181,7 @@ pub(super) const SETTINGS: &[Setting] = &[
     )
     .at_least(1)
     .low()
-    .ignored(why::QUOTAS)
+    .ignored(why::DIRECTORIES)
     .doc("Samples kept for quotas of moves between directories."),
     Setting::broker(
         "alter.log.dirs.replication.quota.window.size.seconds",
@@ -191,7 +190,7 @@ pub(super) const SETTINGS: &[Setting] = &[
     )
     .at_least(1)
     .low()
-    .ignored(why::QUOTAS)
+    .ignored(why::DIRECTORIES)
     .doc("Span of a sample for quotas of moves between directories."),
     Setting::broker("client.quota.callback.class", Kind::Class, None)
         .low()

@@ -4,8 +4,8 @@ use crate::setting::{Kind, Setting};
 
 pub(super) const SETTINGS: &[Setting] = &[
     Setting::own("highwater.audit.log", Kind::Text, "").doc(
-        "File that gets a line of JSON for each refused request and each administrative change, if there is an authorizer; without it \
-         nobody writes them.",
+        "File that gets a line of JSON for each login and each refused one, and with an authorizer also for refused requests and \
+         administrative changes.",
     ),
     Setting::own("highwater.disk.reserve.bytes", Kind::Long, "268435456")
         .at_least(0)

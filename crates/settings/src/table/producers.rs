@@ -26,7 +26,6 @@ pub(super) const SETTINGS: &[Setting] = &[
     )
     .at_least(0)
     .high()
-    .ignored(why::VERIFICATION)
     .doc("How long a leader asks the coordinator again before the producer has to."),
     Setting::broker(
         "add.partitions.to.txn.retry.backoff.ms",
@@ -35,7 +34,6 @@ pub(super) const SETTINGS: &[Setting] = &[
     )
     .at_least(1)
     .high()
-    .ignored(why::VERIFICATION)
     .doc("How long a leader waits before it asks a coordinator again whose last transaction is still ending."),
     Setting::broker(
         "transaction.abort.timed.out.transaction.cleanup.interval.ms",
@@ -56,7 +54,6 @@ pub(super) const SETTINGS: &[Setting] = &[
     )
     .low()
     .cluster_wide()
-    .ignored(why::VERIFICATION)
     .doc("Whether leaders ask the coordinator before they take the first records of a transaction."),
     Setting::broker(
         "transaction.remove.expired.transaction.cleanup.interval.ms",

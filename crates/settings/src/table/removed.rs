@@ -5,7 +5,7 @@ const ADVERTISED: &str = "Kafka 3 removed it: set advertised.listeners instead";
 const ENCODER: &str =
     "Kafka 4 removed it: it encrypted passwords in ZooKeeper, and none are stored there";
 const FORMAT: &str = "Kafka 4 removed it: records are always stored in message format v2";
-const OF_QUOTAS: &str = "Kafka 3 removed it: client quotas are not supported yet";
+const OF_QUOTAS: &str = "Kafka 3 removed it: use quotas of users and client ids, which `kafka-configs` and `highwater quota` set";
 const SHUTDOWN: &str = "Kafka 4 removed it: a broker that stops asks the controller until it has answered, at most for one session";
 const TIMES: &str = "Kafka 4 removed it: set log.message.timestamp.before.max.ms and log.message.timestamp.after.max.ms instead";
 
@@ -25,7 +25,7 @@ pub(crate) const REMOVED: &[(&str, &str)] = &[
     ("controlled.shutdown.retry.backoff.ms", SHUTDOWN),
     (
         "delegation.token.master.key",
-        "Kafka 4 removed it: delegation tokens are not supported yet",
+        "Kafka 4 removed it: set delegation.token.secret.key instead",
     ),
     (
         "eligible.leader.replicas.enable",

@@ -127,8 +127,7 @@ pub(super) const SETTINGS: &[Setting] = &[
     )
     .at_least(0)
     .cluster_wide()
-    .refused(why::QUOTAS)
-    .doc("Limit of bytes per second for throttled followers."),
+    .doc("Bytes per second that all follower.replication.throttled.replicas of this broker may fetch together."),
     Setting::broker(
         "leader.replication.throttled.rate",
         Kind::Long,
@@ -136,8 +135,7 @@ pub(super) const SETTINGS: &[Setting] = &[
     )
     .at_least(0)
     .cluster_wide()
-    .refused(why::QUOTAS)
-    .doc("Limit of bytes per second for throttled leaders."),
+    .doc("Bytes per second that followers may fetch from all leader.replication.throttled.replicas of this broker together."),
     Setting::broker(
         "replica.alter.log.dirs.io.max.bytes.per.second",
         Kind::Long,
@@ -145,7 +143,7 @@ pub(super) const SETTINGS: &[Setting] = &[
     )
     .at_least(0)
     .cluster_wide()
-    .refused(why::QUOTAS)
+    .ignored(why::DIRECTORIES)
     .doc("Limit of bytes per second for moves between directories."),
     Setting::broker(
         "follower.fetch.last.tiered.offset.enable",

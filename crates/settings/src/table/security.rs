@@ -7,8 +7,9 @@ pub(super) const SETTINGS: &[Setting] = &[
     Setting::broker("authorizer.class.name", Kind::Text, Some(""))
         .low()
         .doc(
-            "Class that decides who may do what: org.apache.kafka.metadata.authorizer.StandardAuthorizer. Without it everybody \
-             may do everything. Set it on all brokers and controllers.",
+            "Class that decides who may do what: org.apache.kafka.metadata.authorizer.StandardAuthorizer, or \
+             kafka.security.authorizer.AclAuthorizer in a cluster on ZooKeeper. Without it everybody may do everything. Set it on \
+             all brokers and controllers.",
         ),
     Setting::broker("super.users", Kind::Text, Some("")).doc(
         "Principals that may do everything, separated by semicolons, such as User:admin;User:CN=broker1. Those of the brokers and \
@@ -39,27 +40,23 @@ pub(super) const SETTINGS: &[Setting] = &[
     )
     .at_least(1)
     .low()
-    .ignored(why::TOKENS)
-    .doc("Part of delegation tokens."),
+    .doc("How often the active controller removes expired delegation tokens."),
     Setting::broker(
         "delegation.token.expiry.time.ms",
         Kind::Long,
         Some("86400000"),
     )
     .at_least(1)
-    .ignored(why::TOKENS)
-    .doc("Part of delegation tokens."),
+    .doc("How long a delegation token is valid unless it is renewed."),
     Setting::broker(
         "delegation.token.max.lifetime.ms",
         Kind::Long,
         Some("604800000"),
     )
     .at_least(1)
-    .ignored(why::TOKENS)
-    .doc("Part of delegation tokens."),
+    .doc("How long a delegation token can be renewed."),
     Setting::broker("delegation.token.secret.key", Kind::Password, None)
-        .ignored(why::TOKENS)
-        .doc("Part of delegation tokens."),
+            .doc("Key that delegation tokens are made with: the same on all brokers and controllers. Without it there are no tokens."),
     Setting::broker("ssl.allow.dn.changes", Kind::Boolean, Some("false"))
         .low()
         .ignored(why::NAMES)
@@ -206,12 +203,10 @@ pub(super) const SETTINGS: &[Setting] = &[
         .doc("Part of SASL."),
     Setting::broker("sasl.login.connect.timeout.ms", Kind::Int, None)
         .low()
-        .ignored(why::SASL)
-        .doc("Part of SASL."),
+        .doc("How long connecting to the server may take that gives this node its tokens."),
     Setting::broker("sasl.login.read.timeout.ms", Kind::Int, None)
         .low()
-        .ignored(why::SASL)
-        .doc("Part of SASL."),
+        .doc("How long that server may take to answer."),
     Setting::broker(
         "sasl.login.refresh.buffer.seconds",
         Kind::Short,
@@ -246,12 +241,10 @@ pub(super) const SETTINGS: &[Setting] = &[
     .doc("Part of SASL."),
     Setting::broker("sasl.login.retry.backoff.max.ms", Kind::Long, Some("10000"))
         .low()
-        .ignored(why::SASL)
-        .doc("Part of SASL."),
+        .doc("Longest pause between two attempts to get a token for this node."),
     Setting::broker("sasl.login.retry.backoff.ms", Kind::Long, Some("100"))
         .low()
-        .ignored(why::SASL)
-        .doc("Part of SASL."),
+        .doc("Pause after the first attempt that fails. It doubles with each further one."),
     Setting::broker(
         "sasl.mechanism.controller.protocol",
         Kind::Text,
@@ -332,15 +325,13 @@ pub(super) const SETTINGS: &[Setting] = &[
         Kind::Text,
         None,
     )
-    .ignored(why::SASL)
-    .doc("Part of SASL."),
+    .doc("Name of this node at the server that gives it its tokens. The option clientId of the login module sets it too."),
     Setting::broker(
         "sasl.oauthbearer.client.credentials.client.secret",
         Kind::Password,
         None,
     )
-    .ignored(why::SASL)
-    .doc("Part of SASL."),
+    .doc("Password of this node at that server. The option clientSecret of the login module sets it too."),
     Setting::broker(
         "sasl.oauthbearer.allow.unverified.audience",
         Kind::Boolean,
@@ -368,33 +359,32 @@ pub(super) const SETTINGS: &[Setting] = &[
         Some("3600000"),
     )
     .low()
-    .ignored(why::SASL)
-    .doc("Part of SASL."),
+    .doc("How often the keys are fetched again."),
     Setting::broker(
         "sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms",
         Kind::Long,
         Some("10000"),
     )
     .low()
-    .ignored(why::SASL)
-    .doc("Part of SASL."),
+    .doc("Longest pause between two attempts to fetch the keys."),
     Setting::broker(
         "sasl.oauthbearer.jwks.endpoint.retry.backoff.ms",
         Kind::Long,
         Some("100"),
     )
     .low()
-    .ignored(why::SASL)
-    .doc("Part of SASL."),
+    .doc("Pause after the first attempt that fails. It doubles with each further one."),
     Setting::broker("sasl.oauthbearer.jwks.endpoint.url", Kind::Text, None)
-        .doc("File with the public keys that sign the tokens of OAUTHBEARER: `file:///PATH`. It is read at each login."),
+        .doc(
+            "Public keys that sign the tokens of OAUTHBEARER: a URL that \
+             org.apache.kafka.sasl.oauthbearer.allowed.urls has, or `file:///PATH`.",
+        ),
     Setting::broker(
         "sasl.oauthbearer.jwt.retriever.class",
         Kind::Class,
         Some("org.apache.kafka.common.security.oauthbearer.DefaultJwtRetriever"),
     )
-    .ignored(why::SASL)
-    .doc("Part of SASL."),
+    .doc("Java class that gets the tokens of this node. Only those of Kafka that use a client id and its secret are known."),
     Setting::broker(
         "sasl.oauthbearer.jwt.validator.class",
         Kind::Class,
@@ -402,9 +392,16 @@ pub(super) const SETTINGS: &[Setting] = &[
     )
     .ignored(why::CLASSES)
     .doc("Java class that checks tokens. A listener with OAUTHBEARER does not start with another than Kafka's own."),
+    Setting::broker("sasl.oauthbearer.header.urlencode", Kind::Boolean, Some("false"))
+        .doc("Whether id and secret are encoded as in a form before they are sent."),
+    Setting::broker(
+        "org.apache.kafka.sasl.oauthbearer.allowed.urls",
+        Kind::List,
+        Some(""),
+    )
+    .doc("URLs of authorization servers that other settings may name. Kafka has it as a system property; KAFKA_OPTS sets it too."),
     Setting::broker("sasl.oauthbearer.scope", Kind::Text, None)
-        .ignored(why::SASL)
-        .doc("Part of SASL."),
+        .doc("What the tokens of this node are for, if the server requires it."),
     Setting::broker(
         "sasl.oauthbearer.scope.claim.name",
         Kind::Text,
@@ -417,8 +414,10 @@ pub(super) const SETTINGS: &[Setting] = &[
         .low()
         .doc("Where a token has the name of the client."),
     Setting::broker("sasl.oauthbearer.token.endpoint.url", Kind::Text, None)
-        .ignored(why::SASL)
-        .doc("Part of SASL."),
+        .doc(
+            "Where this node gets the tokens with which it logs in at others. \
+             org.apache.kafka.sasl.oauthbearer.allowed.urls must have it.",
+        ),
     Setting::broker("sasl.server.callback.handler.class", Kind::Class, None)
         .ignored(why::CLASSES)
         .doc("Java class that decides who logs in. A listener with SASL does not start with it."),

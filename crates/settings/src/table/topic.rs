@@ -61,16 +61,14 @@ pub(super) const SETTINGS: &[Setting] = &[
         Some(""),
     )
     .check(Check::Throttled)
-    .refused(why::QUOTAS)
-    .doc("Followers that replication quotas hold back, each as partition:broker."),
+    .doc("Followers that may only fetch as fast as follower.replication.throttled.rate says, each as partition:broker; * for all."),
     Setting::topic(
         "leader.replication.throttled.replicas",
         Kind::List,
         Some(""),
     )
     .check(Check::Throttled)
-    .refused(why::QUOTAS)
-    .doc("Leaders that replication quotas hold back, each as partition:broker."),
+    .doc("Leaders that are only read as fast as leader.replication.throttled.rate says, each as partition:broker; * for all."),
     Setting::topic("index.interval.bytes", Kind::Int, Some("4096"))
         .at_least(0)
         .synonyms(&[("log.index.interval.bytes", 1)])

@@ -30,9 +30,9 @@ pub(super) const MEMBERSHIP: &str =
 pub(super) const PATIENCE: &str =
     "requests between controllers have the timeout controller.quorum.fetch.timeout.ms";
 pub(super) const PIECES: &str = "metadata is fetched in pieces of 8 MiB";
-pub(super) const QUOTAS: &str = "quotas are not supported yet";
+pub(super) const DIRECTORIES: &str = "replicas cannot be moved between directories of a broker yet";
 pub(super) const SASL: &str =
-    "it is for Kerberos, or for fetching keys and tokens, which is not supported";
+    "it is for Kerberos, or for ways to get and renew tokens that are not supported";
 pub(super) const SHARE: &str = "share groups are not supported yet";
 pub(super) const STREAMS: &str = "streams groups are not supported yet";
 pub(super) const SNAPSHOTS: &str =
@@ -42,7 +42,6 @@ pub(super) const TESTING: &str = "it exists for tests";
 pub(super) const THREADS: &str = "threads follow the number of cores";
 pub(super) const TIERED: &str = "tiered storage is not supported yet";
 pub(super) const TIMEOUTS: &str = "other time limits cover this";
-pub(super) const TOKENS: &str = "delegation tokens are not supported yet";
 pub(super) const TWO_PHASE: &str = "producers cannot ask for two-phase commit yet, as in Kafka 4.4";
 pub(super) const UNSTABLE: &str = "versions in development are never offered";
 pub(super) const WAITING: &str = "a request stops waiting at once and leaves nothing to tidy";
@@ -58,6 +57,4 @@ pub(super) const ZOOKEEPER_TRUST: &str = "certificates in a PEM file are not enc
 pub(super) const ZOOKEEPER_VERSION: &str =
     "the newest version is taken that zookeeper.ssl.enabled.protocols and the server allow";
 pub(super) const NAMES: &str = "new certificates are used whatever names they have";
-pub(super) const VERIFICATION: &str =
-    "leaders always ask the coordinator of a transaction, and again every 20 ms for at most 100 ms";
 pub(super) const VERSIONS: &str = "ssl.enabled.protocols names the versions of TLS";

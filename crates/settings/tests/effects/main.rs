@@ -2,6 +2,7 @@
 
 mod permissions;
 mod proof;
+mod quotas;
 mod security;
 mod table;
 mod transactions;
@@ -11,7 +12,7 @@ use std::path::Path;
 
 use proof::Proof;
 use settings::{Scope, Setting, Treatment, UpdateMode, broker_settings, topic_settings};
-use table::{PROOFS, UNPROVEN};
+use table::PROOFS;
 
 /// Where a value is set.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -34,11 +35,18 @@ fn every_supported_setting_has_a_test_that_sees_its_effect() {
     let proofs = [
         PROOFS,
         permissions::PROOFS,
+        quotas::PROOFS,
         security::PROOFS,
         transactions::PROOFS,
     ]
     .concat();
-    let problems = problems(&settings, &proofs, &UNPROVEN, read);
+    let problems = problems(&settings, &proofs, read);
+    // With --nocapture this is the table.
+    for proof in &proofs {
+        for key in proof.keys {
+            println!("| {key} | {:?} | {} |", proof.levels, proof.tests.join(" "));
+        }
+    }
     assert!(problems.is_empty(), "{}", problems.join("\n"));
 }
 
@@ -56,7 +64,6 @@ fn levels(setting: &Setting) -> &'static [Level] {
 fn problems(
     settings: &[&Setting],
     proofs: &[Proof],
-    unproven: &[(&str, &str)],
     read: impl Fn(&str) -> Option<String>,
 ) -> Vec<String> {
     let mut problems = Vec::new();
@@ -71,22 +78,11 @@ fn problems(
             .copied()
             .filter(|level| !proves(*level))
             .collect();
-        let is_excused = unproven.iter().any(|(key, _)| *key == name);
-        if !missing.is_empty() && !is_excused {
+        if !missing.is_empty() {
             problems.push(format!(
                 "no test sees the effect of {name} on these levels: {missing:?}. Write one and name it in \
                  crates/settings/tests/effects/table.rs, or mark the setting as ignored"
             ));
-        }
-    }
-    for (key, _) in unproven {
-        let mut same = settings.iter().filter(|setting| setting.name == *key);
-        let is_proven = |level| {
-            let mut proofs = proofs.iter();
-            proofs.any(|proof: &Proof| proof.levels.contains(level) && proof.keys.contains(key))
-        };
-        if same.all(|setting| levels(setting).iter().all(is_proven)) {
-            problems.push(format!("{key} needs no exception any more: remove it"));
         }
     }
     for proof in proofs {
@@ -158,11 +154,11 @@ fn names(text: &str, key: &str) -> bool {
 
 const TEST: &str = "#[test]\nfn it_ends() {\n    run(\"group.max.size=1\");\n}\n";
 
-fn found(settings: &[&str], proof: &Proof, unproven: &[(&str, &str)]) -> Vec<String> {
+fn found(settings: &[&str], proof: &Proof) -> Vec<String> {
     let setting = |name: &&str| broker_settings().find(|setting| setting.name == *name);
     let settings: Vec<&Setting> = settings.iter().filter_map(setting).collect();
     let read = |path: &str| (path == "a.rs").then(|| TEST.to_owned());
-    problems(&settings, std::slice::from_ref(proof), unproven, read)
+    problems(&settings, std::slice::from_ref(proof), read)
 }
 
 fn proof(test: &'static [&'static str], keys: &'static [&'static str]) -> Proof {
@@ -176,7 +172,7 @@ fn proof(test: &'static [&'static str], keys: &'static [&'static str]) -> Proof 
 #[test]
 fn a_setting_whose_effect_no_test_sees_is_found() {
     let good = proof(&["a.rs::it_ends"], &["group.max.size"]);
-    assert_eq!(found(&["group.max.size"], &good, &[]), [""; 0]);
+    assert_eq!(found(&["group.max.size"], &good), [""; 0]);
     // One that nothing reads: `planted` is in the table of settings and in no test.
     let size = broker_settings().find(|setting| setting.name == "group.max.size");
     let planted = Setting {
@@ -184,31 +180,23 @@ fn a_setting_whose_effect_no_test_sees_is_found() {
         ..*size.expect("it is there")
     };
     let read = |_: &str| Some(TEST.to_owned());
-    let missing = problems(&[&planted], &[], &[], read);
+    let missing = problems(&[&planted], &[], read);
     assert!(missing[0].contains("effect of planted"), "{missing:?}");
     let claimed = proof(&["a.rs::it_ends"], &["planted"]);
-    let claimed = problems(&[&planted], &[claimed], &[], read);
+    let claimed = problems(&[&planted], &[claimed], read);
     assert!(claimed[0].contains("do not set planted"), "{claimed:?}");
     // A setting that has no effect needs no test.
-    assert_eq!(
-        found(&["num.io.threads", "group.max.size"], &good, &[]),
-        [""; 0]
-    );
+    assert_eq!(found(&["num.io.threads", "group.max.size"], &good), [""; 0]);
 }
 
 #[test]
 fn a_setting_that_changes_live_needs_a_test_on_every_level() {
     let file = proof(&["a.rs::it_ends"], &["group.max.size"]);
-    let problems = found(&["group.max.size", "max.connections"], &file, &[]);
+    let problems = found(&["group.max.size", "max.connections"], &file);
     let levels = "[File, AllBrokers, OneBroker]";
     assert!(
         problems.len() == 1 && problems[0].contains(levels),
         "{problems:?}"
-    );
-    let excused = [("max.connections", "no time")];
-    assert_eq!(
-        found(&["group.max.size", "max.connections"], &file, &excused),
-        [""; 0]
     );
 }
 
@@ -216,18 +204,15 @@ fn a_setting_that_changes_live_needs_a_test_on_every_level() {
 fn a_row_names_tests_that_exist_and_supported_settings() {
     let gone = proof(&["a.rs::it_ended"], &["group.max.size"]);
     assert_eq!(
-        found(&["group.max.size"], &gone, &[]),
+        found(&["group.max.size"], &gone),
         ["a.rs::it_ended: there is no such test"]
     );
     let ignored = proof(&["a.rs::it_ends"], &["num.io.threads"]);
-    let problems = found(&["num.io.threads"], &ignored, &[]);
+    let problems = found(&["num.io.threads"], &ignored);
     assert!(
         problems[0].contains("not a supported setting"),
         "{problems:?}"
     );
-    let good = proof(&["a.rs::it_ends"], &["group.max.size"]);
-    let problems = found(&["group.max.size"], &good, &[("group.max.size", "")]);
-    assert!(problems[0].contains("no exception"), "{problems:?}");
 }
 
 #[test]

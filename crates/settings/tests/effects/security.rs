@@ -76,6 +76,42 @@ pub(super) const PROOFS: &[Proof] = &[
     ),
     in_file(
         &[
+            "crates/settings/src/sasl/tests.rs::tokens_need_keys_an_audience_and_an_issuer",
+            "crates/highwater/src/authorization/tests.rs::keys_come_from_the_url_and_errors_are_explained",
+            "crates/highwater/src/authorization/tests.rs::a_node_gets_its_token_for_its_id_and_secret",
+            "crates/highwater/src/authorization/tests.rs::who_does_not_answer_is_asked_again_after_pauses_that_grow",
+            "crates/highwater/src/authorization/tests.rs::a_node_gives_up_a_server_that_takes_no_connection",
+        ],
+        &[
+            "org.apache.kafka.sasl.oauthbearer.allowed.urls",
+            "sasl.login.connect.timeout.ms",
+            "sasl.login.read.timeout.ms",
+            "sasl.login.retry.backoff.max.ms",
+            "sasl.login.retry.backoff.ms",
+            "sasl.oauthbearer.client.credentials.client.id",
+            "sasl.oauthbearer.client.credentials.client.secret",
+            "sasl.oauthbearer.header.urlencode",
+            "sasl.oauthbearer.jwks.endpoint.refresh.ms",
+            "sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms",
+            "sasl.oauthbearer.jwks.endpoint.retry.backoff.ms",
+            "sasl.oauthbearer.jwt.retriever.class",
+            "sasl.oauthbearer.scope",
+            "sasl.oauthbearer.token.endpoint.url",
+        ],
+    ),
+    in_file(
+        &[
+            "crates/controller/src/tests/delegation_tokens.rs::a_token_is_valid_until_nobody_renews_it_and_is_removed_then",
+        ],
+        &[
+            "delegation.token.expiry.check.interval.ms",
+            "delegation.token.expiry.time.ms",
+            "delegation.token.max.lifetime.ms",
+            "delegation.token.secret.key",
+        ],
+    ),
+    in_file(
+        &[
             "crates/highwater/tests/sasl.rs::names_in_certificates_and_values_elsewhere_are_followed",
         ],
         &["config.providers", "ssl.principal.mapping.rules"],

@@ -256,13 +256,13 @@ pub(super) const PROOFS: &[Proof] = &[
     ),
     in_file(
         &[
-            "crates/simulator/tests/unclean.rs::a_topic_that_comes_to_allow_it_has_its_election_with_the_next_look",
+            "crates/simulator/tests/clusters/unclean.rs::a_topic_that_comes_to_allow_it_has_its_election_with_the_next_look",
         ],
         &["unclean.leader.election.interval.ms"],
     ),
     in_file(
         &[
-            "crates/simulator/tests/follower_reads.rs::what_a_near_replica_returns_is_committed_and_does_not_change",
+            "crates/simulator/tests/clusters/follower_reads.rs::what_a_near_replica_returns_is_committed_and_does_not_change",
         ],
         &["replica.selector.class"],
     ),
@@ -313,12 +313,14 @@ pub(super) const PROOFS: &[Proof] = &[
     ),
     in_file(
         &[
-            "crates/simulator/tests/forming.rs::a_broker_that_no_controller_takes_ends_with_the_reason",
+            "crates/simulator/tests/clusters/forming.rs::a_broker_that_no_controller_takes_ends_with_the_reason",
         ],
         &["initial.broker.registration.timeout.ms"],
     ),
     in_file(
-        &["crates/simulator/tests/forming.rs::a_broker_that_need_not_hand_over_stops_at_once"],
+        &[
+            "crates/simulator/tests/clusters/forming.rs::a_broker_that_need_not_hand_over_stops_at_once",
+        ],
         &["controlled.shutdown.enable"],
     ),
     in_file(
@@ -365,7 +367,7 @@ pub(super) const PROOFS: &[Proof] = &[
         &["log.dir", "log.dirs", "metadata.log.dir"],
     ),
     in_file(
-        &["crates/simulator/tests/keeping.rs::retention_goes_on_with_a_short_interval"],
+        &["crates/simulator/tests/clusters/keeping.rs::retention_goes_on_with_a_short_interval"],
         &[
             "log.retention.check.interval.ms",
             "log.initial.task.delay.ms",
@@ -373,13 +375,13 @@ pub(super) const PROOFS: &[Proof] = &[
     ),
     in_file(
         &[
-            "crates/simulator/tests/directories.rs::a_failure_that_no_controller_can_be_informed_of_ends_the_process_in_time",
+            "crates/simulator/tests/clusters/directories.rs::a_failure_that_no_controller_can_be_informed_of_ends_the_process_in_time",
         ],
         &["log.dir.failure.timeout.ms"],
     ),
     in_file(
         &[
-            "crates/simulator/tests/storage_faults.rs::a_full_disk_keeps_its_reserve_for_what_must_go_on",
+            "crates/simulator/tests/clusters/storage_faults.rs::a_full_disk_keeps_its_reserve_for_what_must_go_on",
         ],
         &["highwater.disk.reserve.bytes"],
     ),
@@ -438,21 +440,21 @@ pub(super) const PROOFS: &[Proof] = &[
     live(
         &[
             LIMITS,
-            "crates/world-os/src/driver/tests.rs::one_connection_too_many_waits_until_another_one_ends",
+            "crates/environment-os/src/driver/tests.rs::one_connection_too_many_waits_until_another_one_ends",
         ],
         &["max.connections"],
     ),
     live(
         &[
             LIMITS,
-            "crates/world-os/src/driver/tests.rs::one_connection_too_many_from_an_address_is_closed_at_once",
+            "crates/environment-os/src/driver/tests.rs::one_connection_too_many_from_an_address_is_closed_at_once",
         ],
         &["max.connections.per.ip"],
     ),
     live(
         &[
             LIMITS,
-            "crates/world-os/src/driver/quotas.rs::an_address_has_its_own_limit_and_the_brokers_listener_its_own_count",
+            "crates/environment-os/src/driver/quotas.rs::an_address_has_its_own_limit_and_the_brokers_listener_its_own_count",
         ],
         &["max.connections.per.ip.overrides"],
     ),
@@ -472,7 +474,7 @@ pub(super) const PROOFS: &[Proof] = &[
     in_file(
         &[
             "crates/simulator/tests/effects/zookeeper.rs::a_session_is_opened_as_the_file_says",
-            "crates/world-os/src/driver/ensemble/tests.rs::a_process_whose_first_connection_takes_too_long_says_why",
+            "crates/environment-os/src/driver/ensemble/tests.rs::a_process_whose_first_connection_takes_too_long_says_why",
         ],
         &["zookeeper.connection.timeout.ms"],
     ),
@@ -506,14 +508,14 @@ pub(super) const PROOFS: &[Proof] = &[
     in_file(
         &[
             DRIVER,
-            "crates/world-os/src/driver/listen.rs::accepted_connections_have_the_buffers_of_the_settings",
+            "crates/environment-os/src/driver/listen.rs::accepted_connections_have_the_buffers_of_the_settings",
         ],
         &["socket.send.buffer.bytes", "socket.receive.buffer.bytes"],
     ),
     in_file(
         &[
             DRIVER,
-            "crates/world-os/src/driver/listen.rs::no_more_connections_wait_than_the_backlog_has_room_for",
+            "crates/environment-os/src/driver/listen.rs::no_more_connections_wait_than_the_backlog_has_space_for",
         ],
         &["socket.listen.backlog.size"],
     ),
@@ -527,18 +529,15 @@ pub(super) const PROOFS: &[Proof] = &[
     in_file(
         &[
             DRIVER,
-            "crates/world-os/src/driver/tests.rs::requests_above_the_memory_in_flight_wait_and_are_answered",
+            "crates/environment-os/src/driver/tests.rs::requests_above_the_memory_in_flight_wait_and_are_answered",
         ],
         &["queued.max.request.bytes"],
     ),
     in_file(
         &[
             DRIVER,
-            "crates/world-os/src/driver/pool.rs::no_more_jobs_run_at_once_than_the_parallelism",
+            "crates/environment-os/src/driver/pool.rs::no_more_jobs_run_at_once_than_the_parallelism",
         ],
         &["highwater.flush.parallelism"],
     ),
 ];
-
-/// Supported settings whose effect no test sees yet, and why. It may only shrink.
-pub(super) const UNPROVEN: [(&str, &str); 0] = [];

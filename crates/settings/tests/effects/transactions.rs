@@ -1,6 +1,6 @@
 //! The tests of the settings of transactions.
 
-use super::proof::{Proof, in_file};
+use super::proof::{Proof, in_file, live};
 
 /// Each supported setting of transactions, with the tests that see its effect.
 pub(super) const PROOFS: &[Proof] = &[
@@ -30,5 +30,20 @@ pub(super) const PROOFS: &[Proof] = &[
             "crates/simulator/tests/effects/transactions.rs::a_coordinator_loads_its_transactions_in_steps_of_the_buffer",
         ],
         &["transaction.state.log.load.buffer.size"],
+    ),
+    in_file(
+        &[
+            "crates/simulator/tests/effects/transactions.rs::a_leader_asks_the_coordinator_again_as_often_and_as_long_as_the_file_says",
+        ],
+        &[
+            "add.partitions.to.txn.retry.backoff.ms",
+            "add.partitions.to.txn.retry.backoff.max.ms",
+        ],
+    ),
+    live(
+        &[
+            "crates/simulator/tests/effects/transactions.rs::leaders_verify_partitions_of_transactions_unless_that_is_off_on_any_level",
+        ],
+        &["transaction.partition.verification.enable"],
     ),
 ];

@@ -73,6 +73,22 @@ impl CommittedLog {
             .is_none_or(|since| replica.leads.is_some() && replica.leader_epoch >= since)
     }
 
+    /// The committed batches from `start` up to a replica's high watermark, also those that compaction has removed.
+    pub(super) fn known_to(
+        &self,
+        replica: &ReplicaView,
+        start: i64,
+    ) -> impl Iterator<Item = &BatchMark> {
+        let end = if self.counts(replica) {
+            replica.high_watermark.0
+        } else {
+            start
+        };
+        self.batches
+            .iter()
+            .filter(move |batch| start <= batch.base && batch.end <= end)
+    }
+
     /// Where batches that begin below the committed end differ first from what is known there.
     pub(super) fn differs<'a>(
         &self,

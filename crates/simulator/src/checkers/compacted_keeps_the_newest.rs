@@ -7,10 +7,10 @@ use std::path::Path;
 use std::time::Duration;
 
 use bytes::Bytes;
+use environment::Disk as _;
 use metadata::Position;
 use records::{Batch, Record};
 use types::{Instant, PartitionIndex, TopicId, TopicPartition};
-use world::Disk as _;
 
 use super::committed_never_changes::CommittedNeverChanges;
 use super::{NodeSight, Sight};

@@ -13,6 +13,7 @@ struct Seen {
     run: Option<IncarnationId>,
     high_watermark: i64,
     last_stable: i64,
+    log_end: i64,
 }
 
 /// What was seen of all replicas.
@@ -35,13 +36,16 @@ impl LastStableMovesOn {
                     run: node.incarnation,
                     high_watermark: replica.high_watermark.0,
                     last_stable: replica.last_stable.0,
+                    log_end: replica.log_end.0,
                 };
                 let place = (node.id, replica.topic_id, partition);
                 let before = self.replicas.get(&place).filter(|it| it.run == now.run);
-                // A replica that begins anew starts from nothing, with its high watermark.
+                // A replica that begins anew starts from nothing, with its high watermark. What a log has of producers when it was
+                // closed in order does not say which ends of transactions are committed: one that is cut opens its transaction again.
                 let goes_back = before.filter(|before| {
                     now.last_stable < before.last_stable
                         && now.high_watermark >= before.high_watermark
+                        && now.log_end >= before.log_end
                 });
                 if let Some(before) = goes_back
                     && !committed.is_unclean(replica.topic_id, partition)

@@ -1,4 +1,4 @@
-//! Whoever has replayed the metadata up to one place knows the same, and what was deleted stays away.
+//! Every node that has replayed the metadata up to one place knows the same, and what was deleted stays away.
 
 use std::collections::{BTreeMap, BTreeSet};
 

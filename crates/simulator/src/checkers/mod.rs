@@ -6,7 +6,7 @@
 mod acknowledged_never_lost;
 mod committed_never_changes;
 mod compacted_keeps_the_newest;
-mod epochs_tell_the_log;
+mod epochs_match_the_log;
 mod heals;
 mod in_sync_holds_the_watermark;
 mod in_sync_is_alive;
@@ -28,11 +28,11 @@ pub use last_stable_moves_on::open_transactions;
 pub use offsets_dense::offsets_dense;
 pub use reads_never_change::reads_never_change;
 pub use replicas_agree::{Logs, replicas_agree};
-pub use sight::{BatchMark, Marks, NodeSight, Sight};
+pub use sight::{BatchMark, NodeSight, ObservedLogs, Sight};
 
 use committed_never_changes::CommittedNeverChanges;
 use compacted_keeps_the_newest::CompactedKeepsTheNewest;
-use epochs_tell_the_log::EpochsTellTheLog;
+use epochs_match_the_log::EpochsMatchTheLog;
 use in_sync_holds_the_watermark::InSyncHoldsTheWatermark;
 use in_sync_is_alive::in_sync_is_alive;
 use last_stable_moves_on::LastStableMovesOn;
@@ -63,7 +63,7 @@ pub struct Watch {
     metadata: MetadataAgrees,
     made_again: MadeAgainIsEmpty,
     quorum: QuorumAgrees,
-    epochs: EpochsTellTheLog,
+    epochs: EpochsMatchTheLog,
     starts: LogStartMovesOn,
     stable: LastStableMovesOn,
     violations: Vec<String>,
@@ -81,8 +81,8 @@ impl Watch {
         self.made_again.look(sight, found);
         self.quorum.look(sight, found);
         in_sync_is_alive(sight, found);
-        self.epochs.look(sight, found);
         self.committed.look(sight, found);
+        self.epochs.look(sight, &self.committed, found);
         self.compacted.look(sight, &self.committed, found);
         self.in_sync.look(sight, &self.committed, found);
         self.starts.look(sight, &self.committed, found);

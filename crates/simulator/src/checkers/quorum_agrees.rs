@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
+use metadata::internal_topics::CLUSTER_METADATA;
 use types::{BrokerId, ControllerEpoch, PartitionIndex, TopicName, TopicPartition};
 
 use super::committed_never_changes::CommittedLog;
@@ -70,7 +71,7 @@ impl QuorumAgrees {
     }
 
     fn look_at_logs(&mut self, sight: &Sight<'_>, found: &mut Vec<String>) {
-        let Ok(topic) = TopicName::new("__cluster_metadata") else {
+        let Ok(topic) = TopicName::new(CLUSTER_METADATA) else {
             return;
         };
         let name = TopicPartition {

@@ -9,13 +9,14 @@ use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
 use broker::ReplicaView;
+use environment::Disk;
+use environment_sim::SimDisk;
 use metadata::Image;
+use metadata::internal_topics::{CONSUMER_OFFSETS, TRANSACTION_STATE};
 use records::{BatchHeader, HEADER_LEN};
 use types::{
     BrokerId, ControllerEpoch, IncarnationId, Instant, Timestamp, TopicId, TopicPartition,
 };
-use world::Disk;
-use world_sim::SimDisk;
 
 use super::COMPACTED;
 use crate::clients::Deletions;
@@ -50,7 +51,7 @@ pub struct NodeSight<'a> {
     /// Its disk.
     pub disk: &'a SimDisk,
     /// What is known of its logs.
-    pub marks: &'a Marks,
+    pub observed: &'a ObservedLogs,
     /// The batches of replicas that were looked at in this moment.
     pub seen: RefCell<Vec<(TopicPartition, Rc<[BatchMark]>)>>,
     /// What its controller has replayed, while it runs and has one.
@@ -86,13 +87,13 @@ pub struct Sight<'a> {
 
 const DATA: &str = "/data";
 /// Where groups keep what they have committed.
-const GROUPS: &str = "__consumer_offsets";
+const GROUPS: &str = CONSUMER_OFFSETS;
 /// Where coordinators keep transactions.
-const TRANSACTIONS: &str = "__transaction_state";
+const TRANSACTIONS: &str = TRANSACTION_STATE;
 
 /// What is known of the logs of one node, so that a look at them costs what changed since the last one.
 #[derive(Debug, Default)]
-pub struct Marks {
+pub struct ObservedLogs {
     segments: Mutex<BTreeMap<PathBuf, Vec<(usize, BatchMark)>>>,
 }
 
@@ -113,7 +114,7 @@ impl NodeSight<'_> {
     fn read_batches(&self, name: &TopicPartition) -> Vec<BatchMark> {
         let directory = Path::new(DATA).join(name.to_string());
         let mut segments = self
-            .marks
+            .observed
             .segments
             .lock()
             .unwrap_or_else(PoisonError::into_inner);
@@ -250,12 +251,16 @@ impl Sight<'_> {
         retention.is_some_and(|it| topic == RETAINED || (it.of_compacted && topic == COMPACTED))
     }
 
-    /// The metadata of the active controller, which has replayed everything that is committed.
+    /// The metadata of the active controller, which has replayed everything that is committed. None while the only one that takes
+    /// itself for active was deposed: another controller has replayed more.
     #[must_use]
     pub fn active_image(&self) -> Option<&Image> {
         let active = self.nodes.iter().filter(|node| node.is_active);
         let images = active.filter_map(|node| node.image.as_ref());
-        images.max_by_key(|image| image.position())
+        let newest = self.newest_image().map(Image::position);
+        images
+            .max_by_key(|image| image.position())
+            .filter(|image| Some(image.position()) >= newest)
     }
 
     /// The newest metadata that a controller has replayed.

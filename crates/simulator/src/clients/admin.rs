@@ -6,23 +6,25 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use codec::Frame;
+use environment::CallError;
 use protocol::ErrorCode;
 use protocol::messages::alter_partition_reassignments::{
     AlterPartitionReassignmentsRequest, ReassignablePartition, ReassignableTopic,
 };
+use protocol::messages::create_acls::CreateAclsRequest;
 use protocol::messages::create_partitions::{CreatePartitionsRequest, CreatePartitionsTopic};
 use protocol::messages::create_topics::{
     CreatableTopic, CreatableTopicConfig, CreateTopicsRequest,
 };
+use protocol::messages::delete_acls::DeleteAclsRequest;
 use protocol::messages::delete_topics::{DeleteTopicState, DeleteTopicsRequest};
 use protocol::messages::elect_leaders::ElectLeadersRequest;
 use protocol::messages::incremental_alter_configs::{
     AlterConfigsResource, AlterableConfig, IncrementalAlterConfigsRequest,
 };
-use world::CallError;
 
 use super::wire::{check, decode, encode, missing};
-use super::{Ask, Context, Failure, Place, Task, Turn};
+use super::{Ask, Context, Failure, Place, Task, Turn, permitted};
 
 /// What an administrator wants.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -68,6 +70,10 @@ pub enum Wish {
         /// The value.
         value: String,
     },
+    /// An access control entry that lets only somebody else use the guarded topic.
+    Guard,
+    /// The permission to write to the guarded topic, or that nobody has it.
+    Permit(bool),
 }
 
 /// An administrator, until its wishes are granted one after the other, or make no sense.
@@ -91,6 +97,8 @@ impl Admin {
 impl Wish {
     fn request(&self) -> Frame {
         match self {
+            Self::Guard => permitted::guard(),
+            Self::Permit(given) => permitted::permit(*given),
             Self::Create {
                 topic,
                 partitions,
@@ -147,6 +155,15 @@ impl Wish {
 
     fn outcome(&self, answer: Bytes) -> Result<(), Failure> {
         let code = match self {
+            Self::Guard | Self::Permit(true) => {
+                let response = decode::<CreateAclsRequest>(answer)?;
+                response.results.first().map(|result| result.error_code)
+            }
+            Self::Permit(false) => {
+                let response = decode::<DeleteAclsRequest>(answer)?;
+                let deleted = response.filter_results.first();
+                deleted.map(|result| result.error_code)
+            }
             Self::Create { .. } => {
                 let response = decode::<CreateTopicsRequest>(answer)?;
                 response.topics.first().map(|topic| topic.error_code)

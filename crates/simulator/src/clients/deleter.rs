@@ -5,9 +5,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use environment::CallError;
 use history::{Operation, Outcome};
 use types::{BrokerId, Instant};
-use world::CallError;
 
 use super::{Ask, Context, Failure, Place, Task, Turn, wire};
 

@@ -5,6 +5,7 @@
 
 mod admin;
 mod deleter;
+mod permitted;
 mod producer;
 mod reader;
 mod recorder;
@@ -17,16 +18,16 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use codec::Frame;
+use environment::{Call, CallError, CallId, Endpoint, Event, Node, Output};
+use environment_sim::Random;
 use protocol::ErrorCode;
 use types::{BrokerId, Instant, Now};
-use world::{
-    Call, CallError, CallId, ConnectionInfo, Endpoint, Event, Node, Output, Reply, RequestId,
-};
-use world_sim::Random;
 
 pub use admin::{Admin, Wish};
 use deleter::Deleter;
 pub use deleter::{Deletion, Deletions};
+pub use permitted::{GUARDED, Standing, is_permission};
+use permitted::{Permission, Permitted};
 pub use producer::{Producer, ProducerSettings};
 pub use reader::{LastReader, Reader};
 pub use recorder::Recorder;
@@ -114,6 +115,7 @@ pub(crate) struct Shared {
     sends: BTreeMap<Arc<str>, (u64, Instant)>,
     deletions: Deletions,
     ledger: Ledger,
+    permission: Permission,
 }
 
 impl Shared {
@@ -262,13 +264,32 @@ impl Clients {
         self.state().shared.ledger.judge()
     }
 
-    /// How many transactions were committed, were aborted, and have an outcome that nobody was told.
+    /// How many transactions were committed, were aborted, and have an outcome that no client received.
     #[must_use]
     pub fn transactions(&self) -> [u64; 3] {
         let state = self.state();
         let written = &state.shared.ledger.written;
         [Ending::Committed, Ending::Aborted, Ending::Unknown]
             .map(|ending| written.iter().filter(|it| it.ending == ending).count() as u64)
+    }
+
+    /// Adds clients that use the permission whenever they can.
+    pub fn use_permission(&self) {
+        for writes in [true, false] {
+            self.add(Box::new(Permitted::new(writes)));
+        }
+    }
+
+    /// Notes what all brokers have applied of the permission; none while it changes.
+    pub fn note_permission(&self, standing: Option<Standing>) {
+        self.state().shared.permission.standing = standing;
+    }
+
+    /// How often the permission was used, and how often it was refused.
+    #[must_use]
+    pub fn permission_uses(&self) -> [u64; 2] {
+        let permission = &self.state().shared.permission;
+        [permission.used, permission.refused]
     }
 
     /// What was asked to be deleted so far.
@@ -367,17 +388,6 @@ impl State {
 }
 
 impl Node for Clients {
-    fn handle(
-        &self,
-        _: Now,
-        _: &ConnectionInfo,
-        _: RequestId,
-        _: Bytes,
-        _: &mut Vec<Output>,
-    ) -> Reply {
-        Reply::Close("clients take no requests".into())
-    }
-
     fn on(&self, now: Now, event: Event, out: &mut Vec<Output>) {
         let mut state = self.state();
         match event {
@@ -421,7 +431,7 @@ impl Node for Clients {
                         id,
                         peer: ask.to,
                         endpoint: endpoint_of(ask.to),
-                        role: world::Role::Broker,
+                        role: environment::Role::Broker,
                         lane: u8::try_from(number % 250).unwrap_or(0),
                         question: Arc::new(ask.frame),
                         deadline: now.instant + ask.patience,

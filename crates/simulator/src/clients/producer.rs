@@ -4,10 +4,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use environment::CallError;
 use history::{Operation, Outcome, Value};
 use protocol::ErrorCode;
 use types::{Instant, ProducerEpoch, ProducerId};
-use world::CallError;
 
 use super::{Ask, Context, Failure, Place, Task, Turn, wire};
 

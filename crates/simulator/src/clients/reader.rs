@@ -4,10 +4,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use environment::CallError;
 use history::{Operation, Outcome};
 use protocol::ErrorCode;
 use types::BrokerId;
-use world::CallError;
 
 use super::{Ask, Context, Failure, Leader, Place, Task, Turn, wire};
 

@@ -14,7 +14,7 @@ use protocol::messages::init_producer_id::InitProducerIdRequest;
 use protocol::messages::list_offsets::{
     ListOffsetsPartition, ListOffsetsRequest, ListOffsetsTopic,
 };
-use protocol::messages::metadata::MetadataRequest;
+use protocol::messages::metadata::{MetadataRequest, MetadataRequestTopic};
 use protocol::messages::produce::{PartitionProduceData, ProduceRequest, TopicProduceData};
 use protocol::{ErrorCode, Request, decode_response, encode_request};
 use records::{Batch, BatchBuilder};
@@ -60,6 +60,25 @@ pub(super) fn metadata() -> Frame {
         topics: None,
         ..MetadataRequest::default()
     })
+}
+
+/// Asks about one topic.
+pub(super) fn metadata_of(topic: &str) -> Frame {
+    let topic = MetadataRequestTopic {
+        name: Some(topic.into()),
+        ..MetadataRequestTopic::default()
+    };
+    encode(&MetadataRequest {
+        topics: Some(vec![topic]),
+        ..MetadataRequest::default()
+    })
+}
+
+/// Whether the one topic was described.
+pub(super) fn described(answer: Bytes) -> Result<(), Failure> {
+    let response = decode::<MetadataRequest>(answer)?;
+    let topic = response.topics.first().ok_or_else(|| missing("topic"))?;
+    check(topic.error_code)
 }
 
 pub(super) fn leaders(answer: Bytes) -> Result<BTreeMap<Place, Leader>, Failure> {

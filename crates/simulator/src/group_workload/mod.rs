@@ -1,6 +1,6 @@
 //! Consumers of one group that join, commit, fall silent, leave and come back, and a reader of what they committed.
 //!
-//! Every offset that is committed is larger than all before it, whoever commits it. A member that does not know what became
+//! Every offset that is committed is larger than all before it, whichever member commits it. A member that does not know what became
 //! of a commit goes and comes back under another id: its old commit is then fenced by the generation. So of a partition's
 //! committed offset must hold, at every moment: it never goes back, and it is never below what was acknowledged.
 
@@ -14,11 +14,11 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use codec::Frame;
+use environment::{Call, CallError, CallId, Endpoint};
+use environment::{Event, Node, Output, Role};
+use environment_sim::Random;
 use protocol::ErrorCode;
 use types::{BrokerId, Instant, Now};
-use world::{Call, CallError, CallId, ConnectionInfo, Endpoint};
-use world::{Event, Node, Output, Reply, RequestId, Role};
-use world_sim::Random;
 
 pub use observed::GroupObserved;
 use reads::CommittedReads;
@@ -538,17 +538,6 @@ fn assignments(members: &[String], partitions: i32) -> Vec<(String, String)> {
 }
 
 impl Node for GroupWorkload {
-    fn handle(
-        &self,
-        _: Now,
-        _: &ConnectionInfo,
-        _: RequestId,
-        _: Bytes,
-        _: &mut Vec<Output>,
-    ) -> Reply {
-        Reply::Close("clients take no requests".into())
-    }
-
     fn on(&self, now: Now, event: Event, out: &mut Vec<Output>) {
         let mut state = self.state();
         match event {

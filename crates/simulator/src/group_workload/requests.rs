@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use bytes::Bytes;
 use codec::{Frame, Text};
+use environment::Endpoint;
 use protocol::messages::create_topics::{CreatableTopic, CreateTopicsRequest};
 use protocol::messages::find_coordinator::FindCoordinatorRequest;
 use protocol::messages::heartbeat::HeartbeatRequest;
@@ -18,7 +19,6 @@ use protocol::messages::offset_fetch::{
 use protocol::messages::sync_group::{SyncGroupRequest, SyncGroupRequestAssignment};
 use protocol::{ErrorCode, Request, decode_response, encode_request};
 use types::BrokerId;
-use world::Endpoint;
 
 const GROUP: &str = "readers";
 

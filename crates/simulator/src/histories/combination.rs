@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use world_sim::{Crash, Random};
+use environment_sim::{Crash, Random};
 
 use super::fault::{DiskTrouble, Fault, Target};
 use super::plan::{Durability, millis, pick};
@@ -193,7 +193,7 @@ pub(super) fn rare_combination(
     }
 }
 
-/// KAFKA-7128: whoever leads remembers an old watermark, and a follower that lacks what was committed is beyond it.
+/// KAFKA-7128: the leader remembers an old watermark, and a follower that lacks what was committed is beyond it.
 fn joins_before_the_epoch_starts(random: &mut Random) -> Together {
     let all = millis(random, 3_000, 8_000);
     let down = millis(random, 100, 800);
@@ -305,7 +305,7 @@ fn deleted_while_one_is_cut_off(random: &mut Random) -> Together {
     ]
 }
 
-/// Whoever leads next is to know of what was deleted.
+/// The broker that leads next is to know of what was deleted.
 fn leader_dies_after_deleting(random: &mut Random) -> Together {
     let dies = millis(random, 1, 120);
     vec![

@@ -1,6 +1,6 @@
 //! A topic that is compacted while everything else happens.
 
-use world_sim::Random;
+use environment_sim::Random;
 
 use super::plan::{Plan, millis, pick};
 

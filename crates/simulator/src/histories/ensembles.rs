@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use world_sim::{EnsembleModel, Random};
+use environment_sim::{EnsembleModel, Random};
 
 use super::fault::{EnsembleTrouble, Fault, any_target};
 use super::plan::{millis, pick};

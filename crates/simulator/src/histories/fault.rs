@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use world_sim::{Crash, DiskOperation, Random};
+use environment_sim::{Crash, DiskOperation, Random};
 
 /// Whom it happens to; found out when it happens.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -28,7 +28,7 @@ pub enum Target {
 pub enum DiskTrouble {
     /// An operation fails.
     Fails(DiskOperation),
-    /// No room is left, for a while.
+    /// No space is left, for a while.
     Full(Duration),
     /// Everything takes longer, for a while.
     Slow(Duration),
@@ -113,7 +113,7 @@ pub enum Fault {
     Disk(Target, DiskTrouble),
     /// The ensemble, in a cluster that is kept in one.
     Ensemble(EnsembleTrouble),
-    /// The store in memory ends the controllership of whoever has it.
+    /// The store in memory ends the controllership of the node that has it.
     Deposed,
     /// The partition moves to other replicas.
     Reassign,
@@ -129,6 +129,8 @@ pub enum Fault {
     Grow,
     /// So many percent of what is committed of the first partition of the first topic are deleted, or as many as chance has it.
     DeleteRecords(Option<u8>),
+    /// A permission is given, or taken away.
+    Permission(bool),
 }
 
 impl Fault {
@@ -184,6 +186,8 @@ impl Fault {
             Self::ShortTopic(_) => "topic made and deleted",
             Self::Grow => "partitions added",
             Self::DeleteRecords(_) => "records deleted",
+            Self::Permission(true) => "permission given",
+            Self::Permission(false) => "permission taken away",
         }
     }
 
@@ -234,6 +238,8 @@ impl Fault {
             Self::ShortTopic(zero),
             Self::Grow,
             Self::DeleteRecords(None),
+            Self::Permission(true),
+            Self::Permission(false),
         ];
         let ensemble = [
             EnsembleTrouble::Expired(target),

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use coordination::MemoryFaults;
-use world_sim::Random;
+use environment_sim::Random;
 
 use super::fault::Fault;
 use super::plan::millis;

@@ -9,6 +9,7 @@ mod compaction;
 mod ensembles;
 mod fault;
 mod memory;
+mod permissions;
 mod plan;
 mod retention;
 mod run;

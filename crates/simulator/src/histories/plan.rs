@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use coordination::MemoryFaults;
-use world_sim::{Crash, DiskOperation, EnsembleModel, NetworkSettings, Random};
+use environment_sim::{Crash, DiskOperation, EnsembleModel, NetworkSettings, Random};
 
 use super::combination::{
     combination, deleting_combination, lost_while_proposed, rare_combination,
@@ -65,9 +65,9 @@ pub struct TopicAgain {
 }
 
 /// The edition of what seeds stand for where none is given: the newest that many histories have shown to be sound.
-pub const EDITION: u32 = 11;
+pub const EDITION: u32 = 12;
 /// The newest edition.
-pub const NEWEST_EDITION: u32 = 12;
+pub const NEWEST_EDITION: u32 = 13;
 
 /// A history before it is lived.
 #[derive(Clone, PartialEq, Debug)]
@@ -112,6 +112,8 @@ pub struct Plan {
     pub compacts_groups: bool,
     /// Producers that write in transactions.
     pub transactors: Vec<TransactorPlan>,
+    /// Whether a permission is given and taken away.
+    pub has_permissions: bool,
     /// What goes wrong, and when, from the moment when the clients begin.
     pub faults: Vec<(Duration, Fault)>,
 }
@@ -175,6 +177,9 @@ impl Plan {
         if edition >= 12 {
             plan.add_transactions(random);
         }
+        if edition >= 13 {
+            plan.add_permissions(random);
+        }
         plan.faults.sort_by_key(|(at, _)| *at);
         plan
     }
@@ -233,6 +238,7 @@ impl Plan {
             retained: None,
             compacts_groups: false,
             transactors: Vec::new(),
+            has_permissions: false,
             faults,
         }
     }

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use world_sim::Random;
+use environment_sim::Random;
 
 use super::plan::{Plan, millis, pick};
 

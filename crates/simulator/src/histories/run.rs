@@ -10,14 +10,15 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use environment_sim::{DiskCopy, NetworkSettings, ProcessId, Random, SimulationSettings};
 use history::Entry;
-use metadata::Position;
+use metadata::{Image, Position};
 use types::{BrokerId, ControllerEpoch, IncarnationId, Instant};
-use world_sim::{DiskCopy, NetworkSettings, ProcessId, Random, WorldSettings};
 
+use super::permissions::Applied;
 use super::plan::Plan;
 use crate::branches;
-use crate::checkers::{Marks, NodeSight, Sight, Watch};
+use crate::checkers::{NodeSight, ObservedLogs, Sight, Watch};
 use crate::clients::{Clients, Recorder};
 use crate::group_workload::GroupWorkload;
 use crate::{Cluster, ClusterSettings};
@@ -28,7 +29,7 @@ use pulse::Pulse;
 pub struct Outcome {
     /// What must not be, a line for each violation.
     pub violations: Vec<String>,
-    /// Things that happened in the world.
+    /// Things that happened in the simulation.
     pub events: u64,
     /// Time that passed in it.
     pub simulated: Duration,
@@ -92,7 +93,7 @@ pub struct Run {
     group: Option<Arc<GroupWorkload>>,
     recorder: Recorder,
     watch: Watch,
-    marks: Vec<Marks>,
+    observed: Vec<ObservedLogs>,
     actions: BTreeMap<(Instant, u64), Action>,
     next: u64,
     stopping: BTreeMap<usize, Stopping>,
@@ -104,6 +105,7 @@ pub struct Run {
     /// Partitions as they were noted last, and the metadata that they were in.
     noted: (Option<Position>, BTreeMap<String, String>),
     random: Random,
+    pub(super) applied: Applied,
     pub(super) outcome: Outcome,
 }
 
@@ -122,18 +124,18 @@ pub fn run(plan: &Plan, keeps_trace: bool) -> Outcome {
 
 impl Run {
     fn new(plan: &Plan, keeps_trace: bool) -> Self {
-        let world = WorldSettings {
+        let simulation = SimulationSettings {
             seed: plan.seed,
             network: plan.network.clone(),
             flush: plan.flush,
             keeps_trace,
             repeats: &[ALTER_PARTITION],
-            ..WorldSettings::default()
+            ..SimulationSettings::default()
         };
         let settings = ClusterSettings {
             nodes: plan.nodes,
             properties: plan.properties.join("\n"),
-            world,
+            simulation,
         };
         let mut cluster = match (plan.ensemble, plan.memory) {
             (Some(ensemble), _) => Cluster::on_zookeeper(&settings, ensemble),
@@ -142,7 +144,7 @@ impl Run {
         };
         let recorder = Recorder::default();
         let (clients_process, clients) = cluster.start_clients(recorder.clone());
-        let random = cluster.world.random().fork(0x00fa_0175);
+        let random = cluster.simulation.random().fork(0x00fa_0175);
         // What a history before this one left behind is not of this one.
         let _ = branches::take();
         Self {
@@ -153,7 +155,7 @@ impl Run {
             group: None,
             recorder,
             watch: Watch::default(),
-            marks: (0..plan.nodes).map(|_| Marks::default()).collect(),
+            observed: (0..plan.nodes).map(|_| ObservedLogs::default()).collect(),
             actions: BTreeMap::new(),
             next: 0,
             stopping: BTreeMap::new(),
@@ -162,12 +164,22 @@ impl Run {
             clocks_ahead: Duration::ZERO,
             noted: (None, BTreeMap::new()),
             random,
+            applied: Applied::default(),
             outcome: Outcome::default(),
         }
     }
 
-    fn now(&self) -> Instant {
-        self.cluster.world.now()
+    pub(super) fn now(&self) -> Instant {
+        self.cluster.simulation.now()
+    }
+
+    /// The newest metadata that a controller has replayed, and those that each broker has applied.
+    pub(super) fn images(&self) -> (Option<Image>, Vec<(usize, Image)>) {
+        let nodes = 0..self.plan.nodes;
+        let controllers = nodes.clone().filter_map(|it| self.cluster.controller(it));
+        let newest = controllers.map(|it| it.image());
+        let brokers = nodes.filter_map(|it| Some((it, self.cluster.broker(it)?.image())));
+        (newest.max_by_key(Image::position), brokers.collect())
     }
 
     fn at(&mut self, after: Duration, action: Action) {
@@ -181,7 +193,7 @@ impl Run {
     }
 
     fn note(&mut self, what: String) {
-        self.cluster.world.note(format_args!("{what}"));
+        self.cluster.simulation.note(format_args!("{what}"));
         let now = self.now();
         self.recorder.note(now, what);
     }
@@ -203,8 +215,8 @@ impl Run {
                 id: BrokerId(i32::try_from(member).unwrap_or(0) + 1),
                 runs: broker.is_some(),
                 replicas: broker.map(|it| it.replica_views()).unwrap_or_default(),
-                disk: self.cluster.world.disk(process),
-                marks: &self.marks[member],
+                disk: self.cluster.simulation.disk(process),
+                observed: &self.observed[member],
                 seen: Default::default(),
                 image: self.cluster.controller(member).map(|it| it.image()),
                 is_active: self
@@ -220,7 +232,7 @@ impl Run {
         Sight {
             nodes: nodes.collect(),
             now: self.now(),
-            wall: self.cluster.world.wall(),
+            wall: self.cluster.simulation.wall(),
             clocks_ahead: self.clocks_ahead,
             deletions: self.clients.deletions(),
             retention: self.plan.retained.as_ref().map(|it| it.limits),
@@ -262,6 +274,7 @@ impl Run {
         let mut watch = std::mem::take(&mut self.watch);
         watch.look(&self.sight());
         self.watch = watch;
+        self.watch_permission();
         self.note_partitions();
     }
 
@@ -302,7 +315,11 @@ impl Run {
 
     /// Starts a node that is down.
     fn start(&mut self, member: usize) {
-        if self.cluster.world.is_running(self.cluster.process(member)) {
+        if self
+            .cluster
+            .simulation
+            .is_running(self.cluster.process(member))
+        {
             return;
         }
         if let Err(why) = self.cluster.start(member) {
@@ -363,7 +380,10 @@ impl Run {
         while self.now() < end && !self.is_broken() {
             let pulse = Pulse::of(&self.cluster);
             let left = end.since(self.now());
-            let stirred = self.cluster.world.run_until(left, |_| pulse.has_changed());
+            let stirred = self
+                .cluster
+                .simulation
+                .run_until(left, |_| pulse.has_changed());
             if stirred {
                 self.look();
             }
@@ -372,7 +392,7 @@ impl Run {
 
     fn calm(&mut self) {
         let network: NetworkSettings = self.plan.network.clone();
-        self.cluster.world.set_network(network);
+        self.cluster.simulation.set_network(network);
     }
 
     fn outcome(mut self) -> Outcome {
@@ -380,7 +400,7 @@ impl Run {
         outcome
             .violations
             .extend_from_slice(self.watch.violations());
-        outcome.events = self.cluster.world.happened();
+        outcome.events = self.cluster.simulation.happened();
         outcome.simulated = self.now().since(Instant(1_000_000_000));
         outcome.acknowledged = self.clients.acknowledged();
         outcome.leaderships = self.watch.leaderships();
@@ -396,7 +416,7 @@ impl Run {
         }
         outcome.sometimes.extend(branches::take());
         outcome.errors = self.clients.errors();
-        let trace = self.cluster.world.trace();
+        let trace = self.cluster.simulation.trace();
         outcome.digest = trace.digest();
         outcome.trace = trace.lines().to_vec();
         outcome.history = self.recorder.take();

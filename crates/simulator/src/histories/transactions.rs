@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use world_sim::Random;
+use environment_sim::Random;
 
 use super::plan::{Plan, millis, pick};
 use super::run::Run;
@@ -49,7 +49,7 @@ impl Plan {
     }
 
     /// The settings of the topic that they write into: those of the first one.
-    fn ledger_configs(&self) -> Vec<(String, String)> {
+    pub(super) fn ledger_configs(&self) -> Vec<(String, String)> {
         let kept = [
             "min.insync.replicas",
             "flush.messages",

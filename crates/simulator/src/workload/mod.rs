@@ -7,11 +7,9 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use bytes::Bytes;
+use environment::{Call, CallError, CallId, Endpoint, Event, Node, Output};
+use environment_sim::Random;
 use types::{BrokerId, Instant, Now};
-use world::{
-    Call, CallError, CallId, ConnectionInfo, Endpoint, Event, Node, Output, Reply, RequestId,
-};
-use world_sim::Random;
 
 /// What the clients do.
 #[derive(Clone, Debug)]
@@ -306,7 +304,7 @@ impl Workload {
             id,
             peer,
             endpoint,
-            role: world::Role::Broker,
+            role: environment::Role::Broker,
             lane,
             question: Arc::new(frame),
             deadline: now.instant + TIMEOUT,
@@ -424,17 +422,6 @@ fn lane(partition: i32, which: i32) -> u8 {
 }
 
 impl Node for Workload {
-    fn handle(
-        &self,
-        _: Now,
-        _: &ConnectionInfo,
-        _: RequestId,
-        _: Bytes,
-        _: &mut Vec<Output>,
-    ) -> Reply {
-        Reply::Close("clients take no requests".into())
-    }
-
     fn on(&self, now: Now, event: Event, out: &mut Vec<Output>) {
         let mut state = self.state();
         match event {

@@ -5,10 +5,10 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use controller::ControllerSettings;
+use environment_sim::Crash;
 use protocol::messages::broker_heartbeat::BrokerHeartbeatRequest;
 use settings::{BrokerConfig, Properties};
 use types::{BrokerId, Uuid};
-use world_sim::Crash;
 
 use crate::stage::{Given, Layout, Stage};
 
@@ -32,7 +32,10 @@ fn a_silent_active_controller_is_replaced_after_the_fetch_timeout() {
         stage.run(2000);
         let old = stage.active().expect("somebody leads");
         let process = stage.cluster.process(old);
-        stage.cluster.world.pause(process, Duration::from_secs(60));
+        stage
+            .cluster
+            .simulation
+            .pause(process, Duration::from_secs(60));
         until(&mut stage, |stage| {
             let mut others = (0..3).filter(|member| *member != old);
             others.any(|it| {
@@ -159,7 +162,10 @@ fn fenced_after(layout: Layout, lines: &str, pauses: bool) -> u64 {
         .expect("another one");
     let process = stage.cluster.process(victim);
     match pauses {
-        true => stage.cluster.world.pause(process, Duration::from_secs(60)),
+        true => stage
+            .cluster
+            .simulation
+            .pause(process, Duration::from_secs(60)),
         false => stage.cluster.crash(victim, Crash::Process),
     }
     let id = BrokerId(i32::try_from(victim).expect("few") + 1);

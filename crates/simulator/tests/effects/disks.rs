@@ -2,15 +2,15 @@
 
 use std::path::Path;
 
+use environment_sim::Crash;
 use protocol::ErrorCode;
 use protocol::messages::alter_partition_reassignments::{
     AlterPartitionReassignmentsRequest, ReassignablePartition, ReassignableTopic,
 };
 use records::BatchBuilder;
 use types::{Offset, ProducerEpoch, ProducerId, Timestamp};
-use world_sim::Crash;
 
-use crate::asking::fetch_of;
+use crate::asking::{deletion_of, fetch_of};
 use crate::stage::{Given, Layout, Stage, TOPIC, WALL_MS, record};
 
 /// Retention looks every 100 ms, and after the start too.
@@ -91,7 +91,7 @@ fn logs_of_replicas_that_went_elsewhere_are_kept_as_long_as_the_file_says() {
         let process = stage.cluster.process(away);
         let files = stage
             .cluster
-            .world
+            .simulation
             .disk(process)
             .files_below(Path::new("/data"));
         let is_there = files.iter().any(|path| path.contains("-stray"));
@@ -113,4 +113,20 @@ fn no_more_files_of_logs_are_open_than_the_file_says() {
     };
     let (by_default, few) = (open(""), open("highwater.open.files.max=64\n"));
     assert!(by_default > 150 && few < 100, "{by_default}, {few}");
+}
+
+#[test]
+fn a_deleted_topic_leaves_the_disk_after_its_delay_without_a_check_of_retention() {
+    let mut stage = Stage::with("log.segment.delete.delay.ms=2000\n", &Given::Nowhere);
+    assert!(stage.write(0, 10));
+    assert_eq!(stage.ask(6, &deletion_of(TOPIC)).responses[0].error_code, 0);
+    for (milliseconds, is_there) in [(1000, true), (2000, false)] {
+        stage.run(milliseconds);
+        let files = stage.disk().files_below(Path::new("/data"));
+        assert_eq!(
+            files.iter().any(|path| path.contains(TOPIC)),
+            is_there,
+            "{files:?}"
+        );
+    }
 }

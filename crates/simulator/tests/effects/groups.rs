@@ -135,9 +135,9 @@ fn a_new_group_waits_for_more_members() {
     for delay_ms in [0, 3000, 10_000] {
         let line = format!("group.initial.rebalance.delay.ms={delay_ms}\n");
         let mut stage = coordinator(&line);
-        let began = stage.cluster.world.now();
+        let began = stage.cluster.simulation.now();
         assert_eq!(join(&mut stage, 10_000).error_code, 0);
-        let took = stage.cluster.world.now().since(began).as_millis();
+        let took = stage.cluster.simulation.now().since(began).as_millis();
         assert!(
             (delay_ms..delay_ms + 1000).contains(&took),
             "{line}: {took}"
@@ -199,11 +199,11 @@ fn a_coordinator_loads_its_offsets_in_steps_of_the_buffer() {
         }
         assert!(stage.cluster.stop(0, Duration::from_secs(30)));
         stage.cluster.start(0).expect("it starts again");
-        let began = stage.cluster.world.now();
+        let began = stage.cluster.simulation.now();
         while committed(&mut stage).1 != 7 {
             stage.run(1);
         }
-        stage.cluster.world.now().since(began)
+        stage.cluster.simulation.now().since(began)
     };
     let whole = loading_took("");
     let by_batch = loading_took("offsets.load.buffer.size=1\n");
@@ -226,10 +226,13 @@ fn a_commit_waits_for_its_replicas_and_not_for_ever() {
         stage.run(2000);
         stage.first = leader;
         let follower = stage.cluster.process(3 - leader);
-        stage.cluster.world.pause(follower, Duration::from_secs(30));
-        let began = stage.cluster.world.now();
+        stage
+            .cluster
+            .simulation
+            .pause(follower, Duration::from_secs(30));
+        let began = stage.cluster.simulation.now();
         assert_ne!(commit(&mut stage, ""), 0);
-        let took = stage.cluster.world.now().since(began).as_millis();
+        let took = stage.cluster.simulation.now().since(began).as_millis();
         assert!((limit_ms..limit_ms + 500).contains(&took), "{line}: {took}");
     }
 }

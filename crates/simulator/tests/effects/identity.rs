@@ -92,7 +92,7 @@ fn brokers_use_the_listener_that_the_file_names() {
         stage.run(2000);
         assert!(!stage.seen.requests::<FetchRequest>(1).is_empty());
         let dialled = format!("n3/broker dials n2:{port}");
-        let mut lines = stage.cluster.world.trace().lines().iter();
+        let mut lines = stage.cluster.simulation.trace().lines().iter();
         assert!(lines.any(|line| line.contains(&dialled)), "{line}");
     }
 }

@@ -1,10 +1,10 @@
 //! What one answer to a client holds, and how long a broker waits for a controller.
 
+use environment_sim::Crash;
 use protocol::messages::create_topics::{CreatableTopic, CreateTopicsRequest};
 use protocol::messages::describe_topic_partitions::{DescribeTopicPartitionsRequest, TopicRequest};
 use protocol::messages::fetch::{FetchPartition, FetchRequest, FetchResponse, FetchTopic};
 use records::Batch;
-use world_sim::Crash;
 
 use crate::asking::begin;
 use crate::stage::{Given, Layout, Stage, TOPIC};

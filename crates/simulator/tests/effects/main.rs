@@ -1,6 +1,6 @@
 //! Every supported setting has its effect, wherever it is set. `crates/settings/tests/effects/table.rs` says which test sees which one.
 
-#[path = "../asking/mod.rs"]
+#[path = "../clusters/asking/mod.rs"]
 mod asking;
 mod changes;
 mod compaction;
@@ -11,6 +11,7 @@ mod groups;
 mod identity;
 mod limits;
 mod permissions;
+mod quotas;
 mod replication;
 mod stage;
 mod topics;

@@ -428,6 +428,17 @@ fn refuses_cluster(refused: &mut Refused<'_>) -> bool {
         ApiKey::DescribeQuorum => whole!(1, describe_quorum::DescribeQuorumRequest),
         ApiKey::UpdateFeatures => whole!(1, update_features::UpdateFeaturesRequest),
         ApiKey::UnregisterBroker => whole!(0, unregister_broker::UnregisterBrokerRequest),
+        ApiKey::DescribeClientQuotas => {
+            whole!(1, describe_client_quotas::DescribeClientQuotasRequest)
+        }
+        ApiKey::AlterClientQuotas => {
+            let entries = vec![alter_client_quotas::request::EntryData::default()];
+            let request = alter_client_quotas::AlterClientQuotasRequest {
+                entries,
+                ..Default::default()
+            };
+            refused.with(1, &request, NO_CLUSTER);
+        }
         ApiKey::DescribeUserScramCredentials => {
             whole!(
                 0,
@@ -454,7 +465,7 @@ fn refuses_cluster(refused: &mut Refused<'_>) -> bool {
 }
 
 /// APIs that answer everybody, or nobody yet.
-const WITHOUT: [ApiKey; 9] = [
+const WITHOUT: [ApiKey; 13] = [
     ApiKey::ApiVersions,
     ApiKey::SaslHandshake,
     ApiKey::SaslAuthenticate,
@@ -462,6 +473,11 @@ const WITHOUT: [ApiKey; 9] = [
     ApiKey::ListGroups,
     ApiKey::ListTransactions,
     ApiKey::DescribeCluster,
+    // They refuse everybody who has not logged in.
+    ApiKey::CreateDelegationToken,
+    ApiKey::RenewDelegationToken,
+    ApiKey::ExpireDelegationToken,
+    ApiKey::DescribeDelegationToken,
     ApiKey::ConsumerGroupHeartbeat,
     ApiKey::ShareGroupHeartbeat,
     ApiKey::StreamsGroupHeartbeat,

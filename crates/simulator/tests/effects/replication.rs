@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
+use environment_sim::Crash;
 use protocol::ErrorCode;
 use protocol::messages::fetch::FetchRequest;
 use types::{BrokerId, PartitionIndex};
-use world_sim::Crash;
 
 use crate::stage::{BROKERS, Given, Layout, Stage, TOPIC, WALL_MS, record};
 
@@ -77,7 +77,10 @@ fn a_follower_gives_a_silent_leader_up() {
     for (line, gives_up) in [("", false), ("replica.socket.timeout.ms=2000\n", true)] {
         let mut stage = two_replicas(&format!("{PATIENT}{line}"));
         let leader = stage.cluster.process(stage.first);
-        stage.cluster.world.pause(leader, Duration::from_secs(20));
+        stage
+            .cluster
+            .simulation
+            .pause(leader, Duration::from_secs(20));
         let given_up = stage.happens(10_000, &["n3/broker call", "TimedOut"]);
         assert_eq!(given_up > 0, gives_up, "{line}");
     }
@@ -91,7 +94,10 @@ fn a_follower_that_lags_leaves_the_in_sync_set() {
         stage.run(2000);
         assert_eq!(state(&stage).1.len(), 2);
         let follower = stage.cluster.process(stage.first + 1);
-        stage.cluster.world.pause(follower, Duration::from_secs(30));
+        stage
+            .cluster
+            .simulation
+            .pause(follower, Duration::from_secs(30));
         stage.begin_produce(TOPIC, record(WALL_MS, b"value"));
         stage.run(7000);
         assert_eq!(state(&stage).1.len(), in_sync, "{line}");

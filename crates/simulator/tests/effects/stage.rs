@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use codec::{Piece, Records};
+use environment_sim::{SimDisk, SimulationSettings};
 use protocol::Request;
 use protocol::messages::create_topics::{
     CreatableReplicaAssignment, CreatableTopic, CreatableTopicConfig, CreateTopicsRequest,
@@ -21,7 +22,6 @@ use records::BatchBuilder;
 use settings::{UpdateMode, broker_setting, topic_setting};
 use simulator::{Cluster, ClusterSettings, Seen};
 use types::{Offset, Timestamp};
-use world_sim::{SimDisk, WorldSettings};
 
 use crate::asking::{Asked, ask, begin};
 
@@ -111,9 +111,9 @@ impl Stage {
         let settings = |nodes| ClusterSettings {
             nodes,
             properties: properties.to_owned(),
-            world: WorldSettings {
+            simulation: SimulationSettings {
                 keeps_trace: true,
-                ..WorldSettings::default()
+                ..SimulationSettings::default()
             },
         };
         let (mut cluster, first) = match layout {
@@ -187,15 +187,15 @@ impl Stage {
     /// Lets milliseconds go by.
     pub(crate) fn run(&mut self, milliseconds: u64) {
         self.cluster
-            .world
+            .simulation
             .run_for(Duration::from_millis(milliseconds));
     }
 
     /// Lets milliseconds go by, and counts the lines of the trace that have all of these words.
     pub(crate) fn happens(&mut self, milliseconds: u64, words: &[&str]) -> usize {
-        let before = self.cluster.world.trace().lines().len();
+        let before = self.cluster.simulation.trace().lines().len();
         self.run(milliseconds);
-        let lines = self.cluster.world.trace().lines().iter().skip(before);
+        let lines = self.cluster.simulation.trace().lines().iter().skip(before);
         let has_all = |line: &&String| words.iter().all(|word| line.contains(word));
         lines.filter(has_all).count()
     }
@@ -309,7 +309,7 @@ impl Stage {
 
     pub(crate) fn disk(&self) -> SimDisk {
         let process = self.cluster.process(self.first);
-        self.cluster.world.disk(process).clone()
+        self.cluster.simulation.disk(process).clone()
     }
 
     /// Files of the test's partition whose names end like this.

@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
+use environment_sim::{DiskFault, DiskOperation};
 use protocol::ErrorCode;
 use records::{Batch, BatchBuilder, Compression};
 use types::{Offset, Timestamp};
-use world_sim::{DiskFault, DiskOperation};
 
 use crate::stage::{Given, Stage, TOPIC, WALL_MS, record};
 
@@ -140,7 +140,7 @@ fn flushes(stage: &mut Stage) -> bool {
     let process = stage.cluster.process(0);
     stage.begin_produce(TOPIC, batch);
     stage.run(5000);
-    stage.cluster.world.exited(process).is_some()
+    stage.cluster.simulation.exited(process).is_some()
 }
 
 fn indexes_every_batch(stage: &mut Stage) -> bool {

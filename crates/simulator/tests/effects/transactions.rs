@@ -7,10 +7,14 @@ use protocol::messages::add_partitions_to_txn::{
     AddPartitionsToTxnRequest, AddPartitionsToTxnTopic,
 };
 use protocol::messages::describe_transactions::DescribeTransactionsRequest;
+use protocol::messages::end_txn::EndTxnRequest;
 use protocol::messages::find_coordinator::FindCoordinatorRequest;
 use protocol::messages::init_producer_id::{InitProducerIdRequest, InitProducerIdResponse};
+use protocol::messages::produce::{PartitionProduceData, ProduceRequest, TopicProduceData};
+use records::BatchBuilder;
+use types::{Offset, ProducerEpoch, ProducerId, Timestamp};
 
-use crate::stage::{Given, Stage, TOPIC};
+use crate::stage::{Given, Layout, Stage, TOPIC, WALL_MS};
 
 const ID: &str = "payments";
 const TRANSACTION: i8 = 1;
@@ -18,7 +22,12 @@ const STATE: &str = "transaction.state.log.num.partitions=1\n";
 
 /// A broker that coordinates transactions.
 fn coordinator(properties: &str) -> Stage {
-    let mut stage = Stage::with(&format!("{STATE}{properties}"), &Given::Nowhere);
+    let stage = Stage::with(&format!("{STATE}{properties}"), &Given::Nowhere);
+    coordinating(stage)
+}
+
+/// Waits until the first broker of a cluster coordinates transactions.
+fn coordinating(mut stage: Stage) -> Stage {
     let request = FindCoordinatorRequest {
         key: ID.into(),
         key_type: TRANSACTION,
@@ -44,7 +53,7 @@ fn init(stage: &mut Stage, timeout_ms: i32) -> InitProducerIdResponse {
 }
 
 /// Begins a transaction that may take this long.
-fn begin(stage: &mut Stage, timeout_ms: i32) {
+fn begin(stage: &mut Stage, timeout_ms: i32) -> InitProducerIdResponse {
     let producer = init(stage, timeout_ms);
     assert_eq!(producer.error_code, 0);
     let request = AddPartitionsToTxnRequest {
@@ -61,6 +70,32 @@ fn begin(stage: &mut Stage, timeout_ms: i32) {
     let added = &answer.results_by_topic_v3_and_below[0].results_by_partition[0];
     assert_eq!(added.partition_error_code, 0);
     assert_eq!(state(stage), (0, "Ongoing".to_owned()));
+    producer
+}
+
+/// Writes the first record of a transaction, of this time.
+fn write(stage: &mut Stage, version: i16, (id, epoch): (i64, i16), time: i64) -> i16 {
+    let batch = BatchBuilder::new(Offset::ZERO);
+    let batch = batch.producer(ProducerId(id), ProducerEpoch(epoch), 0);
+    let mut batch = batch.transactional();
+    batch.append(Timestamp(time), None, Some(b"value"), &[]);
+    let partition = PartitionProduceData {
+        index: 0,
+        records: Some(batch.build().into()),
+    };
+    let topic = TopicProduceData {
+        name: TOPIC.into(),
+        partition_data: vec![partition],
+        ..TopicProduceData::default()
+    };
+    let request = ProduceRequest {
+        transactional_id: Some(ID.into()),
+        acks: -1,
+        timeout_ms: 2000,
+        topic_data: vec![topic],
+    };
+    let answer = stage.ask(version, &request);
+    answer.responses[0].partition_responses[0].error_code
 }
 
 /// The error, and where the transactional id is.
@@ -131,11 +166,11 @@ fn a_coordinator_loads_its_transactions_in_steps_of_the_buffer() {
         }
         assert!(stage.cluster.stop(0, Duration::from_secs(30)));
         stage.cluster.start(0).expect("it starts again");
-        let began = stage.cluster.world.now();
+        let began = stage.cluster.simulation.now();
         while state(&mut stage).0 != 0 {
             stage.run(1);
         }
-        stage.cluster.world.now().since(began)
+        stage.cluster.simulation.now().since(began)
     };
     let whole = loading_took("");
     let by_batch = loading_took("transaction.state.log.load.buffer.size=1\n");
@@ -143,4 +178,90 @@ fn a_coordinator_loads_its_transactions_in_steps_of_the_buffer() {
         by_batch > whole + Duration::from_millis(150),
         "{whole:?}, {by_batch:?}"
     );
+}
+
+#[test]
+fn leaders_verify_partitions_of_transactions_unless_that_is_off_on_any_level() {
+    let key = "transaction.partition.verification.enable";
+    let refused = ErrorCode::InvalidTxnState.code();
+    let mut ways = vec![(Given::Nowhere, refused)];
+    let off = Given::to_brokers(key, "false").into_iter();
+    ways.extend(off.map(|way| (way, 0)));
+    for (given, error) in ways {
+        let mut stage = coordinating(Stage::with(STATE, &given));
+        let producer = init(&mut stage, 60_000);
+        // A version whose clients add partitions by themselves, which this one has not done.
+        let producer = (producer.producer_id, producer.producer_epoch);
+        assert_eq!(write(&mut stage, 9, producer, WALL_MS), error, "{given:?}");
+    }
+}
+
+/// The leader of a partition adds it to a transaction while the one before is ending: a follower is silent, so that its marker is not
+/// committed.
+#[test]
+fn a_leader_asks_the_coordinator_again_as_often_and_as_long_as_the_file_says() {
+    let questions = |lines: &str| {
+        let mut stage = Stage::running(Layout::Separate(2), lines);
+        stage.create(TOPIC, 2, &[]);
+        stage.create("__transaction_state", 1, &[("cleanup.policy", "compact")]);
+        let mut stage = coordinating(stage);
+        let producer = init(&mut stage, 60_000);
+        let (id, epoch) = (producer.producer_id, producer.producer_epoch);
+        assert_eq!(write(&mut stage, 12, (id, epoch), WALL_MS), 0);
+        let follower = stage.cluster.process(stage.first + 1);
+        let pause = Duration::from_secs(10);
+        stage.cluster.simulation.pause(follower, pause);
+        let end = EndTxnRequest {
+            transactional_id: ID.into(),
+            producer_id: id,
+            producer_epoch: epoch,
+            committed: true,
+        };
+        let next = stage.ask(5, &end);
+        assert_eq!(next.error_code, 0);
+        let asked = |stage: &Stage| {
+            let seen = stage
+                .seen
+                .requests::<AddPartitionsToTxnRequest>(stage.first);
+            seen.len()
+        };
+        let before = asked(&stage);
+        let next = (next.producer_id, next.producer_epoch);
+        assert_ne!(write(&mut stage, 12, next, WALL_MS), 0);
+        asked(&stage) - before
+    };
+    let by_default = questions("");
+    let longer = questions("add.partitions.to.txn.retry.backoff.max.ms=1000\n");
+    let seldom = questions(
+        "add.partitions.to.txn.retry.backoff.max.ms=1000\nadd.partitions.to.txn.retry.backoff.ms=400\n",
+    );
+    assert!(
+        by_default < seldom + 1 && seldom + 3 < longer,
+        "{by_default}, {seldom}, {longer}"
+    );
+}
+
+#[test]
+fn a_transaction_whose_producer_is_silent_for_long_is_counted_as_late() {
+    let late = |stage: &Stage| {
+        let mut text = metrics::Exposition::default();
+        let broker = stage.cluster.broker(stage.first).expect("it runs");
+        broker.expose(&mut text);
+        let text = text.finish();
+        let name = "\nkafka_server_replicamanager_partitionswithlatetransactionscount ";
+        let (_, value) = text.split_once(name).expect("the metric is there");
+        value.lines().next().map(str::to_owned)
+    };
+    for (minutes_ago, count) in [(19, "0"), (21, "1")] {
+        let mut stage = coordinator("");
+        let producer = begin(&mut stage, 60_000);
+        let producer = (producer.producer_id, producer.producer_epoch);
+        let time = WALL_MS - minutes_ago * 60_000;
+        assert_eq!(write(&mut stage, 9, producer, time), 0);
+        stage.run(30_000);
+        assert_eq!(late(&stage).as_deref(), Some(count));
+        // The coordinator aborts it after its time-out.
+        stage.run(60_000);
+        assert_eq!(late(&stage).as_deref(), Some("0"));
+    }
 }

@@ -2,22 +2,22 @@
 
 use std::time::Duration;
 
+use environment_sim::{EnsembleModel, SimulationSettings};
 use settings::{BrokerConfig, Properties};
 use simulator::{Cluster, ClusterSettings};
 use types::BrokerId;
-use world_sim::{EnsembleModel, WorldSettings};
 
 fn running(nodes: usize, properties: &str) -> Cluster {
     let settings = ClusterSettings {
         nodes,
         properties: properties.to_owned(),
-        world: WorldSettings::default(),
+        simulation: SimulationSettings::default(),
     };
     let mut cluster = Cluster::on_zookeeper(&settings, EnsembleModel::default());
     for member in 0..nodes {
         cluster.start(member).expect("an empty disk starts");
     }
-    cluster.world.run_for(Duration::from_secs(10));
+    cluster.simulation.run_for(Duration::from_secs(10));
     cluster
 }
 
@@ -25,7 +25,7 @@ fn running(nodes: usize, properties: &str) -> Cluster {
 fn a_cluster_is_kept_where_the_file_says() {
     for (line, root) in [("", ""), ("zookeeper.connect=zk:2181/one\n", "/one")] {
         let cluster = running(1, line);
-        let paths = cluster.world.ensemble().expect("an ensemble").paths();
+        let paths = cluster.simulation.ensemble().expect("an ensemble").paths();
         let broker = format!("{root}/brokers/ids/1");
         assert!(paths.contains(&broker), "{line}: {paths:?}");
     }
@@ -50,12 +50,12 @@ fn a_silent_controller_is_replaced_after_the_session_of_its_file() {
         let old = (0..3).find(|member| is_active(&cluster, *member));
         let old = old.expect("somebody leads");
         let process = cluster.process(old);
-        cluster.world.pause(process, Duration::from_secs(60));
+        cluster.simulation.pause(process, Duration::from_secs(60));
         for second in 0..60 {
             if (0..3).any(|member| member != old && is_active(&cluster, member)) {
                 return second;
             }
-            cluster.world.run_for(Duration::from_secs(1));
+            cluster.simulation.run_for(Duration::from_secs(1));
         }
         panic!("nobody takes over");
     };

@@ -1,6 +1,6 @@
 //! Commits and aborts of clients whose epoch rises with each transaction.
 
-use super::world::{World, partition, producer};
+use super::simulation::{Simulation, partition, producer};
 use crate::TransactionError::{
     ConcurrentTransactions, InvalidProducerIdMapping, InvalidState, ProducerFenced,
 };
@@ -8,29 +8,29 @@ use crate::*;
 
 #[test]
 fn a_transaction_is_complete_when_all_leaders_have_written_their_markers() {
-    let mut world = World::new();
-    world.writes_markers = false;
-    let first = world.init(None).expect("begins");
-    world.add(first, 0).expect("added");
-    world.add(first, 1).expect("added");
-    let second = world
+    let mut simulation = Simulation::new();
+    simulation.writes_markers = false;
+    let first = simulation.init(None).expect("begins");
+    simulation.add(first, 0).expect("added");
+    simulation.add(first, 1).expect("added");
+    let second = simulation
         .end(first, true)
         .expect("is answered before the markers are written");
     assert_eq!(second, producer(1000, 1));
-    let marker = world.markers.pop().expect("sent");
+    let marker = simulation.markers.pop().expect("sent");
     assert_eq!(marker.producer, second);
     assert_eq!(marker.partitions, [partition("t", 0), partition("t", 1)]);
     let only = |index| Marker {
         partitions: vec![partition("t", index)],
         ..marker.clone()
     };
-    world.write(&only(0), MarkerOutcome::Written);
-    assert_eq!(world.known().state, State::PrepareCommit);
-    world.write(&only(1), MarkerOutcome::Written);
-    assert_eq!(world.known().state, State::CompleteCommit);
-    assert!(world.known().partitions.is_empty());
-    assert_eq!(world.add(first, 0), Err(ProducerFenced));
-    assert_eq!(world.add(second, 0), Ok(()));
+    simulation.write(&only(0), MarkerOutcome::Written);
+    assert_eq!(simulation.known().state, State::PrepareCommit);
+    simulation.write(&only(1), MarkerOutcome::Written);
+    assert_eq!(simulation.known().state, State::CompleteCommit);
+    assert!(simulation.known().partitions.is_empty());
+    assert_eq!(simulation.add(first, 0), Err(ProducerFenced));
+    assert_eq!(simulation.add(second, 0), Ok(()));
 }
 
 /// Without an open transaction: (state, whether it commits, whether the epoch is the one before) and the answer.
@@ -57,107 +57,122 @@ fn ends_without_a_transaction_are_answered_as_in_kafka() {
         (Before::Committed, true, true, raised(1)),
         (Before::Committed, true, false, Err(InvalidState)),
     ] {
-        let mut world = World::new();
-        let first = world.init(None).expect("begins");
+        let mut simulation = Simulation::new();
+        let first = simulation.init(None).expect("begins");
         if before == Before::Empty {
-            world.init(None).expect("begins");
+            simulation.init(None).expect("begins");
         } else {
-            world.add(first, 0).expect("added");
-            world.end(first, before == Before::Committed).expect("ends");
+            simulation.add(first, 0).expect("added");
+            simulation
+                .end(first, before == Before::Committed)
+                .expect("ends");
         }
-        assert_eq!(world.known().producer, producer(1000, 1));
+        assert_eq!(simulation.known().producer, producer(1000, 1));
         let asked = producer(1000, if repeats { 0 } else { 1 });
         let case = format!("{before:?}, commits: {commits}, repeats: {repeats}");
-        assert_eq!(world.end(asked, commits), expected, "{case}");
+        assert_eq!(simulation.end(asked, commits), expected, "{case}");
     }
 }
 
 #[test]
 fn the_last_epoch_is_followed_by_a_new_producer_id() {
-    let mut world = World::new();
-    let mut current = world.init(None).expect("begins");
+    let mut simulation = Simulation::new();
+    let mut current = simulation.init(None).expect("begins");
     while current.epoch.0 < i16::MAX - 1 {
-        current = world.end(current, false).expect("aborts nothing");
+        current = simulation.end(current, false).expect("aborts nothing");
     }
-    world.markers.clear();
-    world.add(current, 0).expect("added");
-    let next = world.end(current, true).expect("ends");
+    simulation.markers.clear();
+    simulation.add(current, 0).expect("added");
+    let next = simulation.end(current, true).expect("ends");
     assert_eq!(next, producer(1001, 0));
-    let marker = world.markers.first().expect("sent");
+    let marker = simulation.markers.first().expect("sent");
     assert_eq!(marker.producer, producer(1000, i16::MAX));
-    assert_eq!(world.end(current, true), Ok(next), "the answer was lost");
-    assert_eq!(world.add(current, 0), Err(InvalidProducerIdMapping));
-    assert_eq!(world.add(next, 0), Ok(()));
+    assert_eq!(
+        simulation.end(current, true),
+        Ok(next),
+        "the answer was lost"
+    );
+    assert_eq!(simulation.add(current, 0), Err(InvalidProducerIdMapping));
+    assert_eq!(simulation.add(next, 0), Ok(()));
 }
 
 #[test]
 fn the_next_transaction_waits_a_moment_for_the_end_of_the_one_before() {
-    let mut world = World::new();
-    world.writes_markers = false;
-    let first = world.init(None).expect("begins");
-    world.add(first, 0).expect("added");
-    let second = world.end(first, true).expect("ends");
-    let waits = world.ask_add(second, &[partition("t", 3)]);
-    assert_eq!(world.answer(waits), None);
-    assert_eq!(world.end(second, true), Err(ConcurrentTransactions));
-    let marker = world.markers.pop().expect("sent");
-    world.write(&marker, MarkerOutcome::Written);
-    assert!(world.answer(waits).expect("answered").is_ok());
-    assert_eq!(world.known().state, State::Ongoing);
-    world.end(second, false).expect("ends");
-    let waits = world.ask_init(None);
-    assert_eq!(world.answer(waits), None);
-    world.pass(std::time::Duration::from_millis(50));
-    assert_eq!(world.answer(waits), Some(&Err(ConcurrentTransactions)));
+    let mut simulation = Simulation::new();
+    simulation.writes_markers = false;
+    let first = simulation.init(None).expect("begins");
+    simulation.add(first, 0).expect("added");
+    let second = simulation.end(first, true).expect("ends");
+    let waits = simulation.ask_add(second, &[partition("t", 3)]);
+    assert_eq!(simulation.answer(waits), None);
+    assert_eq!(simulation.end(second, true), Err(ConcurrentTransactions));
+    let marker = simulation.markers.pop().expect("sent");
+    simulation.write(&marker, MarkerOutcome::Written);
+    assert!(simulation.answer(waits).expect("answered").is_ok());
+    assert_eq!(simulation.known().state, State::Ongoing);
+    simulation.end(second, false).expect("ends");
+    let waits = simulation.ask_init(None);
+    assert_eq!(simulation.answer(waits), None);
+    simulation.pass(std::time::Duration::from_millis(50));
+    assert_eq!(simulation.answer(waits), Some(&Err(ConcurrentTransactions)));
 }
 
 /// Leaders of several partitions ask for the next transaction while the one before is ending.
 #[test]
 fn all_partitions_that_waited_become_part_of_the_next_transaction() {
-    let mut world = World::new();
-    world.writes_markers = false;
-    let first = world.init(None).expect("begins");
-    world.add(first, 0).expect("added");
-    let second = world.end(first, true).expect("ends");
-    let waiting = [1, 2, 3].map(|index| world.ask_add(second, &[partition("t", index)]));
-    let of_another = world.ask_add(producer(1000, 7), &[partition("t", 4)]);
-    let marker = world.markers.pop().expect("sent");
-    world.write(&marker, MarkerOutcome::Written);
+    let mut simulation = Simulation::new();
+    simulation.writes_markers = false;
+    let first = simulation.init(None).expect("begins");
+    simulation.add(first, 0).expect("added");
+    let second = simulation.end(first, true).expect("ends");
+    let waiting = [1, 2, 3].map(|index| simulation.ask_add(second, &[partition("t", index)]));
+    let of_another = simulation.ask_add(producer(1000, 7), &[partition("t", 4)]);
+    let marker = simulation.markers.pop().expect("sent");
+    simulation.write(&marker, MarkerOutcome::Written);
     for ticket in waiting {
-        assert!(world.answer(ticket).expect("answered").is_ok());
+        assert!(simulation.answer(ticket).expect("answered").is_ok());
     }
-    assert_eq!(world.answer(of_another), Some(&Err(ConcurrentTransactions)));
+    assert_eq!(
+        simulation.answer(of_another),
+        Some(&Err(ConcurrentTransactions))
+    );
     let added = [1, 2, 3].map(|index| partition("t", index));
-    assert!(world.known().partitions.iter().eq(&added));
+    assert!(simulation.known().partitions.iter().eq(&added));
 }
 
 #[test]
 fn two_who_waited_to_begin_do_not_get_the_same_epoch() {
-    let mut world = World::new();
-    world.writes_markers = false;
-    let first = world.init(None).expect("begins");
-    world.add(first, 0).expect("added");
-    world.end(first, true).expect("ends");
-    let waiting = [world.ask_init(None), world.ask_init(None)];
-    let marker = world.markers.pop().expect("sent");
-    world.write(&marker, MarkerOutcome::Written);
-    assert!(world.answer(waiting[0]).expect("answered").is_ok());
-    assert_eq!(world.answer(waiting[1]), Some(&Err(ConcurrentTransactions)));
+    let mut simulation = Simulation::new();
+    simulation.writes_markers = false;
+    let first = simulation.init(None).expect("begins");
+    simulation.add(first, 0).expect("added");
+    simulation.end(first, true).expect("ends");
+    let waiting = [simulation.ask_init(None), simulation.ask_init(None)];
+    let marker = simulation.markers.pop().expect("sent");
+    simulation.write(&marker, MarkerOutcome::Written);
+    assert!(simulation.answer(waiting[0]).expect("answered").is_ok());
+    assert_eq!(
+        simulation.answer(waiting[1]),
+        Some(&Err(ConcurrentTransactions))
+    );
 }
 
 #[test]
 fn leaders_learn_which_partitions_are_part_of_the_transaction() {
-    let mut world = World::new();
-    let first = world.init(None).expect("begins");
-    world.add(first, 0).expect("added");
-    let verified = world.verify(first, &[0, 1]).expect("verified");
+    let mut simulation = Simulation::new();
+    let first = simulation.init(None).expect("begins");
+    simulation.add(first, 0).expect("added");
+    let verified = simulation.verify(first, &[0, 1]).expect("verified");
     assert_eq!(verified.missing, [partition("t", 1)]);
-    assert_eq!(world.verify(producer(1000, 1), &[0]), Err(ProducerFenced));
     assert_eq!(
-        world.verify(producer(1, 0), &[0]),
+        simulation.verify(producer(1000, 1), &[0]),
+        Err(ProducerFenced)
+    );
+    assert_eq!(
+        simulation.verify(producer(1, 0), &[0]),
         Err(InvalidProducerIdMapping)
     );
-    world.writes_markers = false;
-    let second = world.end(first, false).expect("ends");
-    assert_eq!(world.verify(second, &[0]), Err(ConcurrentTransactions));
+    simulation.writes_markers = false;
+    let second = simulation.end(first, false).expect("ends");
+    assert_eq!(simulation.verify(second, &[0]), Err(ConcurrentTransactions));
 }

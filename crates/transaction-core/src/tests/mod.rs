@@ -4,5 +4,5 @@ mod ending;
 mod failover;
 mod first_version;
 mod producers;
+mod simulation;
 mod time;
-mod world;

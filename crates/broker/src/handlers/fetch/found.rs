@@ -22,6 +22,8 @@ pub(super) struct Found {
     pub(super) has_update: bool,
     /// There are more records than the limits let it give.
     pub(super) cut: bool,
+    /// Its replication is throttled: there may be records, and a later fetch gets them.
+    pub(super) held_back: bool,
     /// Those of the topic; none where the partition is not hosted here.
     pub(super) counters: Option<Arc<TopicCounters>>,
 }
@@ -52,6 +54,7 @@ impl Found {
             last_sent: None,
             has_update: true,
             cut: false,
+            held_back: false,
             counters: None,
         }
     }
@@ -71,7 +74,7 @@ impl Found {
 
     /// Whether there is something to read, in this answer or a later one.
     pub(super) fn has_records(&self) -> bool {
-        self.cut || self.is_served()
+        self.cut || self.held_back || self.is_served()
     }
 
     pub(super) fn read(
@@ -112,6 +115,7 @@ impl Found {
             // The reader gets the new watermark with the records that are left.
             has_update: asked.last_sent != last_sent && !outcome.cut,
             cut: outcome.cut,
+            held_back: false,
             counters: None,
         }
     }

@@ -1,6 +1,8 @@
 //! Fetch, of consumers and followers: header bytes and file ranges; what is not there yet is waited for.
 
 mod found;
+mod open_files;
+mod throttle;
 mod wire;
 
 use std::collections::BTreeSet;
@@ -9,15 +11,15 @@ use std::time::Duration;
 
 use authorizer_core::Requester;
 use codec::{Records, Text};
+use environment::{ConnectionId, ConnectionInfo, Reply};
 use metadata::{Image, Topic};
 use partition_log::LogError;
 use protocol::ErrorCode;
 use protocol::messages::fetch::{
     FetchRequest, FetchResponse, FetchableTopicResponse, LeaderIdAndEpoch, NodeEndpoint,
 };
-use replica_core::{Isolation, Vicinity};
+use replica_core::{Isolation, ReplicaSelector};
 use types::{BrokerEpoch, BrokerId};
-use world::{ConnectionId, ConnectionInfo, Reply};
 
 use super::metadata::client_endpoint;
 use crate::access::{Operation, Resource, own_topic};
@@ -68,7 +70,7 @@ struct ClientLocation<'a> {
     listener: &'a str,
 }
 
-impl Vicinity for ClientLocation<'_> {
+impl ReplicaSelector for ClientLocation<'_> {
     fn contains(&self, broker: BrokerId) -> bool {
         self.image.broker(broker).is_some_and(|broker| {
             let same_rack = broker.rack.as_deref() == Some(self.rack);
@@ -105,6 +107,8 @@ pub(crate) fn fetch(
         Some(_) => counters.requests_of_followers.one(),
         None => counters.requests_of_consumers.one(),
     }
+    let is_limited = request.takes_time.get() && replica.is_none();
+    request.takes_time.set(is_limited);
     let (id, epoch) = if request.version() >= 7 {
         (body.session_id, body.session_epoch)
     } else {
@@ -162,11 +166,13 @@ fn asked(
         Some(_) => u64::MAX,
         None => u64::from(broker.shared.config.network.fetch_bytes_max),
     };
+    let (consumer, limit) = throttle::consumer(broker, request, limit);
     let max_bytes = u64::try_from(body.max_bytes).unwrap_or(0).min(limit);
     ParkedFetch {
         to: request.to,
         listener: Arc::clone(&request.from.listener),
         requester: request.requester.clone(),
+        consumer,
         replica,
         isolation: match (replica, body.isolation_level) {
             (Some(_), _) => Isolation::Replica,
@@ -323,19 +329,22 @@ fn look(
 ) -> Look {
     let image = broker.shared.image.load();
     let mut look = Look::default();
+    let mut files = open_files::FileBudget::new(broker);
     for (key, asked) in session.take_dirty(fetch.full) {
         let left = fetch.max_bytes.saturating_sub(look.bytes);
-        let found = look_at(
+        let mut found = look_at(
             broker,
             cx,
             &image,
             (session, fetch),
             key,
             &asked,
-            (left, look.bytes == 0),
+            (left.min(files.bytes_max()), look.bytes == 0),
         );
-        let bytes = found.data.records.as_ref().map_or(0, Records::len);
-        look.bytes += bytes;
+        if let Some(records) = &mut found.data.records {
+            files.charge(records);
+            look.bytes += records.len();
+        }
         look.urgent |= found.must_be_informed();
         // Waiting would add nothing to what this partition gives.
         look.urgent |= found.cut;
@@ -372,13 +381,15 @@ fn look_at(
     if watch.is_some() {
         session.watch(&key, hosted.serial);
     }
-    let request = read_request(fetch, asked, left, first);
+    let held_back = throttle::holds_back(broker, image, topic, &key, fetch, cx.now.instant);
+    let left = if held_back { 0 } else { left };
+    let request = read_request(fetch, asked, left, first && !held_back);
     let near = fetch.rack.as_deref().map(|rack| ClientLocation {
         image,
         rack,
         listener: &fetch.listener,
     });
-    let near = near.as_ref().map(|near| near as &dyn Vicinity);
+    let near = near.as_ref().map(|near| near as &dyn ReplicaSelector);
     let counters = Some(Arc::clone(hosted.counters()));
     let found = match hosted.read(
         cx.now,
@@ -401,7 +412,13 @@ fn look_at(
             with_leader(broker, topic.id, found)
         }
     };
-    Found { counters, ..found }
+    throttle::note_replicated(broker, topic, &found, fetch, cx.now.instant);
+    Found {
+        counters,
+        held_back,
+        cut: found.cut && !held_back,
+        ..found
+    }
 }
 
 /// The topic that a reader means, if it may read that now. A broker may read every topic, and only brokers may read as one.
@@ -453,6 +470,9 @@ fn fetched(
     fetch: &ParkedFetch,
     look: Look,
 ) -> FetchResponse {
+    if let Some(refusal) = throttle::refusal(broker, session, fetch, &look) {
+        return refusal;
+    }
     let mut response = FetchResponse {
         session_id: session.id,
         ..FetchResponse::default()
@@ -465,7 +485,7 @@ fn fetched(
         }
         let failed = found.data.error_code != 0;
         let tells = found.is_served() || found.has_update || found.must_be_informed();
-        // What had no room comes with the next fetch, and first of all.
+        // What had no space comes with the next fetch, and first of all.
         if found.has_records() || failed {
             session.keep_dirty(&found.key);
         }

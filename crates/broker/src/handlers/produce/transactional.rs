@@ -1,15 +1,16 @@
 //! Batches of transactions: before the first one in a partition, the transaction's coordinator is asked (KIP-890).
 
+use std::cell::Cell;
 use std::collections::BTreeMap;
 
 use codec::{Piece, Text};
+use environment::{ConnectionInfo, Reply};
 use log_state::{FirstBatch, Verification};
 use protocol::ErrorCode;
 use protocol::messages::produce::{PartitionProduceData, ProduceRequest};
 use records::BatchHeader;
 use replica_core::Acks;
 use types::{PartitionIndex, ProducerEpoch, ProducerId, TopicName};
-use world::{ConnectionInfo, Reply};
 
 use super::{append_all, find_topic};
 use crate::broker::Broker;
@@ -159,7 +160,7 @@ impl Held {
         let requester = broker.requester(&self.from);
         let topics = broker.access(&requester, &image).topics();
         let has_epoch_for_each = self.transaction.support == ClientSupport::LeaderAdds;
-        let is_off = !has_epoch_for_each && !verification::is_enabled(broker);
+        let is_off = !has_epoch_for_each && !verification::is_enabled(broker, &image);
         for (topic_at, topic) in self.body.topic_data.iter().enumerate() {
             let Ok((topic_id, name)) = find_topic(topics, self.to.version, topic) else {
                 continue;
@@ -202,6 +203,9 @@ impl Held {
         let request = Request {
             from: &self.from,
             to: self.to,
+            // Its quota was looked after when it came.
+            bytes: 0,
+            takes_time: Cell::new(false),
             client_id: self.client_id.clone(),
             authorizer: broker.authorizer(),
             requester: broker.requester(&self.from),

@@ -1,11 +1,12 @@
 //! BeginQuorumEpoch (53) and EndQuorumEpoch (54).
 
+use metadata::internal_topics::CLUSTER_METADATA;
 use protocol::ErrorCode;
 use protocol::messages::{begin_quorum_epoch, end_quorum_epoch};
 use quorum_core::{BeginQuorumEpochRequest, EndQuorumEpochRequest, EpochAnswer, EpochRefusal};
 use types::{BrokerId, LeaderEpoch};
 
-use super::{TOPIC, Voters, codes, id, leader_endpoint, node, read_refusal, string, text};
+use super::{Voters, codes, id, leader_endpoint, node, read_refusal, string, text};
 
 pub(super) fn begin_request(
     request: &BeginQuorumEpochRequest,
@@ -29,7 +30,7 @@ pub(super) fn begin_request(
         cluster_id: text(&request.cluster_id),
         voter_id: to.0,
         topics: vec![TopicData {
-            topic_name: TOPIC.into(),
+            topic_name: CLUSTER_METADATA.into(),
             partitions: vec![partition],
         }],
         leader_endpoints: endpoint.into_iter().collect(),
@@ -45,7 +46,7 @@ pub(crate) fn read_begin(
     let [partition] = topic.partitions.as_slice() else {
         return None;
     };
-    let ours = topic.topic_name.as_str() == TOPIC && partition.partition_index == 0;
+    let ours = topic.topic_name.as_str() == CLUSTER_METADATA && partition.partition_index == 0;
     ours.then(|| BeginQuorumEpochRequest {
         cluster_id: string(&request.cluster_id),
         leader: BrokerId(partition.leader_id),
@@ -73,7 +74,7 @@ pub(crate) fn begin_response(
         leader_epoch: answer.epoch.0,
     };
     let topic = TopicData {
-        topic_name: TOPIC.into(),
+        topic_name: CLUSTER_METADATA.into(),
         partitions: vec![partition],
     };
     let endpoint = leader_endpoint(answer.leader, voters);
@@ -134,7 +135,7 @@ pub(super) fn end_request(
     end_quorum_epoch::EndQuorumEpochRequest {
         cluster_id: text(&request.cluster_id),
         topics: vec![TopicData {
-            topic_name: TOPIC.into(),
+            topic_name: CLUSTER_METADATA.into(),
             partitions: vec![partition],
         }],
         leader_endpoints: endpoint.into_iter().collect(),
@@ -150,7 +151,7 @@ pub(crate) fn read_end(
     let [partition] = topic.partitions.as_slice() else {
         return None;
     };
-    let ours = topic.topic_name.as_str() == TOPIC && partition.partition_index == 0;
+    let ours = topic.topic_name.as_str() == CLUSTER_METADATA && partition.partition_index == 0;
     let named = partition
         .preferred_candidates
         .iter()
@@ -184,7 +185,7 @@ pub(crate) fn end_response(
         leader_epoch: answer.epoch.0,
     };
     let topic = TopicData {
-        topic_name: TOPIC.into(),
+        topic_name: CLUSTER_METADATA.into(),
         partitions: vec![partition],
     };
     let endpoint = leader_endpoint(answer.leader, voters);

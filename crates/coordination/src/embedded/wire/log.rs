@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use codec::Text;
+use metadata::internal_topics::{CLUSTER_METADATA, CLUSTER_METADATA_ID};
 use protocol::ErrorCode;
 use protocol::messages::{fetch, fetch_snapshot};
 use quorum_core::{
@@ -13,8 +14,8 @@ use quorum_core::{
 use types::{BrokerId, ControllerEpoch, LeaderEpoch, Offset, Uuid};
 
 use super::{
-    BYTES_MAX, TOPIC, TOPIC_ID, Voters, id, is_top_level, leader_endpoint, node, read_refusal,
-    refusal_code, string, text,
+    BYTES_MAX, Voters, id, is_top_level, leader_endpoint, node, read_refusal, refusal_code, string,
+    text,
 };
 use crate::embedded::SnapshotPart;
 use crate::{FetchedLog, LogFetch};
@@ -31,7 +32,7 @@ pub(super) fn fetch_request(request: &FetchRequest, wait: Duration) -> fetch::Fe
     };
     let topic = fetch::request::FetchTopic {
         topic: Text::EMPTY,
-        topic_id: TOPIC_ID,
+        topic_id: CLUSTER_METADATA_ID,
         partitions: vec![partition],
     };
     fetch::FetchRequest {
@@ -113,7 +114,7 @@ pub(super) fn snapshot_request(request: &SnapshotRequest) -> fetch_snapshot::Fet
         replica_id: request.replica.0,
         max_bytes: BYTES_MAX,
         topics: vec![TopicSnapshot {
-            name: TOPIC.into(),
+            name: CLUSTER_METADATA.into(),
             partitions: vec![partition],
         }],
     }
@@ -131,7 +132,7 @@ pub fn read_snapshot_request(
         return None;
     };
     let snapshot = &partition.snapshot_id;
-    let ours = topic.name.as_str() == TOPIC && partition.partition == 0;
+    let ours = topic.name.as_str() == CLUSTER_METADATA && partition.partition == 0;
     let position = u64::try_from(partition.position).ok()?;
     let bytes_max = u64::try_from(request.max_bytes).ok()?;
     ours.then(|| {
@@ -199,9 +200,9 @@ pub fn read_fetch_request(request: &fetch::FetchRequest, version: i16) -> Option
         return None;
     };
     let ours = if version >= 13 {
-        topic.topic_id == TOPIC_ID
+        topic.topic_id == CLUSTER_METADATA_ID
     } else {
-        topic.topic.as_str() == TOPIC
+        topic.topic.as_str() == CLUSTER_METADATA
     };
     if !ours || partition.partition != 0 {
         return None;
@@ -341,7 +342,7 @@ pub fn snapshot_response(
     });
     fetch_snapshot::FetchSnapshotResponse {
         topics: vec![TopicSnapshot {
-            name: TOPIC.into(),
+            name: CLUSTER_METADATA.into(),
             partitions: vec![partition],
         }],
         node_endpoints: endpoint.into_iter().collect(),

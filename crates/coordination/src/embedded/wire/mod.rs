@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use codec::{DecodeError, Text};
+use environment::{Endpoint, Question};
 use metadata::Level;
 use peers::read_answer;
 use protocol::ErrorCode;
@@ -13,8 +14,7 @@ use protocol::messages::{
     begin_quorum_epoch, end_quorum_epoch, fetch, fetch_snapshot, vote as votes,
 };
 use quorum_core::{EpochRefusal, Request, Response};
-use types::{BrokerId, Uuid};
-use world::{Endpoint, Question};
+use types::BrokerId;
 
 mod epoch;
 mod log;
@@ -28,11 +28,6 @@ pub use log::{
     snapshot_response,
 };
 pub(crate) use vote::{read_vote, vote_invalid, vote_response};
-
-/// The name of the metadata topic.
-pub const TOPIC: &str = "__cluster_metadata";
-/// Its id.
-pub const TOPIC_ID: Uuid = Uuid::from_u128(1);
 
 /// Most bytes of a fetch or of a part of a snapshot between voters.
 const BYTES_MAX: i32 = 8 << 20;
@@ -111,7 +106,7 @@ pub(crate) fn question(
 /// An answer: what it means to the quorum, and the records that came along.
 pub(crate) fn decode(
     what: Api,
-    answer: world::Response,
+    answer: environment::Response,
 ) -> Result<(Response, Option<Bytes>), DecodeError> {
     Ok(match what {
         Api::Vote => {

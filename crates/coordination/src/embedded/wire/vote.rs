@@ -1,11 +1,12 @@
 //! Vote (52).
 
+use metadata::internal_topics::CLUSTER_METADATA;
 use protocol::ErrorCode;
 use protocol::messages::vote;
 use quorum_core::{EpochRefusal, LogPosition, VoteRequest, VoteResponse};
 use types::{BrokerId, LeaderEpoch, Offset};
 
-use super::{TOPIC, Voters, codes, id, leader_endpoint, node, read_refusal, string, text};
+use super::{Voters, codes, id, leader_endpoint, node, read_refusal, string, text};
 
 pub(super) fn vote_request(request: &VoteRequest, to: BrokerId) -> vote::VoteRequest {
     let partition = vote::request::PartitionData {
@@ -18,7 +19,7 @@ pub(super) fn vote_request(request: &VoteRequest, to: BrokerId) -> vote::VoteReq
         ..vote::request::PartitionData::default()
     };
     let topic = vote::request::TopicData {
-        topic_name: TOPIC.into(),
+        topic_name: CLUSTER_METADATA.into(),
         partitions: vec![partition],
     };
     vote::VoteRequest {
@@ -35,7 +36,7 @@ pub(crate) fn read_vote(request: &vote::VoteRequest) -> Option<VoteRequest> {
     let [partition] = topic.partitions.as_slice() else {
         return None;
     };
-    if topic.topic_name.as_str() != TOPIC || partition.partition_index != 0 {
+    if topic.topic_name.as_str() != CLUSTER_METADATA || partition.partition_index != 0 {
         return None;
     }
     let sensible = partition.last_offset >= 0 && partition.last_offset_epoch >= 0;
@@ -68,7 +69,7 @@ pub(crate) fn vote_response(answer: &VoteResponse, voters: &Voters) -> vote::Vot
         vote_granted: answer.granted,
     };
     let topic = vote::response::TopicData {
-        topic_name: TOPIC.into(),
+        topic_name: CLUSTER_METADATA.into(),
         partitions: vec![partition],
     };
     let endpoint = leader_endpoint(answer.leader, voters);

@@ -1,6 +1,7 @@
 //! The contract, kept in a model ensemble; and what only this store promises.
 
 mod commits;
+mod outside;
 mod sessions;
 mod trees;
 
@@ -10,11 +11,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use environment::{Call, CallError, Disk as _, EnsembleSettings, Output, Response, Stat, Write};
+use environment_sim::{Ensemble, EnsembleClient, EnsembleModel, Random, SimDisk};
 use metadata::records::{PartitionRecord, TopicRecord};
 use metadata::{Endpoint, Record, SecurityProtocol};
 use types::{ControllerEpoch, Instant, Now, Timestamp, Uuid};
-use world::{Call, CallError, Disk as _, EnsembleSettings, Output, Response, Stat, Write};
-use world_sim::{Ensemble, EnsembleClient, EnsembleModel, Random, SimDisk};
 
 use super::{
     Cluster, an_epoch_that_has_ended_commits_nothing,
@@ -265,7 +266,7 @@ impl Cluster for Instances {
         &self.reported[instance]
     }
 
-    fn tell_everybody(&mut self) {
+    fn notify_all(&mut self) {
         let before: Vec<_> = self.reported.iter().map(Vec::len).collect();
         let has_won = |reported: &[StoreEvent]| {
             reported

@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
+use environment_sim::SimDisk;
 use metadata::records::RegisterBrokerRecord;
 use types::{BrokerEpoch, ControllerEpoch};
-use world_sim::SimDisk;
 
 use super::{Instances, end_of, holder, new_disk, port, settings};
 use crate::tests::{Cluster, account, contest_all, node, records, wait_for, winner};

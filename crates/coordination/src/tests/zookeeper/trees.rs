@@ -3,10 +3,10 @@
 use std::time::Duration;
 
 use bytes::Bytes;
+use environment::{Stat, Write};
 use metadata::Record;
 use metadata::records::ProducerIdsRecord;
 use types::ControllerEpoch;
-use world::{Stat, Write};
 
 use super::{Instances, holder, large_topic, reported_records, settings};
 use crate::tests::{Cluster, contest_all};

@@ -8,9 +8,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 use bytes::Bytes;
+use environment::{Stat, Write};
 use metadata::{Image, PartitionRegistration, Position, Topic};
 use types::{BrokerId, ControllerEpoch, Offset, Uuid};
-use world::{Stat, Write};
 
 use super::znodes::content::MalformedZnode;
 use super::znodes::{Picture, content, paths, read_whole, registrations};
@@ -253,24 +253,10 @@ fn wrong_state(partition: &PartitionRegistration) -> Option<String> {
 }
 
 /// What has no meaning to us, by the znode above it.
-const UNKNOWN_TO_US: [(&str, &str); 9] = [
-    (
-        "/kafka-acl",
-        "permissions are not supported: every client can do everything",
-    ),
-    (
-        "/kafka-acl-extended",
-        "permissions are not supported: every client can do everything",
-    ),
-    (
-        "/config/users",
-        "quotas and passwords of users are not supported",
-    ),
-    ("/config/clients", "quotas of clients are not supported"),
-    ("/config/ips", "limits of addresses are not supported"),
+const UNKNOWN_TO_US: [(&str, &str); 4] = [
     (
         "/delegation_token/tokens",
-        "delegation tokens are not supported",
+        "clients have to ask for new delegation tokens",
     ),
     (
         "/consumers",
@@ -317,10 +303,10 @@ fn left_behind(tree: &Tree) -> Vec<LeftBehind> {
 /// Whether a znode of the highest level is Kafka's, ours or ZooKeeper's.
 fn is_known(path: &str) -> bool {
     let kafkas = [
-        "/kafka-acl",
-        "/kafka-acl-changes",
-        "/kafka-acl-extended",
-        "/kafka-acl-extended-changes",
+        paths::ACLS,
+        paths::ACL_CHANGES,
+        paths::EXTENDED_ACLS,
+        paths::EXTENDED_ACL_CHANGES,
     ];
     let others = [
         "/controller",
@@ -359,5 +345,5 @@ fn preparation(tree: &Tree, survey: &Survey) -> Vec<Vec<Write>> {
     writes
 }
 
-/// A write of ZooKeeper's has room for 1 MB by default; one of these takes a hundred bytes.
+/// A write of ZooKeeper's has space for 1 MB by default; one of these takes a hundred bytes.
 const WRITES_AT_ONCE: usize = 1_000;

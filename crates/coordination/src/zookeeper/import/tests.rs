@@ -1,8 +1,8 @@
 //! Over the tree of a real Kafka 3.9.1 with three brokers, stopped in order: `kafka-3.9.1.txt` has path, version and content of
 //! each znode, as ZooKeeper's shell showed them.
 
+use environment_sim::Random;
 use types::TopicId;
-use world_sim::Random;
 
 use super::*;
 
@@ -103,7 +103,7 @@ fn a_cluster_that_lives_or_moves_elsewhere_is_left_alone() {
 }
 
 /// A znode, what it holds, and a part of what is said of it.
-const WRONG: [(&str, &str, &str); 26] = [
+const WRONG: [(&str, &str, &str); 30] = [
     ("/cluster/id", "", "valid JSON"),
     ("/cluster/id", r#"{"version":"1"}"#, "\"id\" is missing"),
     ("/cluster/id", r#"{"version":"2","id":"x"}"#, "only 1 to 1"),
@@ -198,6 +198,26 @@ const WRONG: [(&str, &str, &str); 26] = [
         r#"{"version":1}"#,
         "\"config\" is missing",
     ),
+    (
+        "/kafka-acl/Topic/orders",
+        r#"{"version":1,"acls":[{"principal":"User:a","permissionType":"Deny","operation":"Fly","host":"*"}]}"#,
+        "\"operation\" of an ACL is \"Fly\"",
+    ),
+    (
+        "/kafka-acl-extended/prefixed/Moon/a",
+        r#"{"version":1,"acls":[]}"#,
+        "type of resources \"Moon\"",
+    ),
+    (
+        "/config/users/alice",
+        r#"{"version":1,"config":{"SCRAM-SHA-256":"salt=AAAA"}}"#,
+        "no \"iterations\"",
+    ),
+    (
+        "/config/clients/a",
+        r#"{"version":1,"config":{"producer_byte_rate":"NaN"}}"#,
+        "not a positive number",
+    ),
 ];
 
 #[test]
@@ -255,20 +275,18 @@ fn all_that_is_wrong_is_informed_at_once() {
 fn what_is_not_taken_over_is_counted() {
     let mut tree = tree_of_kafka();
     for path in [
-        "/kafka-acl",
-        "/kafka-acl/Topic",
-        "/kafka-acl/Topic/a",
-        "/kafka-acl/Topic/b",
         "/mine",
-        "/config/users/u",
+        "/delegation_token",
+        "/delegation_token/tokens",
+        "/delegation_token/tokens/a",
+        "/delegation_token/tokens/b",
     ] {
         put(&mut tree, path, "{}");
     }
     put(&mut tree, "/admin/reassign_partitions", "{\"version\":1}");
     put(&mut tree, "/admin/delete_topics/orders", "");
-    for (path, children) in [("/kafka-acl", 1), ("/kafka-acl/Topic", 2)] {
-        tree.get_mut(path).expect("it is there").1.children = children;
-    }
+    let tokens = tree.get_mut("/delegation_token/tokens");
+    tokens.expect("it is there").1.children = 2;
     let survey = survey(&tree).expect("nothing stands in the way");
     let left: Vec<_> = survey
         .left_behind
@@ -278,8 +296,7 @@ fn what_is_not_taken_over_is_counted() {
     assert_eq!(
         left,
         [
-            ("/kafka-acl", 2),
-            ("/config/users", 1),
+            ("/delegation_token/tokens", 2),
             ("/admin/reassign_partitions", 1),
             ("/mine", 1)
         ]

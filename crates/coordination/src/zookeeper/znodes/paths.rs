@@ -1,9 +1,9 @@
 //! Where things are in the tree. Kafka's own paths first; what Kafka has no znode for is under `/highwater`.
 
+use environment::Access;
 use metadata::ConfigResourceType;
 use metadata::{ConfigResource, Record};
 use types::{BrokerId, PartitionIndex};
-use world::Access;
 
 pub(crate) const CLUSTER_ID: &str = "/cluster/id";
 pub(crate) const CONTROLLER: &str = "/controller";
@@ -13,6 +13,15 @@ pub(crate) const BROKER_IDS: &str = "/brokers/ids";
 pub(crate) const TOPICS: &str = "/brokers/topics";
 pub(crate) const TOPIC_CONFIGS: &str = "/config/topics";
 pub(crate) const BROKER_CONFIGS: &str = "/config/brokers";
+pub(crate) const CONFIGS: &str = "/config";
+pub(crate) const CLIENT_CONFIGS: &str = "/config/clients";
+pub(crate) const USER_CONFIGS: &str = "/config/users";
+pub(crate) const IP_CONFIGS: &str = "/config/ips";
+pub(crate) const CONFIG_CHANGES: &str = "/config/changes";
+pub(crate) const ACLS: &str = "/kafka-acl";
+pub(crate) const ACL_CHANGES: &str = "/kafka-acl-changes";
+pub(crate) const EXTENDED_ACLS: &str = "/kafka-acl-extended";
+pub(crate) const EXTENDED_ACL_CHANGES: &str = "/kafka-acl-extended-changes";
 pub(crate) const PRODUCER_IDS: &str = "/latest_producer_id_block";
 pub(crate) const DELETIONS: &str = "/admin/delete_topics";
 pub(crate) const OURS: &str = "/highwater";
@@ -37,13 +46,13 @@ pub(crate) const FOUNDATIONS: [&str; 28] = [
     BROKER_IDS,
     TOPICS,
     "/brokers/seqid",
-    "/config",
+    CONFIGS,
     TOPIC_CONFIGS,
     BROKER_CONFIGS,
-    "/config/clients",
-    "/config/users",
-    "/config/ips",
-    "/config/changes",
+    CLIENT_CONFIGS,
+    USER_CONFIGS,
+    IP_CONFIGS,
+    CONFIG_CHANGES,
     "/admin",
     DELETIONS,
     "/consumers",
@@ -66,7 +75,7 @@ pub(crate) const FOUNDATIONS: [&str; 28] = [
 const OPEN: [&str; 1] = ["/consumers"];
 /// Where passwords, keys and settings of brokers are: Kafka's paths, and what we have of the kind.
 const SECRET: [&str; 4] = [
-    "/config/users",
+    USER_CONFIGS,
     BROKER_CONFIGS,
     "/delegation_token/tokens",
     SECURITY,
@@ -86,7 +95,24 @@ pub fn secure_access(chroot: &str) -> Access {
 }
 
 /// What a standby watches and reads, each with all below it.
-pub(crate) const WATCHED: [&str; 5] = [TOPICS, "/config", DELETIONS, PRODUCER_IDS, "/highwater"];
+pub(crate) const WATCHED: [&str; 6] = [
+    TOPICS,
+    TOPIC_CONFIGS,
+    BROKER_CONFIGS,
+    DELETIONS,
+    PRODUCER_IDS,
+    OURS,
+];
+/// What an active controller watches too, because Kafka's tools change it without asking a broker: ACLs, users and quotas.
+pub(crate) const SHARED: [&str; 5] = [
+    ACLS,
+    EXTENDED_ACLS,
+    USER_CONFIGS,
+    CLIENT_CONFIGS,
+    IP_CONFIGS,
+];
+/// Where notifications of changes are, for processes that read the znodes as Kafka's brokers do.
+pub(crate) const NOTIFICATIONS: [&str; 3] = [ACL_CHANGES, EXTENDED_ACL_CHANGES, CONFIG_CHANGES];
 
 pub(crate) fn broker_id(broker: BrokerId) -> String {
     format!("{BROKER_IDS}/{broker}")
@@ -176,34 +202,14 @@ pub(crate) fn configured(path: &str) -> Option<ConfigResource> {
     Some(ConfigResource::new(kind, &name))
 }
 
-/// Where a record of access control, credentials, tokens or quotas is kept; none for other records. A record that removes has
-/// the path of what it removes.
-pub(crate) fn security(record: &Record) -> Option<String> {
-    let name = match record {
-        Record::AccessControlEntry(entry) => format!("acl:{}", entry.id),
-        Record::RemoveAccessControlEntry(entry) => format!("acl:{}", entry.id),
-        Record::UserScramCredential(it) => format!("scram:{}:{}", it.mechanism, escape(&it.name)),
-        Record::RemoveUserScramCredential(it) => {
-            format!("scram:{}:{}", it.mechanism, escape(&it.name))
-        }
-        Record::DelegationToken(token) => format!("token:{}", escape(&token.token_id)),
-        Record::RemoveDelegationToken(token) => format!("token:{}", escape(&token.token_id)),
-        Record::ClientQuota(quota) => {
-            let mut entities: Vec<_> = quota.entity.iter().collect();
-            entities.sort_by(|one, other| one.entity_type.as_str().cmp(other.entity_type.as_str()));
-            let part = |kind: &str, name: Option<&str>| match name {
-                Some(name) => format!("{}={}", escape(kind), escape(name)),
-                None => escape(kind),
-            };
-            let parts: Vec<_> = entities
-                .iter()
-                .map(|it| part(&it.entity_type, it.entity_name.as_deref()))
-                .collect();
-            format!("quota:{}:{}", parts.join(","), escape(&quota.key))
-        }
+/// Where a delegation token is kept; none for other records. A record that removes one has the path of what it removes.
+pub(crate) fn token(record: &Record) -> Option<String> {
+    let id = match record {
+        Record::DelegationToken(token) => &token.token_id,
+        Record::RemoveDelegationToken(token) => &token.token_id,
         _ => return None,
     };
-    Some(format!("{SECURITY}/{name}"))
+    Some(format!("{SECURITY}/token:{}", escape(id)))
 }
 
 /// A name of any text as a name of a znode: everything but letters, digits, `_` and `-`, and dots that are not first, is
@@ -220,7 +226,16 @@ fn escape(name: &str) -> String {
     escaped
 }
 
-fn unescape(name: &str) -> String {
+/// A name of any text as Kafka writes that of a user, a client id or an address. Kafka cannot store `.` and `..`.
+pub(super) fn sanitize(name: &str) -> String {
+    let escaped = escape(name);
+    match escaped.strip_prefix("%2E") {
+        Some(rest) if name != "." && name != ".." => format!(".{rest}"),
+        _ => escaped,
+    }
+}
+
+pub(super) fn unescape(name: &str) -> String {
     let mut bytes = Vec::with_capacity(name.len());
     let mut rest = name.as_bytes();
     while let [first, after @ ..] = rest {
@@ -242,7 +257,7 @@ fn unescape(name: &str) -> String {
 
 #[cfg(test)]
 mod tests {
-    use world::Grant;
+    use environment::Grant;
 
     use super::*;
 
@@ -268,6 +283,15 @@ mod tests {
                 "{escaped}"
             );
             assert_eq!(unescape(&escaped), name);
+            assert_eq!(unescape(&sanitize(name)), name);
+        }
+        let kafkas = [
+            (".a", ".a"),
+            ("..", "%2E."),
+            ("CN=a b,O=*", "CN%3Da%20b%2CO%3D%2A"),
+        ];
+        for (name, sanitized) in kafkas {
+            assert_eq!(sanitize(name), sanitized);
         }
         assert_eq!(escape("my.topic-1_x"), "my.topic-1_x");
     }

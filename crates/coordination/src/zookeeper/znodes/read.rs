@@ -3,14 +3,17 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
+use environment::Stat;
 use metadata::records::{
     ConfigRecord, FeatureLevelRecord, PartitionRecord, ProducerIdsRecord, TopicRecord,
 };
-use metadata::{ConfigResourceType, Level, METADATA_VERSION, Record, UNASSIGNED_DIRECTORY};
+use metadata::{
+    ConfigResourceType, Level, METADATA_VERSION, Record, SecurityAndQuotas, UNASSIGNED_DIRECTORY,
+};
 use types::{BrokerId, ControllerEpoch, LeaderEpoch, PartitionIndex, TopicId};
-use world::Stat;
 
 use super::content::{self, Assignment, Extras, MalformedZnode, at};
+use super::shared::{self, AclIds, Shared};
 use super::{paths, registrations};
 
 /// Znodes by their path, as they were read.
@@ -36,7 +39,14 @@ pub(crate) fn needed(path: &str) -> Needed {
     let parts: Vec<&str> = path.split('/').skip(1).collect();
     match parts.as_slice() {
         ["brokers", "topics"] | ["admin", "delete_topics"] => Needed::Children,
-        ["config", "topics" | "brokers"] => Needed::Children,
+        ["config", "topics" | "brokers" | "users" | "clients" | "ips"] => Needed::Children,
+        ["config", "clients" | "ips", _] | ["config", "users", _, "clients", _] => Needed::Data,
+        ["config", "users", _] => Needed::All,
+        ["config", "users", _, "clients"] => Needed::Children,
+        ["kafka-acl" | "kafka-acl-extended"] => Needed::Children,
+        ["kafka-acl", _] | ["kafka-acl-extended", _] => Needed::Children,
+        ["kafka-acl", _, _] | ["kafka-acl-extended", _, _, _] => Needed::Data,
+        ["kafka-acl-extended", _, _] => Needed::Children,
         [
             "highwater",
             "brokers" | "controllers" | "topics" | "config" | "security",
@@ -140,6 +150,8 @@ pub(crate) fn read_whole(
     reading.configs();
     let read = reading.producer_ids();
     reading.keep(read);
+    reading.shared();
+    // An earlier release kept ACLs, users and quotas here too. They are newer than what Kafka has left.
     for (path, _, (data, _)) in children(picture, paths::SECURITY) {
         let read = reading.keep(at(path, content::read_record(data)));
         reading.records.extend(read);
@@ -286,6 +298,18 @@ impl Reading<'_> {
             controller_epoch: self.epoch,
             in_sync,
             leader_recovery_state: 0,
+        }
+    }
+
+    /// ACLs, users and quotas.
+    fn shared(&mut self) {
+        let nothing = SecurityAndQuotas::default();
+        let mut ids = AclIds::new(self.epoch);
+        let shared = Shared::of_picture(self.picture);
+        for (path, node) in shared.iter() {
+            let read = shared::differences(path, &node.data, &nothing, &mut ids);
+            let records = self.keep(read).unwrap_or_default();
+            self.records.extend(records);
         }
     }
 

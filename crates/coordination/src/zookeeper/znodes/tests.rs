@@ -2,17 +2,19 @@
 
 use std::collections::BTreeSet;
 
+use environment::Write;
+use environment_sim::{Ensemble, EnsembleModel, Random};
 use metadata::records::{
     AccessControlEntryRecord, BrokerRegistrationChangeRecord, ClientQuotaRecord, ConfigRecord,
-    EntityData, FeatureLevelRecord, PartitionChangeRecord, PartitionRecord, ProducerIdsRecord,
+    FeatureLevelRecord, PartitionChangeRecord, PartitionRecord, ProducerIdsRecord,
     RegisterBrokerRecord, RegisterControllerRecord, RemoveAccessControlEntryRecord,
     RemoveTopicRecord, TopicRecord, UnregisterBrokerRecord, UnregisterControllerRecord,
 };
 use metadata::{Image, Position, Record, replay};
 use types::{ControllerEpoch, Instant, Offset, Uuid};
-use world::Write;
-use world_sim::{Ensemble, EnsembleModel, Random};
 
+use super::shared::Shared;
+use super::shared::tests::some_entity;
 use super::*;
 
 const EPOCH: ControllerEpoch = ControllerEpoch(3);
@@ -22,7 +24,16 @@ struct Scene {
     tree: Ensemble,
     image: Image,
     known: Known,
+    shared: Shared,
     next: Offset,
+}
+
+fn folder(path: &str) -> Write {
+    Write::Create {
+        path: path.to_owned(),
+        data: bytes::Bytes::new(),
+        ephemeral: false,
+    }
 }
 
 impl Scene {
@@ -31,15 +42,11 @@ impl Scene {
             tree: Ensemble::new(EnsembleModel::default()),
             image: Image::empty(),
             known: Known::new(),
+            shared: Shared::default(),
             next: Offset::ZERO,
         };
         for path in paths::FOUNDATIONS {
-            let create = Write::Create {
-                path: path.to_owned(),
-                data: bytes::Bytes::new(),
-                ephemeral: false,
-            };
-            scene.write(&[create]);
+            scene.write(&[folder(path)]);
             scene.known.insert(path.to_owned());
         }
         scene
@@ -62,9 +69,15 @@ impl Scene {
             later: &[],
             assigned: None,
             epoch: EPOCH,
+            shared: &self.shared,
         };
         let planned = writes(&change, &self.known).expect("a place for everything");
+        for path in &planned.folders {
+            // It may be there.
+            drop(self.tree.write_by_hand(Instant(1), &[folder(path)]));
+        }
         self.write(&planned.writes);
+        self.shared.apply(&planned.shared);
         self.known.retain(|path| !planned.removed.contains(path));
         self.known.extend(planned.made.iter().cloned());
         self.image = after;
@@ -90,10 +103,14 @@ impl Scene {
         };
         let image = Image::from_snapshot(position, records.clone()).expect("an image");
         let sorted = |image: &Image| {
-            let mut records: Vec<_> = image
-                .records()
-                .map(|record| format!("{record:?}"))
-                .collect();
+            let records = image.records().map(|mut record| {
+                if let Record::AccessControlEntry(entry) = &mut record {
+                    // Znodes have no ids.
+                    entry.id = Uuid::default();
+                }
+                format!("{record:?}")
+            });
+            let mut records: Vec<_> = records.collect();
             records.sort();
             records
         };
@@ -136,12 +153,12 @@ fn change(id: u128, index: i32) -> PartitionChangeRecord {
 }
 
 #[test]
-fn whoever_keeps_no_replica_may_not_lead_whatever_was_left_behind() {
+fn a_broker_that_keeps_no_replica_may_not_lead_whatever_was_left_behind() {
     let mut scene = Scene::new();
     scene.commit(&[topic("t", 1), partition(1, 0, &[1, 2])]);
     let mut picture = scene.picture();
     let left = r#"{"version":1,"directories":[],"eligible_leaders":[7,2],"last_known_eligible_leaders":[7]}"#;
-    let stat = world::Stat::default();
+    let stat = environment::Stat::default();
     picture.insert("/highwater/topics/t/0".to_owned(), (left.into(), stat));
     let records = read_records(&picture, EPOCH).expect("it is well formed");
     let partition = records.iter().find_map(|record| match record {
@@ -370,24 +387,26 @@ fn one_of(random: &mut Random, image: &Image, ids: &mut u128) -> Vec<Record> {
             ]
         }
         _ => {
-            let id = Uuid::from_u128(u128::from(random.below(3)));
-            let entity_name = (random.below(2) == 0).then(|| "a name".into());
+            let id = random.below(6);
             let quota = ClientQuotaRecord {
-                entity: vec![EntityData {
-                    entity_type: "user".into(),
-                    entity_name,
-                }],
-                key: "producer_byte_rate".into(),
+                entity: some_entity(random),
+                key: "request_percentage".into(),
                 value: 12.5,
                 remove: random.below(3) == 0,
             };
+            let record = AccessControlEntryRecord {
+                id: Uuid::from_u128(u128::from(id)),
+                resource_type: 2,
+                resource_name: ["orders", "*"][usize::from(id.is_multiple_of(2))].into(),
+                pattern_type: if id < 3 { 3 } else { 4 },
+                principal: format!("User:{id}").into(),
+                host: "*".into(),
+                operation: 10,
+                permission_type: 2,
+            };
             let entry = match random.below(2) {
-                0 => RemoveAccessControlEntryRecord { id }.into(),
-                _ => AccessControlEntryRecord {
-                    id,
-                    ..AccessControlEntryRecord::default()
-                }
-                .into(),
+                0 => RemoveAccessControlEntryRecord { id: record.id }.into(),
+                _ => record.into(),
             };
             vec![quota.into(), entry]
         }
@@ -489,7 +508,7 @@ fn what_is_no_znode_of_ours_or_kafka_s_is_an_error_that_names_it() {
         let mut picture = scene.picture();
         picture.insert(
             path.to_owned(),
-            (data.to_owned().into(), world::Stat::default()),
+            (data.to_owned().into(), environment::Stat::default()),
         );
         let error = read_records(&picture, EPOCH).expect_err(path);
         assert_eq!(error.path, path);
@@ -524,7 +543,7 @@ fn no_producer_id_is_given_out_twice_whatever_becomes_of_kafka_s_znode() {
         let mut picture = scene.picture();
         picture.remove(path);
         if let Some(data) = data {
-            picture.insert(path.to_owned(), (data, world::Stat::default()));
+            picture.insert(path.to_owned(), (data, environment::Stat::default()));
         }
         read_records(&picture, EPOCH).expect("readable")
     };

@@ -1,12 +1,13 @@
 //! From what differs between two images to what is written.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
+use environment::Write;
 use metadata::{Delta, Image, PartitionRegistration, Record, Topic, TopicChange};
 use types::{ControllerEpoch, PartitionIndex, TopicId};
-use world::Write;
 
+use super::shared::{Shared, SharedNode, SharedPlan, subjects};
 use super::{Picture, content, paths, registrations};
 
 /// A topic with more partitions is removed in several writes: one that marks it, and others that clear away.
@@ -14,6 +15,9 @@ const PARTITIONS_REMOVED_AT_ONCE: usize = 500;
 
 /// So many partitions fit into one write, whatever their topics are called.
 const PARTITIONS_CREATED_AT_ONCE: usize = 400;
+
+/// So many users and ACLs of an earlier release fit into one write.
+const MOVED_AT_ONCE: usize = 500;
 
 /// Znodes that exist, but for those of topics and partitions, whose existence follows from the image.
 pub(crate) type Known = BTreeSet<String>;
@@ -31,6 +35,8 @@ pub(crate) struct Change<'a> {
     pub(crate) assigned: Option<TopicId>,
     /// The epoch of the controller that decided.
     pub(crate) epoch: ControllerEpoch,
+    /// The znodes of ACLs, users and quotas.
+    pub(crate) shared: &'a Shared,
 }
 
 struct Plan<'a> {
@@ -93,8 +99,13 @@ impl Plan<'_> {
 }
 
 /// What a change writes.
+#[derive(Debug, Default)]
 pub(crate) struct Planned {
     pub(crate) writes: Vec<Write>,
+    /// Folders that are created before, unless they exist, each after its parent.
+    pub(crate) folders: Vec<String>,
+    /// Shared znodes as it leaves them; none for those that it deletes.
+    pub(crate) shared: BTreeMap<String, Option<SharedNode>>,
     /// Known znodes that it makes, and removes.
     pub(crate) made: BTreeSet<String>,
     pub(crate) removed: BTreeSet<String>,
@@ -165,17 +176,28 @@ pub(crate) fn writes(change: &Change<'_>, known: &Known) -> Result<Planned, Stri
         );
     }
     plan.producer_ids(change);
-    plan.security(change.records)?;
-    Ok(Planned {
-        writes: plan.writes,
-        made: plan.made,
-        removed: plan.removed,
-        marked: plan.marked,
-        assigned: plan.assigned,
-    })
+    plan.tokens(change.records)?;
+    let mut shared = SharedPlan::new(change.shared);
+    for subject in subjects(change.records, change.before)? {
+        shared.put(&subject, change.after.security_and_quotas())?;
+    }
+    Ok(plan.with(shared))
 }
 
 impl Plan<'_> {
+    fn with(mut self, mut shared: SharedPlan<'_>) -> Planned {
+        self.writes.append(&mut shared.writes);
+        Planned {
+            folders: shared.folders,
+            shared: shared.changed,
+            writes: self.writes,
+            made: self.made,
+            removed: self.removed,
+            marked: self.marked,
+            assigned: self.assigned,
+        }
+    }
+
     fn topic(
         &mut self,
         before: Option<&Topic>,
@@ -290,26 +312,68 @@ impl Plan<'_> {
         self.put(paths::NEXT_PRODUCER_ID.to_owned(), own);
     }
 
-    fn security(&mut self, records: &[Record]) -> Result<(), String> {
+    /// Delegation tokens have a place of their own.
+    fn tokens(&mut self, records: &[Record]) -> Result<(), String> {
         for record in records {
-            let Some(path) = paths::security(record) else {
-                continue;
-            };
-            let removes = match record {
-                Record::RemoveAccessControlEntry(_)
-                | Record::RemoveUserScramCredential(_)
-                | Record::RemoveDelegationToken(_) => true,
-                Record::ClientQuota(quota) => quota.remove,
-                _ => false,
-            };
-            if removes {
-                self.remove(path);
-            } else {
-                self.put(path, content::record(record)?);
+            match (paths::token(record), record) {
+                (Some(path), Record::RemoveDelegationToken(_)) => self.remove(path),
+                (Some(path), _) => self.put(path, content::record(record)?),
+                (None, _) => {}
             }
         }
         Ok(())
     }
+}
+
+impl From<Vec<Write>> for Planned {
+    fn from(writes: Vec<Write>) -> Self {
+        Self {
+            writes,
+            ..Self::default()
+        }
+    }
+}
+
+/// Moves ACLs, users and quotas to Kafka's znodes, which an earlier release kept below `/highwater/security`. The image has them
+/// already. Each part is written as a whole.
+pub(crate) fn move_from_earlier_place(
+    picture: &Picture,
+    image: &Image,
+    shared: &mut Shared,
+) -> Vec<Planned> {
+    let below = format!("{}/", paths::SECURITY);
+    let old = picture.range(below.clone()..);
+    let old: Vec<_> = old
+        .take_while(|(path, _)| path.starts_with(&below))
+        .filter_map(|(path, (data, _))| Some((path, content::read_record(data).ok()?)))
+        .filter(|(_, record)| paths::token(record).is_none())
+        .collect();
+    let mut parts = Vec::new();
+    for part in old.chunks(MOVED_AT_ONCE) {
+        let mut plan = SharedPlan::new(shared);
+        for (path, record) in part {
+            let moved = subjects(std::slice::from_ref(record), image).and_then(|subjects| {
+                let mut subjects = subjects.iter();
+                subjects.try_for_each(|subject| plan.put(subject, image.security_and_quotas()))
+            });
+            match moved {
+                Ok(()) => plan.writes.push(Write::Delete {
+                    path: (*path).clone(),
+                    version: None,
+                }),
+                Err(why) => tracing::warn!("the znode {path} stays where it is: {why}"),
+            }
+        }
+        let planned = Planned {
+            writes: plan.writes,
+            folders: plan.folders,
+            shared: plan.changed,
+            ..Planned::default()
+        };
+        shared.apply(&planned.shared);
+        parts.push(planned);
+    }
+    parts
 }
 
 /// Creates what a topic's assignment names and nobody has created yet: another controller has ended in between. Each of the lists

@@ -33,9 +33,10 @@ const LOOK_EVERY_AT_FIRST: Duration = Duration::from_millis(5);
 pub(crate) fn run(command: &DevCommand, output: &Output) -> Result<(), Failure> {
     let stop = Stop::listen();
     let layout = Layout::make(command)?;
-    let outcome = run_all(command, &layout, &stop, output);
+    // An error may name logs. The next start removes them.
+    run_all(command, &layout, &stop, output)?;
     layout.clean_up();
-    outcome
+    Ok(())
 }
 
 fn run_all(

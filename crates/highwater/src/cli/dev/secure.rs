@@ -5,9 +5,9 @@ use std::io::Write as _;
 use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::{Path, PathBuf};
 
+use environment::Entropy as _;
+use environment_os::OsEntropy;
 use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, DnType, IsCa, KeyPair};
-use world::Entropy as _;
-use world_os::OsEntropy;
 
 use crate::cli::Failure;
 

@@ -33,7 +33,7 @@ impl Temporary {
             more += 1;
             path = parent.join(format!("{PREFIX}{process}-{more}"));
         }
-        // Whoever finds the file under its name finds it locked.
+        // A process that finds the file under its name finds it locked.
         let unnamed = path.join("lock.new");
         let lock = File::create_new(&unnamed)?;
         lock.lock()?;

@@ -23,13 +23,13 @@ pub(crate) struct Facts {
 /// What is known of one replica.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct ReplicaFacts {
-    pub(crate) standing: Standing,
+    pub(crate) status: BrokerStatus,
     pub(crate) log: Result<ReplicaLog, Silence>,
 }
 
 /// How the controller sees a broker.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum Standing {
+pub(crate) enum BrokerStatus {
     Live,
     Fenced,
     Unregistered,
@@ -75,7 +75,7 @@ impl Facts {
     /// Whether a broker and the directory of its replica are up, as far as the cluster tells.
     pub(crate) fn is_up(&self, broker: i32) -> bool {
         let replica = self.replicas.get(&broker);
-        let live = replica.is_some_and(|it| it.standing == Standing::Live);
+        let live = replica.is_some_and(|it| it.status == BrokerStatus::Live);
         live && !self.state.offline.contains(&broker)
     }
 

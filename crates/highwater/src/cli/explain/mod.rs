@@ -17,7 +17,7 @@ use super::arguments::ExplainCommand;
 use super::output::{self, Output};
 use super::{Failure, targets};
 use crate::client::{ClientError, Cluster, Member, PartitionName, PartitionState};
-use facts::{Facts, ReplicaFacts, Silence, Standing};
+use facts::{BrokerStatus, Facts, ReplicaFacts, Silence};
 
 /// How long one broker may take to say what its replica has.
 const PATIENCE_MAX: Duration = Duration::from_secs(3);
@@ -103,16 +103,16 @@ fn replica_facts(
 ) -> ReplicaFacts {
     let Some(member) = member else {
         return ReplicaFacts {
-            standing: Standing::Unregistered,
+            status: BrokerStatus::Unregistered,
             log: Err(Silence::Unreachable("it has no address".to_owned())),
         };
     };
     let patience = cluster.timeout().min(PATIENCE_MAX);
     let log = cluster.probe(&member.broker, name, state.leader_epoch, patience);
     ReplicaFacts {
-        standing: match member.fenced {
-            true => Standing::Fenced,
-            false => Standing::Live,
+        status: match member.fenced {
+            true => BrokerStatus::Fenced,
+            false => BrokerStatus::Live,
         },
         log: match log {
             Ok(Some(log)) => Ok(log),

@@ -1,6 +1,6 @@
 //! From what is known of a partition to why it is as it is, who could lead it, and at what price. Nothing here asks anybody.
 
-use super::facts::{Facts, Silence, Standing, common_prefix};
+use super::facts::{BrokerStatus, Facts, Silence, common_prefix};
 use crate::cli::health::PartitionHealth;
 use crate::cli::shown;
 use crate::client::ReplicaLog;
@@ -150,7 +150,7 @@ fn why_offline(facts: &Facts) -> String {
     }
     let down: Vec<String> = complete
         .iter()
-        .map(|&id| format!("{id} ({})", standing_of(facts, id)))
+        .map(|&id| format!("{id} ({})", status_of(facts, id)))
         .collect();
     format!(
         "No replica leads: every complete replica is down. {}: {}.",
@@ -168,29 +168,29 @@ fn capitalized(text: &str) -> String {
 }
 
 /// What is wrong with a replica's broker or disk, in a few words.
-fn standing_of(facts: &Facts, broker: i32) -> String {
+fn status_of(facts: &Facts, broker: i32) -> String {
     let Some(replica) = facts.replicas.get(&broker) else {
         return "nothing is known of it".to_owned();
     };
-    match (replica.standing, &replica.log) {
-        (Standing::Unregistered, _) => {
+    match (replica.status, &replica.log) {
+        (BrokerStatus::Unregistered, _) => {
             "not registered: it never joined, or was unregistered".to_owned()
         }
         (_, Err(Silence::DirectoryFailed(why))) => format!("its log directory failed: {why}"),
-        (Standing::Fenced, Err(Silence::Unreachable(why))) => {
+        (BrokerStatus::Fenced, Err(Silence::Unreachable(why))) => {
             format!("fenced, and its address does not answer: {why}")
         }
-        (Standing::Fenced, _) => {
+        (BrokerStatus::Fenced, _) => {
             "fenced although it answers: it is starting, stopping, or cannot reach the controller"
                 .to_owned()
         }
-        (Standing::Live, Err(Silence::Unreachable(why))) => {
+        (BrokerStatus::Live, Err(Silence::Unreachable(why))) => {
             format!("live for the controller, but not reachable from here: {why}")
         }
-        (Standing::Live, _) if facts.state.offline.contains(&broker) => {
+        (BrokerStatus::Live, _) if facts.state.offline.contains(&broker) => {
             "live, but its log directory is offline".to_owned()
         }
-        (Standing::Live, _) => "live".to_owned(),
+        (BrokerStatus::Live, _) => "live".to_owned(),
     }
 }
 
@@ -207,12 +207,10 @@ fn why_not_in_sync(facts: &Facts, broker: i32) -> String {
     let Some(replica) = facts.replicas.get(&broker) else {
         return of("nothing is known of it".to_owned());
     };
-    let unwell = replica.standing != Standing::Live || facts.state.offline.contains(&broker);
+    let unwell = replica.status != BrokerStatus::Live || facts.state.offline.contains(&broker);
     match &replica.log {
-        _ if unwell => of(standing_of(facts, broker)),
-        Err(Silence::Unreachable(_) | Silence::DirectoryFailed(_)) => {
-            of(standing_of(facts, broker))
-        }
+        _ if unwell => of(status_of(facts, broker)),
+        Err(Silence::Unreachable(_) | Silence::DirectoryFailed(_)) => of(status_of(facts, broker)),
         Err(Silence::NotKept) if being_added => {
             of("a reassignment adds it, and it has not begun to copy".to_owned())
         }
@@ -268,7 +266,7 @@ fn silent_in_sync(facts: &Facts, broker: i32) -> Option<String> {
     (is_silent && led).then(|| {
         format!(
             "Replica {broker} counts as in sync, but {}.",
-            standing_of(facts, broker)
+            status_of(facts, broker)
         )
     })
 }

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::facts::tests::log;
-use super::facts::{Facts, ReplicaFacts, Silence, Standing};
+use super::facts::{BrokerStatus, Facts, ReplicaFacts, Silence};
 use super::reasons::{Candidate, Claim, Explanation, Loss, explain, would_lead};
 use super::text;
 use crate::client::{A_LOSS, PartitionName, PartitionState, ReplicaLog};
@@ -13,15 +13,15 @@ fn facts(leader: i32, in_sync: &[i32], logs: [Option<ReplicaLog>; 3]) -> Facts {
     let mut replicas = BTreeMap::new();
     let mut offline = Vec::new();
     for (id, log) in (1..).zip(logs) {
-        let standing = match &log {
-            Some(_) => Standing::Live,
-            None => Standing::Fenced,
+        let status = match &log {
+            Some(_) => BrokerStatus::Live,
+            None => BrokerStatus::Fenced,
         };
         if log.is_none() {
             offline.push(id);
         }
         let log = log.ok_or_else(|| Silence::Unreachable("nobody listens there".to_owned()));
-        replicas.insert(id, ReplicaFacts { standing, log });
+        replicas.insert(id, ReplicaFacts { status, log });
     }
     Facts {
         partition: PartitionName {

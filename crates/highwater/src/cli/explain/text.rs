@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use super::facts::{Facts, ReplicaFacts, Silence, Standing};
+use super::facts::{BrokerStatus, Facts, ReplicaFacts, Silence};
 use super::reasons::{Candidate, Claim, Explanation, Loss, records};
 use crate::cli::{output, shown};
 use crate::client::Loss as RecordedLoss;
@@ -100,17 +100,17 @@ fn role(facts: &Facts, broker: i32) -> &'static str {
 }
 
 fn state(replica: &ReplicaFacts) -> String {
-    let standing = match replica.standing {
-        Standing::Live => "live",
-        Standing::Fenced => "fenced",
-        Standing::Unregistered => "unregistered",
+    let status = match replica.status {
+        BrokerStatus::Live => "live",
+        BrokerStatus::Fenced => "fenced",
+        BrokerStatus::Unregistered => "unregistered",
     };
     match &replica.log {
-        Ok(_) => standing.to_owned(),
-        Err(Silence::Unreachable(_)) => format!("{standing}, silent"),
-        Err(Silence::DirectoryFailed(_)) => format!("{standing}, disk failed"),
-        Err(Silence::NotKept) => format!("{standing}, no log"),
-        Err(Silence::Refused(_)) => format!("{standing}, refuses"),
+        Ok(_) => status.to_owned(),
+        Err(Silence::Unreachable(_)) => format!("{status}, silent"),
+        Err(Silence::DirectoryFailed(_)) => format!("{status}, disk failed"),
+        Err(Silence::NotKept) => format!("{status}, no log"),
+        Err(Silence::Refused(_)) => format!("{status}, refuses"),
     }
 }
 

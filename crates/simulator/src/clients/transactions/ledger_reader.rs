@@ -4,8 +4,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use environment::CallError;
 use protocol::ErrorCode;
-use world::CallError;
 
 use super::{LEDGER, wire};
 use crate::clients::wire::{end, ended};

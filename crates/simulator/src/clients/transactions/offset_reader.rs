@@ -4,8 +4,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use environment::CallError;
 use types::BrokerId;
-use world::CallError;
 
 use super::{group_of, wire};
 use crate::clients::{Ask, Context, Failure, Task, Turn};

@@ -5,10 +5,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use environment::CallError;
 use history::Value;
 use protocol::ErrorCode;
 use types::{BrokerId, Instant};
-use world::CallError;
 
 use super::wire::{self, Identity};
 use super::{Ending, LEDGER, LEDGER_PARTITIONS, Written, group_of};

@@ -10,9 +10,9 @@
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 
+use environment::Disk;
+use environment_sim::{DiskDamage, SimDisk};
 use records::{BatchHeader, HEADER_LEN};
-use world::Disk;
-use world_sim::{DiskDamage, SimDisk};
 
 use super::Run;
 use crate::histories::fault::DiskTrouble;
@@ -85,7 +85,7 @@ fn recovery_points(disk: &SimDisk) -> Vec<(String, i64)> {
 
 impl Run {
     pub(super) fn is_damaged(&self, member: usize) -> bool {
-        let disk = self.cluster.world.disk(self.cluster.process(member));
+        let disk = self.cluster.simulation.disk(self.cluster.process(member));
         disk.damaged().iter().any(|(path, _)| is_live(path))
     }
 
@@ -96,7 +96,7 @@ impl Run {
     /// What is damaged still, a line for each file.
     pub(super) fn what_is_damaged(&self) -> Vec<String> {
         let lines = (0..self.plan.nodes).flat_map(|member| {
-            let disk = self.cluster.world.disk(self.cluster.process(member));
+            let disk = self.cluster.simulation.disk(self.cluster.process(member));
             let damaged = disk.damaged().into_iter();
             let live = damaged.filter(|(path, _)| is_live(path));
             live.map(move |(path, place)| {
@@ -117,7 +117,7 @@ impl Run {
 
     /// What of the topics is flushed and committed on a node.
     fn settled(&self, member: usize) -> Vec<Settled> {
-        let disk = self.cluster.world.disk(self.cluster.process(member));
+        let disk = self.cluster.simulation.disk(self.cluster.process(member));
         let replicas = self.cluster.broker(member);
         let replicas = replicas.map(|it| it.replica_views()).unwrap_or_default();
         let mut found = Vec::new();
@@ -168,7 +168,10 @@ impl Run {
             member + 1,
             segment.path.display()
         ));
-        let done = self.cluster.world.damage(process, &segment.path, &damage);
+        let done = self
+            .cluster
+            .simulation
+            .damage(process, &segment.path, &damage);
         done.is_ok() && self.is_damaged(member)
     }
 

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use world::Write;
+use environment::Write;
 
 use super::{Action, Run};
 use crate::histories::fault::EnsembleTrouble;
@@ -20,10 +20,10 @@ impl Run {
             EnsembleTrouble::Expired(target) => {
                 let member = self.target(target);
                 let process = self.cluster.process(member);
-                let world = &mut self.cluster.world;
-                let clients = world.ensemble_clients(process);
+                let simulation = &mut self.cluster.simulation;
+                let clients = simulation.ensemble_clients(process);
                 for client in &clients {
-                    world.with_ensemble(|ensemble, now| ensemble.expire(now, *client));
+                    simulation.with_ensemble(|ensemble, now| ensemble.expire(now, *client));
                 }
                 !clients.is_empty()
             }
@@ -41,14 +41,14 @@ impl Run {
                     path: "/controller".to_owned(),
                     version: None,
                 };
-                let world = &mut self.cluster.world;
-                let removed =
-                    world.with_ensemble(|ensemble, now| ensemble.write_by_hand(now, &[delete]));
+                let simulation = &mut self.cluster.simulation;
+                let removed = simulation
+                    .with_ensemble(|ensemble, now| ensemble.write_by_hand(now, &[delete]));
                 removed.is_ok()
             }
             EnsembleTrouble::LosesReplies(time) => {
-                let world = &mut self.cluster.world;
-                world.with_ensemble(|ensemble, _| ensemble.set_breaks(LOST_ONE_IN));
+                let simulation = &mut self.cluster.simulation;
+                simulation.with_ensemble(|ensemble, _| ensemble.set_breaks(LOST_ONE_IN));
                 self.at(time, Action::CalmEnsemble);
                 true
             }
@@ -61,14 +61,14 @@ impl Run {
             return false;
         }
         let (process, until) = (self.cluster.process(member), self.now() + time);
-        let reached = !self.cluster.world.ensemble_clients(process).is_empty();
-        self.cluster.world.cut_from_ensemble(process, until);
+        let reached = !self.cluster.simulation.ensemble_clients(process).is_empty();
+        self.cluster.simulation.cut_from_ensemble(process, until);
         reached
     }
 
     fn set_majority(&mut self, has_majority: bool) {
-        let world = &mut self.cluster.world;
-        world.with_ensemble(|ensemble, now| ensemble.set_majority(now, has_majority));
+        let simulation = &mut self.cluster.simulation;
+        simulation.with_ensemble(|ensemble, now| ensemble.set_majority(now, has_majority));
     }
 
     /// All its servers run, and as much is lost as the plan has it.
@@ -77,7 +77,7 @@ impl Run {
             return;
         };
         self.set_majority(true);
-        let world = &mut self.cluster.world;
-        world.with_ensemble(|ensemble, _| ensemble.set_breaks(model.breaks_one_in));
+        let simulation = &mut self.cluster.simulation;
+        simulation.with_ensemble(|ensemble, _| ensemble.set_breaks(model.breaks_one_in));
     }
 }

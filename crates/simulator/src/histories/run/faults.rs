@@ -3,8 +3,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use environment_sim::{Crash, DiskDelay, DiskFault, DiskOperation, NetworkSettings, ProcessId};
 use types::{BrokerId, PartitionIndex};
-use world_sim::{Crash, DiskDelay, DiskFault, DiskOperation, NetworkSettings, ProcessId};
 
 use super::{Action, Loss, Run, Stopping};
 use crate::clients::Wish;
@@ -26,18 +26,20 @@ impl Run {
             Action::Start(member) => self.start(member),
             Action::Heal(ways) => {
                 for (from, to) in ways {
-                    self.cluster.world.heal_way(from, to);
+                    self.cluster.simulation.heal_way(from, to);
                 }
             }
             Action::CalmNetwork => self.calm(),
             Action::CalmEnsemble => self.calm_ensemble(),
             Action::Hasten(member) => {
                 let process = self.cluster.process(member);
-                self.cluster.world.set_slowness(process, Duration::ZERO);
+                self.cluster
+                    .simulation
+                    .set_slowness(process, Duration::ZERO);
             }
             Action::FreeDisk(member) => {
                 let process = self.cluster.process(member);
-                self.cluster.world.disk(process).forgive();
+                self.cluster.simulation.disk(process).forgive();
             }
             Action::DeleteTopic(topic) => self.clients.wish(Wish::Delete { topic }),
             Action::RollOn(member) => {
@@ -54,7 +56,7 @@ impl Run {
             Action::CopyDisks => {
                 for member in 0..self.plan.nodes {
                     let process = self.cluster.process(member);
-                    let copy = self.cluster.world.disk(process).copy();
+                    let copy = self.cluster.simulation.disk(process).copy();
                     self.copies.insert(member, copy);
                 }
             }
@@ -132,13 +134,13 @@ impl Run {
             Fault::Pause(target, time) => {
                 let member = self.target(*target);
                 let process = self.cluster.process(member);
-                self.cluster.world.pause(process, *time);
+                self.cluster.simulation.pause(process, *time);
                 true
             }
             Fault::Slow(target, slowness, time) => {
                 let member = self.target(*target);
                 let process = self.cluster.process(member);
-                self.cluster.world.set_slowness(process, *slowness);
+                self.cluster.simulation.set_slowness(process, *slowness);
                 self.at(*time, Action::Hasten(member));
                 true
             }
@@ -157,7 +159,7 @@ impl Run {
                 self.cut(vec![way], *time);
                 from != to
             }
-            Fault::LateProposals => self.cluster.world.repeat_requests() > 0,
+            Fault::LateProposals => self.cluster.simulation.repeat_requests() > 0,
             Fault::Bridge(time) => self.bridge(*time),
             Fault::Reset(target) => {
                 let member = self.target(*target);
@@ -190,10 +192,10 @@ impl Run {
         let process = self.cluster.process(member);
         let by_ms = u64::try_from(*by).unwrap_or(0);
         let ahead = if matches!(fault, Fault::Drift(..)) {
-            self.cluster.world.set_drift(process, *by);
+            self.cluster.simulation.set_drift(process, *by);
             HISTORY_MAX / 1_000_000 * u32::try_from(by_ms).unwrap_or(0)
         } else {
-            self.cluster.world.set_wall_error_ms(process, *by);
+            self.cluster.simulation.set_wall_error_ms(process, *by);
             Duration::from_millis(by_ms)
         };
         self.clocks_ahead = self.clocks_ahead.max(ahead);
@@ -229,11 +231,11 @@ impl Run {
 
     /// Whether a machine may lose what it has not flushed: of all that it may hold alone, another keeps everything, and nobody
     /// else lost something without the controller knowing. Two of those can make up the minimum of an in-sync set, which
-    /// whoever has it all may then leave.
+    /// the replica that has it all may then leave.
     fn may_lose_unflushed(&mut self, member: usize) -> bool {
         // Where a flush failed and a node began again all the same, later flushes reported more than its disk has.
         let process = self.cluster.process(member);
-        let is_to_be_replaced = self.cluster.world.disk(process).is_falsely_clean();
+        let is_to_be_replaced = self.cluster.simulation.disk(process).is_falsely_clean();
         if self.plan.durability == Durability::ProcessesOnly || is_to_be_replaced {
             return false;
         }
@@ -284,8 +286,8 @@ impl Run {
         self.lost.insert(member, Loss { run, is_informed });
     }
 
-    /// Whether a process that ends for want of room may count as one that lost something, while another really did. That is so
-    /// before its registration is answered, where there was no room to write down what it asks for. Of members that are all
+    /// Whether a process that ends for want of space may count as one that lost something, while another really did. That is so
+    /// before its registration is answered, where there was no space to write down what it asks for. Of members that are all
     /// suspected, the one that led last leads (KIP-966).
     fn would_be_suspected(&self, member: usize) -> bool {
         let broker = self.cluster.broker(member);
@@ -293,7 +295,10 @@ impl Run {
     }
 
     fn crash(&mut self, member: usize, crash: Crash, down: Duration) -> bool {
-        let is_running = self.cluster.world.is_running(self.cluster.process(member));
+        let is_running = self
+            .cluster
+            .simulation
+            .is_running(self.cluster.process(member));
         if crash == Crash::Process && !is_running {
             return false;
         }
@@ -315,14 +320,14 @@ impl Run {
 
     fn stop(&mut self, member: usize, down: Duration, rolls: bool) -> bool {
         let process = self.cluster.process(member);
-        if !self.cluster.world.is_running(process) || self.stopping.contains_key(&member) {
+        if !self.cluster.simulation.is_running(process) || self.stopping.contains_key(&member) {
             if rolls {
                 self.at(Duration::from_secs(1), Action::RollOn(member + 1));
             }
             return false;
         }
         let part = self.cluster.parts(member) - 1;
-        self.cluster.world.stop(process, part);
+        self.cluster.simulation.stop(process, part);
         let stopping = Stopping {
             part,
             since: self.now(),
@@ -337,10 +342,10 @@ impl Run {
         for (member, stopping) in self.stopping.clone() {
             let process = self.cluster.process(member);
             let is_late = self.now().since(stopping.since) > STOP_MAX;
-            if self.cluster.world.has_stopped(process, stopping.part) || is_late {
+            if self.cluster.simulation.has_stopped(process, stopping.part) || is_late {
                 if stopping.part > 0 && !is_late {
                     let part = stopping.part - 1;
-                    self.cluster.world.stop(process, part);
+                    self.cluster.simulation.stop(process, part);
                     self.stopping.insert(member, Stopping { part, ..stopping });
                     continue;
                 }
@@ -360,7 +365,7 @@ impl Run {
 
     fn cut(&mut self, ways: Vec<(ProcessId, ProcessId)>, time: Duration) {
         for (from, to) in &ways {
-            self.cluster.world.cut(*from, *to);
+            self.cluster.simulation.cut(*from, *to);
         }
         self.at(time, Action::Heal(ways));
     }
@@ -432,11 +437,11 @@ impl Run {
         for other in 0..self.plan.nodes {
             let other = self.cluster.process(other);
             if other != process {
-                self.cluster.world.break_links(process, other);
+                self.cluster.simulation.break_links(process, other);
             }
         }
         self.cluster
-            .world
+            .simulation
             .break_links(process, self.clients_process);
     }
 
@@ -453,7 +458,7 @@ impl Run {
             ..self.plan.network.clone()
         };
         self.note(format!("{network:?}"));
-        self.cluster.world.set_network(network);
+        self.cluster.simulation.set_network(network);
         self.at(time, Action::CalmNetwork);
     }
 
@@ -469,10 +474,10 @@ impl Run {
                 let (operation, flush) = (Duration::ZERO, Duration::from_secs(12));
                 self.slow_down_disk(member, DiskDelay { operation, flush }, time)
             }
-            // Who is not in the cluster yet may end for want of room right after its registration.
+            // Who is not in the cluster yet may end for want of space right after its registration.
             DiskTrouble::Full(_) if self.would_be_suspected(member) => false,
             DiskTrouble::Full(time) => {
-                self.cluster.world.set_disk_room(process, 2_000);
+                self.cluster.simulation.set_disk_space(process, 2_000);
                 self.at(time, Action::FreeDisk(member));
                 true
             }
@@ -489,9 +494,9 @@ impl Run {
                 self.cluster.crash(member, Crash::Machine);
                 match (trouble, self.copies.get(&member)) {
                     (DiskTrouble::Stale(_), Some(copy)) => {
-                        self.cluster.world.restore_disk(process, copy);
+                        self.cluster.simulation.restore_disk(process, copy);
                     }
-                    _ => self.cluster.world.lose_disk(process),
+                    _ => self.cluster.simulation.lose_disk(process),
                 }
                 self.at(time, Action::Start(member));
                 true
@@ -501,7 +506,7 @@ impl Run {
 
     fn slow_down_disk(&mut self, member: usize, delay: DiskDelay, time: Duration) -> bool {
         let process = self.cluster.process(member);
-        self.cluster.world.set_disk_delay(process, delay);
+        self.cluster.simulation.set_disk_delay(process, delay);
         self.at(time, Action::FreeDisk(member));
         true
     }
@@ -519,7 +524,7 @@ impl Run {
             error: std::io::ErrorKind::Other,
             times: 1,
         };
-        self.cluster.world.inject(process, fault);
+        self.cluster.simulation.inject(process, fault);
         true
     }
 
@@ -562,6 +567,7 @@ impl Run {
                 topic,
             }),
             Fault::DeleteRecords(share) => self.clients.delete_records((topic, 0), *share),
+            Fault::Permission(given) => self.clients.wish(Wish::Permit(*given)),
             _ => return false,
         }
         true

@@ -3,9 +3,9 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use environment_sim::Crash;
 use history::{Operation, Promises, check};
 use types::Instant;
-use world_sim::Crash;
 
 use super::{Action, Run};
 use crate::checkers::{COMPACTED, equal_replicas, what_is_not_healed};
@@ -113,6 +113,7 @@ impl Run {
             }
         }
         self.wish_for_ledger();
+        self.wish_for_guarded();
         self.wait("topics are made", Self::what_is_unfinished);
     }
 
@@ -159,6 +160,7 @@ impl Run {
         }
         self.begin_to_write_what_goes();
         self.begin_transactions();
+        self.begin_to_use_permission();
         for (number, place) in (1..).zip(self.places()) {
             let rack = self.plan.follower_reads.then(|| {
                 let node = self.random.below(self.plan.nodes as u64);
@@ -259,13 +261,15 @@ impl Run {
         self.actions.clear();
         self.calm();
         self.calm_ensemble();
-        self.cluster.world.heal();
+        self.cluster.simulation.heal();
         for member in 0..self.plan.nodes {
             let process = self.cluster.process(member);
-            self.cluster.world.set_slowness(process, Duration::ZERO);
-            self.cluster.world.resume_paused(process);
-            self.cluster.world.set_drift(process, 0);
-            self.cluster.world.disk(process).forgive();
+            self.cluster
+                .simulation
+                .set_slowness(process, Duration::ZERO);
+            self.cluster.simulation.resume_paused(process);
+            self.cluster.simulation.set_drift(process, 0);
+            self.cluster.simulation.disk(process).forgive();
         }
         let stopping: Vec<usize> = self.stopping.keys().copied().collect();
         for member in stopping {
@@ -314,6 +318,7 @@ impl Run {
             .violations
             .extend(self.clients.contradictions());
         self.judge_transactions();
+        self.count_permission_uses();
         if let Some(group) = &self.group {
             let found = group.observed().contradictions;
             self.outcome.violations.extend(found);

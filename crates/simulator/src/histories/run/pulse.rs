@@ -3,9 +3,9 @@
 use std::sync::Arc;
 
 use controller::Controller;
+use environment_sim::SimDisk;
 use metadata::Position;
 use types::ControllerEpoch;
-use world_sim::SimDisk;
 
 use crate::Cluster;
 
@@ -28,7 +28,7 @@ impl Pulse {
             .clone()
             .filter_map(|member| cluster.controller(member));
         let controllers = controllers.map(|it| (it.clone(), beat(it))).collect();
-        let disks = members.map(|member| cluster.world.disk(cluster.process(member)).clone());
+        let disks = members.map(|member| cluster.simulation.disk(cluster.process(member)).clone());
         let disks = disks.map(|disk| (disk.clone(), disk.shortened())).collect();
         Self { controllers, disks }
     }

@@ -1,0 +1,115 @@
+//! Three brokers of Highwater and three of Kafka in turn, under the same real clients.
+
+mod page;
+mod rows;
+mod side;
+
+use conformance::{Failure, tools, write_report};
+
+use crate::brokers::{highwater, kafka};
+use crate::cluster::floor_costs;
+use crate::figures::median;
+use rows::{BASE, Load, ROWS, Row};
+use side::{Sample, Side};
+
+/// How long a comparison takes.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+struct Effort {
+    /// Runs of the base load before anything counts: Java compiles its code meanwhile.
+    warm_ups: usize,
+    /// Pairs of a row with a goal.
+    pairs_with_goal: usize,
+    /// Pairs of other rows.
+    pairs: usize,
+}
+
+const FULL: Effort = Effort {
+    warm_ups: 22,
+    pairs_with_goal: 3,
+    pairs: 2,
+};
+const QUICK: Effort = Effort {
+    warm_ups: 6,
+    pairs_with_goal: 1,
+    pairs: 1,
+};
+
+/// The samples of a row. Those at the same place are a pair.
+#[derive(Debug)]
+struct Measured {
+    row: Row,
+    highwater: Vec<Sample>,
+    kafka: Vec<Sample>,
+}
+
+/// Measures the named rows, or all. A full run of all rows rewrites its part of the manual.
+pub(crate) fn run(words: &[&str]) -> Result<(), Failure> {
+    let (effort, names) = match words {
+        ["--quick", names @ ..] => (QUICK, names),
+        names => (FULL, names),
+    };
+    let known = ROWS.map(|row| row.name);
+    if let Some(name) = names.iter().find(|name| !known.contains(name)) {
+        return Err(format!("{name} is none of the rows: {}", known.join(" ")));
+    }
+    let rows = ROWS
+        .into_iter()
+        .filter(|row| names.is_empty() || names.contains(&row.name));
+    let all = compare(rows, effort)?;
+    let text = page::tables(&all, &floor_costs(effort.pairs_with_goal)?);
+    println!("{text}");
+    page::goals(&all).iter().for_each(|goal| println!("{goal}"));
+    if effort == FULL && names.is_empty() {
+        page::write(&text)?;
+    }
+    write_report("kafka.md", &text)
+}
+
+fn compare(rows: impl Iterator<Item = Row>, effort: Effort) -> Result<Vec<Measured>, Failure> {
+    let java = tools::java().map_err(|missing| missing.to_string())?;
+    let python = tools::python().map_err(|missing| missing.to_string())?;
+    let mut ours = Side::start(&highwater(), &java, &python)?;
+    let mut theirs = Side::start(&kafka()?, &java, &python)?;
+    let mut measure = |row: Row, pairs: usize, pace: u32| {
+        let mut measured = Measured {
+            row,
+            highwater: Vec::new(),
+            kafka: Vec::new(),
+        };
+        for _ in 0..pairs {
+            let pair = (ours.measure(&row, pace)?, theirs.measure(&row, pace)?);
+            eprintln!("{}: {pair:.2?}", row.name);
+            measured.highwater.push(pair.0);
+            measured.kafka.push(pair.1);
+        }
+        Ok::<_, Failure>(measured)
+    };
+    let mut pace = half_rate(&measure(BASE, effort.warm_ups, 0)?.kafka);
+    let mut all = Vec::new();
+    for row in rows {
+        // The base load has not run this code of Kafka.
+        if row.is_encrypted || matches!(row.load, Load::Consume | Load::Paced | Load::Transact(_)) {
+            measure(row, effort.warm_ups / 6, pace)?;
+        }
+        let pairs = if row.goals.is_empty() {
+            effort.pairs
+        } else {
+            effort.pairs_with_goal
+        };
+        let measured = measure(row, pairs, pace)?;
+        if row.name == BASE.name {
+            pace = half_rate(&measured.kafka);
+        }
+        all.push(measured);
+    }
+    Ok(all)
+}
+
+/// Half of the records per second in samples of the base row.
+fn half_rate(samples: &[Sample]) -> u32 {
+    let rates: Vec<f64> = samples
+        .iter()
+        .map(|it| f64::from(BASE.records) / it.seconds)
+        .collect();
+    (median(&rates).unwrap_or(0.0) / 2.0) as u32
+}

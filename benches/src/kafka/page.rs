@@ -1,0 +1,192 @@
+//! The tables of the comparison, and their place in the manual.
+
+use std::fmt::Write as _;
+
+use conformance::goal::{Goal, Verdict};
+use conformance::tools::KAFKA_VERSION;
+use conformance::{Failure, root};
+
+use super::Measured;
+use super::rows::{Figure, Load};
+use super::side::Sample;
+use crate::figures::{median, ratios, spread};
+use crate::measure::machine;
+
+const PAGE: &str = "docs/performance.md";
+const BEGIN: &str = "### Figures\n";
+const END: &str = "### Where the time goes\n";
+
+impl Measured {
+    /// Highwater's figure over Kafka's, for each pair.
+    fn ratios(&self, figure: Figure) -> Vec<f64> {
+        let of = |samples: &[Sample]| samples.iter().map(|it| it.of(figure)).collect::<Vec<_>>();
+        ratios(&of(&self.highwater), &of(&self.kafka))
+    }
+
+    /// The medians of Highwater and of Kafka.
+    fn both(&self, digits: usize, value: impl Fn(&Sample) -> f64) -> String {
+        let medians = [&self.highwater, &self.kafka].map(|samples| {
+            let values: Vec<f64> = samples.iter().map(&value).collect();
+            format!("{:.digits$}", median(&values).unwrap_or(0.0))
+        });
+        medians.join(" / ")
+    }
+
+    fn cost(&self) -> [String; 4] {
+        let records = f64::from(self.row.records);
+        let gigabytes = records * f64::from(self.row.record_bytes) / 1e9;
+        let (per_record, per_gigabyte) = match self.row.load {
+            Load::Idle(_) => (
+                self.both(1, |it| 100.0 * it.processor_seconds / it.seconds) + " % of a core",
+                "–".to_owned(),
+            ),
+            _ => (
+                self.both(2, |it| it.processor_seconds * 1e6 / records),
+                self.both(2, |it| it.processor_seconds / gigabytes),
+            ),
+        };
+        [
+            per_record,
+            per_gigabyte,
+            spread(&self.ratios(Figure::Processor), 2),
+            self.both(0, |it| it.megabytes),
+        ]
+    }
+
+    fn speed(&self) -> [String; 5] {
+        let [p50, p99, p999] = [0, 1, 2].map(|place| match self.row.load {
+            Load::Consume => "–".to_owned(),
+            _ => self.both(0, |it| it.latencies_ms[place]),
+        });
+        let rate = self.both(0, |it| f64::from(self.row.records) / it.seconds / 1000.0);
+        [
+            rate,
+            spread(&self.ratios(Figure::Throughput), 1),
+            p50,
+            p99,
+            p999,
+        ]
+    }
+
+    fn goal(&self, figure: Figure, limit: f64) -> Goal {
+        let ratios = self.ratios(figure);
+        let (name, is_least) = match figure {
+            Figure::Processor => ("processor time", false),
+            Figure::Throughput => ("throughput", true),
+            Figure::P99 => ("p99", false),
+            Figure::Memory => ("memory", false),
+        };
+        let is_met = |ratio| {
+            if is_least {
+                ratio >= limit
+            } else {
+                ratio <= limit
+            }
+        };
+        Goal::new(
+            format!("{}: {name}", self.row.title),
+            format!("at {} {limit}", if is_least { "least" } else { "most" }),
+            spread(&ratios, 2),
+            median(&ratios).map_or(Verdict::Missing, |ratio| Verdict::of(is_met(ratio))),
+        )
+    }
+}
+
+pub(super) fn goals(all: &[Measured]) -> Vec<Goal> {
+    let of_rows = all.iter().flat_map(|it| {
+        it.row
+            .goals
+            .iter()
+            .map(|(figure, limit)| it.goal(*figure, *limit))
+    });
+    of_rows.collect()
+}
+
+/// All figures. `floor` has processor seconds per GB.
+pub(super) fn tables(all: &[Measured], floor: &[f64]) -> String {
+    let mut text = format!(
+        "Measured beside Kafka {KAFKA_VERSION} on {}. In the same run three floors took {} processor seconds per GB.\n\n\
+         | goal | ratio | limit | |\n|---|---|---|---|\n",
+        machine(),
+        spread(floor, 2)
+    );
+    for goal in goals(all) {
+        let verdict = match goal.verdict {
+            Verdict::Met => "met".to_owned(),
+            other => format!("**{other}**"),
+        };
+        let _ = writeln!(
+            text,
+            "| {} | {} | {} | {verdict} |",
+            goal.figure, goal.measured, goal.goal
+        );
+    }
+    text += "\n| cost of all brokers | pairs | processor µs per record | processor s per GB | ratio | memory in MB |\n|---|---|---|---|---|---|\n";
+    for it in all {
+        let _ = writeln!(
+            text,
+            "| {} | {} | {} |",
+            it.row.title,
+            it.kafka.len(),
+            it.cost().join(" | ")
+        );
+    }
+    text += "\n| speed | 1,000 records per s | ratio | p50 in ms | p99 | p99.9 |\n|---|---|---|---|---|---|\n";
+    for it in all.iter().filter(|it| it.row.records > 0) {
+        let _ = writeln!(text, "| {} | {} |", it.row.title, it.speed().join(" | "));
+    }
+    text
+}
+
+/// Replaces the tables in the manual.
+pub(super) fn write(tables: &str) -> Result<(), Failure> {
+    let (path, failed) = (root().join(PAGE), |error| format!("{PAGE}: {error}"));
+    let page = std::fs::read_to_string(&path).map_err(failed)?;
+    let page =
+        replaced(&page, tables).ok_or_else(|| format!("{PAGE} lacks the lines\n{BEGIN}{END}"))?;
+    std::fs::write(&path, page).map_err(failed)
+}
+
+fn replaced(page: &str, tables: &str) -> Option<String> {
+    let (before, rest) = page.split_once(BEGIN)?;
+    let (_, after) = rest.split_once(END)?;
+    Some(format!("{before}{BEGIN}\n{tables}\n{END}{after}"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::rows::BASE;
+    use super::*;
+
+    #[test]
+    fn the_manual_has_a_place_for_the_tables() {
+        let page = std::fs::read_to_string(root().join(PAGE)).expect("the page");
+        let once = replaced(&page, "first tables\n").expect("a place");
+        assert!(once.contains("first tables") && once.contains("## Failover"));
+        assert_eq!(replaced(&once, "second\n"), replaced(&page, "second\n"));
+    }
+
+    #[test]
+    fn the_median_of_the_pairs_meets_a_goal_or_misses_it() {
+        let sample = |seconds| Sample {
+            seconds,
+            processor_seconds: seconds,
+            ..Sample::default()
+        };
+        let measured = Measured {
+            row: BASE,
+            highwater: [1.0, 2.0, 9.0].map(sample).to_vec(),
+            kafka: vec![sample(10.0); 3],
+        };
+        let verdicts =
+            |figure, limits: [f64; 2]| limits.map(|limit| measured.goal(figure, limit).verdict);
+        assert_eq!(
+            verdicts(Figure::Processor, [0.21, 0.19]),
+            [Verdict::Met, Verdict::Missed]
+        );
+        assert_eq!(
+            verdicts(Figure::Throughput, [4.9, 5.1]),
+            [Verdict::Met, Verdict::Missed]
+        );
+    }
+}

@@ -1,0 +1,272 @@
+//! Three brokers of one kind with their clients. They are stopped between their measurements.
+
+use std::time::Duration;
+
+use conformance::Failure;
+use conformance::brokers::Kind;
+use conformance::cluster::{Cluster, Controllers, Layout, NewTopic, Node, Security, until};
+use conformance::process::Dialogue;
+use conformance::tools::{Java, Python};
+
+use super::rows::{BASE, Figure, Load, Row};
+use crate::measure::{processor_seconds, resident_megabytes};
+use crate::pairs::warm_memory;
+use crate::requests::connections;
+
+/// A stopped cluster loses no session and no replica, and deleted topics leave the disk soon.
+const SETTINGS: [&str; 8] = [
+    "broker.session.timeout.ms=3600000",
+    "controller.quorum.fetch.timeout.ms=3600000",
+    "replica.lag.time.max.ms=3600000",
+    "replica.socket.timeout.ms=3600000",
+    "request.timeout.ms=3600000",
+    "log.segment.delete.delay.ms=200",
+    "log.initial.task.delay.ms=200",
+    "min.insync.replicas=2",
+];
+/// The heap and the collector of `kafka-server-start.sh`.
+const JAVA_OPTIONS: &str = "-Xms1g -Xmx1g -XX:-UseSerialGC -XX:+UseG1GC -XX:MaxGCPauseMillis=20 -XX:InitiatingHeapOccupancyPercent=35";
+/// How long idle connections are watched.
+const IDLE: Duration = Duration::from_secs(5);
+const LIMIT: Duration = Duration::from_secs(120);
+/// More than a measurement writes.
+const WARM_BYTES: usize = 800 << 20;
+
+/// One measurement.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct Sample {
+    pub(super) seconds: f64,
+    /// Of all brokers.
+    pub(super) processor_seconds: f64,
+    /// Resident memory of all brokers.
+    pub(super) megabytes: f64,
+    /// p50, p99 and p99.9.
+    pub(super) latencies_ms: [f64; 3],
+}
+
+impl Sample {
+    /// A number that is in proportion to the figure, among the samples of a row.
+    pub(super) fn of(&self, figure: Figure) -> f64 {
+        match figure {
+            Figure::Processor => self.processor_seconds,
+            Figure::Throughput => 1.0 / self.seconds,
+            Figure::P99 => self.latencies_ms[1],
+            Figure::Memory => self.megabytes,
+        }
+    }
+
+    fn timed(numbers: impl Iterator<Item = f64>) -> Option<Self> {
+        let [seconds, latencies_ms @ ..]: [f64; 4] = numbers.collect::<Vec<_>>().try_into().ok()?;
+        Some(Self {
+            seconds,
+            latencies_ms,
+            ..Self::default()
+        })
+    }
+
+    /// Reads the line that ends a load.
+    fn of_load(line: &str) -> Option<Self> {
+        Self::timed(line.strip_prefix("done ")?.split(' ').flat_map(str::parse))
+    }
+
+    /// Reads the last line of Kafka's tool.
+    fn of_perf_test(line: &str) -> Option<Self> {
+        let before = |unit: &str| {
+            line.split_once(unit)?
+                .0
+                .rsplit(' ')
+                .next()?
+                .parse::<f64>()
+                .ok()
+        };
+        let seconds = before(" records sent")? / before(" records/sec")?;
+        let latencies = [" ms 50th", " ms 99th", " ms 99.9th"]
+            .into_iter()
+            .filter_map(before);
+        Self::timed([seconds].into_iter().chain(latencies))
+    }
+}
+
+pub(super) struct Side {
+    java_client: Dialogue,
+    tls_client: Dialogue,
+    librdkafka: Dialogue,
+    cluster: Cluster,
+    java: Java,
+    topics: usize,
+}
+
+impl Side {
+    pub(super) fn start(kind: &Kind, java: &Java, python: &Python) -> Result<Self, Failure> {
+        let mut layout = SETTINGS
+            .into_iter()
+            .fold(Layout::combined(3).secured(Security::Ssl), Layout::with);
+        // Several controllers would hold an election after each stop.
+        layout.controllers = Controllers::First(1);
+        let mut cluster = Cluster::prepare(kind, &layout)?;
+        for id in cluster.brokers() {
+            cluster
+                .node(id)?
+                .set_variable("_JAVA_OPTIONS", JAVA_OPTIONS);
+        }
+        cluster.launch()?;
+        let log = cluster.folder().join("clients.log");
+        let load = || java.sized_broker("1g", "Load");
+        let mut side = Self {
+            java_client: load().args([cluster.bootstrap()]).start_dialogue(&log)?,
+            tls_client: cluster.client(load()).start_dialogue(&log)?,
+            librdkafka: python
+                .run("load.py")
+                .args([cluster.bootstrap()])
+                .start_dialogue(&log)?,
+            cluster,
+            java: java.clone(),
+            topics: 0,
+        };
+        side.each_node(Node::pause)?;
+        Ok(side)
+    }
+
+    fn each_node(&mut self, act: impl Fn(&mut Node) -> Result<(), Failure>) -> Result<(), Failure> {
+        let mut ids = self.cluster.brokers().into_iter();
+        ids.try_for_each(|id| act(self.cluster.node(id)?))
+    }
+
+    /// Measures a row once, on a new topic. `pace` is in records per second.
+    pub(super) fn measure(&mut self, row: &Row, pace: u32) -> Result<Sample, Failure> {
+        self.each_node(Node::resume)?;
+        self.topics += 1;
+        let name = format!("load-{}", self.topics);
+        let mut topic = NewTopic::spread(&name, row.partitions, row.replicas);
+        if row.is_flushed {
+            topic = topic.with("flush.messages", "1");
+        }
+        self.cluster.admin().create(&topic)?;
+        warm_memory(WARM_BYTES)?;
+        let sample = self.run(row, &name, pace)?;
+        self.cluster.admin().delete(&name)?;
+        self.each_node(|node| until_deleted(node))?;
+        self.each_node(Node::pause)?;
+        Ok(sample)
+    }
+
+    fn run(&mut self, row: &Row, topic: &str, pace: u32) -> Result<Sample, Failure> {
+        let line = |load: &str, last: u32| {
+            format!("{load} {topic} {} {} {last}", row.records, row.record_bytes)
+        };
+        let line = match row.load {
+            Load::Produce(producers) => line("produce", producers),
+            Load::Librdkafka => {
+                return converse(&self.cluster, &mut self.librdkafka, &line("produce", 1));
+            }
+            Load::PerfTest => return watch(&self.cluster, || self.perf_test(row, topic)),
+            Load::Consume => {
+                self.run(&BASE, topic, pace)?;
+                format!("consume {topic} {}", row.records)
+            }
+            Load::Paced => line("paced", pace),
+            Load::Transact(each) => line("transact", each),
+            Load::Idle(count) => {
+                let _open = connections(&self.cluster.bootstrap(), count)?;
+                // The brokers finish what the new connections began.
+                std::thread::sleep(IDLE / 5);
+                return watch(&self.cluster, || {
+                    std::thread::sleep(IDLE);
+                    Ok(Sample {
+                        seconds: IDLE.as_secs_f64(),
+                        ..Sample::default()
+                    })
+                });
+            }
+        };
+        let client = match row.is_encrypted {
+            true => &mut self.tls_client,
+            false => &mut self.java_client,
+        };
+        converse(&self.cluster, client, &line)
+    }
+
+    fn perf_test(&self, row: &Row, topic: &str) -> Result<Sample, Failure> {
+        let tool = self
+            .java
+            .sized_broker("512m", "org.apache.kafka.tools.ProducerPerformance");
+        let run = tool
+            .args(["--bootstrap-server", &self.cluster.bootstrap()])
+            .args(["--topic", topic, "--throughput", "-1"])
+            .args(["--num-records", &row.records.to_string()])
+            .args(["--record-size", &row.record_bytes.to_string()]);
+        let printed = run
+            .limit_seconds(LIMIT.as_secs())
+            .output()?
+            .success()?
+            .text();
+        printed
+            .lines()
+            .find_map(Sample::of_perf_test)
+            .ok_or(printed)
+    }
+}
+
+/// Has a client connect, run a load and disconnect. Only the load counts.
+fn converse(cluster: &Cluster, client: &mut Dialogue, load: &str) -> Result<Sample, Failure> {
+    client.ask(load)?;
+    let sample = watch(cluster, || {
+        let line = client.ask("run")?;
+        Sample::of_load(&line).ok_or(line)
+    })?;
+    client.ask("close")?;
+    Ok(sample)
+}
+
+/// Adds what the brokers use during `run`.
+fn watch(
+    cluster: &Cluster,
+    run: impl FnOnce() -> Result<Sample, Failure>,
+) -> Result<Sample, Failure> {
+    let sum = |of: fn(u32) -> Result<f64, Failure>| {
+        cluster
+            .process_ids()
+            .into_iter()
+            .map(of)
+            .sum::<Result<f64, _>>()
+    };
+    let before = sum(processor_seconds)?;
+    let sample = run()?;
+    Ok(Sample {
+        processor_seconds: sum(processor_seconds)? - before,
+        megabytes: sum(resident_megabytes)?,
+        ..sample
+    })
+}
+
+/// The next measurement must not pay for removing the files of this one.
+fn until_deleted(node: &Node) -> Result<(), Failure> {
+    until(LIMIT, "a deleted topic leaves the disk", || {
+        let listed = std::fs::read_dir(node.data()).map_err(|error| error.to_string())?;
+        let mut names = listed.flatten().map(|entry| entry.file_name());
+        Ok((!names.any(|name| name.to_string_lossy().starts_with("load-"))).then_some(()))
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_the_last_line_of_a_client_is_a_sample() {
+        let progress = "500 records sent, 250.0 records/sec (0.24 MB/sec), 3.1 ms avg latency, 9.0 ms max latency";
+        assert!(Sample::of_perf_test(progress).is_none());
+        assert!(Sample::of_load("ready").is_none());
+        let last = format!("{progress}, 3 ms 50th, 5 ms 95th, 7 ms 99th, 9 ms 99.9th.");
+        for sample in [
+            Sample::of_perf_test(&last),
+            Sample::of_load("done 2 3.0 7 9"),
+        ] {
+            let sample = sample.expect("a sample");
+            assert_eq!(
+                (sample.seconds, sample.latencies_ms),
+                (2.0, [3.0, 7.0, 9.0])
+            );
+        }
+    }
+}

@@ -1,0 +1,91 @@
+//! Many connections, each the member of a group of its own.
+
+use bytes::Bytes;
+use codec::Text;
+use conformance::Failure;
+use conformance::cluster::{Cluster, Layout, NewTopic, until};
+use conformance::wire::Connection;
+use protocol::messages::heartbeat::HeartbeatRequest;
+use protocol::messages::join_group::{JoinGroupRequest, JoinGroupRequestProtocol};
+use protocol::messages::sync_group::SyncGroupRequest;
+
+use super::{LIMIT, print_memory, restart, step};
+use crate::brokers::highwater;
+use crate::requests::{connections, single_record, until_acknowledged};
+
+const CLIENTS: usize = 10_000;
+const TOPIC: &str = "clients";
+/// The last version of these requests in which a member joins at the first attempt.
+const VERSION: i16 = 3;
+
+pub(super) fn run() -> Result<(), Failure> {
+    println!(
+        "one broker, {CLIENTS} connections and groups; a start ends when all members were found"
+    );
+    let layout = Layout::combined(1).with("group.initial.rebalance.delay.ms=0");
+    let mut cluster = Cluster::start(&highwater(), &layout)?;
+    cluster.admin().create(&NewTopic::spread(TOPIC, 1, 1))?;
+    until(LIMIT, "groups have a coordinator", || {
+        cluster.admin().coordinator("any").map(Some)
+    })?;
+    let mut open = step("connect", || connections(&cluster.bootstrap(), CLIENTS))?;
+    let batch = single_record(b"a record");
+    step("a record from each", || {
+        open.iter_mut()
+            .try_for_each(|it| until_acknowledged(it, TOPIC, 0, &batch))
+    })?;
+    let heartbeats: Vec<_> = step("join", || {
+        open.iter_mut()
+            .enumerate()
+            .map(|(number, it)| join(it, number))
+            .collect()
+    })?;
+    print_memory(&cluster)?;
+    restart(&mut cluster, |cluster| {
+        let mut connection = Connection::open(&cluster.bootstrap())?;
+        heartbeats.iter().try_for_each(|heartbeat| {
+            until(LIMIT, "a member is in its group", || {
+                succeeded(connection.call(VERSION, heartbeat)?.error_code).map(Some)
+            })
+        })
+    })
+}
+
+/// Joins a new group, and returns the heartbeat of the member.
+fn join(connection: &mut Connection, number: usize) -> Result<HeartbeatRequest, Failure> {
+    let group_id = Text::from(format!("group-{number}"));
+    let join = JoinGroupRequest {
+        group_id: group_id.clone(),
+        session_timeout_ms: 600_000,
+        rebalance_timeout_ms: 600_000,
+        protocol_type: Text::from("scale"),
+        protocols: vec![JoinGroupRequestProtocol {
+            name: Text::from("alone"),
+            metadata: Bytes::new(),
+        }],
+        ..JoinGroupRequest::default()
+    };
+    let joined = connection.call(VERSION, &join)?;
+    succeeded(joined.error_code)?;
+    let (generation_id, member_id) = (joined.generation_id, joined.member_id);
+    let sync = SyncGroupRequest {
+        group_id: group_id.clone(),
+        generation_id,
+        member_id: member_id.clone(),
+        ..SyncGroupRequest::default()
+    };
+    succeeded(connection.call(VERSION, &sync)?.error_code)?;
+    Ok(HeartbeatRequest {
+        group_id,
+        generation_id,
+        member_id,
+        ..HeartbeatRequest::default()
+    })
+}
+
+fn succeeded(error_code: i16) -> Result<(), Failure> {
+    match error_code {
+        0 => Ok(()),
+        code => Err(format!("error {code}")),
+    }
+}

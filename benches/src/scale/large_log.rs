@@ -1,0 +1,97 @@
+//! A log of a terabyte. Its values are zeroes, so its segments are sparse files.
+
+use std::fs::{self, File};
+use std::os::unix::fs::FileExt as _;
+use std::path::Path;
+
+use conformance::Failure;
+use conformance::cluster::{Cluster, Layout, NewTopic, until};
+use conformance::wire::Connection;
+use records::Batch;
+
+use super::{LIMIT, print_memory, restart, step};
+use crate::brokers::highwater;
+use crate::requests::{FETCH_VERSION, fetch, single_record, until_acknowledged};
+
+const TOPIC: &str = "large";
+const SEGMENTS: u32 = 1000;
+/// Batches of a segment, each with one value of so many bytes.
+const BATCHES: u32 = 80;
+const VALUE_BYTES: usize = 12_500_000;
+const END: u32 = SEGMENTS * BATCHES;
+/// All bytes of a batch behind these are zero.
+const HEAD_BYTES: usize = 128;
+
+pub(super) fn run() -> Result<(), Failure> {
+    println!(
+        "one broker, a log of 1 TB without indexes; a start ends when its beginning, middle and end were read"
+    );
+    let mut cluster = Cluster::start(&highwater(), &Layout::combined(1))?;
+    cluster.admin().create(&NewTopic::spread(TOPIC, 1, 1))?;
+    let bootstrap = cluster.bootstrap();
+    let append = || {
+        until_acknowledged(
+            &mut Connection::open(&bootstrap)?,
+            TOPIC,
+            0,
+            &single_record(b"small"),
+        )
+    };
+    append()?;
+    let node = cluster.node(0)?;
+    node.stop()?;
+    fill(&node.partition(TOPIC, 0)).map_err(|error| error.to_string())?;
+    step("first start, until a record is appended", || {
+        node.up().and_then(|()| append())
+    })?;
+    restart(&mut cluster, |_| {
+        [0, END / 2 + 7, END - 1, END]
+            .into_iter()
+            .try_for_each(|offset| read(&bootstrap, offset.into()))
+    })?;
+    print_memory(&cluster)
+}
+
+/// Replaces the segments of a closed log, and declares the new ones flushed.
+fn fill(log: &Path) -> std::io::Result<()> {
+    for entry in fs::read_dir(log)?.flatten() {
+        if entry.file_name().to_string_lossy().starts_with('0') {
+            fs::remove_file(entry.path())?;
+        }
+    }
+    let batch = single_record(&vec![0; VALUE_BYTES]);
+    let mut head = batch[..HEAD_BYTES].to_vec();
+    // No checksum covers the leader epoch and the base offset.
+    head[12..16].fill(0);
+    for base in (0..SEGMENTS).map(|segment| segment * BATCHES) {
+        let file = File::create(log.join(format!("{base:020}.log")))?;
+        file.set_len(u64::from(BATCHES) * batch.len() as u64)?;
+        for place in 0..BATCHES {
+            head[..8].copy_from_slice(&u64::from(base + place).to_be_bytes());
+            file.write_all_at(&head, u64::from(place) * batch.len() as u64)?;
+        }
+    }
+    // As after every clean stop, there is a snapshot of the producers at the end: its version, checksum and count.
+    let snapshot = [&[0, 1][..], &crc32c::crc32c(&[0; 4]).to_be_bytes(), &[0; 4]].concat();
+    fs::write(log.join(format!("{END:020}.snapshot")), snapshot)?;
+    let points = log.with_file_name("recovery-point-offset-checkpoint");
+    let text = fs::read_to_string(&points)?;
+    fs::write(
+        points,
+        text.replace(&format!("{TOPIC} 0 1\n"), &format!("{TOPIC} 0 {END}\n")),
+    )?;
+    Ok(rustix::fs::syncfs(File::open(log)?)?)
+}
+
+fn read(bootstrap: &str, offset: i64) -> Result<(), Failure> {
+    until(LIMIT, &format!("the batch at {offset} is read"), || {
+        let topics = Connection::open(bootstrap)?
+            .call(FETCH_VERSION, &fetch(TOPIC, offset))?
+            .responses;
+        let mut partitions = topics.into_iter().flat_map(|topic| topic.partitions);
+        let batch = partitions.find_map(|it| Batch::first(&it.records?.into_bytes().ok()?).ok());
+        Ok(batch
+            .filter(|it| it.header().base_offset.0 == offset && it.verify_crc().is_ok())
+            .map(drop))
+    })
+}

@@ -1,0 +1,192 @@
+//! Many partitions, each with a record.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use bytes::Bytes;
+use codec::Records;
+use conformance::Failure;
+use conformance::cluster::{Cluster, Layout, NewTopic, until};
+use conformance::wire::Connection;
+use protocol::messages::fetch::FetchPartition;
+use protocol::messages::produce::PartitionProduceData;
+use records::HEADER_LEN;
+
+use super::{LIMIT, print_memory, restart, step};
+use crate::brokers::highwater;
+use crate::requests::{FETCH_VERSION, PRODUCE_VERSION, fetch, produce, single_record};
+
+/// Partitions of each topic.
+const EACH: i32 = 1000;
+
+/// The topics of a cluster, and the batch that each partition gets.
+struct Topics {
+    names: Vec<String>,
+    batch: Bytes,
+}
+
+impl Topics {
+    fn create_and_write(
+        cluster: &Cluster,
+        partitions: i32,
+        replicas: i16,
+    ) -> Result<Self, Failure> {
+        let topics = Self {
+            names: (0..partitions / EACH)
+                .map(|number| format!("many-{number}"))
+                .collect(),
+            batch: single_record(b"the first record"),
+        };
+        let create = |name: &String| {
+            cluster
+                .admin()
+                .create(&NewTopic::spread(name, EACH, replicas))
+        };
+        step("create", || topics.names.iter().try_for_each(create))?;
+        step("first record into each", || {
+            topics.at_leaders(cluster, Self::write)
+        })?;
+        step("consume", || topics.at_leaders(cluster, Self::read))?;
+        print_memory(cluster)?;
+        Ok(topics)
+    }
+
+    /// Asks the leaders until `ask` has returned every partition.
+    fn at_leaders(
+        &self,
+        cluster: &Cluster,
+        ask: impl Fn(&Self, &mut Connection, &str, &[i32]) -> Result<Vec<i32>, Failure>,
+    ) -> Result<(), Failure> {
+        let bootstrap = cluster.bootstrap();
+        let addresses: BTreeMap<i32, &str> = cluster
+            .brokers()
+            .into_iter()
+            .zip(bootstrap.split(','))
+            .collect();
+        for name in &self.names {
+            let mut left: BTreeSet<i32> = (0..EACH).collect();
+            until(LIMIT, &format!("all partitions of {name} answer"), || {
+                let view = cluster.admin().topic(name)?;
+                for (id, address) in &addresses {
+                    let led = view
+                        .partitions
+                        .iter()
+                        .filter(|it| it.leader == *id && left.contains(&it.partition));
+                    let led: Vec<i32> = led.map(|it| it.partition).collect();
+                    if led.is_empty() {
+                        continue;
+                    }
+                    for done in ask(self, &mut Connection::open(address)?, name, &led)? {
+                        left.remove(&done);
+                    }
+                }
+                Ok(left.is_empty().then_some(()))
+            })?;
+        }
+        Ok(())
+    }
+
+    /// Returns the partitions that acknowledged the batch.
+    fn write(
+        &self,
+        leader: &mut Connection,
+        topic: &str,
+        partitions: &[i32],
+    ) -> Result<Vec<i32>, Failure> {
+        let mut request = produce(topic, 0, -1, &self.batch);
+        let data = |index: &i32| PartitionProduceData {
+            index: *index,
+            records: Some(Records::from(self.batch.clone())),
+        };
+        request.topic_data[0].partition_data = partitions.iter().map(data).collect();
+        let topics = leader.call(PRODUCE_VERSION, &request)?.responses;
+        let answers = topics.iter().flat_map(|topic| &topic.partition_responses);
+        Ok(answers
+            .filter(|it| it.error_code == 0)
+            .map(|it| it.index)
+            .collect())
+    }
+
+    /// Returns the partitions that have the record.
+    fn read(
+        &self,
+        leader: &mut Connection,
+        topic: &str,
+        partitions: &[i32],
+    ) -> Result<Vec<i32>, Failure> {
+        let mut request = fetch(topic, 0);
+        let first = request.topics[0].partitions[0].clone();
+        let from_start = |partition: &i32| FetchPartition {
+            partition: *partition,
+            ..first.clone()
+        };
+        request.topics[0].partitions = partitions.iter().map(from_start).collect();
+        let topics = leader.call(FETCH_VERSION, &request)?.responses;
+        let answers = topics.into_iter().flat_map(|topic| topic.partitions);
+        let whole = answers.filter_map(|it| {
+            let bytes = it.records?.into_bytes().ok()?;
+            bytes
+                .ends_with(&self.batch[HEADER_LEN..])
+                .then_some(it.partition_index)
+        });
+        Ok(whole.collect())
+    }
+
+    fn until_in_sync(&self, cluster: &Cluster) -> Result<(), Failure> {
+        self.names.iter().try_for_each(|name| {
+            until(LIMIT, "all replicas are in sync", || {
+                let partitions = cluster.admin().topic(name)?.partitions;
+                Ok(partitions
+                    .iter()
+                    .all(|it| it.isr.len() == it.replicas.len())
+                    .then_some(()))
+            })
+        })
+    }
+}
+
+pub(super) fn on_one_broker(partitions: i32) -> Result<(), Failure> {
+    println!("one broker, {partitions} partitions; a start ends when all of them were read");
+    let mut cluster = Cluster::start(&highwater(), &Layout::combined(1))?;
+    let topics = Topics::create_and_write(&cluster, partitions, 1)?;
+    restart(&mut cluster, |cluster| {
+        topics.at_leaders(cluster, Topics::read)
+    })?;
+    step("second record into each", || {
+        topics.at_leaders(&cluster, Topics::write)
+    })?;
+    step("clean stop after writing", || cluster.node(0)?.stop())
+}
+
+pub(super) fn on_three_brokers(partitions: i32) -> Result<(), Failure> {
+    println!("three brokers, {partitions} partitions of three replicas");
+    let mut cluster = Cluster::start(&highwater(), &Layout::combined(3))?;
+    let topics = Topics::create_and_write(&cluster, partitions, 3)?;
+    topics.until_in_sync(&cluster)?;
+    let victim = (cluster.active_controller()? + 1) % 3;
+    let led = cluster
+        .admin()
+        .leaders()?
+        .into_iter()
+        .filter(|leader| *leader == victim)
+        .count();
+    step(
+        &format!("kill -9, until its {led} partitions have other leaders"),
+        || {
+            cluster.node(victim)?.kill();
+            until(LIMIT, "every partition has a live leader", || {
+                let leaders = cluster.admin().leaders()?;
+                Ok((!leaders.contains(&victim) && !leaders.contains(&-1)).then_some(()))
+            })
+        },
+    )?;
+    step("consume without it", || {
+        topics.at_leaders(&cluster, Topics::read)
+    })?;
+    step("second record into each", || {
+        topics.at_leaders(&cluster, Topics::write)
+    })?;
+    step("start, until all replicas are in sync", || {
+        cluster.node(victim)?.up()?;
+        topics.until_in_sync(&cluster)
+    })
+}

@@ -1,0 +1,50 @@
+// An authorization server (oidc-provider) on a free port of this machine. It prints one line of JSON: where it is, and a signed token
+// for the client `alice`. Then it serves until it is ended.
+//
+//   authorization.js
+'use strict'
+
+const http = require('node:http')
+const { Provider } = require('oidc-provider')
+
+// What tokens are for, as brokers expect it.
+const AUDIENCE = 'kafka'
+const SECRET = 'alice-secret'
+
+const server = http.createServer()
+server.listen(0, '127.0.0.1', async () => {
+  const issuer = `http://127.0.0.1:${server.address().port}`
+  const provider = new Provider(issuer, {
+    clients: [
+      {
+        client_id: 'alice',
+        client_secret: SECRET,
+        grant_types: ['client_credentials'],
+        redirect_uris: [],
+        response_types: [],
+      },
+    ],
+    features: {
+      clientCredentials: { enabled: true },
+      devInteractions: { enabled: false },
+      resourceIndicators: {
+        enabled: true,
+        defaultResource: () => `urn:${AUDIENCE}`,
+        getResourceServerInfo: () => ({
+          scope: '',
+          audience: AUDIENCE,
+          accessTokenFormat: 'jwt',
+          accessTokenTTL: 3600,
+        }),
+      },
+    },
+  })
+  server.on('request', provider.callback())
+  const answer = await fetch(`${issuer}/token`, {
+    method: 'POST',
+    headers: { Authorization: `Basic ${Buffer.from(`alice:${SECRET}`).toString('base64')}` },
+    body: new URLSearchParams({ grant_type: 'client_credentials' }),
+  })
+  const { access_token: token } = await answer.json()
+  console.log(JSON.stringify({ issuer, keys: `${issuer}/jwks`, tokens: `${issuer}/token`, token }))
+})

@@ -1,0 +1,69 @@
+//! Ports for brokers and what runs beside them.
+//!
+//! They are below those that systems give to outgoing connections: one of these could take the port of a broker that is down.
+
+use std::net::{Ipv4Addr, SocketAddr, TcpListener};
+use std::ops::Range;
+use std::sync::atomic::{AtomicU32, Ordering};
+
+use crate::Failure;
+
+/// The ports, unless the variable names others as `FIRST-LAST`.
+const PORTS: Range<u32> = 10_000..32_768;
+const VARIABLE: &str = "HIGHWATER_PORTS";
+/// So far apart begin two processes of which one was started after the other.
+const APART: u32 = 61;
+
+/// A port of this machine that nobody listens on now, and that this process was not given before.
+pub(crate) fn free_address() -> Result<SocketAddr, Failure> {
+    static GIVEN: AtomicU32 = AtomicU32::new(0);
+    let ports = match std::env::var(VARIABLE) {
+        Ok(text) => read(&text)?,
+        Err(_) => PORTS,
+    };
+    let count = ports.end - ports.start;
+    let first = std::process::id().wrapping_mul(APART);
+    for _ in 0..count {
+        let number = first.wrapping_add(GIVEN.fetch_add(1, Ordering::Relaxed));
+        let port =
+            u16::try_from(ports.start + number % count).map_err(|error| error.to_string())?;
+        let address = SocketAddr::from((Ipv4Addr::LOCALHOST, port));
+        if TcpListener::bind(address).is_ok() {
+            return Ok(address);
+        }
+    }
+    Err(format!(
+        "all ports of {ports:?} are in use: {VARIABLE}=FIRST-LAST names others"
+    ))
+}
+
+fn read(text: &str) -> Result<Range<u32>, Failure> {
+    let parse = |text: &str| text.trim().parse::<u16>().ok().map(u32::from);
+    let ends = text.split_once('-');
+    let ends = ends.and_then(|(first, last)| Some((parse(first)?, parse(last)?)));
+    match ends {
+        Some((first, last)) if first <= last => Ok(first..last + 1),
+        _ => Err(format!(
+            "{VARIABLE} is {text:?}: it has to be FIRST-LAST, such as 20000-20999"
+        )),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_port_is_given_once_and_is_none_of_outgoing_connections() {
+        let (one, other) = (free_address(), free_address());
+        let (one, other) = (one.expect("a port"), other.expect("a port"));
+        assert_ne!(one, other);
+        assert!(one.port() < 32_768);
+    }
+
+    #[test]
+    fn the_variable_names_the_first_and_the_last_port() {
+        assert_eq!(read("20000-20999"), Ok(20_000..21_000));
+        assert!(read("20000").is_err() && read("7-3").is_err() && read("1-70000").is_err());
+    }
+}

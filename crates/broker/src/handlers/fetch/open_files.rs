@@ -1,0 +1,53 @@
+//! An answer keeps the files of its records open until it is sent. With many partitions it could use up all file descriptors.
+
+use codec::{Piece, Records};
+
+use crate::broker::Broker;
+
+/// One answer keeps at most this part of `highwater.open.files.max` open, less the evicted files that other answers keep open.
+const SHARE: u32 = 8;
+/// Records of further partitions are copied into memory, up to this size. The rest comes with the next fetch.
+const COPIED_BYTES_MAX: u64 = 1 << 20;
+
+/// The files and the memory that one answer may still take.
+pub(super) struct FileBudget {
+    files: u32,
+    copied_bytes: u64,
+}
+
+impl FileBudget {
+    pub(super) fn new(broker: &Broker) -> Self {
+        let share = (broker.shared.config.log.open_files_max / SHARE).max(1);
+        let evicted = u32::try_from(broker.replicas.evicted_files_in_use()).unwrap_or(u32::MAX);
+        Self {
+            files: share.saturating_sub(evicted),
+            copied_bytes: COPIED_BYTES_MAX,
+        }
+    }
+
+    /// The most bytes of the next partition.
+    pub(super) fn bytes_max(&self) -> u64 {
+        match self.files {
+            0 => self.copied_bytes,
+            _ => u64::MAX,
+        }
+    }
+
+    /// Counts the files of one partition's records, or replaces them with copies.
+    pub(super) fn charge(&mut self, records: &mut Records) {
+        if self.files > 0 {
+            let files = u32::try_from(records.pieces.len()).unwrap_or(u32::MAX);
+            self.files = self.files.saturating_sub(files);
+            return;
+        }
+        self.copied_bytes = self.copied_bytes.saturating_sub(records.len());
+        for piece in &mut records.pieces {
+            let Piece::File(range) = piece else { continue };
+            match range.read() {
+                Ok(bytes) => *piece = Piece::Bytes(bytes),
+                // Sending the range reports the error.
+                Err(_) => self.copied_bytes = 0,
+            }
+        }
+    }
+}

@@ -1,0 +1,189 @@
+//! Quotas of clients on this broker: what requests use, and for how long their clients are throttled.
+//!
+//! A client that is above a quota gets its answer at once. The answer says for how long the client is throttled, and for so long
+//! nothing more is taken from its connection.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use codec::Text;
+use environment::Clock;
+use metadata::SecurityAndQuotas;
+use metrics::{Exposition, Metric, metric};
+use quota_core::{ClientLimits, ClientName, QuotaType, RateQuota, Windows};
+use replicas::locked;
+use replicas::sync::{AtomicBool, Mutex, Ordering};
+use settings::QuotaWindows;
+use types::{Instant, Principal};
+
+/// So many clients are reported by name.
+const REPORTED_MAX: usize = 1000;
+
+/// One type of quota. A leaf lock.
+#[derive(Debug)]
+struct Quota {
+    /// Without a quota, requests cost no lock.
+    is_set: AtomicBool,
+    used: Mutex<RateQuota>,
+}
+
+impl Quota {
+    fn new(windows: Windows) -> Self {
+        Self {
+            is_set: AtomicBool::new(false),
+            used: Mutex::new(RateQuota::new(windows)),
+        }
+    }
+
+    fn apply(&self, quotas: &SecurityAndQuotas, quota_type: QuotaType) {
+        let limits = ClientLimits::of(quotas, quota_type);
+        let is_set = !limits.is_empty();
+        locked(&self.used).set_limits(limits);
+        self.is_set.store(is_set, Ordering::Relaxed);
+    }
+
+    fn is_set(&self) -> bool {
+        self.is_set.load(Ordering::Relaxed)
+    }
+
+    /// Nothing where nobody has such a quota.
+    fn with<T: Default>(&self, act: impl FnOnce(&mut RateQuota) -> T) -> T {
+        match self.is_set() {
+            true => act(&mut locked(&self.used)),
+            false => T::default(),
+        }
+    }
+}
+
+/// A client as quotas distinguish it.
+pub(crate) fn name<'a>(principal: &'a Principal, client_id: Option<&'a Text>) -> ClientName<'a> {
+    ClientName {
+        user: &principal.name,
+        client_id: client_id.map_or("", Text::as_str),
+    }
+}
+
+/// The quotas of clients, and what they have used lately.
+pub(crate) struct ClientQuotas {
+    clock: Arc<dyn Clock>,
+    window: Duration,
+    produce: Quota,
+    fetch: Quota,
+    request_time: Quota,
+}
+
+impl ClientQuotas {
+    pub(crate) fn new(clock: Arc<dyn Clock>, windows: QuotaWindows) -> Self {
+        let QuotaWindows { count, span } = windows;
+        let quota = || Quota::new(Windows { count, span });
+        Self {
+            clock,
+            window: span,
+            produce: quota(),
+            fetch: quota(),
+            request_time: quota(),
+        }
+    }
+
+    /// Takes the quotas of new metadata.
+    pub(crate) fn apply(&self, quotas: &SecurityAndQuotas) {
+        self.produce.apply(quotas, QuotaType::Produce);
+        self.fetch.apply(quotas, QuotaType::Fetch);
+        self.request_time.apply(quotas, QuotaType::RequestTime);
+    }
+
+    /// For how long a client is throttled because of the time that its requests took: one window at most, as in Kafka.
+    pub(crate) fn throttle_by_time(&self, client: ClientName<'_>, now: Instant) -> Duration {
+        let time = self
+            .request_time
+            .with(|quota| quota.record(client, 0.0, now));
+        time.min(self.window)
+    }
+
+    /// Notes the time that a request took since it came.
+    pub(crate) fn note_time(&self, client: ClientName<'_>, came: Instant) {
+        self.request_time.with(|quota| {
+            let now = self.clock.now().instant;
+            let per_cent = now.since(came).as_secs_f64() * 100.0;
+            quota.record(client, per_cent, now);
+        });
+    }
+
+    /// Notes what a producer sends, and says for how long it is throttled.
+    pub(crate) fn produced(&self, client: ClientName<'_>, bytes: usize, now: Instant) -> Duration {
+        self.produce
+            .with(|quota| quota.record(client, amount(bytes as u64), now))
+    }
+
+    /// Whether fetches of consumers have to ask [`ClientQuotas::fetched`].
+    pub(crate) fn limits_fetches(&self) -> bool {
+        self.fetch.is_set() || self.request_time.is_set()
+    }
+
+    /// Notes what a consumer is to get. If it is throttled, it gets nothing, and that does not count.
+    pub(crate) fn fetched(&self, client: ClientName<'_>, bytes: u64) -> Duration {
+        let now = self.clock.now().instant;
+        let by_time = self.throttle_by_time(client, now);
+        let by_bytes = self.fetch.with(|quota| {
+            let time = quota.record(client, amount(bytes), now);
+            if !time.max(by_time).is_zero() {
+                quota.take_back(client, amount(bytes), now);
+            }
+            time
+        });
+        by_bytes.max(by_time)
+    }
+
+    /// The most that one fetch of a consumer can get without being throttled for it.
+    pub(crate) fn fetch_bytes_max(&self, client: ClientName<'_>) -> Option<u64> {
+        let most = self.fetch.with(|quota| quota.value_max(client))?;
+        #[allow(
+            clippy::cast_possible_truncation,
+            clippy::cast_sign_loss,
+            reason = "no quota is below zero, and one above all numbers limits nothing"
+        )]
+        Some(most as u64)
+    }
+
+    /// Reports what clients use that have a quota.
+    pub(crate) fn expose(&self, text: &mut Exposition) {
+        let now = self.clock.now().instant;
+        let types: [(&Quota, &'static Metric, &'static Metric); 3] = [
+            (
+                &self.produce,
+                &metric::PRODUCE_RATE,
+                &metric::PRODUCE_THROTTLE_TIME,
+            ),
+            (
+                &self.fetch,
+                &metric::FETCH_RATE,
+                &metric::FETCH_THROTTLE_TIME,
+            ),
+            (
+                &self.request_time,
+                &metric::REQUEST_TIME_RATE,
+                &metric::REQUEST_THROTTLE_TIME,
+            ),
+        ];
+        for (quota, rate, throttle_time) in types {
+            quota.with(|quota| {
+                for usage in quota.usage(now).take(REPORTED_MAX) {
+                    let labels = [usage.shared_by.user, usage.shared_by.client_id];
+                    text.labelled(rate, &labels, usage.rate);
+                    let throttled = usage.throttle_time.as_secs_f64() * 1000.0;
+                    text.labelled(throttle_time, &labels, throttled);
+                }
+            });
+        }
+    }
+}
+
+/// A time as answers say it.
+pub(crate) fn milliseconds(time: Duration) -> i32 {
+    i32::try_from(time.as_millis()).unwrap_or(i32::MAX)
+}
+
+#[allow(clippy::cast_precision_loss, reason = "a rate need not be exact")]
+fn amount(bytes: u64) -> f64 {
+    bytes as f64
+}

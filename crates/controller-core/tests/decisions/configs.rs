@@ -1,0 +1,81 @@
+//! What brokers may be configured to do while they run.
+
+use crate::cluster::Simulation;
+use controller_core::{
+    AlterConfigError, ConfigAlteration, ConfigOperation, decide_alter_configs,
+    decide_incremental_alter_configs,
+};
+use metadata::ConfigResource;
+
+fn set(
+    simulation: &mut Simulation,
+    resource: &ConfigResource,
+    key: &str,
+    value: &str,
+    validate_only: bool,
+) -> Result<(), AlterConfigError> {
+    let alteration = ConfigAlteration {
+        resource: resource.clone(),
+        keys: vec![(key.into(), ConfigOperation::Set(Some(value.into())))],
+    };
+    let decision =
+        decide_incremental_alter_configs(simulation.cluster(), &[alteration], validate_only);
+    simulation.apply(decision).pop().expect("one answer")
+}
+
+#[test]
+fn a_retention_that_would_delete_everything_is_refused() {
+    let mut simulation = Simulation::with_brokers(1);
+    for resource in [
+        ConfigResource::all_brokers(),
+        ConfigResource::broker(types::BrokerId(1)),
+    ] {
+        for validate_only in [true, false] {
+            let mut retention = |value| {
+                set(
+                    &mut simulation,
+                    &resource,
+                    "log.retention.ms",
+                    value,
+                    validate_only,
+                )
+            };
+            assert!(matches!(retention("0"), Err(AlterConfigError::Invalid(_))));
+            assert_eq!(retention("-5"), Ok(()));
+        }
+    }
+}
+
+#[test]
+fn settings_of_plug_ins_are_stored() {
+    let mut simulation = Simulation::with_brokers(1);
+    let all = ConfigResource::all_brokers();
+    set(&mut simulation, &all, "my.plugin.level", "1", false).expect("stored");
+    let stored = simulation
+        .image
+        .config(&all)
+        .and_then(|config| config.get("my.plugin.level"));
+    assert_eq!(stored.map(|value| &**value), Some("1"));
+    let long = "k".repeat(40_000);
+    assert!(matches!(
+        set(&mut simulation, &all, &long, "1", false),
+        Err(AlterConfigError::ValueTooLong(_))
+    ));
+}
+
+#[test]
+fn a_bad_value_is_named_before_a_minimum_that_one_broker_may_not_have() {
+    let mut simulation = Simulation::with_brokers(1);
+    let alteration = ConfigAlteration {
+        resource: ConfigResource::broker(types::BrokerId(1)),
+        keys: ["min.insync.replicas", "node.id"]
+            .map(|key| (key.to_owned(), Some("2".to_owned())))
+            .into(),
+    };
+    let decision = decide_alter_configs(simulation.cluster(), &[alteration], false);
+    let answer = simulation.apply(decision).pop().expect("one answer");
+    assert!(
+        matches!(answer, Err(AlterConfigError::Invalid(_))),
+        "{answer:?}"
+    );
+}

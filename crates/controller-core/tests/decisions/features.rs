@@ -1,0 +1,216 @@
+//! Feature levels: what a new cluster begins with, and which changes are refused.
+
+use crate::cluster::{Simulation, id, settings};
+use controller_core::{
+    ClusterSettings, FeatureUpdate, UpdateFeaturesError, UpgradeType, decide_activation,
+    decide_update_features,
+};
+use metadata::records::{ConfigRecord, UserScramCredentialRecord};
+use metadata::{ConfigResource, ConfigResourceType, Image, Level, Record};
+
+const ELIGIBLE: &str = metadata::ELIGIBLE_LEADER_REPLICAS_VERSION;
+const TRANSACTIONS: &str = metadata::TRANSACTION_VERSION;
+
+fn levels(simulation: &Simulation) -> Vec<(&str, i16)> {
+    let features = simulation.image.features().iter();
+    features.map(|(name, &level)| (&**name, level)).collect()
+}
+
+fn update(
+    simulation: &mut Simulation,
+    updates: &[(&str, i16)],
+    upgrade_type: UpgradeType,
+) -> Result<(), UpdateFeaturesError> {
+    let updates: Vec<_> = updates
+        .iter()
+        .map(|(feature, level)| FeatureUpdate {
+            feature: (*feature).to_owned(),
+            level: *level,
+            upgrade_type,
+        })
+        .collect();
+    let decision = decide_update_features(simulation.cluster(), &updates, false)?;
+    simulation.apply(decision);
+    Ok(())
+}
+
+#[test]
+fn a_new_cluster_begins_at_the_levels_for_which_it_was_formatted() {
+    for (formatted, begins) in [
+        (
+            &[][..],
+            &[
+                (ELIGIBLE, 1),
+                ("metadata.version", Level::LATEST.0),
+                (TRANSACTIONS, 2),
+            ][..],
+        ),
+        (&[("metadata.version", 7)], &[("metadata.version", 7)]),
+        (
+            &[("metadata.version", 27), (ELIGIBLE, 1)],
+            &[(ELIGIBLE, 1), ("metadata.version", 27)],
+        ),
+        (
+            &[("metadata.version", 27), (TRANSACTIONS, 1)],
+            &[("metadata.version", 27), (TRANSACTIONS, 1)],
+        ),
+        // What is not supported yet stays off.
+        (
+            &[
+                ("metadata.version", 25),
+                ("group.version", 1),
+                ("no.such.version", 3),
+            ],
+            &[("metadata.version", 25)],
+        ),
+    ] {
+        let simulation = Simulation::formatted(formatted);
+        assert_eq!(levels(&simulation), begins);
+        assert_eq!(simulation.image.open_transaction(), None);
+        assert!(decide_activation(simulation.cluster()).records.is_empty());
+    }
+}
+
+#[test]
+fn a_new_cluster_has_the_users_with_which_it_was_formatted() {
+    let alice = UserScramCredentialRecord {
+        name: "alice".into(),
+        mechanism: 2,
+        iterations: 4096,
+        ..UserScramCredentialRecord::default()
+    };
+    let simulation = Simulation::begun(ClusterSettings {
+        formatted_users: vec![alice.clone()],
+        ..settings()
+    });
+    let users = &simulation.image.security_and_quotas().scram_credentials;
+    let users: Vec<_> = users.iter().map(|(_, user)| (**user).clone()).collect();
+    assert_eq!(users, [alice]);
+}
+
+#[test]
+fn a_downgrade_that_would_lose_metadata_is_refused_however_it_is_asked_for() {
+    for upgrade_type in [UpgradeType::SafeDowngrade, UpgradeType::UnsafeDowngrade] {
+        let mut simulation = Simulation::formatted(&[("metadata.version", 30)]);
+        let refused = update(&mut simulation, &[("metadata.version", 29)], upgrade_type);
+        let expected = UpdateFeaturesError::LosesMetadata {
+            current: Level(30),
+            level: Level(29),
+        };
+        assert_eq!(refused, Err(expected));
+        let mut simulation = Simulation::formatted(&[("metadata.version", 29)]);
+        assert_eq!(
+            update(&mut simulation, &[("metadata.version", 25)], upgrade_type),
+            Ok(())
+        );
+        assert_eq!(levels(&simulation), [("metadata.version", 25)]);
+    }
+}
+
+#[test]
+fn eligible_leader_replicas_need_a_metadata_version_that_can_record_them() {
+    let mut simulation = Simulation::formatted(&[("metadata.version", 22)]);
+    let refused = update(&mut simulation, &[(ELIGIBLE, 1)], UpgradeType::Upgrade);
+    assert!(
+        matches!(
+            refused,
+            Err(UpdateFeaturesError::NeedsMetadataVersion { .. })
+        ),
+        "{refused:?}"
+    );
+    let both = [(ELIGIBLE, 1), ("metadata.version", 25)];
+    assert_eq!(update(&mut simulation, &both, UpgradeType::Upgrade), Ok(()));
+    assert!(simulation.image.eligible_leader_replicas_enabled());
+}
+
+#[test]
+fn a_feature_does_not_rise_while_a_controller_is_unknown() {
+    let mut simulation = Simulation::formatted(&[("metadata.version", 29)]);
+    simulation.settings.voters = [id(100), id(101)].into();
+    let rise = [("metadata.version", 30)];
+    let refused = update(&mut simulation, &rise, UpgradeType::Upgrade).expect_err("101 may be old");
+    assert!(refused.to_string().contains("Controller 101"), "{refused}");
+    assert_eq!(
+        update(
+            &mut simulation,
+            &[("metadata.version", 28)],
+            UpgradeType::SafeDowngrade
+        ),
+        Ok(())
+    );
+    simulation.settings.voters = [id(100)].into();
+    assert_eq!(update(&mut simulation, &rise, UpgradeType::Upgrade), Ok(()));
+}
+
+#[test]
+fn a_level_that_some_node_does_not_support_is_refused() {
+    let mut simulation = Simulation::with_brokers(1);
+    let wanted = |feature: &str, level, upgrade_type| FeatureUpdate {
+        feature: feature.into(),
+        level,
+        upgrade_type,
+    };
+    for refused in [
+        wanted("group.version", 1, UpgradeType::Upgrade),
+        wanted(
+            "metadata.version",
+            Level::LATEST.0 + 1,
+            UpgradeType::Upgrade,
+        ),
+        wanted("metadata.version", 29, UpgradeType::Upgrade),
+        wanted("no.such.feature", 1, UpgradeType::Upgrade),
+        wanted("group.version", -1, UpgradeType::UnsafeDowngrade),
+    ] {
+        let decided =
+            decide_update_features(simulation.cluster(), std::slice::from_ref(&refused), false);
+        assert!(decided.is_err(), "{refused:?}");
+    }
+    let off = wanted(
+        "eligible.leader.replicas.version",
+        0,
+        UpgradeType::SafeDowngrade,
+    );
+    let decision = decide_update_features(simulation.cluster(), &[off], false).expect("allowed");
+    simulation.apply(decision);
+    assert!(!simulation.image.eligible_leader_replicas_enabled());
+}
+
+#[test]
+fn a_minimum_of_in_sync_replicas_that_a_cluster_brings_along_is_kept() {
+    let mut simulation = Simulation::fresh();
+    let brought = ConfigRecord {
+        resource_type: ConfigResourceType::BROKER.0,
+        resource_name: "".into(),
+        name: "min.insync.replicas".into(),
+        value: Some("2".into()),
+    };
+    let position = simulation.image.position();
+    simulation.image = Image::from_snapshot(position, [Record::from(brought)]).expect("an image");
+    let decision = decide_activation(simulation.cluster());
+    assert!(!decision.records.is_empty());
+    simulation.apply(decision);
+    let config = simulation.image.config(&ConfigResource::all_brokers());
+    let minimum = config.and_then(|config| config.get("min.insync.replicas"));
+    assert_eq!(minimum.map(|value| &**value), Some("2"));
+}
+
+#[test]
+fn there_are_transactions_as_soon_as_every_registered_broker_has_them() {
+    let mut simulation = Simulation::with_brokers(3);
+    assert_eq!(simulation.image.transaction_version(), Ok(2));
+    let off = [(TRANSACTIONS, 0)];
+    assert_eq!(
+        update(&mut simulation, &off, UpgradeType::SafeDowngrade),
+        Ok(())
+    );
+    assert_eq!(simulation.image.transaction_version(), Ok(0));
+    let mut old = simulation.request(4);
+    old.features.remove(TRANSACTIONS);
+    simulation.register(&old);
+    assert_eq!(simulation.image.transaction_version(), Err(id(4)));
+    let refused = update(&mut simulation, &[(TRANSACTIONS, 2)], UpgradeType::Upgrade);
+    assert!(
+        matches!(refused, Err(UpdateFeaturesError::Unsupported { .. })),
+        "{refused:?}"
+    );
+}

@@ -1,0 +1,12 @@
+//! The decisions of the controller. The tests are one program, so that their common code is compiled once.
+
+mod cluster;
+mod configs;
+mod controllers;
+mod features;
+mod reassignments;
+mod registrations;
+mod replicas;
+mod scram;
+mod seeded;
+mod topics;

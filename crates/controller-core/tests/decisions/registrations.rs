@@ -1,0 +1,60 @@
+//! Who may register under an id.
+
+use crate::cluster::{Simulation, id};
+use controller_core::{
+    RegisteredProcess, RegistrationError, RegistrationTerms, decide_register_broker,
+};
+use types::BrokerEpoch;
+
+#[test]
+fn a_process_keeps_its_id_until_its_session_ends_or_the_next_run_proves_that_it_has_ended() {
+    let mut simulation = Simulation::with_brokers(2);
+    let same_directory = Some(simulation.epoch(1));
+    let other_directory = Some(BrokerEpoch::NONE);
+    let cases = [
+        (RegisteredProcess::MayRun, same_directory, false),
+        (RegisteredProcess::MayRun, other_directory, false),
+        (RegisteredProcess::HasEnded, same_directory, true),
+        (RegisteredProcess::HasEnded, other_directory, false),
+        (RegisteredProcess::HasEnded, None, false),
+        (RegisteredProcess::WithoutSession, other_directory, true),
+    ];
+    for (registered, previous_broker_epoch, is_registered) in cases {
+        let terms = RegistrationTerms {
+            registered,
+            ..simulation.terms()
+        };
+        let mut request = simulation.request(1);
+        request.previous_broker_epoch = previous_broker_epoch;
+        let decision = decide_register_broker(simulation.cluster(), &request, terms);
+        let expected =
+            (!is_registered).then(|| RegistrationError::DuplicateBrokerRegistration(id(1)));
+        assert_eq!(
+            decision.err(),
+            expected,
+            "{registered:?} {previous_broker_epoch:?}"
+        );
+    }
+}
+
+#[test]
+fn who_may_not_register_is_informed_why() {
+    let mut simulation = Simulation::with_brokers(2);
+    let mut foreign = simulation.request(3);
+    foreign.cluster_id = "another".into();
+    let mut without = simulation.request(3);
+    without.log_dirs.clear();
+    let mut stolen = simulation.request(3);
+    stolen.log_dirs = simulation
+        .image
+        .broker(id(1))
+        .expect("registered")
+        .log_dirs
+        .clone();
+    let mut old = simulation.request(3);
+    old.features.remove("metadata.version");
+    for request in [foreign, without, stolen, old] {
+        let refused = decide_register_broker(simulation.cluster(), &request, simulation.terms());
+        assert!(!refused.expect_err("it may not").to_string().is_empty());
+    }
+}

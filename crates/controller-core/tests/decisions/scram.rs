@@ -1,0 +1,34 @@
+//! Users of SCRAM: which changes of their credentials are refused.
+
+use crate::cluster::Simulation;
+use controller_core::{
+    AlterScramError, SaltedPassword, ScramAlteration, decide_alter_scram_credentials,
+};
+
+fn alteration(mechanism: i8, iterations: Option<i32>) -> ScramAlteration {
+    ScramAlteration {
+        user: "alice".to_owned(),
+        mechanism,
+        password: iterations.map(|iterations| SaltedPassword {
+            salt: vec![1; 16],
+            salted: vec![2; 32],
+            iterations,
+        }),
+    }
+}
+
+#[test]
+fn a_user_that_is_named_twice_gets_the_first_fault() {
+    let mut simulation = Simulation::fresh();
+    let mut alter = |alterations: &[ScramAlteration]| {
+        let decision = decide_alter_scram_credentials(simulation.cluster(), alterations);
+        let mut answers = simulation.apply(decision);
+        answers.remove("alice").expect("an answer")
+    };
+    let (remove, store) = (alteration(1, None), alteration(2, Some(4096)));
+    let unknown = alter(&[remove.clone(), store.clone()]);
+    assert_eq!(unknown, Err(AlterScramError::Unknown));
+    assert_eq!(alter(std::slice::from_ref(&store)), Ok(()));
+    let twice = alter(&[store.clone(), store.clone(), remove]);
+    assert_eq!(twice, Err(AlterScramError::Twice));
+}

@@ -1,0 +1,212 @@
+//! CreateDelegationToken (38), RenewDelegationToken (39) and ExpireDelegationToken (40).
+
+use authentication::DelegationTokenKey;
+use authorizer_core::{Operation, Resource};
+use controller_core::{
+    DelegationTokenError, NewDelegationToken, decide_create_delegation_token,
+    decide_expire_delegation_token, decide_renew_delegation_token,
+};
+use environment::Reply;
+use protocol::ErrorCode;
+use protocol::messages::create_delegation_token::{
+    CreateDelegationTokenRequest, CreateDelegationTokenResponse,
+};
+use protocol::messages::expire_delegation_token::{
+    ExpireDelegationTokenRequest, ExpireDelegationTokenResponse,
+};
+use protocol::messages::renew_delegation_token::{
+    RenewDelegationTokenRequest, RenewDelegationTokenResponse,
+};
+use settings::DelegationTokensConfig;
+use types::{Principal, Uuid};
+
+use super::{Incoming, read, submit};
+use crate::error_map::ToErrorCode;
+use crate::job::{Decide, DecisionContext, Needs, Outcome};
+use crate::state::State;
+
+/// What an answer has in place of a time when there is no token.
+const NO_TIME: i64 = -1;
+/// From this version on, answers name who requested a token.
+const REQUESTER_VERSION: i16 = 3;
+
+impl ToErrorCode for DelegationTokenError {
+    fn error_code(&self) -> ErrorCode {
+        match self {
+            Self::Disabled => ErrorCode::DelegationTokenAuthDisabled,
+            Self::MetadataVersion => ErrorCode::UnsupportedVersion,
+            Self::NotUser => ErrorCode::InvalidPrincipalType,
+            Self::Unknown => ErrorCode::DelegationTokenNotFound,
+            Self::Expired => ErrorCode::DelegationTokenExpired,
+            Self::NotRenewer => ErrorCode::DelegationTokenOwnerMismatch,
+        }
+    }
+}
+
+/// A request of somebody who has proven who it is, and not by a token. A broker has looked at the connection of a request that it
+/// forwards.
+pub(super) fn submit_if_identified<R: Decide + 'static>(
+    state: &mut State,
+    incoming: Incoming<'_>,
+) -> Reply {
+    let (to, from) = (incoming.to, incoming.from);
+    let is_allowed = match to.envelope {
+        Some(_) => !from.principal.token_authenticated,
+        None => from.may_ask_for_tokens(),
+    };
+    if is_allowed {
+        return submit::<R>(state, incoming);
+    }
+    match read::<R>(incoming) {
+        Ok(request) => to.reply(&request.refuse(ErrorCode::DelegationTokenRequestNotAllowed)),
+        Err(reply) => reply,
+    }
+}
+
+fn config<'a>(context: &DecisionContext<'a>) -> Option<&'a DelegationTokensConfig> {
+    context.node?.delegation_tokens.as_ref()
+}
+
+fn user(kind: &str, name: &str) -> Principal {
+    Principal {
+        kind: kind.into(),
+        ..Principal::user(name)
+    }
+}
+
+/// The answer without a token.
+fn without_token(
+    error: ErrorCode,
+    owner: &Principal,
+    requester: Option<&Principal>,
+) -> CreateDelegationTokenResponse {
+    CreateDelegationTokenResponse {
+        error_code: error.code(),
+        principal_type: (&*owner.kind).into(),
+        principal_name: (&*owner.name).into(),
+        token_requester_principal_type: requester.map_or("", |it| &*it.kind).into(),
+        token_requester_principal_name: requester.map_or("", |it| &*it.name).into(),
+        issue_timestamp_ms: NO_TIME,
+        expiry_timestamp_ms: NO_TIME,
+        max_timestamp_ms: NO_TIME,
+        ..CreateDelegationTokenResponse::default()
+    }
+}
+
+impl Decide for CreateDelegationTokenRequest {
+    const NEEDS: Needs = Needs::EachResource;
+
+    fn decide(
+        &self,
+        version: i16,
+        context: &DecisionContext<'_>,
+    ) -> Outcome<CreateDelegationTokenResponse> {
+        let requester = context.principal;
+        let named_requester = (version >= REQUESTER_VERSION).then_some(requester);
+        let named = self.owner_principal_name.as_deref();
+        let owner = match named.filter(|name| !name.is_empty()) {
+            Some(name) => user(
+                self.owner_principal_type.as_deref().unwrap_or_default(),
+                name,
+            ),
+            None => requester.clone(),
+        };
+        let resource = owner.to_string();
+        let is_allowed = owner == *requester
+            || context
+                .access
+                .may(Operation::CreateTokens, Resource::user(&resource));
+        if !is_allowed {
+            let error = ErrorCode::DelegationTokenAuthorizationFailed;
+            return Outcome::answer(without_token(error, &owner, named_requester));
+        }
+        let renewers = self.renewers.iter();
+        let asked = NewDelegationToken {
+            id: Uuid::random(|id| context.entropy.fill(id)).to_string(),
+            owner: owner.clone(),
+            requester: requester.clone(),
+            renewers: renewers
+                .map(|renewer| user(&renewer.principal_type, &renewer.principal_name))
+                .collect(),
+            lifetime_ms: self.max_lifetime_ms,
+        };
+        let config = config(context);
+        let decision =
+            decide_create_delegation_token(context.cluster(), config, asked, context.now.wall);
+        let response = match (decision.outcome, config) {
+            (Ok(token), Some(config)) => CreateDelegationTokenResponse {
+                issue_timestamp_ms: token.issue_timestamp,
+                expiry_timestamp_ms: token.expiration_timestamp,
+                max_timestamp_ms: token.max_timestamp,
+                hmac: DelegationTokenKey::new(&config.secret)
+                    .hmac(&token.token_id)
+                    .into(),
+                token_id: token.token_id,
+                ..without_token(ErrorCode::None, &owner, named_requester)
+            },
+            (Err(error), _) => without_token(error.error_code(), &owner, named_requester),
+            (Ok(_), None) => without_token(
+                ErrorCode::DelegationTokenAuthDisabled,
+                &owner,
+                named_requester,
+            ),
+        };
+        Outcome::new(decision.records, response)
+    }
+
+    fn resources(&self) -> String {
+        let owner = self.owner_principal_name.as_deref();
+        owner.unwrap_or_default().to_owned()
+    }
+
+    fn refuse(&self, error: ErrorCode) -> CreateDelegationTokenResponse {
+        without_token(error, &Principal::anonymous(), None)
+    }
+}
+
+macro_rules! change {
+    ($request:ident, $response:ident, $period:ident, $decide:ident) => {
+        impl Decide for $request {
+            const NEEDS: Needs = Needs::EachResource;
+
+            fn decide(&self, _version: i16, context: &DecisionContext<'_>) -> Outcome<$response> {
+                let decision = $decide(
+                    context.cluster(),
+                    config(context),
+                    (&self.hmac, context.principal),
+                    self.$period,
+                    context.now.wall,
+                );
+                let response = match decision.outcome {
+                    Ok(expiry_timestamp_ms) => $response {
+                        expiry_timestamp_ms,
+                        ..$response::default()
+                    },
+                    Err(error) => self.refuse(error.error_code()),
+                };
+                Outcome::new(decision.records, response)
+            }
+
+            fn refuse(&self, error: ErrorCode) -> $response {
+                $response {
+                    error_code: error.code(),
+                    expiry_timestamp_ms: NO_TIME,
+                    ..$response::default()
+                }
+            }
+        }
+    };
+}
+
+change!(
+    RenewDelegationTokenRequest,
+    RenewDelegationTokenResponse,
+    renew_period_ms,
+    decide_renew_delegation_token
+);
+change!(
+    ExpireDelegationTokenRequest,
+    ExpireDelegationTokenResponse,
+    expiry_time_period_ms,
+    decide_expire_delegation_token
+);

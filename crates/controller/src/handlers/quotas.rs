@@ -1,0 +1,103 @@
+//! AlterClientQuotas (49).
+
+use std::collections::BTreeMap;
+
+use authorizer_core::Operation;
+use metadata::QuotaEntity;
+use protocol::messages::alter_client_quotas::request::EntityData as AskedPart;
+use protocol::messages::alter_client_quotas::response::{EntityData, EntryData};
+use protocol::messages::alter_client_quotas::{
+    AlterClientQuotasRequest, AlterClientQuotasResponse,
+};
+use protocol::{ErrorCode, Text};
+use quota_core::{AlterQuotaError, QuotaAlteration, decide_alter_client_quotas};
+
+use crate::error_map::ToErrorCode;
+use crate::job::{Decide, DecisionContext, Needs, Outcome, listed};
+
+impl ToErrorCode for AlterQuotaError {
+    fn error_code(&self) -> ErrorCode {
+        match self {
+            Self::TooMany(_) => ErrorCode::PolicyViolation,
+            _ => ErrorCode::InvalidRequest,
+        }
+    }
+}
+
+/// As in Kafka, the last of several names of one kind counts.
+fn entity(asked: &[AskedPart]) -> QuotaEntity {
+    let parts = asked.iter().map(|part| {
+        let name = part.entity_name.as_deref().map(Into::into);
+        (part.entity_type.as_str().into(), name)
+    });
+    let parts: BTreeMap<_, _> = parts.collect();
+    parts.into_iter().collect()
+}
+
+fn answer(entity: &QuotaEntity, error: ErrorCode, why: Option<Text>) -> EntryData {
+    let parts = entity.iter().map(|(kind, name)| EntityData {
+        entity_type: (&**kind).into(),
+        entity_name: name.as_deref().map(Text::from),
+    });
+    EntryData {
+        error_code: error.code(),
+        error_message: why,
+        entity: parts.collect(),
+    }
+}
+
+impl Decide for AlterClientQuotasRequest {
+    const NEEDS: Needs = Needs::Cluster(Operation::AlterConfigs);
+
+    fn decide(
+        &self,
+        _version: i16,
+        context: &DecisionContext<'_>,
+    ) -> Outcome<AlterClientQuotasResponse> {
+        let alterations = self.entries.iter().map(|entry| {
+            let values = entry.ops.iter();
+            let values =
+                values.map(|op| (op.key.as_str().into(), (!op.remove).then_some(op.value)));
+            QuotaAlteration {
+                entity: entity(&entry.entity),
+                values: values.collect(),
+            }
+        });
+        let alterations: Vec<_> = alterations.collect();
+        let (mut records, answers) = decide_alter_client_quotas(context.image, &alterations);
+        if self.validate_only {
+            records.clear();
+        }
+        let entries = answers.iter().map(|(entity, outcome)| match outcome {
+            Ok(()) => answer(entity, ErrorCode::None, None),
+            Err(error) => answer(entity, error.error_code(), Some(error.to_string().into())),
+        });
+        let response = AlterClientQuotasResponse {
+            entries: entries.collect(),
+            ..AlterClientQuotasResponse::default()
+        };
+        Outcome::new(records, response)
+    }
+
+    fn resources(&self) -> String {
+        let parts = self.entries.iter().flat_map(|entry| &entry.entity);
+        listed(parts.map(|part| part.entity_name.as_deref().unwrap_or("*")))
+    }
+
+    fn refuse(&self, error: ErrorCode) -> AlterClientQuotasResponse {
+        refused(self, error, error.name())
+    }
+}
+
+fn refused(
+    asked: &AlterClientQuotasRequest,
+    error: ErrorCode,
+    why: &str,
+) -> AlterClientQuotasResponse {
+    let entries = asked.entries.iter();
+    let entries = entries.map(|entry| answer(&entity(&entry.entity), error, Some(why.into())));
+    AlterClientQuotasResponse {
+        entries: entries.collect(),
+        ..AlterClientQuotasResponse::default()
+    }
+}

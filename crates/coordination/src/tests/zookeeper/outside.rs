@@ -1,0 +1,191 @@
+//! Kafka's tools change ACLs and users while a controller is active.
+
+use std::time::Duration;
+
+use bytes::Bytes;
+use environment::Write;
+use metadata::Record;
+use metadata::records::AccessControlEntryRecord;
+use types::{ControllerEpoch, Uuid};
+
+use super::{Instances, end_of, holder, reported_records};
+use crate::tests::{Cluster, contest_all};
+use crate::{Store as _, StoreEvent, Ticket};
+
+const ORDERS: &str = "/kafka-acl/Topic/orders";
+
+fn create(path: &str, data: String) -> Write {
+    Write::Create {
+        path: format!("/a/chroot{path}"),
+        data: data.into(),
+        ephemeral: false,
+    }
+}
+
+fn entries(principals: &[&str]) -> String {
+    let entries = principals.iter().map(|principal| {
+        format!(r#"{{"principal":"{principal}","permissionType":"Allow","operation":"Read","host":"*"}}"#)
+    });
+    let entries: Vec<_> = entries.collect();
+    format!(r#"{{"version":1,"acls":[{}]}}"#, entries.join(","))
+}
+
+fn acl(principal: &str) -> Record {
+    AccessControlEntryRecord {
+        id: Uuid::from_u128(u128::from(principal.len() as u64) + 500),
+        resource_type: 2,
+        resource_name: "orders".into(),
+        pattern_type: 3,
+        principal: principal.into(),
+        host: "*".into(),
+        operation: 3,
+        permission_type: 3,
+    }
+    .into()
+}
+
+/// Whom the records that were reported allow something.
+fn allowed(instances: &Instances, instance: usize) -> Vec<String> {
+    let mut entries = Vec::new();
+    for record in reported_records(&instances.reported[instance]) {
+        match record {
+            Record::AccessControlEntry(entry) => entries.push(entry),
+            Record::RemoveAccessControlEntry(removal) => {
+                entries.retain(|entry| entry.id != removal.id);
+            }
+            _ => {}
+        }
+    }
+    let mut principals: Vec<_> = entries.iter().map(|it| it.principal.to_string()).collect();
+    principals.sort();
+    principals
+}
+
+impl Instances {
+    fn by_hand(&mut self, writes: &[Write]) {
+        let now = self.now.instant;
+        let written = self.ensemble.write_by_hand(now, writes);
+        written.unwrap_or_else(|error| panic!("{error}: {writes:?}"));
+    }
+
+    fn set_orders(&mut self, principals: &[&str]) {
+        let set = Write::Set {
+            path: format!("/a/chroot{ORDERS}"),
+            data: entries(principals).into(),
+            version: None,
+        };
+        self.by_hand(&[set]);
+    }
+
+    /// A controller, and the ACLs of one topic as a tool of Kafka makes them.
+    fn with_acls(seed: u64) -> (Self, ControllerEpoch) {
+        let mut instances = Self::quiet(1, seed);
+        contest_all(&mut instances);
+        let (_, epoch) = holder(&mut instances, ControllerEpoch(0));
+        instances.by_hand(&[
+            create("/kafka-acl", String::new()),
+            create("/kafka-acl/Topic", String::new()),
+            create(ORDERS, entries(&["User:a", "User:b"])),
+        ]);
+        instances.pass(Duration::from_secs(1));
+        (instances, epoch)
+    }
+
+    fn has_lost(&self) -> bool {
+        let mut events = self.reported[0].iter();
+        events.any(|event| matches!(event, StoreEvent::Lost { .. }))
+    }
+}
+
+#[test]
+fn what_another_program_changes_is_reported_and_is_not_undone() {
+    let (mut instances, epoch) = Instances::with_acls(1);
+    assert_eq!(allowed(&instances, 0), ["User:a", "User:b"]);
+    instances.set_orders(&["User:b"]);
+    instances.pass(Duration::from_secs(1));
+    assert_eq!(allowed(&instances, 0), ["User:b"]);
+    instances.commit(0, epoch, Ticket(1), vec![acl("User:new")]);
+    instances.pass(Duration::from_secs(1));
+    let (data, stat) = instances.data(ORDERS).expect("it is there");
+    let data = String::from_utf8_lossy(&data).into_owned();
+    assert!(!data.contains("User:a") && data.contains("User:b") && data.contains("User:new"));
+    assert_eq!(stat.version, 2);
+    let path = format!("/a/chroot{ORDERS}");
+    let version = None;
+    instances.by_hand(&[Write::Delete { path, version }]);
+    instances.pass(Duration::from_secs(1));
+    assert_eq!(allowed(&instances, 0), [""; 0]);
+    assert!(!instances.has_lost(), "one controller did all of it");
+}
+
+#[test]
+fn a_change_at_the_same_time_wins_and_the_commit_is_decided_anew() {
+    let (mut instances, epoch) = Instances::with_acls(2);
+    instances.commit(0, epoch, Ticket(1), vec![acl("User:new")]);
+    instances.set_orders(&["User:b"]);
+    let (_, newer) = holder(&mut instances, epoch);
+    let cut = StoreEvent::Cut {
+        ticket: Ticket(1),
+        records: 0,
+    };
+    assert_eq!(end_of(&instances.reported[0], Ticket(1)), Some(cut));
+    assert_eq!(allowed(&instances, 0), ["User:b"]);
+    instances.commit(0, newer, Ticket(2), vec![acl("User:new")]);
+    instances.pass(Duration::from_secs(1));
+    assert_eq!(allowed(&instances, 0), ["User:b", "User:new"]);
+}
+
+#[test]
+fn changes_without_a_connection_are_found_after_it() {
+    let (mut instances, _) = Instances::with_acls(3);
+    let (now, client) = (instances.now.instant, instances.client(0));
+    instances
+        .ensemble
+        .cut(now, client, now + Duration::from_secs(2));
+    instances.set_orders(&["User:c"]);
+    instances.by_hand(&[create("/kafka-acl/Topic/*", entries(&["User:d"]))]);
+    instances.pass(Duration::from_secs(5));
+    assert_eq!(allowed(&instances, 0), ["User:c", "User:d"]);
+    let (now, client) = (instances.now.instant, instances.client(0));
+    instances
+        .ensemble
+        .cut(now, client, now + Duration::from_secs(2));
+    let path = format!("/a/chroot{ORDERS}");
+    instances.by_hand(&[Write::Delete {
+        path,
+        version: None,
+    }]);
+    instances.pass(Duration::from_secs(5));
+    assert_eq!(allowed(&instances, 0), ["User:d"]);
+    assert!(!instances.has_lost(), "the session lived on");
+}
+
+#[test]
+fn a_spoilt_znode_leaves_what_held_before_and_cannot_be_changed() {
+    let (mut instances, _) = Instances::with_acls(4);
+    instances.write_by_hand(ORDERS, r#"{"version":1,"acls":[{"principal":"User:a"}]}"#);
+    instances.pass(Duration::from_secs(1));
+    assert_eq!(allowed(&instances, 0), ["User:a", "User:b"]);
+    let why = instances.instances[0].cannot_store(&[acl("User:new")]);
+    let why = why.expect("refused");
+    assert!(why.contains(ORDERS), "{why}");
+    instances.set_orders(&["User:b"]);
+    instances.pass(Duration::from_secs(1));
+    assert_eq!(allowed(&instances, 0), ["User:b"]);
+    assert_eq!(
+        instances.instances[0].cannot_store(&[acl("User:new")]),
+        None
+    );
+}
+
+#[test]
+fn notifications_are_there_for_a_quarter_of_an_hour() {
+    let (mut instances, epoch) = Instances::with_acls(5);
+    instances.commit(0, epoch, Ticket(1), vec![acl("User:new")]);
+    instances.pass(Duration::from_secs(15 * 60));
+    let path = "/kafka-acl-changes/acl_changes_0000000000";
+    let (data, _) = instances.data(path).expect("somebody may read it");
+    assert_eq!(data, Bytes::from_static(b"TOPIC:orders"));
+    instances.pass(Duration::from_secs(30 * 60));
+    assert_eq!(instances.data(path), None);
+}

@@ -1,0 +1,242 @@
+//! Access control lists as Kafka 3.9 keeps them: a znode for each pattern, with all of its entries.
+
+use std::collections::BTreeSet;
+
+use authorizer_core::{Operation, PatternType, Permission, ResourceType};
+use bytes::Bytes;
+use metadata::AccessControl;
+use metadata::records::AccessControlEntryRecord;
+use serde_json::{Value, json};
+use types::{Principal, Uuid};
+
+use super::content::{self, Read};
+use super::paths::{ACL_CHANGES, ACLS, EXTENDED_ACL_CHANGES, EXTENDED_ACLS};
+
+/// The folder of patterns that are the beginning of names.
+const PREFIXED: &str = "prefixed";
+
+/// What the entries of a znode are about.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(crate) struct Pattern {
+    resource_type: ResourceType,
+    pattern_type: PatternType,
+    name: String,
+}
+
+/// One entry of a znode.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(crate) struct Entry {
+    principal: String,
+    host: String,
+    operation: Operation,
+    permission: Permission,
+}
+
+/// The name of a constant as Kafka writes it here: `DESCRIBE_CONFIGS` is `DescribeConfigs`.
+fn in_pascal_case(name: &str) -> String {
+    let words = name.split('_').filter_map(|word| word.split_at_checked(1));
+    words
+        .map(|(first, rest)| format!("{first}{}", rest.to_lowercase()))
+        .collect()
+}
+
+/// Whether ZooKeeper accepts a text as the name of a znode.
+fn is_name_of_znode(name: &str) -> bool {
+    let is_refused = |letter: char| {
+        letter == '/'
+            || letter.is_control()
+            || ('\u{e000}'..='\u{f8ff}').contains(&letter)
+            || letter >= '\u{fff0}'
+    };
+    !["", ".", ".."].contains(&name) && !name.chars().any(is_refused)
+}
+
+impl Pattern {
+    /// What an entry is about.
+    pub(crate) fn of(record: &AccessControlEntryRecord) -> Read<Self> {
+        let resource_type = ResourceType::from_number(record.resource_type);
+        let pattern_type = PatternType::from_number(record.pattern_type);
+        let (Some(resource_type), Some(pattern_type)) = (resource_type, pattern_type) else {
+            let (resource, pattern) = (record.resource_type, record.pattern_type);
+            return Err(format!(
+                "An ACL cannot have resource type {resource} and pattern type {pattern}."
+            ));
+        };
+        Ok(Self {
+            resource_type,
+            pattern_type,
+            name: record.resource_name.to_string(),
+        })
+    }
+
+    /// What the znode of a path is about; none for a folder.
+    pub(super) fn of_path(path: &str) -> Read<Option<Self>> {
+        let below = |root: &str| path.strip_prefix(root)?.strip_prefix('/');
+        let (pattern_type, rest) = match (below(ACLS), below(EXTENDED_ACLS)) {
+            (Some(rest), _) => (PatternType::Literal, rest),
+            (None, Some(rest)) => match rest.split_once('/') {
+                Some((PREFIXED, rest)) => (PatternType::Prefixed, rest),
+                Some((other, _)) => {
+                    return Err(format!("there is no type of patterns \"{other}\""));
+                }
+                None => return Ok(None),
+            },
+            (None, None) => return Ok(None),
+        };
+        let Some((kind, name)) = rest.split_once('/') else {
+            return Ok(None);
+        };
+        let resource_type = ResourceType::from_name(kind)
+            .ok_or_else(|| format!("there is no type of resources \"{kind}\""))?;
+        Ok(Some(Self {
+            resource_type,
+            pattern_type,
+            name: name.to_owned(),
+        }))
+    }
+
+    /// The folders above its znode, each after its parent, and the one of the notifications. Kafka creates them when a broker starts
+    /// that has an authorizer.
+    pub(super) fn folders(&self) -> Vec<String> {
+        let kind = in_pascal_case(self.resource_type.name());
+        match self.pattern_type {
+            PatternType::Literal => vec![
+                ACLS.to_owned(),
+                format!("{ACLS}/{kind}"),
+                ACL_CHANGES.to_owned(),
+            ],
+            PatternType::Prefixed => vec![
+                EXTENDED_ACLS.to_owned(),
+                format!("{EXTENDED_ACLS}/{PREFIXED}"),
+                format!("{EXTENDED_ACLS}/{PREFIXED}/{kind}"),
+                EXTENDED_ACL_CHANGES.to_owned(),
+            ],
+        }
+    }
+
+    pub(super) fn path(&self) -> Read<String> {
+        let name = &self.name;
+        if !is_name_of_znode(name) {
+            return Err(format!(
+                "ZooKeeper cannot store an ACL for the resource name \"{}\": it contains a slash or a character that the name of a \
+                 znode cannot have. Use a prefixed ACL that ends before it",
+                name.escape_debug()
+            ));
+        }
+        let kind = in_pascal_case(self.resource_type.name());
+        Ok(match self.pattern_type {
+            PatternType::Literal => format!("{ACLS}/{kind}/{name}"),
+            PatternType::Prefixed => format!("{EXTENDED_ACLS}/{PREFIXED}/{kind}/{name}"),
+        })
+    }
+
+    /// How Kafka tells other processes of a change: the path of the notification without its number, and its content.
+    pub(super) fn notification(&self) -> (String, Bytes) {
+        let (kind, name) = (self.resource_type.name(), &self.name);
+        match self.pattern_type {
+            PatternType::Literal => {
+                let data = format!("{kind}:{name}");
+                (format!("{ACL_CHANGES}/acl_changes_"), data.into())
+            }
+            PatternType::Prefixed => {
+                let pattern_type = self.pattern_type.name();
+                let event = json!({"version": 1, "resourceType": kind, "name": name, "patternType": pattern_type});
+                (
+                    format!("{EXTENDED_ACL_CHANGES}/acl_changes_"),
+                    content::bytes(&event),
+                )
+            }
+        }
+    }
+
+    /// The entries that an image has for it, with their ids.
+    pub(super) fn entries(&self, known: &AccessControl) -> Read<Vec<(Entry, Uuid)>> {
+        let (resource_type, pattern_type) =
+            (self.resource_type.number(), self.pattern_type.number());
+        let of_pattern = known.of_pattern(resource_type, pattern_type, &self.name);
+        let entries = of_pattern.into_iter().flat_map(|entries| entries.values());
+        let entries = entries.flat_map(|entries| entries.iter());
+        entries
+            .map(|entry| Ok((Entry::of(&entry.record)?, entry.record.id)))
+            .collect()
+    }
+
+    pub(super) fn record(&self, entry: Entry, id: Uuid) -> AccessControlEntryRecord {
+        AccessControlEntryRecord {
+            id,
+            resource_type: self.resource_type.number(),
+            resource_name: self.name.as_str().into(),
+            pattern_type: self.pattern_type.number(),
+            principal: entry.principal.into(),
+            host: entry.host.into(),
+            operation: entry.operation.number(),
+            permission_type: entry.permission.number(),
+        }
+    }
+}
+
+impl Entry {
+    fn of(record: &AccessControlEntryRecord) -> Read<Self> {
+        let operation = Operation::from_number(record.operation);
+        let permission = Permission::from_number(record.permission_type);
+        match (operation, permission) {
+            (Some(operation), Some(permission)) => Ok(Self {
+                principal: record.principal.to_string(),
+                host: record.host.to_string(),
+                operation,
+                permission,
+            }),
+            _ => Err(format!(
+                "An ACL cannot have operation {} and permission type {}.",
+                record.operation, record.permission_type
+            )),
+        }
+    }
+}
+
+/// The content of a znode.
+pub(super) fn data(entries: &BTreeSet<Entry>) -> Bytes {
+    let entries = entries.iter().map(|entry| {
+        json!({
+            "principal": entry.principal,
+            "permissionType": in_pascal_case(entry.permission.name()),
+            "operation": in_pascal_case(entry.operation.name()),
+            "host": entry.host,
+        })
+    });
+    content::bytes(&json!({"version": 1, "acls": entries.collect::<Vec<_>>()}))
+}
+
+/// The entries of a znode. One that cannot be understood makes all of it unusable: it may deny something.
+pub(super) fn read(data: &[u8]) -> Read<BTreeSet<Entry>> {
+    if data.is_empty() {
+        return Ok(BTreeSet::new());
+    }
+    let object = content::versioned(data, 1)?;
+    let entries = content::list(content::field(&object, "acls")?, "acls")?;
+    entries.iter().map(read_entry).collect()
+}
+
+fn read_entry(value: &Value) -> Read<Entry> {
+    let entry = value
+        .as_object()
+        .ok_or_else(|| format!("an ACL is {}, not an object", content::kind(value)))?;
+    let unknown = |name: &str, value: &str| {
+        let value = value.escape_debug();
+        format!("the \"{name}\" of an ACL is \"{value}\", which this release does not know")
+    };
+    let principal = content::text(entry, "principal")?;
+    if let Err(error) = principal.parse::<Principal>() {
+        return Err(format!("the \"principal\" of an ACL is malformed: {error}"));
+    }
+    let operation = content::text(entry, "operation")?;
+    let permission = content::text(entry, "permissionType")?;
+    Ok(Entry {
+        principal: principal.to_owned(),
+        host: content::text(entry, "host")?.to_owned(),
+        operation: Operation::from_name(operation)
+            .ok_or_else(|| unknown("operation", operation))?,
+        permission: Permission::from_name(permission)
+            .ok_or_else(|| unknown("permissionType", permission))?,
+    })
+}

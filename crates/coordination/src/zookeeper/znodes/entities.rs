@@ -1,0 +1,278 @@
+//! What Kafka 3.9 keeps of users, client ids and addresses: a znode for each, with its SCRAM credentials and its quotas.
+
+use std::sync::Arc;
+
+use authentication::{Hash, Mechanism};
+use base64ct::{Base64, Encoding as _};
+use bytes::Bytes;
+use metadata::records::{
+    ClientQuotaRecord, EntityData, RemoveUserScramCredentialRecord, UserScramCredentialRecord,
+};
+use metadata::{Config, QuotaEntity, Record, SecurityAndQuotas};
+use serde_json::json;
+
+use super::content::{self, Read};
+use super::paths::{
+    CLIENT_CONFIGS, CONFIG_CHANGES, CONFIGS, DEFAULT_ENTITY, IP_CONFIGS, USER_CONFIGS, sanitize,
+    unescape,
+};
+
+const USER: &str = "user";
+const CLIENT: &str = "client-id";
+const IP: &str = "ip";
+const HASHES: [Hash; 2] = [Hash::Sha256, Hash::Sha512];
+/// The quotas that Kafka 3.9 has, and whether it takes only whole numbers.
+const QUOTAS: [(&str, bool); 5] = [
+    ("producer_byte_rate", true),
+    ("consumer_byte_rate", true),
+    ("request_percentage", false),
+    ("controller_mutation_rate", false),
+    ("connection_creation_rate", true),
+];
+
+/// Whom a znode is about: the entity of its quotas. Credentials belong to a user with a name.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(crate) struct Entity(QuotaEntity);
+
+type Name = Option<Arc<str>>;
+
+fn name_of_znode(name: &Name) -> Read<String> {
+    match name.as_deref() {
+        None => Ok(DEFAULT_ENTITY.to_owned()),
+        Some("") => Err("A user, client id or address needs a name.".to_owned()),
+        Some(name) => Ok(sanitize(name)),
+    }
+}
+
+fn name_in_znode(name: &str) -> Name {
+    (name != DEFAULT_ENTITY).then(|| unescape(name).into())
+}
+
+impl Entity {
+    /// A user with a name.
+    pub(super) fn user(name: &str) -> Self {
+        Self(vec![(USER.into(), Some(name.into()))])
+    }
+
+    /// Whom a quota is for.
+    pub(super) fn of_quota(record: &ClientQuotaRecord) -> Self {
+        let parts = record.entity.iter().map(|part| {
+            let name = part.entity_name.as_ref().map(|name| name.as_str().into());
+            (part.entity_type.as_str().into(), name)
+        });
+        let mut parts: QuotaEntity = parts.collect();
+        parts.sort();
+        Self(parts)
+    }
+
+    /// Whom the znode of a path is about; none for a folder.
+    pub(super) fn of_path(path: &str) -> Option<Self> {
+        let names: Vec<&str> = path.strip_prefix(CONFIGS)?.split('/').skip(1).collect();
+        let part = |kind: &str, name: &str| (kind.into(), name_in_znode(name));
+        Some(Self(match names.as_slice() {
+            ["users", user] => vec![part(USER, user)],
+            ["users", user, "clients", client] => vec![part(CLIENT, client), part(USER, user)],
+            ["clients", client] => vec![part(CLIENT, client)],
+            ["ips", address] => vec![part(IP, address)],
+            _ => return None,
+        }))
+    }
+
+    pub(super) fn path(&self) -> Read<String> {
+        let parts = self.0.iter().map(|(kind, name)| (&**kind, name));
+        Ok(match parts.collect::<Vec<_>>().as_slice() {
+            [(USER, user)] => format!("{USER_CONFIGS}/{}", name_of_znode(user)?),
+            [(CLIENT, client)] => format!("{CLIENT_CONFIGS}/{}", name_of_znode(client)?),
+            [(IP, address)] => format!("{IP_CONFIGS}/{}", name_of_znode(address)?),
+            [(CLIENT, client), (USER, user)] => {
+                let (user, client) = (name_of_znode(user)?, name_of_znode(client)?);
+                format!("{USER_CONFIGS}/{user}/clients/{client}")
+            }
+            other => {
+                let kinds: Vec<_> = other.iter().map(|(kind, _)| *kind).collect();
+                let kinds = kinds.join(" and ");
+                return Err(format!(
+                    "ZooKeeper has no znode for quotas of {kinds}: use user, client-id, both, or ip."
+                ));
+            }
+        })
+    }
+
+    /// How Kafka tells its brokers of a change: the path of the notification without its number, and its content.
+    pub(super) fn notification(path: &str) -> (String, Bytes) {
+        let entity = path.strip_prefix(CONFIGS).unwrap_or(path);
+        let event = json!({"version": 2, "entity_path": entity.trim_start_matches('/')});
+        (
+            format!("{CONFIG_CHANGES}/config_change_"),
+            content::bytes(&event),
+        )
+    }
+
+    /// The user who may have credentials.
+    fn named_user(&self) -> Option<&Arc<str>> {
+        match self.0.as_slice() {
+            [(kind, Some(name))] if **kind == *USER => Some(name),
+            _ => None,
+        }
+    }
+
+    /// What belongs into the znode: credentials and quotas of the metadata, and whatever else is in it already.
+    pub(super) fn config(&self, kept: &SecurityAndQuotas, before: &Config) -> Read<Config> {
+        let is_ours = |key: &str| is_quota(key) || hash_of(key).is_some();
+        let others = before.iter().filter(|(key, _)| !is_ours(key));
+        let others = others.map(|(key, value)| (key.clone(), value.clone()));
+        let mut config: Config = others.collect();
+        if let Some(user) = self.named_user() {
+            for hash in HASHES {
+                let key = (user.clone(), hash.number());
+                if let Some(credential) = kept.scram_credentials.get(&key) {
+                    let name = Mechanism::Scram(hash).name();
+                    config.insert(name.into(), write_credential(credential).into());
+                }
+            }
+        }
+        for (key, value) in self.quotas(kept) {
+            let Some((_, is_whole)) = QUOTAS.iter().find(|(name, _)| *name == &**key) else {
+                return Err(format!("ZooKeeper has no place for the quota {key}."));
+            };
+            config.insert(key.clone(), write_quota(value, *is_whole).into());
+        }
+        Ok(config)
+    }
+
+    fn quotas<'a>(
+        &'a self,
+        kept: &'a SecurityAndQuotas,
+    ) -> impl Iterator<Item = (&'a Arc<str>, f64)> {
+        let first: (QuotaEntity, Arc<str>) = (self.0.clone(), "".into());
+        let from = kept.client_quotas.iter_from(&first);
+        from.take_while(|((entity, _), _)| *entity == self.0)
+            .map(|((_, key), value)| (key, *value))
+    }
+
+    /// The records that make the metadata agree with the content of the znode.
+    pub(super) fn differences(
+        &self,
+        config: &Config,
+        kept: &SecurityAndQuotas,
+    ) -> Read<Vec<Record>> {
+        let mut records = Vec::new();
+        if let Some(user) = self.named_user() {
+            for hash in HASHES {
+                let known = kept.scram_credentials.get(&(user.clone(), hash.number()));
+                let found = match config.get(Mechanism::Scram(hash).name()) {
+                    Some(text) => Some(read_credential(user, hash, text)?),
+                    None => None,
+                };
+                match found {
+                    Some(found) if known.is_none_or(|known| **known != found) => {
+                        records.push(found.into());
+                    }
+                    None if known.is_some() => {
+                        let (name, mechanism) = ((&**user).into(), hash.number());
+                        let removal = RemoveUserScramCredentialRecord { name, mechanism };
+                        records.push(removal.into());
+                    }
+                    _ => {}
+                }
+            }
+        }
+        for (key, _) in QUOTAS {
+            let known = self.quotas(kept).find(|(known, _)| &***known == key);
+            let known = known.map(|(_, value)| value);
+            let found = match config.get(key) {
+                Some(text) => Some(read_quota(key, text)?),
+                None => None,
+            };
+            if found != known {
+                records.push(self.quota(key, found).into());
+            }
+        }
+        Ok(records)
+    }
+
+    /// A quota that is set to a value, or removed.
+    fn quota(&self, key: &str, value: Option<f64>) -> ClientQuotaRecord {
+        let entity = self.0.iter().map(|(kind, name)| EntityData {
+            entity_type: (&**kind).into(),
+            entity_name: name.as_deref().map(Into::into),
+        });
+        ClientQuotaRecord {
+            entity: entity.collect(),
+            key: key.into(),
+            value: value.unwrap_or(0.0),
+            remove: value.is_none(),
+        }
+    }
+}
+
+fn is_quota(key: &str) -> bool {
+    QUOTAS.iter().any(|(name, _)| *name == key)
+}
+
+fn hash_of(key: &str) -> Option<Hash> {
+    let is_it = |hash: &Hash| Mechanism::Scram(*hash).name() == key;
+    HASHES.into_iter().find(is_it)
+}
+
+/// A number as Java's `Long` and `Double` write it, so that Kafka reads it.
+fn write_quota(value: f64, is_whole: bool) -> String {
+    match is_whole {
+        // The cast ends at the largest number that Kafka reads.
+        true => (value.round() as i64).to_string(),
+        false => format!("{value:?}"),
+    }
+}
+
+fn read_quota(key: &str, text: &str) -> Read<f64> {
+    let value = text.trim().parse::<f64>().ok();
+    value
+        .filter(|value| value.is_finite() && *value >= 0.0)
+        .ok_or_else(|| {
+            format!(
+                "the quota {key} is \"{}\", not a positive number",
+                text.escape_debug()
+            )
+        })
+}
+
+fn write_credential(credential: &UserScramCredentialRecord) -> String {
+    format!(
+        "salt={},stored_key={},server_key={},iterations={}",
+        Base64::encode_string(&credential.salt),
+        Base64::encode_string(&credential.stored_key),
+        Base64::encode_string(&credential.server_key),
+        credential.iterations
+    )
+}
+
+/// The text is as good as a password for an attacker who has the time to guess: no error repeats it.
+fn read_credential(user: &str, hash: Hash, text: &str) -> Read<UserScramCredentialRecord> {
+    let mechanism = Mechanism::Scram(hash);
+    let field = |name: &str| {
+        let mut fields = text.split(',').filter_map(|field| field.split_once('='));
+        let found = fields.find(|(key, _)| *key == name);
+        found
+            .map(|(_, value)| value)
+            .ok_or_else(|| format!("the credentials for {mechanism} have no \"{name}\""))
+    };
+    let bytes = |name: &str| {
+        let decoded = Base64::decode_vec(field(name)?).ok();
+        let decoded = decoded.filter(|bytes| !bytes.is_empty());
+        decoded.map(Bytes::from).ok_or_else(|| {
+            format!("\"{name}\" in the credentials for {mechanism} is not in base 64")
+        })
+    };
+    let iterations = field("iterations")?.parse::<i32>().ok();
+    let iterations = iterations
+        .filter(|iterations| *iterations > 0)
+        .ok_or_else(|| format!("the iterations for {mechanism} are not a number"))?;
+    Ok(UserScramCredentialRecord {
+        name: user.into(),
+        mechanism: hash.number(),
+        salt: bytes("salt")?,
+        stored_key: bytes("stored_key")?,
+        server_key: bytes("server_key")?,
+        iterations,
+    })
+}

@@ -1,0 +1,406 @@
+//! Znodes that Kafka's tools change while a controller is active: ACLs, users and quotas. The controller replaces only the version
+//! that it has read, so neither undoes what the other did.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use bytes::Bytes;
+use environment::Write;
+use metadata::records::RemoveAccessControlEntryRecord;
+use metadata::{Image, Record, SecurityAndQuotas};
+use types::{ControllerEpoch, Uuid};
+
+use super::acls::{self, Pattern};
+use super::content::{self, MalformedZnode, Read, at};
+use super::entities::Entity;
+use super::{Picture, paths};
+
+#[cfg(test)]
+pub(super) mod tests;
+
+/// A znode with more bytes gets no further ACL.
+const ACLS_BYTES_MAX: usize = 900_000;
+
+/// What a shared znode is about.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(crate) enum Subject {
+    /// ACLs of one pattern.
+    Pattern(Pattern),
+    /// Credentials and quotas.
+    Entity(Entity),
+}
+
+/// A shared znode as it was read or written last.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub(crate) struct SharedNode {
+    pub(crate) data: Bytes,
+    pub(crate) version: i32,
+}
+
+/// All shared znodes that exist.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Shared(BTreeMap<String, SharedNode>);
+
+/// The next ids of ACLs that a controller reads: the znodes have none.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct AclIds(u128);
+
+impl AclIds {
+    /// The first ids of an epoch, which no other epoch gives.
+    pub(crate) fn new(epoch: ControllerEpoch) -> Self {
+        let epoch = u128::from(epoch.0.unsigned_abs());
+        Self((1 << 96) | (epoch << 64))
+    }
+
+    /// The ids after those that an image has of an epoch.
+    pub(crate) fn after(epoch: ControllerEpoch, image: &Image) -> Self {
+        let first = Self::new(epoch);
+        let end = Uuid::from_u128(first.0 | u128::from(u64::MAX));
+        let entries = &image.security_and_quotas().access_control_entries;
+        let last = entries.last_to(&end);
+        let last = last.map_or(0, |(id, _)| u128::from_be_bytes(id.0));
+        Self(first.0.max(last))
+    }
+
+    fn next(&mut self) -> Uuid {
+        self.0 += 1;
+        Uuid::from_u128(self.0)
+    }
+}
+
+fn is_below(path: &str, root: &str) -> bool {
+    path.strip_prefix(root)
+        .is_some_and(|rest| rest.starts_with('/'))
+}
+
+/// Whether Kafka's tools may change a znode while a controller is active.
+pub(crate) fn is_shared(path: &str) -> bool {
+    paths::SHARED.iter().any(|root| is_below(path, root))
+}
+
+impl Shared {
+    pub(crate) fn of_picture(picture: &Picture) -> Self {
+        let below = paths::SHARED.into_iter().flat_map(|root| {
+            let from = picture.range(format!("{root}/")..);
+            from.take_while(move |(path, _)| is_below(path, root))
+        });
+        let nodes = below.map(|(path, (data, stat))| {
+            let (data, version) = (data.clone(), stat.version);
+            (path.clone(), SharedNode { data, version })
+        });
+        Self(nodes.collect())
+    }
+
+    pub(crate) fn iter(&self) -> impl Iterator<Item = (&String, &SharedNode)> {
+        self.0.iter()
+    }
+
+    pub(crate) fn get(&self, path: &str) -> Option<&SharedNode> {
+        self.0.get(path)
+    }
+
+    pub(crate) fn set(&mut self, path: String, node: Option<SharedNode>) {
+        match node {
+            Some(node) => self.0.insert(path, node),
+            None => self.0.remove(&path),
+        };
+    }
+
+    /// Takes in what a write leaves.
+    pub(crate) fn apply(&mut self, changed: &BTreeMap<String, Option<SharedNode>>) {
+        for (path, node) in changed {
+            self.set(path.clone(), node.clone());
+        }
+    }
+
+    /// The paths below a znode.
+    pub(crate) fn below(&self, path: &str) -> impl Iterator<Item = &str> {
+        let prefix = format!("{path}/");
+        let from = self.0.range(prefix.clone()..);
+        from.map(|(path, _)| path.as_str())
+            .take_while(move |path| path.starts_with(&prefix))
+    }
+}
+
+impl Subject {
+    /// What a znode is about; none for a folder.
+    pub(crate) fn of_path(path: &str) -> Read<Option<Self>> {
+        match Entity::of_path(path) {
+            Some(entity) => Ok(Some(Self::Entity(entity))),
+            None => Ok(Pattern::of_path(path)?.map(Self::Pattern)),
+        }
+    }
+
+    fn path(&self) -> Read<String> {
+        match self {
+            Self::Pattern(pattern) => pattern.path(),
+            Self::Entity(entity) => entity.path(),
+        }
+    }
+
+    /// Whether the content of its znode can be understood. If not, it is not replaced: it may deny something.
+    fn check(&self, path: &str, node: &SharedNode) -> Result<(), MalformedZnode> {
+        let ids = &mut AclIds::new(ControllerEpoch(0));
+        let read = self.differences(&node.data, &SecurityAndQuotas::default(), ids);
+        at(path, read).map(drop)
+    }
+
+    /// What the metadata say of it as the content of its znode; none for a znode that is not needed.
+    fn data(&self, kept: &SecurityAndQuotas, before: &[u8]) -> Read<Option<Bytes>> {
+        match self {
+            Self::Pattern(pattern) => {
+                let known = acls::read(before)?;
+                let entries = pattern.entries(&kept.access_control)?.into_iter();
+                let entries: BTreeSet<_> = entries.map(|(entry, _)| entry).collect();
+                Ok(match (entries.is_empty(), entries == known) {
+                    (true, _) => None,
+                    (false, true) => Some(Bytes::copy_from_slice(before)),
+                    (false, false) => Some(acls::data(&entries)),
+                })
+            }
+            Self::Entity(entity) => {
+                let known = content::read_config(before)?;
+                let config = entity.config(kept, &known)?;
+                Ok(match (config.is_empty(), config == known) {
+                    (true, _) => None,
+                    (false, true) => Some(Bytes::copy_from_slice(before)),
+                    (false, false) => Some(content::config(Some(&config))),
+                })
+            }
+        }
+    }
+
+    /// The records that make the metadata agree with the content of the znode.
+    fn differences(
+        &self,
+        data: &[u8],
+        kept: &SecurityAndQuotas,
+        ids: &mut AclIds,
+    ) -> Read<Vec<Record>> {
+        let pattern = match self {
+            Self::Pattern(pattern) => pattern,
+            Self::Entity(entity) => return entity.differences(&content::read_config(data)?, kept),
+        };
+        let mut found = acls::read(data)?;
+        let mut records = Vec::new();
+        for (entry, id) in pattern.entries(&kept.access_control)? {
+            if !found.remove(&entry) {
+                let removal = RemoveAccessControlEntryRecord { id };
+                records.push(removal.into());
+            }
+        }
+        let added = found.into_iter();
+        records.extend(added.map(|entry| pattern.record(entry, ids.next()).into()));
+        Ok(records)
+    }
+}
+
+/// The records that make the metadata agree with a shared znode; without content the znode does not exist.
+///
+/// # Errors
+/// A znode that cannot be understood.
+pub(crate) fn differences(
+    path: &str,
+    data: &[u8],
+    kept: &SecurityAndQuotas,
+    ids: &mut AclIds,
+) -> Result<Vec<Record>, MalformedZnode> {
+    let mut read = || match Subject::of_path(path)? {
+        Some(subject) => subject.differences(data, kept, ids),
+        None => Ok(Vec::new()),
+    };
+    at(path, read())
+}
+
+/// What records are about.
+///
+/// # Errors
+/// A record of which nothing can be kept.
+pub(crate) fn subjects(records: &[Record], before: &Image) -> Read<BTreeSet<Subject>> {
+    let known = &before.security_and_quotas().access_control_entries;
+    let mut created = BTreeMap::new();
+    let mut subjects = BTreeSet::new();
+    for record in records {
+        let entity = match record {
+            Record::AccessControlEntry(entry) => {
+                subjects.insert(Subject::Pattern(Pattern::of(entry)?));
+                created.insert(entry.id, entry);
+                continue;
+            }
+            Record::RemoveAccessControlEntry(removal) => {
+                let known = known.get(&removal.id).map(|entry| &**entry);
+                let entry = created.get(&removal.id).copied().or(known);
+                if let Some(entry) = entry {
+                    subjects.insert(Subject::Pattern(Pattern::of(entry)?));
+                }
+                continue;
+            }
+            Record::UserScramCredential(credential) => Entity::user(&credential.name),
+            Record::RemoveUserScramCredential(removal) => Entity::user(&removal.name),
+            Record::ClientQuota(quota) => Entity::of_quota(quota),
+            _ => continue,
+        };
+        subjects.insert(Subject::Entity(entity));
+    }
+    Ok(subjects)
+}
+
+/// Why records cannot be kept in shared znodes, if so.
+pub(crate) fn refusal(records: &[Record], before: &Image, shared: &Shared) -> Option<String> {
+    let subjects = match subjects(records, before) {
+        Ok(subjects) => subjects,
+        Err(why) => return Some(why),
+    };
+    let adds = records
+        .iter()
+        .any(|record| matches!(record, Record::AccessControlEntry(_)));
+    subjects.iter().find_map(|subject| {
+        let path = match subject.path() {
+            Ok(path) => path,
+            Err(why) => return Some(why),
+        };
+        let node = shared.get(&path)?;
+        let bytes = node.data.len();
+        if adds && bytes > ACLS_BYTES_MAX {
+            return Some(format!(
+                "The znode {path} has {bytes} bytes, and ZooKeeper takes at most 1 MB (jute.maxbuffer): replace some of its ACLs by \
+                 prefixed ones."
+            ));
+        }
+        let checked = subject.check(&path, node);
+        checked.err().map(|error| error.to_string())
+    })
+}
+
+/// Changes of shared znodes, on their way into one write.
+pub(super) struct SharedPlan<'a> {
+    shared: &'a Shared,
+    /// What the plan has changed so far; none for what it deletes.
+    pub(super) changed: BTreeMap<String, Option<SharedNode>>,
+    pub(super) writes: Vec<Write>,
+    /// Folders that have to exist before, each after its parent.
+    pub(super) folders: Vec<String>,
+}
+
+impl<'a> SharedPlan<'a> {
+    pub(super) fn new(shared: &'a Shared) -> Self {
+        Self {
+            shared,
+            changed: BTreeMap::new(),
+            writes: Vec::new(),
+            folders: Vec::new(),
+        }
+    }
+
+    fn get(&self, path: &str) -> Option<&SharedNode> {
+        match self.changed.get(path) {
+            Some(changed) => changed.as_ref(),
+            None => self.shared.get(path),
+        }
+    }
+
+    fn has_children(&self, path: &str) -> bool {
+        let prefix = format!("{path}/");
+        let made = self.changed.range(prefix.clone()..);
+        let mut made = made.take_while(|(path, _)| path.starts_with(&prefix));
+        let mut known = self.shared.below(path);
+        made.any(|(_, node)| node.is_some()) || known.any(|path| self.get(path).is_some())
+    }
+
+    fn write(&mut self, path: &str, data: Bytes) {
+        let path = path.to_owned();
+        let version = self.get(&path).map(|node| node.version);
+        let node = SharedNode {
+            data: data.clone(),
+            version: version.map_or(0, |version| version + 1),
+        };
+        self.changed.insert(path.clone(), Some(node));
+        self.writes.push(match version {
+            None => Write::Create {
+                path,
+                data,
+                ephemeral: false,
+            },
+            version => Write::Set {
+                path,
+                data,
+                version,
+            },
+        });
+    }
+
+    /// Deletes a znode, and those above it that only it needed.
+    fn delete(&mut self, path: &str) {
+        let mut path = path;
+        while is_shared(path)
+            && !self.has_children(path)
+            && let Some(node) = self.get(path)
+        {
+            let version = Some(node.version);
+            self.writes.push(Write::Delete {
+                path: path.to_owned(),
+                version,
+            });
+            self.changed.insert(path.to_owned(), None);
+            // Of ACLs the folders stay, and so does a user with a quota of its own.
+            let Some((parent, _)) = path.rsplit_once('/') else {
+                return;
+            };
+            let is_user = is_below(parent, paths::USER_CONFIGS);
+            let config = self
+                .get(parent)
+                .map(|node| content::read_config(&node.data));
+            if !is_user || !matches!(config, Some(Ok(config)) if config.is_empty()) {
+                return;
+            }
+            path = parent;
+        }
+    }
+
+    /// Makes the znode of a subject agree with the metadata, and notifies others if that changes it.
+    pub(super) fn put(&mut self, subject: &Subject, kept: &SecurityAndQuotas) -> Read<()> {
+        let path = subject.path()?;
+        let before = self.get(&path).cloned();
+        if let Some(node) = &before {
+            subject
+                .check(&path, node)
+                .map_err(|error| error.to_string())?;
+        }
+        let known = before.as_ref().map(|node| &*node.data).unwrap_or_default();
+        match (&before, subject.data(kept, known)?) {
+            (None, None) => return Ok(()),
+            (Some(before), Some(data)) if before.data == data => return Ok(()),
+            // A user without credentials and quotas, but with quotas of its clients.
+            (Some(_), None) if self.has_children(&path) => {
+                if content::read_config(known)?.is_empty() {
+                    return Ok(());
+                }
+                self.write(&path, content::config(None));
+            }
+            (Some(_), None) => self.delete(&path),
+            (_, Some(data)) => {
+                self.make_parents(subject, &path);
+                self.write(&path, data);
+            }
+        }
+        let (path, data) = match subject {
+            Subject::Pattern(pattern) => pattern.notification(),
+            Subject::Entity(_) => Entity::notification(&path),
+        };
+        self.writes.push(Write::CreateNumbered { path, data });
+        Ok(())
+    }
+
+    fn make_parents(&mut self, subject: &Subject, path: &str) {
+        if let Subject::Pattern(pattern) = subject {
+            self.folders.extend(pattern.folders());
+            return;
+        }
+        let ends = path.match_indices('/').map(|(end, _)| end);
+        let parents: Vec<_> = ends.filter_map(|end| path.get(..end)).collect();
+        for parent in parents {
+            if is_shared(parent) && self.get(parent).is_none() {
+                self.write(parent, Bytes::new());
+            }
+        }
+    }
+}

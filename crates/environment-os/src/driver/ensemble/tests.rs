@@ -1,0 +1,153 @@
+//! Sessions with servers that are silent.
+
+use std::io::{Read as _, Write as _};
+use std::net::{TcpListener, TcpStream};
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::mpsc::{Receiver, Sender, channel};
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+use bytes::Bytes;
+use environment::{
+    ConnectionInfo, Endpoint, EnsembleEvent, EnsembleRequest, EnsembleSettings, Event, Node,
+    Output, Reply, RequestId, SessionNumber, SessionState,
+};
+use types::Now;
+
+use crate::OsClock;
+use crate::driver::{Driver, DriverSettings, Hosted};
+
+/// Passes on what the session says.
+struct Client(Mutex<Sender<SessionState>>);
+
+impl Node for Client {
+    fn handle(
+        &self,
+        _: Now,
+        _: &ConnectionInfo,
+        _: RequestId,
+        _: Bytes,
+        _: &mut Vec<Output>,
+    ) -> Reply {
+        Reply::Never
+    }
+
+    fn on(&self, _: Now, event: Event, out: &mut Vec<Output>) {
+        match event {
+            Event::Ensemble(EnsembleEvent::Session(_, state)) => {
+                let _ = self.0.lock().expect("sound").send(state);
+            }
+            Event::Stop => out.push(Output::Stopped),
+            _ => {}
+        }
+    }
+
+    fn tick(&self, _: Now, _: &mut Vec<Output>) {}
+}
+
+fn open(
+    servers: &[&TcpListener],
+    session: Duration,
+    first: Duration,
+) -> (Driver, Receiver<SessionState>) {
+    let (sender, states) = channel();
+    let hosted = Hosted {
+        name: "client",
+        node: Arc::new(Client(Mutex::new(sender))),
+        first: Vec::new(),
+        listeners: Vec::new(),
+        control: true,
+        control_lanes: Vec::new(),
+        tls: crate::NodeTls::default(),
+        logins: Arc::new(peers::NodeLogins::default),
+    };
+    let endpoint = |server: &&TcpListener| Endpoint {
+        host: "127.0.0.1".to_owned(),
+        port: server.local_addr().expect("bound").port(),
+    };
+    let settings = EnsembleSettings::open(servers.iter().map(endpoint).collect(), session, first);
+    let driver = Driver::start(vec![hosted], OsClock::new(), DriverSettings::default());
+    let driver = driver.expect("started");
+    let open = EnsembleRequest::Open(SessionNumber(1), settings);
+    driver.execute(0, vec![Output::Ensemble(open)]);
+    (driver, states)
+}
+
+fn listener() -> TcpListener {
+    TcpListener::bind("127.0.0.1:0").expect("bound")
+}
+
+/// Accepts connections and never answers; counts its first one.
+fn be_silent(listener: TcpListener, tried: Arc<AtomicUsize>) {
+    std::thread::spawn(move || {
+        let mut held = Vec::new();
+        while let Ok((stream, _)) = listener.accept() {
+            if held.is_empty() {
+                tried.fetch_add(1, Ordering::SeqCst);
+            }
+            held.push(stream);
+        }
+    });
+}
+
+/// Gives the connection a session.
+fn welcome(mut stream: TcpStream) -> std::io::Result<TcpStream> {
+    let mut length = [0; 4];
+    stream.read_exact(&mut length)?;
+    let mut hello = vec![0; usize::try_from(u32::from_be_bytes(length)).expect("small")];
+    stream.read_exact(&mut hello)?;
+    let mut answer = Vec::new();
+    answer.extend(36_u32.to_be_bytes());
+    answer.extend(0_u32.to_be_bytes());
+    answer.extend(6_000_u32.to_be_bytes());
+    answer.extend(77_u64.to_be_bytes());
+    answer.extend(16_u32.to_be_bytes());
+    answer.extend([1; 16]);
+    stream.write_all(&answer)?;
+    Ok(stream)
+}
+
+#[test]
+fn silent_servers_leave_time_for_the_others() {
+    let limit = Duration::from_secs(3);
+    let (one, other, good) = (listener(), listener(), listener());
+    let (driver, states) = open(&[&one, &other, &good], limit, limit);
+    let tried = Arc::new(AtomicUsize::new(0));
+    be_silent(one, tried.clone());
+    be_silent(other, tried.clone());
+    // It hangs up on everybody until both others were tried.
+    std::thread::spawn(move || {
+        let mut held = Vec::new();
+        while let Ok((stream, _)) = good.accept() {
+            if tried.load(Ordering::SeqCst) == 2 {
+                held.push(welcome(stream));
+            }
+        }
+    });
+    let state = states.recv().expect("a state");
+    assert!(
+        matches!(state, SessionState::Connected { id: 77, .. }),
+        "{state:?}"
+    );
+    driver.stop(Duration::ZERO);
+}
+
+#[test]
+fn a_process_whose_first_connection_takes_too_long_says_why() {
+    let (driver, states) = {
+        let silent = listener();
+        let opened = open(
+            &[&silent],
+            Duration::from_secs(60),
+            Duration::from_millis(300),
+        );
+        be_silent(silent, Arc::default());
+        opened
+    };
+    let state = states.recv().expect("a state");
+    let SessionState::Failed(why) = state else {
+        panic!("{state:?}")
+    };
+    assert!(why.contains("within 300 ms"), "{why}");
+    driver.stop(Duration::ZERO);
+}

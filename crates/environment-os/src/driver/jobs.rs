@@ -1,0 +1,100 @@
+//! Flushes and other jobs, on threads of their disks. A lack of file descriptors delays them, and never fails them.
+
+use std::collections::VecDeque;
+use std::io;
+use std::sync::{Arc, Mutex};
+use std::time::{Duration, Instant};
+
+use environment::{Event, File, Job, JobId, is_out_of_descriptors};
+use tracing::warn;
+
+use super::shared::{Shared, lock};
+use crate::{OsFile, descriptors};
+
+/// How long a job waits that found no free file descriptor.
+const AGAIN_AFTER: Duration = Duration::from_millis(100);
+/// How often waiting jobs are logged.
+const WARN_AGAIN_AFTER: Duration = Duration::from_secs(60);
+
+/// When waiting jobs were last logged: the limit of open files is that of the process.
+static WARNED: Mutex<Option<Instant>> = Mutex::new(None);
+
+/// What is left to do.
+pub(super) enum DiskWork {
+    /// Files to flush, in their order.
+    Flush(VecDeque<Arc<dyn File>>),
+    Job(Arc<dyn Job>),
+}
+
+impl DiskWork {
+    /// The device number of the disk.
+    fn device(&self) -> u64 {
+        let of = |file: &Arc<dyn File>| file.as_any().downcast_ref().map(OsFile::device);
+        match self {
+            Self::Flush(files) => files.iter().find_map(of),
+            Self::Job(job) => of(job.file()),
+        }
+        .unwrap_or_default()
+    }
+
+    fn run(&mut self) -> io::Result<()> {
+        match self {
+            Self::Flush(files) => {
+                while let Some(file) = files.front() {
+                    file.sync_data()?;
+                    // Closes the file where nothing else uses it, so that the next one can have its descriptor.
+                    files.pop_front();
+                }
+                Ok(())
+            }
+            Self::Job(job) => job.run(),
+        }
+    }
+}
+
+impl Shared {
+    /// Does disk work when its turn comes, and reports the end to the node. Flushes have threads of their own: answers to clients
+    /// wait for them.
+    pub(super) fn run_on_disk(self: &Arc<Self>, node: usize, id: JobId, work: DiskWork) {
+        let pools = match &work {
+            DiskWork::Flush(_) => self.flushers(),
+            DiskWork::Job(_) => self.workers(),
+        };
+        let shared = self.clone();
+        pools.run(work.device(), move || shared.run_now(node, id, work));
+    }
+
+    fn run_now(self: &Arc<Self>, node: usize, id: JobId, mut work: DiskWork) {
+        let result = work.run();
+        if let Err(error) = &result
+            && is_out_of_descriptors(error)
+        {
+            return self.run_later(node, id, work);
+        }
+        drop(work);
+        self.on(node, Event::Ran(id, result), None);
+    }
+
+    /// Goes on after a pause in which other files may be closed. No thread waits meanwhile.
+    fn run_later(self: &Arc<Self>, node: usize, id: JobId, work: DiskWork) {
+        warn_of_waiting();
+        let shared = self.clone();
+        self.runtime(node).spawn(async move {
+            tokio::time::sleep(AGAIN_AFTER).await;
+            shared.run_on_disk(node, id, work);
+        });
+    }
+}
+
+fn warn_of_waiting() {
+    let mut warned = lock(&WARNED);
+    if warned.is_some_and(|at| at.elapsed() < WARN_AGAIN_AFTER) {
+        return;
+    }
+    *warned = Some(Instant::now());
+    let limit = descriptors::limit();
+    warn!(
+        "flushes of log files wait: this process has too many open files, and may have {limit}. Raise the limit (ulimit -n, \
+         LimitNOFILE of systemd), or close connections"
+    );
+}

@@ -1,0 +1,330 @@
+//! Listeners: bound before the nodes are made, so that they can learn their ports.
+
+use std::fmt;
+use std::io;
+use std::net::{IpAddr, SocketAddr, TcpListener, ToSocketAddrs};
+use std::os::fd::AsFd as _;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use authentication::NameRules;
+use environment::Endpoint;
+use rustix::net::sockopt;
+use tls::rustls::ServerConfig;
+use tokio::net::TcpStream;
+use tracing::{debug, warn};
+
+use super::DriverSettings;
+use super::serve;
+use super::shared::Shared;
+use super::stream::Stream;
+use crate::{TlsRules, descriptors};
+
+/// How long accepting pauses when the process has no file descriptor left for connections.
+const ACCEPT_AGAIN_AFTER: Duration = Duration::from_millis(100);
+/// How often a listener that accepts nothing says so.
+const WARN_AGAIN_AFTER: Duration = Duration::from_secs(60);
+
+/// Where to listen.
+#[derive(Clone, Debug)]
+pub struct ListenerSpec {
+    /// Name of the listener, such as `PLAINTEXT`.
+    pub name: Arc<str>,
+    /// Host name or address to bind; empty for all.
+    pub host: String,
+    /// Port; zero for any.
+    pub port: u16,
+    /// Whether requests that only brokers and controllers may send are accepted.
+    pub privileged: bool,
+    /// TLS of its connections; none for plain ones.
+    pub tls: Option<TlsRules<ServerConfig>>,
+    /// Whether clients have to log in by SASL.
+    pub has_sasl: bool,
+    /// The names of clients, from those in their certificates.
+    pub names: Arc<NameRules>,
+}
+
+/// A bound listener that does not accept yet.
+#[derive(Debug)]
+pub struct Bound {
+    spec: ListenerSpec,
+    /// None when only this process may come in.
+    listener: Option<TcpListener>,
+    address: SocketAddr,
+    known_as: Vec<Endpoint>,
+}
+
+impl Bound {
+    /// Binds.
+    ///
+    /// # Errors
+    /// When the host is not known or the port is taken.
+    pub fn bind(spec: ListenerSpec) -> io::Result<Self> {
+        let listener = if spec.host.is_empty() {
+            TcpListener::bind(("::", spec.port))
+                .or_else(|_| TcpListener::bind(("0.0.0.0", spec.port)))?
+        } else {
+            let addresses: Vec<SocketAddr> =
+                (spec.host.as_str(), spec.port).to_socket_addrs()?.collect();
+            TcpListener::bind(addresses.as_slice())?
+        };
+        listener.set_nonblocking(true)?;
+        let address = listener.local_addr()?;
+        Ok(Self {
+            spec,
+            listener: Some(listener),
+            address,
+            known_as: Vec::new(),
+        })
+    }
+
+    /// A listener without a socket: only calls of this process to `endpoint` reach it.
+    #[must_use]
+    pub fn in_memory(name: Arc<str>, endpoint: Endpoint) -> Self {
+        let spec = ListenerSpec {
+            name,
+            host: String::new(),
+            port: 0,
+            privileged: true,
+            tls: None,
+            has_sasl: false,
+            names: Arc::default(),
+        };
+        let address = SocketAddr::from(([0, 0, 0, 0], 0));
+        Self {
+            spec,
+            listener: None,
+            address,
+            known_as: vec![endpoint],
+        }
+    }
+
+    /// The address that was bound, with the port that it got.
+    #[must_use]
+    pub fn address(&self) -> SocketAddr {
+        self.address
+    }
+
+    /// Calls of this process to `endpoint` reach this listener through memory.
+    pub fn also_known_as(&mut self, endpoint: Endpoint) {
+        self.known_as.push(endpoint);
+    }
+
+    pub(super) fn endpoints(&self) -> impl Iterator<Item = Endpoint> {
+        let own = Endpoint {
+            host: self.address.ip().to_string(),
+            port: self.address.port(),
+        };
+        self.known_as
+            .iter()
+            .cloned()
+            .chain((!self.address.ip().is_unspecified()).then_some(own))
+    }
+
+    pub(super) fn info(&self) -> ListenerInfo {
+        ListenerInfo {
+            name: self.spec.name.clone(),
+            privileged: self.spec.privileged,
+            tls: self.spec.tls.clone(),
+            has_sasl: self.spec.has_sasl,
+            names: self.spec.names.clone(),
+        }
+    }
+}
+
+/// What a connection inherits from its listener.
+#[derive(Clone, Debug)]
+pub(super) struct ListenerInfo {
+    pub(super) name: Arc<str>,
+    pub(super) privileged: bool,
+    pub(super) tls: Option<TlsRules<ServerConfig>>,
+    pub(super) has_sasl: bool,
+    pub(super) names: Arc<NameRules>,
+}
+
+/// A listener and the node behind it.
+pub(super) struct NodeListener {
+    pub(super) node: usize,
+    pub(super) bound: Bound,
+}
+
+pub(super) fn start(shared: &Arc<Shared>, listener: NodeListener) -> io::Result<()> {
+    let NodeListener { node, bound } = listener;
+    let info = bound.info();
+    let Some(listener) = bound.listener else {
+        return Ok(());
+    };
+    configure(&listener, shared.settings())?;
+    let runtime = shared.runtime(node).clone();
+    let listener = {
+        let _entered = runtime.enter();
+        tokio::net::TcpListener::from_std(listener)?
+    };
+    let shared = shared.clone();
+    runtime.spawn(async move {
+        let mut closed = shared.accepting_stopped();
+        tokio::select! {
+            () = accept(&shared, &listener, node, &info) => {}
+            _ = closed.wait_for(|closed| *closed) => {}
+        }
+    });
+    Ok(())
+}
+
+async fn accept(
+    shared: &Arc<Shared>,
+    listener: &tokio::net::TcpListener,
+    node: usize,
+    info: &ListenerInfo,
+) {
+    let mut warned = None;
+    loop {
+        let accepted = match listener.accept().await {
+            Ok((stream, address)) => leave_descriptors_to_files(stream, info, &mut warned)
+                .await
+                .map(|stream| (stream, address)),
+            Err(error) => Err(error),
+        };
+        match accepted {
+            Ok((stream, address)) => {
+                let address = address.ip().to_canonical();
+                let Some(stream) = keep_to_rates(shared, node, info, address, stream).await else {
+                    continue;
+                };
+                let host: Arc<str> = address.to_string().into();
+                if let Err(error) = stream.set_nodelay(true) {
+                    debug!(%address, %error, "a connection ended before it began");
+                } else {
+                    serve::start(shared, node, info.clone(), host, Stream::from(stream));
+                }
+            }
+            Err(error) => {
+                warn_of_waiting(info, &mut warned, &error);
+                tokio::time::sleep(ACCEPT_AGAIN_AFTER).await;
+            }
+        }
+    }
+}
+
+/// Returns a connection when the rates of its listener and of the node allow one more. Those behind it wait too. If its address
+/// opens them too fast, it is closed a moment later.
+async fn keep_to_rates(
+    shared: &Arc<Shared>,
+    node: usize,
+    info: &ListenerInfo,
+    address: IpAddr,
+    stream: TcpStream,
+) -> Option<TcpStream> {
+    let hosted = shared.node(node);
+    if !hosted.rates.is_limited() {
+        return Some(stream);
+    }
+    let is_for_brokers = hosted.quotas.is_for_brokers(&info.name);
+    let now = || shared.now().instant;
+    let delay = hosted.rates.delay(&info.name, is_for_brokers, now());
+    if !delay.is_zero() {
+        tokio::time::sleep(delay).await;
+    }
+    let refusal = hosted
+        .rates
+        .refusal(&info.name, is_for_brokers, address, now());
+    let Some(refusal) = refusal else {
+        return Some(stream);
+    };
+    debug!(%address, "connection closed: the address is above its connection_creation_rate");
+    tokio::spawn(async move {
+        tokio::time::sleep(refusal).await;
+        drop(stream);
+    });
+    None
+}
+
+/// Returns a connection when its file descriptor is none of those that are reserved for files. Until then it waits, and so do all
+/// that come after it.
+async fn leave_descriptors_to_files(
+    stream: TcpStream,
+    info: &ListenerInfo,
+    warned: &mut Option<Instant>,
+) -> io::Result<TcpStream> {
+    if !descriptors::is_reserved(&stream, info.privileged) {
+        return Ok(stream);
+    }
+    loop {
+        let moved = stream.as_fd().try_clone_to_owned()?;
+        if !descriptors::is_reserved(&moved, info.privileged) {
+            return TcpStream::from_std(moved.into());
+        }
+        drop(moved);
+        warn_of_waiting(
+            info,
+            warned,
+            &"the remaining file descriptors are reserved for logs",
+        );
+        tokio::time::sleep(ACCEPT_AGAIN_AFTER).await;
+    }
+}
+
+fn warn_of_waiting(info: &ListenerInfo, warned: &mut Option<Instant>, why: &dyn fmt::Display) {
+    if warned.is_some_and(|at| at.elapsed() < WARN_AGAIN_AFTER) {
+        return;
+    }
+    *warned = Some(Instant::now());
+    let limit = descriptors::limit();
+    warn!(
+        "new connections to listener {} wait: {why}. This process may have {limit} open files. Raise the limit (ulimit -n, \
+         LimitNOFILE of systemd), or close connections",
+        info.name
+    );
+}
+
+/// Sets how many connections may wait, and the buffers, which accepted connections inherit: a receive buffer that is set
+/// later than this would not reach the clients that connect.
+fn configure(listener: &TcpListener, settings: &DriverSettings) -> io::Result<()> {
+    if let Some(bytes) = settings.send_buffer_bytes {
+        sockopt::set_socket_send_buffer_size(listener, bytes as usize)?;
+    }
+    if let Some(bytes) = settings.receive_buffer_bytes {
+        sockopt::set_socket_recv_buffer_size(listener, bytes as usize)?;
+    }
+    let backlog = i32::try_from(settings.listen_backlog).unwrap_or(i32::MAX);
+    Ok(rustix::net::listen(listener, backlog)?)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::net::TcpStream;
+
+    use super::*;
+
+    #[test]
+    fn accepted_connections_have_the_buffers_of_the_settings() {
+        let listener = TcpListener::bind("127.0.0.1:0").expect("bound");
+        let settings = DriverSettings {
+            send_buffer_bytes: Some(30_000),
+            receive_buffer_bytes: Some(40_000),
+            ..DriverSettings::default()
+        };
+        configure(&listener, &settings).expect("configured");
+        let address = listener.local_addr().expect("an address");
+        let _client = TcpStream::connect(address).expect("connected");
+        let (accepted, _) = listener.accept().expect("accepted");
+        // Linux doubles what is asked for, for its own accounts.
+        assert_eq!(sockopt::socket_send_buffer_size(&accepted), Ok(60_000));
+        assert_eq!(sockopt::socket_recv_buffer_size(&accepted), Ok(80_000));
+    }
+
+    #[test]
+    fn no_more_connections_wait_than_the_backlog_has_space_for() {
+        let listener = TcpListener::bind("127.0.0.1:0").expect("bound");
+        let settings = DriverSettings {
+            listen_backlog: 2,
+            ..DriverSettings::default()
+        };
+        configure(&listener, &settings).expect("configured");
+        let address = listener.local_addr().expect("an address");
+        // Linux lets in one more than the limit. Who does not get in is not refused, but tries in silence.
+        let in_time = |_| TcpStream::connect_timeout(&address, Duration::from_millis(200)).ok();
+        let waiting: Vec<TcpStream> = (0..6).map_while(in_time).collect();
+        assert_eq!(waiting.len(), 3);
+    }
+}

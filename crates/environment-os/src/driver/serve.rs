@@ -1,0 +1,301 @@
+//! The task of one accepted connection: it reads, calls the node, and writes, on one thread, without handing on.
+
+use std::future::Future;
+use std::io;
+use std::pin::Pin;
+use std::sync::Arc;
+use std::task::{Context, Poll};
+use std::time::Duration;
+
+use environment::{ConnectionInfo, Event, LoginState, Output, Reply};
+use server::{CloseReason, Connection};
+use tokio::time::Sleep;
+use tracing::{debug, info};
+use types::{Instant, Principal};
+
+use super::certificate_logins::audit;
+use super::listen::ListenerInfo;
+use super::shared::{Mailbox, Shared};
+use super::stream::Stream;
+use super::warm::Warming;
+use crate::buffers;
+use crate::tls_rules::FailedHandshake;
+
+/// Furthest that a timer is set; it looks again then.
+const SLEEP_MAX: Duration = Duration::from_secs(24 * 3600);
+
+/// Serves a connection in a task of its own; one from outside begins when the quota of the node allows it.
+pub(super) fn start(
+    shared: &Arc<Shared>,
+    node: usize,
+    listener: ListenerInfo,
+    host: Arc<str>,
+    stream: Stream,
+) {
+    let shared = shared.clone();
+    shared.runtime(node).clone().spawn(async move {
+        let mut slot = None;
+        if let (Stream::Tcp(_), Ok(address)) = (&stream, host.parse()) {
+            let quotas = &shared.node(node).quotas;
+            slot = quotas.enter(&listener.name, address).await;
+            if slot.is_none() {
+                return;
+            }
+        }
+        let Some(stream) = encrypted(&listener, &host, stream).await else {
+            return;
+        };
+        let Some(principal) = identified(&stream, &listener, &host) else {
+            return;
+        };
+        let (id, mailbox) = shared.connections().add();
+        if let Some(slot) = &mut slot {
+            slot.is_for(id, &mailbox);
+        }
+        if *shared.accepting_stopped().borrow() {
+            mailbox.close();
+        }
+        let info = ConnectionInfo {
+            id,
+            listener: listener.name,
+            privileged: listener.privileged,
+            host,
+            principal: Arc::new(principal),
+            login: login_at_start(&stream, listener.has_sasl),
+        };
+        let machine = Connection::new(
+            info,
+            shared.connection_limits().clone(),
+            shared.budget().clone(),
+            shared.now().instant,
+        );
+        let sleep = Box::pin(tokio::time::sleep(Duration::ZERO));
+        let mut serving = Serving {
+            shared: shared.clone(),
+            node,
+            machine,
+            stream,
+            mailbox,
+            sleep,
+            sleeps_until: Instant::NEVER,
+            warming: Warming::default(),
+            is_flushed: true,
+            out: Vec::new(),
+            replies: Vec::new(),
+        };
+        let ended = (&mut serving).await;
+        serving.stream.end().await;
+        report_end(serving.machine.info(), serving.machine.closing(), ended);
+        drop(serving);
+        drop(slot);
+        shared.connections().remove(id);
+        shared.on(node, Event::Disconnected(id), None);
+    });
+}
+
+/// Whom the certificate of the client names; none when no rule applies to it, and the connection ends.
+fn identified(stream: &Stream, listener: &ListenerInfo, host: &Arc<str>) -> Option<Principal> {
+    let Some(principal) = stream.principal(&listener.names) else {
+        let why = "no rule of ssl.principal.mapping.rules applies to the certificate of the client";
+        audit(listener, host, &Principal::anonymous(), Some(why));
+        info!(listener = %listener.name, %host, "connection closed: {why}");
+        return None;
+    };
+    // A login follows where there is SASL.
+    if !listener.has_sasl && principal != Principal::anonymous() {
+        audit(listener, host, &principal, None);
+    }
+    Some(principal)
+}
+
+fn login_at_start(stream: &Stream, has_sasl: bool) -> LoginState {
+    match stream {
+        Stream::Memory(_) => LoginState::OwnProcess,
+        Stream::Tcp(_) | Stream::Tls(_) if has_sasl => LoginState::Missing,
+        Stream::Tcp(_) | Stream::Tls(_) => LoginState::NotNeeded,
+    }
+}
+
+fn report_end(info: &ConnectionInfo, closing: Option<&CloseReason>, ended: io::Result<()>) {
+    match (ended, closing) {
+        (_, Some(reason @ CloseReason::Idle(_))) => {
+            debug!(listener = %info.listener, host = %info.host, "connection closed: {reason}");
+        }
+        (_, Some(reason)) => {
+            info!(listener = %info.listener, host = %info.host, "connection closed: {reason}");
+        }
+        (Err(error), None) => debug!(host = %info.host, %error, "connection ended"),
+        (Ok(()), None) => {}
+    }
+}
+
+/// Does the handshake of a connection to a listener with TLS. None if it failed, which is logged.
+async fn encrypted(listener: &ListenerInfo, host: &Arc<str>, stream: Stream) -> Option<Stream> {
+    match (stream, &listener.tls) {
+        (Stream::Tcp(plain), Some(tls)) => match tls.accept(plain.socket).await {
+            Ok(stream) => Some(Stream::Tls(Box::new(stream))),
+            Err(FailedHandshake { why, is_untrusted }) => {
+                if is_untrusted {
+                    audit(listener, host, &Principal::anonymous(), Some(&why));
+                }
+                info!(listener = %listener.name, %host, "TLS handshake failed: {why}");
+                None
+            }
+        },
+        (stream, _) => Some(stream),
+    }
+}
+
+struct Serving {
+    shared: Arc<Shared>,
+    node: usize,
+    machine: Connection,
+    stream: Stream,
+    mailbox: Arc<Mailbox>,
+    sleep: Pin<Box<Sleep>>,
+    /// What the sleep is set to, on the node's clock.
+    sleeps_until: Instant,
+    warming: Warming,
+    /// Whether all that was written has left this process.
+    is_flushed: bool,
+    out: Vec<Output>,
+    replies: Vec<(u64, Reply)>,
+}
+
+impl Serving {
+    /// Takes requests to the node until none is whole; says whether there was one.
+    fn handle(&mut self) -> bool {
+        let mut any = false;
+        while let Some((id, request)) = self.machine.next_request() {
+            any = true;
+            let (now, info, out) = (self.shared.now(), self.machine.info(), &mut self.out);
+            self.mailbox.used(now.instant);
+            let hosted = self.shared.node(self.node);
+            let reply = hosted.enter("a request", |node| node.handle(now, info, id, request, out));
+            let reply = reply.unwrap_or_else(|| Reply::Close("the request met a defect".into()));
+            self.machine.complete(id.sequence, reply);
+            if !self.out.is_empty() {
+                self.shared
+                    .execute(self.node, &mut self.out, Some(&mut self.machine));
+            }
+        }
+        any
+    }
+
+    fn send(&mut self, cx: &mut Context<'_>) -> io::Result<bool> {
+        let mut any = false;
+        while !self.machine.writer().is_empty() {
+            let readers = self.shared.readers();
+            if !self
+                .warming
+                .is_warm(self.machine.writer(), readers, cx.waker())
+            {
+                break;
+            }
+            match self.stream.poll_send(cx, self.machine.writer()) {
+                Poll::Ready(sent) => self.machine.on_written(self.shared.now().instant, sent?),
+                Poll::Pending => break,
+            }
+            self.warming.forget();
+            any = true;
+        }
+        self.is_flushed = self.stream.poll_flush(cx)?.is_ready();
+        Ok(any)
+    }
+
+    /// Reads once; `None` when the other end has closed.
+    fn receive(&mut self, cx: &mut Context<'_>) -> io::Result<Option<bool>> {
+        if self.stream.poll_readable(cx).is_pending() {
+            return Ok(Some(false));
+        }
+        if let Some(bytes) = self.machine.buffer_bytes_wanted() {
+            self.machine.give_buffer(buffers::take(bytes));
+        }
+        let Some(mut space) = self.machine.read_buffer() else {
+            if self.machine.waits_for_memory() {
+                self.shared.budget().wake_later(cx.waker());
+                return Ok(Some(!self.machine.waits_for_memory()));
+            }
+            return Ok(Some(false));
+        };
+        match self.stream.poll_read(cx, &mut space) {
+            Poll::Ready(Ok(0)) => Ok(None),
+            Poll::Ready(Ok(bytes)) => {
+                self.machine.on_read(self.shared.now().instant, bytes);
+                Ok(Some(true))
+            }
+            Poll::Ready(Err(error)) => Err(error),
+            Poll::Pending => Ok(Some(false)),
+        }
+    }
+
+    /// Sets the timer when it is later than the deadline; one that is earlier finds that out when it is due. Says whether the
+    /// client is throttled no longer.
+    fn keep_time(&mut self, cx: &mut Context<'_>) -> bool {
+        while self.machine.closing().is_none() {
+            // The throttle time of an answer begins without a wait.
+            let is_due = self.machine.deadline() == Instant::default();
+            if !is_due && self.machine.deadline() < self.sleeps_until {
+                let now = self.shared.now().instant;
+                let wait = self.machine.deadline().since(now).min(SLEEP_MAX);
+                self.sleeps_until = now + wait;
+                self.sleep
+                    .as_mut()
+                    .reset(tokio::time::Instant::now() + wait);
+            }
+            if !is_due && self.sleep.as_mut().poll(cx).is_pending() {
+                return false;
+            }
+            let was_throttled = self.machine.is_throttled();
+            self.machine.on_deadline(self.shared.now().instant);
+            self.sleeps_until = Instant::NEVER;
+            if was_throttled && !self.machine.is_throttled() {
+                return true;
+            }
+        }
+        false
+    }
+}
+
+impl Future for Serving {
+    type Output = io::Result<()>;
+
+    fn poll(self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Self::Output> {
+        let this = self.get_mut();
+        loop {
+            let mut progress = this.handle();
+            progress |= this.send(cx)?;
+            if this.machine.closing().is_some() {
+                return Poll::Ready(Ok(()));
+            }
+            match this.receive(cx)? {
+                None => return Poll::Ready(Ok(())),
+                Some(received) => progress |= received,
+            }
+            if progress {
+                continue;
+            }
+            let closing = this.mailbox.take(&mut this.replies, cx.waker());
+            if !this.replies.is_empty() {
+                for (sequence, reply) in this.replies.drain(..) {
+                    this.machine.complete(sequence, reply);
+                }
+                continue;
+            }
+            if closing && this.machine.writer().is_empty() && this.is_flushed {
+                return Poll::Ready(Ok(()));
+            }
+            if this.keep_time(cx) {
+                continue;
+            }
+            if this.machine.closing().is_some() {
+                this.send(cx)?;
+                return Poll::Ready(Ok(()));
+            }
+            if let Some(buffer) = this.machine.take_buffer() {
+                buffers::give(buffer);
+            }
+            return Poll::Pending;
+        }
+    }
+}

@@ -1,0 +1,228 @@
+//! A connection's bytes: a socket, or memory between two nodes of one process.
+
+use std::cell::RefCell;
+use std::io::{self, IoSlice};
+use std::pin::{Pin, pin};
+use std::task::{Context, Poll, ready};
+use std::time::Duration;
+
+use authentication::NameRules;
+use bytes::BytesMut;
+use bytes::buf::Limit;
+use codec::FileRange;
+use codec::framing::{FrameWriter, Outgoing};
+use tokio::io::{AsyncReadExt, AsyncWrite, AsyncWriteExt as _, DuplexStream, Interest};
+use tokio::net::TcpStream;
+use tokio_rustls::TlsStream;
+use types::Principal;
+
+use crate::OsFile;
+use crate::read_ahead::ReadAhead;
+
+/// Slices in one write.
+const SLICES_MAX: usize = 32;
+/// Bytes that are copied together for one write. The TLS library takes so many at a time.
+const COPY_BYTES: usize = 64 << 10;
+/// Copying a range of a file up to this size costs less than the system calls that send it from the file.
+const COPIED_RANGE_BYTES_MAX: u64 = 8 << 10;
+
+thread_local! {
+    static COPIED: RefCell<Vec<u8>> = RefCell::new(vec![0; COPY_BYTES]);
+}
+
+#[derive(Debug)]
+pub(super) enum Stream {
+    Tcp(Plain),
+    Tls(Box<TlsStream<ReadAhead>>),
+    Memory(DuplexStream),
+}
+
+impl Stream {
+    /// Who is at the other end, as far as the stream can tell: the name in its certificate, or anonymous. None where the rules
+    /// give a certificate no name.
+    pub(super) fn principal(&self, names: &NameRules) -> Option<Principal> {
+        let shown = match self {
+            Self::Tls(stream) => stream.get_ref().1.peer_certificates(),
+            Self::Tcp(_) | Self::Memory(_) => None,
+        };
+        match shown.and_then(|chain| chain.first()) {
+            Some(certificate) => {
+                let name = names.apply(&tls::subject(certificate)?)?;
+                Some(Principal::user(&name))
+            }
+            None => Some(Principal::anonymous()),
+        }
+    }
+
+    /// Whether reading is worth a buffer.
+    pub(super) fn poll_readable(&self, cx: &mut Context<'_>) -> Poll<()> {
+        match self {
+            // An error is found again by reading.
+            Self::Tcp(plain) => plain.socket.poll_read_ready(cx).map(drop),
+            // Bytes that were decrypted already are not seen on the socket.
+            Self::Tls(_) | Self::Memory(_) => Poll::Ready(()),
+        }
+    }
+
+    pub(super) fn poll_read(
+        &mut self,
+        cx: &mut Context<'_>,
+        space: &mut Limit<&mut BytesMut>,
+    ) -> Poll<io::Result<usize>> {
+        match self {
+            Self::Tcp(plain) => pin!(plain.socket.read_buf(space)).poll(cx),
+            Self::Tls(stream) => pin!(stream.read_buf(space)).poll(cx),
+            Self::Memory(stream) => pin!(stream.read_buf(space)).poll(cx),
+        }
+    }
+
+    /// Sends what was written and not sent yet. To be called after each series of [`Stream::poll_send`].
+    pub(super) fn poll_flush(&mut self, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
+        match self {
+            Self::Tls(stream) => Pin::new(stream).poll_flush(cx),
+            Self::Tcp(plain) => Poll::Ready(plain.cork(false)),
+            Self::Memory(_) => Poll::Ready(Ok(())),
+        }
+    }
+
+    /// Tells the other end of an encrypted connection that nothing was cut off, if that needs no waiting.
+    pub(super) async fn end(&mut self) {
+        if let Self::Tls(stream) = self {
+            let _ = tokio::time::timeout(Duration::from_millis(100), stream.shutdown()).await;
+        }
+    }
+
+    /// Sends some of what waits; zero when nothing does.
+    pub(super) fn poll_send(
+        &mut self,
+        cx: &mut Context<'_>,
+        writer: &FrameWriter,
+    ) -> Poll<io::Result<u64>> {
+        match self {
+            Self::Tcp(plain) => plain.poll_send(cx, writer),
+            Self::Tls(stream) => poll_copy(stream, cx, writer, is_recent),
+            Self::Memory(stream) => poll_copy(stream, cx, writer, is_recent),
+        }
+    }
+}
+
+/// A socket without encryption.
+#[derive(Debug)]
+pub(super) struct Plain {
+    pub(super) socket: TcpStream,
+    /// Whether the system holds back packets that are not full (`TCP_CORK`).
+    is_corked: bool,
+}
+
+impl From<TcpStream> for Stream {
+    fn from(socket: TcpStream) -> Self {
+        Self::Tcp(Plain {
+            socket,
+            is_corked: false,
+        })
+    }
+}
+
+impl Plain {
+    fn cork(&mut self, is_corked: bool) -> io::Result<()> {
+        if std::mem::replace(&mut self.is_corked, is_corked) != is_corked {
+            rustix::net::sockopt::set_tcp_cork(&self.socket, is_corked)?;
+        }
+        Ok(())
+    }
+
+    fn poll_send(&mut self, cx: &mut Context<'_>, writer: &FrameWriter) -> Poll<io::Result<u64>> {
+        ready!(self.socket.poll_write_ready(cx))?;
+        let is_small = |range: &FileRange| range.len <= COPIED_RANGE_BYTES_MAX && is_recent(range);
+        if writer.next_file().is_some_and(is_small) {
+            return poll_copy(&mut self.socket, cx, writer, is_small);
+        }
+        let mut slices = [IoSlice::new(&[]); SLICES_MAX];
+        match writer.front(&mut slices) {
+            Outgoing::Nothing => Poll::Ready(Ok(0)),
+            Outgoing::Memory {
+                slices: filled,
+                more,
+            } => {
+                if more {
+                    // Else each header and each range of a file would end a packet, and wake the reader.
+                    self.cork(true)?;
+                }
+                Pin::new(&mut self.socket)
+                    .poll_write_vectored(cx, &slices[..filled])
+                    .map(some)
+            }
+            Outgoing::File { range, written } => match file(range) {
+                Some(file) => poll_send_file(&self.socket, cx, file, range, written),
+                None => poll_copy(&mut self.socket, cx, writer, is_small),
+            },
+        }
+    }
+}
+
+/// Whether a range can be read without waiting for a disk.
+fn is_recent(range: &FileRange) -> bool {
+    file(range).is_some_and(|file| file.is_recent(range.position))
+}
+
+fn some(sent: io::Result<usize>) -> io::Result<u64> {
+    match sent? {
+        0 => Err(io::ErrorKind::WriteZero.into()),
+        sent => Ok(sent as u64),
+    }
+}
+
+fn file(range: &FileRange) -> Option<&OsFile> {
+    range.source.as_any().downcast_ref()
+}
+
+/// Sends from the page cache without copying.
+fn poll_send_file(
+    stream: &TcpStream,
+    cx: &mut Context<'_>,
+    file: &OsFile,
+    range: &FileRange,
+    written: u64,
+) -> Poll<io::Result<u64>> {
+    let wanted = range.len - written;
+    loop {
+        ready!(stream.poll_write_ready(cx))?;
+        let mut sent = 0;
+        let outcome = stream.try_io(Interest::WRITABLE, || {
+            let mut position = range.position + written;
+            let count = usize::try_from(wanted).unwrap_or(usize::MAX);
+            sent = rustix::fs::sendfile(stream, file, Some(&mut position), count)? as u64;
+            if sent == 0 {
+                return Err(io::ErrorKind::UnexpectedEof.into());
+            }
+            // Less than asked for means a full socket: another call would say nothing more.
+            if sent < wanted {
+                Err(io::ErrorKind::WouldBlock.into())
+            } else {
+                Ok(())
+            }
+        });
+        match outcome {
+            Err(error) if error.kind() == io::ErrorKind::WouldBlock && sent == 0 => {}
+            Err(error) if error.kind() != io::ErrorKind::WouldBlock => {
+                return Poll::Ready(Err(error));
+            }
+            Ok(()) | Err(_) => return Poll::Ready(Ok(sent)),
+        }
+    }
+}
+
+/// Sends the front of `writer` with one write, as far as the next range of a file that `is_copied` refuses.
+fn poll_copy(
+    stream: &mut (impl AsyncWrite + Unpin),
+    cx: &mut Context<'_>,
+    writer: &FrameWriter,
+    is_copied: impl Fn(&FileRange) -> bool,
+) -> Poll<io::Result<u64>> {
+    // Bytes that the stream has no space for would be read again.
+    ready!(Pin::new(&mut *stream).poll_flush(cx))?;
+    COPIED.with_borrow_mut(|buffer| {
+        let len = writer.copy_front(buffer, is_copied)?;
+        Pin::new(stream).poll_write(cx, &buffer[..len]).map(some)
+    })
+}

@@ -1,0 +1,454 @@
+//! The file system for a dry run: changes are checked and kept in memory, and the disk stays as it is.
+
+use std::any::Any;
+use std::collections::{BTreeMap, BTreeSet};
+use std::fs;
+use std::io;
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use codec::External;
+use environment::{Disk, DiskUsage, Entry, File, OpenMode};
+use rustix::fs::{Access, AtFlags, CWD};
+
+use crate::OsDisk;
+use crate::locks::{held, holder};
+
+/// Shows the files of this machine as they would be after the changes. A change fails where this process may not make it, or
+/// the volume is full.
+#[derive(Debug, Default)]
+pub struct DryRunDisk {
+    changes: Mutex<BTreeMap<PathBuf, Change>>,
+    ignores_locks: bool,
+    /// Processes that hold a lock that was ignored.
+    holders: Mutex<BTreeSet<u32>>,
+}
+
+/// What would be at a path.
+#[derive(Clone, Debug)]
+enum Change {
+    Nothing,
+    Directory,
+    File(Arc<DryRunFile>),
+}
+
+impl DryRunDisk {
+    /// The same for a directory that another process may use at the moment.
+    #[must_use]
+    pub fn ignoring_locks() -> Self {
+        Self {
+            ignores_locks: true,
+            ..Self::default()
+        }
+    }
+
+    /// Processes that use directories of which the lock was ignored.
+    pub fn holders(&self) -> BTreeSet<u32> {
+        lock(&self.holders).clone()
+    }
+
+    fn changes(&self) -> MutexGuard<'_, BTreeMap<PathBuf, Change>> {
+        lock(&self.changes)
+    }
+
+    fn change(&self, path: &Path, change: Change) {
+        self.changes().insert(path.to_owned(), change);
+    }
+
+    /// What a change has put at a path; none where the disk says what is there.
+    fn changed(&self, path: &Path) -> Option<Change> {
+        let changes = self.changes();
+        let is_removed = |parent| matches!(changes.get(parent), Some(Change::Nothing));
+        let found = changes.get(path).cloned();
+        found.or_else(|| {
+            let mut parents = path.ancestors().skip(1);
+            parents.any(is_removed).then_some(Change::Nothing)
+        })
+    }
+
+    fn is_dir(&self, path: &Path) -> bool {
+        match self.changed(path) {
+            Some(change) => matches!(change, Change::Directory),
+            None => or_here(path).is_dir(),
+        }
+    }
+
+    /// Checks that this process may create and remove files in the directory of `path`, and that the volume has space.
+    fn check_writable(&self, path: &Path) -> io::Result<()> {
+        let directory = path.parent().unwrap_or(path);
+        match self.changed(directory) {
+            Some(Change::Directory) => return Ok(()),
+            Some(Change::Nothing) => return Err(io::ErrorKind::NotFound.into()),
+            Some(Change::File(_)) => return Err(io::ErrorKind::NotADirectory.into()),
+            None => {}
+        }
+        may_write(or_here(directory), Access::WRITE_OK | Access::EXEC_OK)?;
+        match is_full(or_here(directory))? {
+            true => Err(io::ErrorKind::StorageFull.into()),
+            false => Ok(()),
+        }
+    }
+}
+
+/// Whether a volume has no space for this process. The last blocks are reserved for root; a file system without a size is not
+/// full.
+fn is_full(path: &Path) -> io::Result<bool> {
+    let volume = rustix::fs::statvfs(path)?;
+    let free = match rustix::process::geteuid().is_root() {
+        true => volume.f_bfree,
+        false => volume.f_bavail,
+    };
+    Ok(volume.f_blocks > 0 && free == 0)
+}
+
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+/// The directory of a path without one is the current directory.
+fn or_here(path: &Path) -> &Path {
+    match path.as_os_str().is_empty() {
+        true => Path::new("."),
+        false => path,
+    }
+}
+
+fn may_write(path: &Path, access: Access) -> io::Result<()> {
+    Ok(rustix::fs::accessat(CWD, path, access, AtFlags::EACCESS)?)
+}
+
+impl Disk for DryRunDisk {
+    fn open(&self, path: &Path, mode: OpenMode) -> io::Result<Arc<dyn File>> {
+        let creates = matches!(mode, OpenMode::Create | OpenMode::Truncate);
+        let file = match self.changed(path) {
+            Some(Change::File(file)) => file,
+            Some(Change::Directory) => return Err(io::ErrorKind::IsADirectory.into()),
+            None if path.exists() => {
+                let file = OsDisk.open(path, OpenMode::Read)?;
+                if mode == OpenMode::Read {
+                    return Ok(file);
+                }
+                may_write(path, Access::WRITE_OK)?;
+                let len = file.len()?;
+                Arc::new(DryRunFile(Mutex::new(Content::Stored { file, len })))
+            }
+            _ if creates => {
+                self.check_writable(path)?;
+                Arc::new(DryRunFile(Mutex::new(Content::Written(Vec::new()))))
+            }
+            _ => return Err(io::ErrorKind::NotFound.into()),
+        };
+        if mode == OpenMode::Truncate {
+            file.set_len(0)?;
+        }
+        self.change(path, Change::File(Arc::clone(&file)));
+        Ok(file)
+    }
+
+    fn list(&self, path: &Path) -> io::Result<Vec<Entry>> {
+        let stored = match self.changed(path) {
+            Some(Change::Nothing) => return Err(io::ErrorKind::NotFound.into()),
+            Some(Change::File(_)) => return Err(io::ErrorKind::NotADirectory.into()),
+            Some(Change::Directory) => Vec::new(),
+            None => OsDisk.list(path)?,
+        };
+        let named = |entry: Entry| (entry.name.clone(), entry);
+        let mut entries: BTreeMap<String, Entry> = stored.into_iter().map(named).collect();
+        for (changed, change) in self.changes().iter() {
+            let Some(name) = changed
+                .file_name()
+                .filter(|_| changed.parent() == Some(path))
+            else {
+                continue;
+            };
+            let name = name.to_string_lossy().into_owned();
+            let (is_dir, len) = match change {
+                Change::Nothing => {
+                    entries.remove(&name);
+                    continue;
+                }
+                Change::Directory => (true, 0),
+                Change::File(file) => (false, file.len()?),
+            };
+            let entry = Entry {
+                name: name.clone(),
+                is_dir,
+                len,
+            };
+            entries.insert(name, entry);
+        }
+        Ok(entries.into_values().collect())
+    }
+
+    fn create_dir_all(&self, path: &Path) -> io::Result<()> {
+        let mut missing = Vec::new();
+        for directory in path.ancestors() {
+            if self.is_dir(directory) {
+                break;
+            }
+            if self.exists(directory) {
+                return Err(io::ErrorKind::NotADirectory.into());
+            }
+            missing.push(directory);
+        }
+        for directory in missing.into_iter().rev() {
+            self.check_writable(directory)?;
+            self.change(directory, Change::Directory);
+        }
+        Ok(())
+    }
+
+    /// Renames a file. A dry run does not move directories.
+    fn rename(&self, from: &Path, to: &Path) -> io::Result<()> {
+        if self.is_dir(from) {
+            return Err(io::ErrorKind::Unsupported.into());
+        }
+        self.open(from, OpenMode::ReadWrite)?;
+        self.check_writable(from)?;
+        self.check_writable(to)?;
+        let mut changes = self.changes();
+        if let Some(file) = changes.insert(from.to_owned(), Change::Nothing) {
+            changes.insert(to.to_owned(), file);
+        }
+        Ok(())
+    }
+
+    fn remove_file(&self, path: &Path) -> io::Result<()> {
+        if !self.exists(path) {
+            return Err(io::ErrorKind::NotFound.into());
+        }
+        self.check_writable(path)?;
+        self.change(path, Change::Nothing);
+        Ok(())
+    }
+
+    fn remove_dir_all(&self, path: &Path) -> io::Result<()> {
+        self.remove_file(path)?;
+        self.changes()
+            .retain(|changed, _| changed == path || !changed.starts_with(path));
+        Ok(())
+    }
+
+    fn exists(&self, path: &Path) -> bool {
+        match self.changed(path) {
+            Some(change) => !matches!(change, Change::Nothing),
+            None => path.exists(),
+        }
+    }
+
+    fn sync_dir(&self, path: &Path) -> io::Result<()> {
+        match self.is_dir(path) {
+            true => Ok(()),
+            false => Err(io::ErrorKind::NotFound.into()),
+        }
+    }
+
+    fn usage(&self, path: &Path) -> io::Result<DiskUsage> {
+        let stored = path.ancestors().find(|path| or_here(path).exists());
+        OsDisk.usage(or_here(stored.unwrap_or(path)))
+    }
+
+    fn boot_and_mount_id(&self, path: &Path) -> io::Result<String> {
+        OsDisk.boot_and_mount_id(path)
+    }
+
+    fn lock(&self, path: &Path) -> io::Result<Box<dyn Send + Sync>> {
+        match fs::metadata(path) {
+            Ok(file) => {
+                may_write(path, Access::WRITE_OK)?;
+                match holder(&file) {
+                    Some(process) if self.ignores_locks => {
+                        lock(&self.holders).insert(process);
+                    }
+                    Some(process) => return Err(held(Some(process))),
+                    None => {}
+                }
+            }
+            Err(_) => self.check_writable(path)?,
+        }
+        Ok(Box::new(()))
+    }
+}
+
+/// A file of which changes are kept in memory.
+#[derive(Debug)]
+struct DryRunFile(Mutex<Content>);
+
+#[derive(Debug)]
+enum Content {
+    /// The first bytes of a file that nothing was written to.
+    Stored {
+        file: Arc<dyn File>,
+        len: u64,
+    },
+    Written(Vec<u8>),
+}
+
+impl Content {
+    fn written(&mut self) -> io::Result<&mut Vec<u8>> {
+        if let Self::Stored { file, len } = self {
+            let mut bytes = vec![0; size(*len)?];
+            file.read_exact_at(&mut bytes, 0)?;
+            *self = Self::Written(bytes);
+        }
+        match self {
+            Self::Written(bytes) => Ok(bytes),
+            Self::Stored { .. } => unreachable!("it has just been read"),
+        }
+    }
+}
+
+fn size(len: u64) -> io::Result<usize> {
+    usize::try_from(len).map_err(io::Error::other)
+}
+
+impl DryRunFile {
+    fn content(&self) -> MutexGuard<'_, Content> {
+        lock(&self.0)
+    }
+}
+
+impl External for DryRunFile {
+    fn read_exact_at(&self, buffer: &mut [u8], position: u64) -> io::Result<()> {
+        let end = position + buffer.len() as u64;
+        match &*self.content() {
+            Content::Stored { file, len } if end <= *len => file.read_exact_at(buffer, position),
+            Content::Written(bytes) if end <= bytes.len() as u64 => {
+                buffer.copy_from_slice(&bytes[size(position)?..size(end)?]);
+                Ok(())
+            }
+            _ => Err(io::ErrorKind::UnexpectedEof.into()),
+        }
+    }
+
+    fn as_any(&self) -> &dyn Any {
+        self
+    }
+}
+
+impl File for DryRunFile {
+    fn len(&self) -> io::Result<u64> {
+        match &*self.content() {
+            Content::Stored { len, .. } => Ok(*len),
+            Content::Written(bytes) => Ok(bytes.len() as u64),
+        }
+    }
+
+    fn write_all_at(&self, parts: &[&[u8]], position: u64) -> io::Result<()> {
+        let (mut content, start) = (self.content(), size(position)?);
+        let bytes = content.written()?;
+        let parts = parts.concat();
+        let end = start + parts.len();
+        if bytes.len() < end {
+            bytes.resize(end, 0);
+        }
+        bytes[start..end].copy_from_slice(&parts);
+        Ok(())
+    }
+
+    fn set_len(&self, wanted: u64) -> io::Result<()> {
+        let mut content = self.content();
+        match &mut *content {
+            Content::Stored { len, .. } if wanted <= *len => *len = wanted,
+            _ => content.written()?.resize(size(wanted)?, 0),
+        }
+        Ok(())
+    }
+
+    fn reserve(&self, _: u64) -> io::Result<()> {
+        Ok(())
+    }
+
+    fn sync_data(&self) -> io::Result<()> {
+        Ok(())
+    }
+
+    fn as_external(self: Arc<Self>) -> Arc<dyn External> {
+        self
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Whatever is done in a folder that has the file `a/old`.
+    fn change(disk: &dyn Disk, folder: &Path) -> io::Result<()> {
+        let (old, new) = (folder.join("a/old"), folder.join("b/c/new"));
+        disk.write_atomically(&old, b"changed")?;
+        disk.create_dir_all(&folder.join("b/c"))?;
+        let file = disk.open(&new, OpenMode::Create)?;
+        file.write_all_at(&[b"one", b"two"], 1)?;
+        file.set_len(5)?;
+        disk.rename(&new, &folder.join("b/renamed"))?;
+        disk.create_dir_all(&folder.join("d/e"))?;
+        disk.remove_dir_all(&folder.join("d"))?;
+        let kept = disk.open(&folder.join("a/kept"), OpenMode::ReadWrite)?;
+        kept.set_len(3)
+    }
+
+    /// Names and contents below a folder.
+    fn content(disk: &dyn Disk, folder: &Path) -> Vec<(PathBuf, Vec<u8>)> {
+        let mut found = Vec::new();
+        for entry in disk.list(folder).expect("listed") {
+            let path = folder.join(&entry.name);
+            if entry.is_dir {
+                found.push((path.clone(), Vec::new()));
+                found.extend(content(disk, &path));
+            } else {
+                let content = disk.read(&path).expect("read");
+                assert_eq!(content.len() as u64, entry.len);
+                found.push((path, content));
+            }
+        }
+        found
+    }
+
+    #[test]
+    fn a_dry_run_sees_its_changes_and_the_disk_has_none() {
+        let folder = tempfile::tempdir().expect("a folder");
+        let folder = folder.path();
+        fs::create_dir(folder.join("a")).expect("created");
+        fs::write(folder.join("a/old"), "old").expect("written");
+        fs::write(folder.join("a/kept"), "kept").expect("written");
+        let before = content(&OsDisk, folder);
+        let dry = DryRunDisk::default();
+        change(&dry, folder).expect("allowed");
+        assert_eq!(content(&OsDisk, folder), before);
+        let expected = content(&dry, folder);
+        change(&OsDisk, folder).expect("allowed");
+        assert_eq!(content(&OsDisk, folder), expected);
+    }
+
+    #[test]
+    fn a_dry_run_fails_as_a_real_one_does() {
+        let folder = tempfile::tempdir().expect("a folder");
+        let file = folder.path().join("file");
+        fs::write(&file, "").expect("written");
+        let dry = DryRunDisk::default();
+        for disk in [&dry as &dyn Disk, &OsDisk] {
+            let kind = |done: io::Result<()>| done.expect_err("impossible").kind();
+            let below = file.join("below");
+            assert_eq!(
+                kind(disk.create_dir_all(&below)),
+                io::ErrorKind::NotADirectory
+            );
+            let missing = folder.path().join("missing");
+            assert_eq!(kind(disk.remove_file(&missing)), io::ErrorKind::NotFound);
+            let opened = disk.open(&missing, OpenMode::ReadWrite).map(drop);
+            assert_eq!(kind(opened), io::ErrorKind::NotFound);
+        }
+        let path = folder.path().join(".lock");
+        let held = OsDisk.lock(&path).expect("free");
+        let refused = dry.lock(&path).err().expect("held").to_string();
+        assert!(
+            refused.contains(&std::process::id().to_string()),
+            "{refused}"
+        );
+        let ignoring = DryRunDisk::ignoring_locks();
+        assert!(ignoring.lock(&path).is_ok());
+        assert_eq!(ignoring.holders(), [std::process::id()].into());
+        drop(held);
+        assert!(dry.lock(&path).is_ok());
+    }
+}

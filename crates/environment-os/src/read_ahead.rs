@@ -1,0 +1,126 @@
+//! A socket below TLS. The TLS library asks for 4 KB at a time, and each would be a system call.
+
+use std::io::{self, IoSlice};
+use std::pin::{Pin, pin};
+use std::task::{Context, Poll, ready};
+
+use bytes::{BufMut as _, BytesMut};
+use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWrite, ReadBuf};
+use tokio::net::TcpStream;
+
+use crate::buffers;
+
+/// Bytes of one read from the socket, at most.
+const READ_BYTES: usize = 128 << 10;
+
+/// A socket that holds a buffer only while there are unread bytes in it.
+#[derive(Debug)]
+pub(crate) struct ReadAhead {
+    socket: TcpStream,
+    buffer: BytesMut,
+    /// How much of the buffer was passed on.
+    taken: usize,
+    /// Bytes that arrived so far. A client must send as much as a buffer holds before it can occupy one.
+    received: usize,
+}
+
+impl ReadAhead {
+    pub(crate) fn new(socket: TcpStream) -> Self {
+        Self {
+            socket,
+            buffer: BytesMut::new(),
+            taken: 0,
+            received: 0,
+        }
+    }
+}
+
+impl AsyncRead for ReadAhead {
+    fn poll_read(
+        self: Pin<&mut Self>,
+        cx: &mut Context<'_>,
+        into: &mut ReadBuf<'_>,
+    ) -> Poll<io::Result<()>> {
+        let this = self.get_mut();
+        if this.received < READ_BYTES {
+            let before = into.filled().len();
+            ready!(Pin::new(&mut this.socket).poll_read(cx, into))?;
+            this.received += into.filled().len() - before;
+            return Poll::Ready(Ok(()));
+        }
+        let mut read = Poll::Ready(Ok(0));
+        if this.buffer.is_empty() {
+            ready!(this.socket.poll_read_ready(cx))?;
+            this.buffer = buffers::take(READ_BYTES);
+            let mut space = (&mut this.buffer).limit(READ_BYTES);
+            read = pin!(this.socket.read_buf(&mut space)).poll(cx);
+        }
+        let unread = &this.buffer[this.taken..];
+        let len = unread.len().min(into.remaining());
+        into.put_slice(&unread[..len]);
+        this.taken += len;
+        if this.taken == this.buffer.len() {
+            this.taken = 0;
+            this.buffer.clear();
+            buffers::give(std::mem::take(&mut this.buffer));
+        }
+        read.map_ok(drop)
+    }
+}
+
+impl AsyncWrite for ReadAhead {
+    fn poll_write(
+        mut self: Pin<&mut Self>,
+        cx: &mut Context<'_>,
+        bytes: &[u8],
+    ) -> Poll<io::Result<usize>> {
+        Pin::new(&mut self.socket).poll_write(cx, bytes)
+    }
+
+    fn poll_write_vectored(
+        mut self: Pin<&mut Self>,
+        cx: &mut Context<'_>,
+        slices: &[IoSlice<'_>],
+    ) -> Poll<io::Result<usize>> {
+        Pin::new(&mut self.socket).poll_write_vectored(cx, slices)
+    }
+
+    fn is_write_vectored(&self) -> bool {
+        true
+    }
+
+    fn poll_flush(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
+        Pin::new(&mut self.socket).poll_flush(cx)
+    }
+
+    fn poll_shutdown(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
+        Pin::new(&mut self.socket).poll_shutdown(cx)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use tokio::io::AsyncWriteExt as _;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn small_reads_get_all_bytes_in_order_and_leave_no_buffer() {
+        let listener = tokio::net::TcpListener::bind("127.0.0.1:0")
+            .await
+            .expect("a port");
+        let mut client = TcpStream::connect(listener.local_addr().expect("an address"))
+            .await
+            .expect("connected");
+        let mut socket = ReadAhead::new(listener.accept().await.expect("accepted").0);
+        let sent: Vec<u8> = (0..250_000_u32).flat_map(u32::to_be_bytes).collect();
+        let expected = sent.clone();
+        tokio::spawn(async move { client.write_all(&sent).await });
+        let (mut received, mut part) = (Vec::new(), [0; 4093]);
+        while let len @ 1.. = socket.read(&mut part).await.expect("read") {
+            received.extend_from_slice(&part[..len]);
+        }
+        assert!(received == expected);
+        assert_eq!(socket.buffer.capacity(), 0);
+    }
+}

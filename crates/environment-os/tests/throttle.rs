@@ -1,0 +1,81 @@
+//! A client that is throttled gets its answer at once, and is served again after its time.
+
+use std::io::{Read, Write};
+use std::net::TcpStream;
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::Bytes;
+use codec::Frame;
+use environment::{ConnectionInfo, Event, Node, Output, Reply, RequestId};
+use environment_os::{
+    Bound, Driver, DriverSettings, Hosted, ListenerSpec, NodeLogins, NodeTls, OsClock,
+};
+use types::Now;
+
+/// Answers every request, and throttles the client for a moment.
+struct Throttles;
+
+impl Node for Throttles {
+    fn handle(
+        &self,
+        _: Now,
+        _: &ConnectionInfo,
+        _: RequestId,
+        request: Bytes,
+        _: &mut Vec<Output>,
+    ) -> Reply {
+        let answer = Frame::from(request);
+        Reply::Throttled(Some(answer), Duration::from_millis(20))
+    }
+
+    fn on(&self, _: Now, event: Event, out: &mut Vec<Output>) {
+        if let Event::Stop = event {
+            out.push(Output::Stopped);
+        }
+    }
+
+    fn tick(&self, _: Now, _: &mut Vec<Output>) {}
+}
+
+fn ask(stream: &mut TcpStream) {
+    let request = [0, 0, 0, 9, 0, 0, 0, 2, 0, 0, 0, 0, 1];
+    stream.write_all(&request).expect("sent");
+    let mut answer = [0; 13];
+    stream.read_exact(&mut answer).expect("an answer");
+    assert_eq!(answer, request);
+}
+
+#[test]
+fn a_throttled_client_is_served_again() {
+    let spec = ListenerSpec {
+        name: "CLIENTS".into(),
+        host: "127.0.0.1".into(),
+        port: 0,
+        privileged: false,
+        tls: None,
+        has_sasl: false,
+        names: Arc::default(),
+    };
+    let bound = Bound::bind(spec).expect("bound");
+    let address = bound.address();
+    let hosted = Hosted {
+        name: "throttles",
+        node: Arc::new(Throttles),
+        first: Vec::new(),
+        listeners: vec![bound],
+        control: false,
+        control_lanes: Vec::new(),
+        tls: NodeTls::default(),
+        logins: Arc::new(NodeLogins::default),
+    };
+    let driver = Driver::start(vec![hosted], OsClock::new(), DriverSettings::default());
+    let driver = driver.expect("started");
+    let mut stream = TcpStream::connect(address).expect("connected");
+    let limit = Some(Duration::from_secs(30));
+    stream.set_read_timeout(limit).expect("a limit");
+    for _ in 0..5 {
+        ask(&mut stream);
+    }
+    assert!(driver.stop(Duration::from_secs(5)));
+}

@@ -1,0 +1,275 @@
+//! Znodes, and what a transaction does to them.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use bytes::Bytes;
+use environment::{Change, EnsembleError, Stat, Write};
+
+/// One znode.
+#[derive(Clone, Debug, Default)]
+struct Znode {
+    data: Bytes,
+    stat: Stat,
+    names: BTreeSet<String>,
+    /// How many children were ever made: the number that the next one gets in its name.
+    made: i32,
+}
+
+/// A change that the leader has checked: it succeeds on every server.
+#[derive(Clone, Debug)]
+pub(super) enum Step {
+    Create(String, Bytes, i64),
+    Set(String, Bytes),
+    Delete(String),
+}
+
+/// A tree of znodes after some transaction.
+#[derive(Clone, Debug)]
+pub(super) struct Tree {
+    nodes: BTreeMap<String, Znode>,
+    /// The last transaction applied.
+    pub(super) zxid: i64,
+}
+
+fn parent_and_name(path: &str) -> Option<(&str, &str)> {
+    let (parent, name) = path.rsplit_once('/')?;
+    Some((if parent.is_empty() { "/" } else { parent }, name))
+}
+
+impl Tree {
+    pub(super) fn new() -> Self {
+        let nodes = BTreeMap::from([("/".to_owned(), Znode::default())]);
+        Self { nodes, zxid: 0 }
+    }
+
+    pub(super) fn get(&self, path: &str) -> Option<(Bytes, Stat)> {
+        let node = self.nodes.get(path)?;
+        let children = i32::try_from(node.names.len()).unwrap_or(i32::MAX);
+        Some((
+            node.data.clone(),
+            Stat {
+                children,
+                ..node.stat
+            },
+        ))
+    }
+
+    pub(super) fn children(&self, path: &str) -> Option<Vec<String>> {
+        Some(self.nodes.get(path)?.names.iter().cloned().collect())
+    }
+
+    pub(super) fn paths(&self) -> impl Iterator<Item = &String> {
+        self.nodes.keys()
+    }
+
+    pub(super) fn owned_by(&self, session: i64) -> Vec<String> {
+        let owned = self
+            .nodes
+            .iter()
+            .filter(|(_, node)| node.stat.owner == session);
+        owned.map(|(path, _)| path.clone()).collect()
+    }
+
+    /// The changes of a write, if all of them can be made here one after the other, and what each leaves.
+    pub(super) fn check(
+        &self,
+        zxid: i64,
+        session: i64,
+        writes: &[Write],
+    ) -> Result<(Vec<Step>, Vec<Option<Stat>>), EnsembleError> {
+        let mut scratch = Scratch {
+            tree: self,
+            touched: BTreeMap::new(),
+            made: BTreeMap::new(),
+        };
+        let mut changes = Vec::new();
+        let mut stats = Vec::new();
+        for (index, write) in writes.iter().enumerate() {
+            let refused = |error| EnsembleError::Refused {
+                index,
+                error: Box::new(error),
+            };
+            let (change, stat) = scratch.step(zxid, session, write).map_err(refused)?;
+            changes.extend(change);
+            stats.push(stat);
+        }
+        Ok((changes, stats))
+    }
+
+    /// Makes the changes of one transaction, and says what a watch sees of them, in order.
+    pub(super) fn apply(&mut self, zxid: i64, changes: &[Step]) -> Vec<(String, Change)> {
+        let mut seen = Vec::new();
+        for change in changes {
+            match change {
+                Step::Create(path, data, owner) => {
+                    let stat = Stat {
+                        created: zxid,
+                        modified: zxid,
+                        owner: *owner,
+                        ..Stat::default()
+                    };
+                    let node = Znode {
+                        data: data.clone(),
+                        stat,
+                        ..Znode::default()
+                    };
+                    self.nodes.insert(path.clone(), node);
+                    seen.push((path.clone(), Change::Created));
+                    if let Some((parent, name)) = parent_and_name(path) {
+                        if let Some(parent) = self.nodes.get_mut(parent) {
+                            parent.names.insert(name.to_owned());
+                            parent.made += 1;
+                        }
+                        seen.push((parent.to_owned(), Change::Children));
+                    }
+                }
+                Step::Set(path, data) => {
+                    if let Some(node) = self.nodes.get_mut(path) {
+                        node.data = data.clone();
+                        node.stat.version += 1;
+                        node.stat.modified = zxid;
+                    }
+                    seen.push((path.clone(), Change::Data));
+                }
+                Step::Delete(path) => {
+                    self.nodes.remove(path);
+                    seen.push((path.clone(), Change::Deleted));
+                    if let Some((parent, name)) = parent_and_name(path) {
+                        if let Some(parent) = self.nodes.get_mut(parent) {
+                            parent.names.remove(name);
+                        }
+                        seen.push((parent.to_owned(), Change::Children));
+                    }
+                }
+            }
+        }
+        self.zxid = zxid;
+        seen
+    }
+}
+
+/// What a write has come to so far, before it counts. None is a znode that is gone.
+struct Scratch<'a> {
+    tree: &'a Tree,
+    touched: BTreeMap<String, Option<(Stat, usize)>>,
+    /// How many children parents have had by now.
+    made: BTreeMap<String, i32>,
+}
+
+impl Scratch<'_> {
+    fn look(&self, path: &str) -> Option<(Stat, usize)> {
+        if let Some(touched) = self.touched.get(path) {
+            return *touched;
+        }
+        self.tree
+            .nodes
+            .get(path)
+            .map(|node| (node.stat, node.names.len()))
+    }
+
+    fn count(&mut self, path: &str, more: bool) -> Result<(), EnsembleError> {
+        let Some((parent, _)) = parent_and_name(path) else {
+            return Err(EnsembleError::Other(-8));
+        };
+        let (stat, count) = self.look(parent).ok_or(EnsembleError::NoNode)?;
+        if more && stat.owner != 0 {
+            // NoChildrenForEphemerals.
+            return Err(EnsembleError::Other(-108));
+        }
+        let count = if more {
+            count + 1
+        } else {
+            count.saturating_sub(1)
+        };
+        self.touched.insert(parent.to_owned(), Some((stat, count)));
+        Ok(())
+    }
+
+    fn made(&self, path: &str) -> i32 {
+        let before = self.tree.nodes.get(path).map_or(0, |parent| parent.made);
+        self.made.get(path).copied().unwrap_or(before)
+    }
+
+    fn create(
+        &mut self,
+        zxid: i64,
+        owner: i64,
+        path: &str,
+        data: &Bytes,
+    ) -> Result<(Option<Step>, Option<Stat>), EnsembleError> {
+        if self.look(path).is_some() {
+            return Err(EnsembleError::NodeExists);
+        }
+        self.count(path, true)?;
+        if let Some((parent, _)) = parent_and_name(path) {
+            self.made.insert(parent.to_owned(), self.made(parent) + 1);
+        }
+        self.made.insert(path.to_owned(), 0);
+        let stat = Stat {
+            created: zxid,
+            modified: zxid,
+            owner,
+            ..Stat::default()
+        };
+        self.touched.insert(path.to_owned(), Some((stat, 0)));
+        let change = Step::Create(path.to_owned(), data.clone(), owner);
+        Ok((Some(change), Some(stat)))
+    }
+
+    fn at_version(&self, path: &str, version: Option<i32>) -> Result<(Stat, usize), EnsembleError> {
+        let (stat, count) = self.look(path).ok_or(EnsembleError::NoNode)?;
+        match version {
+            Some(version) if version != stat.version => Err(EnsembleError::BadVersion),
+            _ => Ok((stat, count)),
+        }
+    }
+
+    fn step(
+        &mut self,
+        zxid: i64,
+        session: i64,
+        write: &Write,
+    ) -> Result<(Option<Step>, Option<Stat>), EnsembleError> {
+        match write {
+            Write::Create {
+                path,
+                data,
+                ephemeral,
+            } => {
+                let owner = if *ephemeral { session } else { 0 };
+                self.create(zxid, owner, path, data)
+            }
+            Write::CreateNumbered { path, data } => {
+                let (parent, _) = parent_and_name(path).ok_or(EnsembleError::Other(-8))?;
+                let path = format!("{path}{:010}", self.made(parent));
+                self.create(zxid, 0, &path, data)
+            }
+            Write::Set {
+                path,
+                data,
+                version,
+            } => {
+                let (mut stat, count) = self.at_version(path, *version)?;
+                stat.version += 1;
+                stat.modified = zxid;
+                self.touched.insert(path.clone(), Some((stat, count)));
+                let children = i32::try_from(count).unwrap_or(i32::MAX);
+                let reported = Stat { children, ..stat };
+                Ok((Some(Step::Set(path.clone(), data.clone())), Some(reported)))
+            }
+            Write::Delete { path, version } => {
+                let (_, count) = self.at_version(path, *version)?;
+                if count > 0 {
+                    return Err(EnsembleError::NotEmpty);
+                }
+                self.count(path, false)?;
+                self.touched.insert(path.clone(), None);
+                Ok((Some(Step::Delete(path.clone())), None))
+            }
+            Write::Check { path, version } => {
+                self.at_version(path, Some(*version))?;
+                Ok((None, None))
+            }
+        }
+    }
+}

@@ -1,0 +1,572 @@
+//! A coordinator with a log in memory: what tests talk to.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::Bytes;
+use coordinator_core::{
+    Answers, Coordinator, Log, NotCommitted, Producer, Shard, Step, Ticket, TransactionEnd, Written,
+};
+use types::{
+    Instant, LeaderEpoch, Now, Offset, PartitionIndex, ProducerEpoch, ProducerId, Timestamp,
+    TopicName, Uuid,
+};
+
+use crate::*;
+
+pub(super) const GROUP: &str = "readers";
+
+/// How long a commit may take.
+const COMMIT_TIMEOUT: Duration = Duration::from_secs(5);
+
+#[derive(Clone, Copy)]
+enum InTransaction {
+    Record(ProducerId),
+    End(ProducerId, bool),
+}
+
+/// A log of which only a part may be committed.
+#[derive(Default)]
+pub(super) struct MemoryLog {
+    /// Every record appended; the end of a transaction is one that says nothing.
+    pub(super) records: Vec<GroupRecord>,
+    /// Which of them belong to transactions, by their place.
+    transactions: BTreeMap<usize, InTransaction>,
+    /// Why the log takes nothing, when it does not.
+    pub(super) refuses: Option<NotCommitted>,
+}
+
+impl Log<Groups> for MemoryLog {
+    fn append(&mut self, records: &[GroupRecord]) -> Result<Written, NotCommitted> {
+        if let Some(why) = self.refuses {
+            return Err(why);
+        }
+        self.records.extend_from_slice(records);
+        Ok(self.written())
+    }
+
+    fn append_in_transaction(
+        &mut self,
+        producer: Producer,
+        records: &[GroupRecord],
+    ) -> Result<Written, NotCommitted> {
+        let first = self.records.len();
+        let written = self.append(records)?;
+        let places = first..self.records.len();
+        let noted = places.map(|place| (place, InTransaction::Record(producer.id)));
+        self.transactions.extend(noted);
+        Ok(written)
+    }
+
+    fn append_end(&mut self, end: &TransactionEnd) -> Result<Written, NotCommitted> {
+        let place = self.records.len();
+        let nothing = GroupRecord::Group {
+            group: "".into(),
+            value: None,
+        };
+        let written = self.append(&[nothing])?;
+        let end = InTransaction::End(end.producer.id, end.committed);
+        self.transactions.insert(place, end);
+        Ok(written)
+    }
+}
+
+impl MemoryLog {
+    fn written(&self) -> Written {
+        Written {
+            end: offset(self.records.len()),
+            is_committed: false,
+        }
+    }
+}
+
+fn offset(records: usize) -> Offset {
+    Offset(i64::try_from(records).expect("short"))
+}
+
+/// A coordinator, its log, and all answers so far.
+pub(super) struct Simulation {
+    pub(super) coordinator: Coordinator<Groups>,
+    pub(super) settings: GroupSettings,
+    pub(super) now: Now,
+    pub(super) log: MemoryLog,
+    /// How much of the log is committed.
+    pub(super) high_watermark: usize,
+    /// Whether everything is committed as soon as it is appended.
+    pub(super) commits_at_once: bool,
+    pub(super) answers: BTreeMap<Ticket, Answer>,
+    /// The generations that members know of, in order.
+    pub(super) generations: Vec<Generation>,
+    next_ticket: u64,
+}
+
+impl Simulation {
+    pub(super) fn new() -> Self {
+        Self::with(GroupSettings::default())
+    }
+
+    pub(super) fn with(settings: GroupSettings) -> Self {
+        let mut simulation = Self {
+            coordinator: Coordinator::new(Groups::new(settings.clone()), COMMIT_TIMEOUT),
+            settings,
+            now: Now {
+                instant: Instant(1_000_000_000),
+                wall: Timestamp(1_700_000_000_000),
+            },
+            log: MemoryLog::default(),
+            high_watermark: 0,
+            commits_at_once: true,
+            answers: BTreeMap::new(),
+            generations: Vec::new(),
+            next_ticket: 0,
+        };
+        simulation.run(Groups::loaded);
+        simulation
+    }
+
+    pub(super) fn groups(&self) -> &Groups {
+        self.coordinator.shard()
+    }
+
+    /// Has the groups decide.
+    pub(super) fn run(&mut self, act: impl FnOnce(&mut Groups, &mut Step<'_, Groups>)) {
+        let answers = self.coordinator.act(self.now, &mut self.log, act);
+        self.take(answers);
+        if self.commits_at_once {
+            self.commit_all();
+        }
+    }
+
+    pub(super) fn take(&mut self, answers: Answers<Groups>) {
+        for (ticket, answer) in answers {
+            if let Answer::Join(Ok(joined)) = &answer {
+                self.generations.push(joined.generation);
+            }
+            let previous = self.answers.insert(ticket, answer);
+            assert!(previous.is_none(), "{ticket:?} is answered twice");
+        }
+    }
+
+    pub(super) fn commit_all(&mut self) {
+        self.commit_to(self.log.records.len());
+    }
+
+    pub(super) fn commit_to(&mut self, end: usize) {
+        self.high_watermark = end;
+        let answers = self
+            .coordinator
+            .committed(self.now, offset(end), &mut self.log);
+        self.take(answers);
+        if self.commits_at_once && self.high_watermark < self.log.records.len() {
+            self.commit_all();
+        }
+    }
+
+    /// Lets time pass, stopping at every deadline on the way.
+    pub(super) fn pass(&mut self, time: Duration) {
+        let end = self.now.instant + time;
+        loop {
+            let next = self
+                .coordinator
+                .next_deadline()
+                .min(end)
+                .max(self.now.instant);
+            let step = next.since(self.now.instant);
+            self.now.instant = next;
+            self.now.wall.0 += i64::try_from(step.as_millis()).expect("short");
+            if self.coordinator.next_deadline() > next {
+                break;
+            }
+            let answers = self.coordinator.tick(self.now, &mut self.log);
+            self.take(answers);
+            if self.commits_at_once {
+                self.commit_all();
+            }
+        }
+    }
+
+    pub(super) fn seconds(&mut self, seconds: u64) {
+        self.pass(Duration::from_secs(seconds));
+    }
+
+    fn ticket(&mut self) -> Ticket {
+        self.next_ticket += 1;
+        Ticket(self.next_ticket)
+    }
+
+    /// Ends the leadership; whom that answered.
+    pub(super) fn resign(&mut self) -> Vec<Ticket> {
+        let next = Coordinator::new(Groups::new(self.settings.clone()), COMMIT_TIMEOUT);
+        let answers = std::mem::replace(&mut self.coordinator, next).resign(self.now);
+        let answered = answers.iter().map(|(ticket, _)| *ticket).collect();
+        self.take(answers);
+        answered
+    }
+
+    /// Starts again from the committed part of the log, as a new leader does.
+    pub(super) fn restart(&mut self) {
+        self.log.records.truncate(self.high_watermark);
+        let mut groups = Groups::new(self.settings.clone());
+        for (place, record) in self.log.records.iter().enumerate() {
+            match self.log.transactions.get(&place) {
+                None => groups.replay(record, None),
+                Some(InTransaction::Record(producer)) => groups.replay(record, Some(*producer)),
+                Some(InTransaction::End(producer, committed)) => {
+                    groups.transaction_ended(*producer, *committed);
+                }
+            }
+        }
+        self.coordinator = Coordinator::new(groups, COMMIT_TIMEOUT);
+        self.run(Groups::loaded);
+    }
+
+    pub(super) fn join(&mut self, join: Join) -> Ticket {
+        let ticket = self.ticket();
+        self.run(|groups, step| groups.join(ticket, join, step));
+        ticket
+    }
+
+    pub(super) fn sync(&mut self, member: &Joined, assignments: &[(&MemberId, &str)]) -> Ticket {
+        let ticket = self.ticket();
+        let assignments = assignments
+            .iter()
+            .map(|(member, text)| ((*member).clone(), bytes(text)))
+            .collect();
+        let request = Sync {
+            group: GROUP.into(),
+            member: member.member.clone(),
+            instance: None,
+            generation: member.generation,
+            protocol_type: member.protocol_type.clone(),
+            protocol: member.protocol.clone(),
+            assignments,
+        };
+        self.run(|groups, step| groups.sync(ticket, request, step));
+        ticket
+    }
+
+    pub(super) fn heartbeat(
+        &mut self,
+        member: &MemberId,
+        generation: Generation,
+    ) -> Result<(), GroupError> {
+        let ticket = self.ticket();
+        let request = Heartbeat {
+            group: GROUP.into(),
+            member: member.clone(),
+            instance: None,
+            generation,
+        };
+        self.run(|groups, step| groups.heartbeat(ticket, &request, step));
+        match self.answers.get(&ticket) {
+            Some(Answer::Heartbeat(outcome)) => *outcome,
+            other => panic!("a heartbeat is answered at once, not {other:?}"),
+        }
+    }
+
+    pub(super) fn leave(&mut self, members: &[(&str, Option<&str>)]) -> Vec<Option<GroupError>> {
+        let ticket = self.ticket();
+        let one = |(member, instance): &(&str, Option<&str>)| LeavingMember {
+            member: (*member).into(),
+            instance: instance.map(InstanceId::new),
+        };
+        let request = Leave {
+            group: GROUP.into(),
+            members: members.iter().map(one).collect(),
+        };
+        self.run(|groups, step| groups.leave(ticket, &request, step));
+        match self.answers.get(&ticket) {
+            Some(Answer::Leave(Ok(outcomes))) => {
+                outcomes.iter().map(|outcome| outcome.error).collect()
+            }
+            other => panic!("leaving is answered, not {other:?}"),
+        }
+    }
+
+    pub(super) fn commit(
+        &mut self,
+        member: &str,
+        generation: i32,
+        offsets: &[(&str, i32, i64)],
+    ) -> Ticket {
+        let ticket = self.ticket();
+        let request = Commit {
+            group: GROUP.into(),
+            member: member.into(),
+            instance: None,
+            generation: Generation(generation),
+            retention_ms: None,
+            offsets: offsets
+                .iter()
+                .map(|(topic, partition, offset)| to_commit(topic, *partition, *offset))
+                .collect(),
+        };
+        self.run(|groups, step| groups.commit(ticket, request, step));
+        ticket
+    }
+
+    /// A producer commits for the group, as a member or as nobody.
+    pub(super) fn commit_in_transaction(
+        &mut self,
+        producer: i64,
+        (member, generation): (&str, i32),
+        offset: (&str, i32, i64),
+    ) -> Ticket {
+        let ticket = self.ticket();
+        let request = Commit {
+            group: GROUP.into(),
+            member: member.into(),
+            instance: None,
+            generation: Generation(generation),
+            retention_ms: None,
+            offsets: vec![to_commit(offset.0, offset.1, offset.2)],
+        };
+        let producer = of(producer);
+        self.run(|groups, step| groups.commit_in_transaction(ticket, producer, request, step));
+        ticket
+    }
+
+    /// The end of a transaction is written.
+    pub(super) fn end_transaction(&mut self, producer: i64, committed: bool) -> Ticket {
+        let ticket = self.ticket();
+        let end = TransactionEnd {
+            producer: of(producer),
+            new_epoch: true,
+            coordinator_epoch: 1,
+            committed,
+        };
+        self.run(|groups, step| groups.end_transaction(ticket, end, step));
+        ticket
+    }
+
+    /// What somebody reads who wants to wait for open transactions: an offset, or that he has to.
+    pub(super) fn fetch_stable(&mut self, topic: &str, partition: i32) -> Result<Option<i64>, ()> {
+        let ticket = self.fetch_later(topic, partition, true);
+        match self.answers.get(&ticket) {
+            Some(Answer::Fetch(Ok(topics))) if topics[0].partitions[0].is_unstable => Err(()),
+            _ => Ok(self.fetched(ticket).expect("nothing is under way")),
+        }
+    }
+
+    /// The outcome of a commit of one partition; none while it waits.
+    pub(super) fn committed(&self, ticket: Ticket) -> Option<Result<(), GroupError>> {
+        match self.answers.get(&ticket)? {
+            Answer::Commit(Ok(outcomes)) => Some(outcomes[0].error.map_or(Ok(()), Err)),
+            Answer::Commit(Err(error)) => Some(Err(*error)),
+            other => panic!("{other:?} is no answer to a commit"),
+        }
+    }
+
+    pub(super) fn fetch(&mut self, topic: &str, partition: i32) -> Option<i64> {
+        let ticket = self.fetch_later(topic, partition, false);
+        self.fetched(ticket).expect("a fetch is answered at once")
+    }
+
+    pub(super) fn fetch_later(
+        &mut self,
+        topic: &str,
+        partition: i32,
+        require_stable: bool,
+    ) -> Ticket {
+        let ticket = self.ticket();
+        let topics = vec![TopicToFetch {
+            topic: TopicName::trusted(topic),
+            topic_id: Uuid::ZERO,
+            partitions: vec![PartitionIndex(partition)],
+        }];
+        let request = FetchOffsets {
+            group: GROUP.into(),
+            topics: Some(topics),
+            require_stable,
+        };
+        self.run(|groups, step| groups.fetch_offsets(ticket, request, step));
+        ticket
+    }
+
+    pub(super) fn fetched(&self, ticket: Ticket) -> Option<Option<i64>> {
+        match self.answers.get(&ticket)? {
+            Answer::Fetch(Ok(topics)) => Some(
+                topics[0].partitions[0]
+                    .value
+                    .as_ref()
+                    .map(|value| value.offset.0),
+            ),
+            other => panic!("{other:?} is no offset"),
+        }
+    }
+
+    pub(super) fn delete_offset(
+        &mut self,
+        topic: &str,
+        partition: i32,
+    ) -> Result<Option<GroupError>, GroupError> {
+        let ticket = self.ticket();
+        let topics = vec![(TopicName::trusted(topic), vec![PartitionIndex(partition)])];
+        let request = DeleteOffsets {
+            group: GROUP.into(),
+            topics,
+        };
+        self.run(|groups, step| groups.delete_offsets(ticket, &request, step));
+        match self.answers.get(&ticket) {
+            Some(Answer::DeleteOffsets(Ok(outcomes))) => Ok(outcomes[0].error),
+            Some(Answer::DeleteOffsets(Err(error))) => Err(*error),
+            other => panic!("{other:?} is no answer to a deletion"),
+        }
+    }
+
+    pub(super) fn delete_group(&mut self) -> Ticket {
+        let ticket = self.ticket();
+        self.run(|groups, step| groups.delete_group(ticket, &GROUP.into(), step));
+        ticket
+    }
+
+    pub(super) fn deleted(&self, ticket: Ticket) -> Option<Result<(), GroupError>> {
+        match self.answers.get(&ticket)? {
+            Answer::DeleteGroup(outcome) => Some(*outcome),
+            other => panic!("{other:?} is no answer to a deletion"),
+        }
+    }
+
+    pub(super) fn state(&self) -> Option<GroupState> {
+        self.groups()
+            .describe(&GROUP.into())
+            .map(|group| group.state)
+    }
+
+    pub(super) fn waits(&self, ticket: Ticket) -> bool {
+        !self.answers.contains_key(&ticket)
+    }
+
+    #[track_caller]
+    pub(super) fn joined(&self, ticket: Ticket) -> Joined {
+        match self.answers.get(&ticket) {
+            Some(Answer::Join(Ok(joined))) => joined.clone(),
+            other => panic!("{ticket:?} has not joined: {other:?}"),
+        }
+    }
+
+    #[track_caller]
+    pub(super) fn refused(&self, ticket: Ticket) -> JoinRefused {
+        match self.answers.get(&ticket) {
+            Some(Answer::Join(Err(refused))) => refused.clone(),
+            other => panic!("{ticket:?} is not refused: {other:?}"),
+        }
+    }
+
+    #[track_caller]
+    pub(super) fn synced(&self, ticket: Ticket) -> Result<String, GroupError> {
+        match self.answers.get(&ticket) {
+            Some(Answer::Sync(Ok(synced))) => {
+                Ok(String::from_utf8_lossy(&synced.assignment).into_owned())
+            }
+            Some(Answer::Sync(Err(error))) => Err(*error),
+            other => panic!("{ticket:?} is not synced: {other:?}"),
+        }
+    }
+
+    /// A dynamic member asks for an id and comes back with it; its join is parked.
+    pub(super) fn come(&mut self, client: &str) -> (MemberId, Ticket) {
+        let first = self.join(join(client, ""));
+        let refused = self.refused(first);
+        assert_eq!(refused.error, GroupError::MemberIdRequired);
+        let second = self.join(join(client, refused.member.as_str()));
+        (refused.member, second)
+    }
+
+    /// Members named by the clients form a stable group, in which each is assigned its own name.
+    pub(super) fn stable(&mut self, clients: &[&str]) -> Vec<Joined> {
+        let tickets: Vec<_> = clients.iter().map(|client| self.come(client).1).collect();
+        self.seconds(7);
+        let members: Vec<Joined> = tickets.iter().map(|ticket| self.joined(*ticket)).collect();
+        self.assign(&members);
+        assert_eq!(self.state(), Some(GroupState::Stable));
+        members
+    }
+
+    /// All members ask for their assignment, the leader last; each is given its own id.
+    pub(super) fn assign(&mut self, members: &[Joined]) {
+        let (leader, others): (Vec<_>, Vec<_>) = members
+            .iter()
+            .partition(|member| member.member == member.leader);
+        let waiting: Vec<_> = others
+            .iter()
+            .map(|member| (self.sync(member, &[]), *member))
+            .collect();
+        let assignments: Vec<_> = members
+            .iter()
+            .map(|member| (&member.member, member.member.as_str()))
+            .collect();
+        let last = self.sync(leader[0], &assignments);
+        for (ticket, member) in waiting.into_iter().chain([(last, leader[0])]) {
+            assert_eq!(self.synced(ticket), Ok(member.member.as_str().to_owned()));
+        }
+    }
+}
+
+fn of(producer: i64) -> Producer {
+    Producer {
+        id: ProducerId(producer),
+        epoch: ProducerEpoch(0),
+    }
+}
+
+pub(super) fn bytes(text: &str) -> Bytes {
+    Bytes::copy_from_slice(text.as_bytes())
+}
+
+/// A consumer's metadata that subscribes to topics.
+pub(super) fn subscription(topics: &[&str]) -> Bytes {
+    let mut bytes = vec![0, 1];
+    bytes.extend(u32::try_from(topics.len()).expect("few").to_be_bytes());
+    for topic in topics {
+        bytes.extend(u16::try_from(topic.len()).expect("short").to_be_bytes());
+        bytes.extend(topic.as_bytes());
+    }
+    bytes.into()
+}
+
+/// A consumer of topic `t` that understands `range` and has 10 s of session and 30 s to rejoin.
+pub(super) fn join(client: &str, member: &str) -> Join {
+    let random = client.bytes().fold(7_u128, |sum, byte| {
+        sum.wrapping_mul(0x1_0001).wrapping_add(u128::from(byte))
+    });
+    Join {
+        group: GROUP.into(),
+        member: member.into(),
+        instance: None,
+        client_id: client.into(),
+        client_host: "/127.0.0.1".into(),
+        session_timeout_ms: 10_000,
+        rebalance_timeout_ms: 30_000,
+        protocol_type: "consumer".into(),
+        protocols: vec![JoinProtocol {
+            name: "range".into(),
+            metadata: subscription(&["t"]),
+        }],
+        requires_known_member_id: true,
+        supports_skipping_assignment: true,
+        random: Uuid::from_u128(random),
+    }
+}
+
+pub(super) fn protocols(names: &[&str]) -> Vec<JoinProtocol> {
+    names
+        .iter()
+        .map(|name| JoinProtocol {
+            name: Arc::from(*name),
+            metadata: subscription(&["t"]),
+        })
+        .collect()
+}
+
+pub(super) fn to_commit(topic: &str, partition: i32, offset: i64) -> OffsetToCommit {
+    OffsetToCommit {
+        topic: TopicName::trusted(topic),
+        topic_id: Uuid::ZERO,
+        partition: PartitionIndex(partition),
+        offset: Offset(offset),
+        leader_epoch: LeaderEpoch::NONE,
+        metadata: "".into(),
+    }
+}

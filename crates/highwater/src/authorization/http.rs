@@ -1,0 +1,105 @@
+//! Requests to an authorization server.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use settings::{AuthorizationServer, Secret};
+use tls::rustls::crypto::ring;
+use ureq::http::Response;
+use ureq::tls::{Certificate, RootCerts, TlsConfig};
+use ureq::{Agent, Body};
+
+/// Longest answer that is read.
+const ANSWER_BYTES_MAX: u64 = 1 << 20;
+/// How long a request may take where no setting says so.
+const REQUEST_MAX: Duration = Duration::from_secs(10);
+
+/// How long connecting to a server and reading its answer may take.
+#[derive(Clone, Copy, Default)]
+pub(super) struct TimeLimits {
+    pub(super) connect: Option<Duration>,
+    pub(super) read: Option<Duration>,
+}
+
+/// The certificates that sign that of a server.
+fn roots(server: &AuthorizationServer) -> Result<RootCerts, String> {
+    let trusted = match &server.truststore {
+        Some(path) => {
+            let unusable =
+                |why: &dyn std::fmt::Display| format!("{} cannot be used: {why}", path.display());
+            let bytes = std::fs::read(path).map_err(|error| unusable(&error))?;
+            let password = server.truststore_password.as_ref().map(|it| &*it.0);
+            tls::trusted(&bytes, password).map_err(|error| unusable(&error))?
+        }
+        None => rustls_native_certs::load_native_certs().certs,
+    };
+    let trusted = trusted.iter();
+    let trusted: Vec<_> = trusted
+        .map(|it| Certificate::from_der(it).to_owned())
+        .collect();
+    Ok(RootCerts::Specific(Arc::new(trusted)))
+}
+
+fn agent(server: &AuthorizationServer, limits: TimeLimits) -> Result<Agent, String> {
+    let mut tls =
+        TlsConfig::builder().unversioned_rustls_crypto_provider(Arc::new(ring::default_provider()));
+    if server.url.starts_with("https://") {
+        tls = tls.root_certs(roots(server)?);
+    }
+    let config = Agent::config_builder()
+        .tls_config(tls.build())
+        .timeout_connect(Some(limits.connect.unwrap_or(REQUEST_MAX)))
+        .timeout_recv_response(Some(limits.read.unwrap_or(REQUEST_MAX)))
+        .timeout_recv_body(Some(limits.read.unwrap_or(REQUEST_MAX)))
+        // The file allows one URL, and no other that the server names.
+        .max_redirects(0)
+        .proxy(None)
+        .http_status_as_error(false);
+    Ok(config.build().into())
+}
+
+fn body(answer: Result<Response<Body>, ureq::Error>) -> Result<Vec<u8>, String> {
+    let mut answer = answer.map_err(|error| error.to_string())?;
+    let status = answer.status();
+    let read = answer.body_mut().with_config().limit(ANSWER_BYTES_MAX);
+    let text = read.read_to_vec().map_err(|error| error.to_string())?;
+    if status.is_success() {
+        return Ok(text);
+    }
+    // Errors have no secret (RFC 6749, section 5.2).
+    let text = String::from_utf8_lossy(&text);
+    let said: String = text.chars().take(200).collect();
+    Err(format!("it answers {status}: {}", said.escape_debug()))
+}
+
+pub(super) fn get(server: &AuthorizationServer) -> Result<Vec<u8>, String> {
+    let agent = agent(server, TimeLimits::default())?;
+    let request = agent.get(&server.url).header("Accept", "application/json");
+    body(request.call())
+}
+
+/// Sends a form with a name and a password for the server.
+pub(super) fn post(
+    server: &AuthorizationServer,
+    limits: TimeLimits,
+    credentials: &Secret,
+    form: &[(&str, &str)],
+) -> Result<Vec<u8>, String> {
+    let agent = agent(server, limits)?;
+    let request = agent
+        .post(&server.url)
+        .header("Accept", "application/json")
+        .header("Authorization", &credentials.0);
+    match request.send_form(form.iter().copied()) {
+        Err(ureq::Error::Timeout(ureq::Timeout::Connect)) => Err(format!(
+            "it accepts no connection within {} ms: check its address, or raise sasl.login.connect.timeout.ms",
+            agent
+                .config()
+                .timeouts()
+                .connect
+                .unwrap_or_default()
+                .as_millis()
+        )),
+        answer => body(answer),
+    }
+}

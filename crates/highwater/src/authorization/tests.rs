@@ -1,0 +1,181 @@
+//! Requests to a server on this machine, which answers with what the test says.
+
+use std::io::{BufRead as _, BufReader, Read as _, Write as _};
+use std::net::TcpListener;
+use std::thread::JoinHandle;
+
+use node::KeyServers as _;
+use settings::{BrokerConfig, Properties};
+
+use super::*;
+
+/// Answers one request after the other. The requests are what its thread returns.
+fn server(answers: Vec<(&'static str, String)>) -> (String, JoinHandle<Vec<String>>) {
+    let listener = TcpListener::bind("127.0.0.1:0").expect("bound");
+    let url = format!("http://{}/it", listener.local_addr().expect("an address"));
+    let serving = std::thread::spawn(move || {
+        let serve = |(status, body): (&str, String)| {
+            let (mut stream, _) = listener.accept().expect("a client");
+            let mut reader = BufReader::new(stream.try_clone().expect("the same"));
+            let (mut request, mut length) = (String::new(), 0);
+            loop {
+                let mut line = String::new();
+                reader.read_line(&mut line).expect("a line");
+                let header = line.trim().to_lowercase();
+                if let Some(value) = header.strip_prefix("content-length:") {
+                    length = value.trim().parse().expect("a number");
+                }
+                request.push_str(&line);
+                if header.is_empty() {
+                    break;
+                }
+            }
+            let mut form = vec![0; length];
+            reader.read_exact(&mut form).expect("a form");
+            request.push_str(&String::from_utf8(form).expect("text"));
+            let length = body.len();
+            write!(
+                stream,
+                "HTTP/1.1 {status}\r\nContent-Length: {length}\r\nConnection: close\r\nLocation: /other\r\n\r\n{body}"
+            )
+            .expect("sent");
+            request
+        };
+        answers.into_iter().map(serve).collect()
+    });
+    (url, serving)
+}
+
+const KEYS: &str = r#"{"keys":[{"kty":"RSA","kid":"one","n":"AQAB","e":"AQAB"}]}"#;
+
+fn config(keys: &str, tokens: &str) -> BrokerConfig {
+    config_with(keys, tokens, "")
+}
+
+fn config_with(keys: &str, tokens: &str, more: &str) -> BrokerConfig {
+    let text = format!(
+        "broker.id=1\nzookeeper.connect=zk:2181\nlisteners=SASL_PLAINTEXT://:9092\n\
+         security.inter.broker.protocol=SASL_PLAINTEXT\nsasl.enabled.mechanisms=OAUTHBEARER\n\
+         sasl.mechanism.inter.broker.protocol=OAUTHBEARER\n\
+         org.apache.kafka.sasl.oauthbearer.allowed.urls={keys},{tokens}\n\
+         sasl.oauthbearer.jwks.endpoint.url={keys}\nsasl.oauthbearer.token.endpoint.url={tokens}\n\
+         sasl.oauthbearer.expected.audience=kafka\nsasl.oauthbearer.expected.issuer=https://login\n\
+         sasl.oauthbearer.header.urlencode=true\n\
+         listener.name.sasl_plaintext.oauthbearer.sasl.jaas.config=\
+         org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required;\n\
+         sasl.oauthbearer.client.credentials.client.id=node 1\n\
+         sasl.oauthbearer.client.credentials.client.secret=hunter2\nsasl.oauthbearer.scope=kafka all\n\
+         sasl.login.retry.backoff.ms=7\nsasl.login.retry.backoff.max.ms=20\n\
+         sasl.oauthbearer.jwks.endpoint.refresh.ms=70000\nsasl.oauthbearer.jwks.endpoint.retry.backoff.ms=3\n\
+         sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms=5\n{more}"
+    );
+    let properties = Properties::parse(&text).expect("properties");
+    let (config, _) = BrokerConfig::from_properties(&properties, "box").expect("settings");
+    config
+}
+
+#[test]
+fn keys_come_from_the_url_and_errors_are_explained() {
+    let answers = vec![
+        ("200 OK", KEYS.to_owned()),
+        ("302 Found", String::new()),
+        ("200 OK", "{}".to_owned()),
+    ];
+    let (url, serving) = server(answers);
+    let config = config(&url, "http://127.0.0.1:1/unused");
+    let tokens = config.sasl["SASL_PLAINTEXT"]
+        .tokens
+        .clone()
+        .expect("tokens");
+    let settings::SigningKeys::Endpoint(endpoint) = tokens.keys else {
+        panic!("no endpoint");
+    };
+    let fetched = FetchedKeys::default();
+    fetched.begin(&config);
+    assert_eq!(fetched.newest(&endpoint), Ok(KEYS.as_bytes().to_vec()));
+    for why in ["302", "no RSA or EC key"] {
+        let other = FetchedKeys::default();
+        other.begin(&config);
+        let error = other.newest(&endpoint).expect_err(why);
+        assert!(error.contains(why), "{error}");
+    }
+    let requests = serving.join().expect("it served");
+    assert!(requests[0].starts_with("GET /it HTTP/1.1"), "{requests:?}");
+}
+
+#[test]
+fn a_node_gets_its_token_for_its_id_and_secret() {
+    // {"alg":"none"} and {"exp":4102444800}: nodes do not check their own token.
+    let token = "eyJhbGciOiJub25lIn0.eyJleHAiOjQxMDI0NDQ4MDB9.";
+    let answer = format!("{{\"access_token\":\"{token}\"}}");
+    let refusal = "{\"error\":\"invalid_client\"}".to_owned();
+    let (url, serving) = server(vec![("401 Unauthorized", refusal), ("200 OK", answer)]);
+    let config = config("http://127.0.0.1:1/unused", &url);
+    let endpoint = config.sasl["SASL_PLAINTEXT"].own_tokens.clone();
+    let endpoint = endpoint.expect("an endpoint");
+    let refused = tokens::fetch(&endpoint).expect_err("refused");
+    assert!(refused.contains("invalid_client"), "{refused}");
+    let (got, left) = tokens::fetch(&endpoint).expect("a token");
+    assert_eq!(got.0, token);
+    assert!(left > Duration::from_secs(3600), "{left:?}");
+    let requests = serving.join().expect("it served");
+    let form = "grant_type=client_credentials&scope=kafka+all";
+    let encoded = form.replace('+', "%20");
+    assert!(
+        requests[1].ends_with(form) || requests[1].ends_with(&encoded),
+        "{requests:?}"
+    );
+    // "node+1:hunter2"
+    assert!(
+        requests[1].contains("Basic bm9kZSsxOmh1bnRlcjI="),
+        "{requests:?}"
+    );
+}
+
+#[test]
+fn who_does_not_answer_is_asked_again_after_pauses_that_grow() {
+    // It takes connections, and says nothing.
+    let silent = TcpListener::bind("127.0.0.1:0").expect("bound");
+    let url = format!("http://{}/it", silent.local_addr().expect("an address"));
+    let config = config_with(
+        "http://127.0.0.1:1/unused",
+        &url,
+        "sasl.login.read.timeout.ms=100",
+    );
+    let sasl = &config.sasl["SASL_PLAINTEXT"];
+    let own = sasl.own_tokens.as_ref().expect("an endpoint");
+    assert!(tokens::fetch(own).is_err());
+    let pauses = |server: &AuthorizationServer| {
+        let mut backoff = Backoff::new(server);
+        [(); 4].map(|()| {
+            backoff
+                .failed(server, "a token", "it is silent")
+                .as_millis()
+        })
+    };
+    assert_eq!(pauses(&own.server), [7, 14, 20, 20]);
+    let tokens = sasl.tokens.as_ref().expect("tokens");
+    let settings::SigningKeys::Endpoint(keys) = &tokens.keys else {
+        panic!("no endpoint");
+    };
+    assert_eq!(pauses(&keys.server), [3, 5, 5, 5]);
+    assert_eq!(keys.refresh, Duration::from_secs(70));
+}
+
+#[test]
+fn a_node_gives_up_a_server_that_takes_no_connection() {
+    // The system answers no further client while the queue of a listener is full.
+    let full = TcpListener::bind("127.0.0.1:0").expect("bound");
+    rustix::net::listen(&full, 0).expect("a queue of one");
+    let address = full.local_addr().expect("an address");
+    let _queued = std::net::TcpStream::connect(address).expect("connected");
+    let url = format!("http://{address}/it");
+    let config = config_with(
+        "http://127.0.0.1:1/unused",
+        &url,
+        "sasl.login.connect.timeout.ms=50",
+    );
+    let own = config.sasl["SASL_PLAINTEXT"].own_tokens.as_ref();
+    let error = tokens::fetch(own.expect("an endpoint")).expect_err("no connection");
+    assert!(error.contains("no connection within 50 ms"), "{error}");
+}

@@ -1,0 +1,157 @@
+//! A node that has more partitions than it may open files.
+
+mod nodes;
+
+use std::collections::BTreeSet;
+use std::io::{Read as _, Write as _};
+use std::net::TcpStream;
+
+use nodes::{Node, free_port};
+use protocol::messages::fetch::{FetchPartition, FetchRequest, FetchTopic};
+use protocol::messages::produce::{PartitionProduceData, ProduceRequest, TopicProduceData};
+use protocol::{Request, decode_response, encode_request};
+use records::{BatchBuilder, HEADER_LEN};
+use types::{Offset, Timestamp};
+
+const PARTITIONS: i32 = 400;
+const OPEN_FILES: u64 = 200;
+/// Of Produce and Fetch: the last that names topics.
+const VERSION: i16 = 12;
+
+fn call<R: Request>(node: &Node, request: &R) -> R::Response {
+    read_answer::<R>(send(node, request))
+}
+
+/// Returns when the answer begins, with its length.
+fn send<R: Request>(node: &Node, request: &R) -> (TcpStream, u32) {
+    let frame = encode_request(VERSION, 1, None, request).expect("a frame");
+    let bytes = frame.into_bytes().expect("in memory");
+    let mut length = u32::try_from(bytes.len()).expect("a length").to_be_bytes();
+    let mut stream = TcpStream::connect(&node.address).expect("a connection");
+    stream
+        .write_all(&[&length, &bytes[..]].concat())
+        .expect("sent");
+    stream.read_exact(&mut length).expect("an answer");
+    (stream, u32::from_be_bytes(length))
+}
+
+fn read_answer<R: Request>((mut stream, length): (TcpStream, u32)) -> R::Response {
+    let mut answer = vec![0; usize::try_from(length).expect("a length")];
+    stream.read_exact(&mut answer).expect("an answer");
+    decode_response::<R>(VERSION, answer.into())
+        .expect("valid")
+        .1
+}
+
+fn node_with_partitions() -> Node {
+    let folder = tempfile::tempdir().expect("a folder");
+    let address = format!("127.0.0.1:{}", free_port());
+    let settings = format!(
+        "node.id=1\nlisteners=PLAINTEXT://{address}\nlog.dirs={}/data\nhighwater.open.files.max=64\nnum.io.threads=2\n\
+         socket.send.buffer.bytes=32768\n",
+        folder.path().display()
+    );
+    std::fs::write(folder.path().join("server.properties"), settings).expect("written");
+    let mut node = Node::run_in(folder);
+    node.wait_for("is ready for clients");
+    node.address = address;
+    let create = [
+        "topic",
+        "create",
+        "many",
+        "--partitions",
+        &PARTITIONS.to_string(),
+    ];
+    node.run("", &create).expect("a topic");
+    let all = fetch_of(&(0..PARTITIONS).collect());
+    let leads_all = |_| {
+        let partitions = call(&node, &all).responses.remove(0).partitions;
+        partitions.iter().all(|it| it.error_code == 0)
+    };
+    assert!((0..10_000).any(leads_all));
+    node
+}
+
+fn fetch_of(partitions: &BTreeSet<i32>) -> FetchRequest {
+    let from_start = |partition: &i32| FetchPartition {
+        partition: *partition,
+        partition_max_bytes: 1 << 20,
+        ..FetchPartition::default()
+    };
+    FetchRequest {
+        topics: vec![FetchTopic {
+            topic: "many".into(),
+            partitions: partitions.iter().map(from_start).collect(),
+            ..FetchTopic::default()
+        }],
+        ..FetchRequest::default()
+    }
+}
+
+/// Writes one batch to every partition, and returns the bytes of its record.
+fn write_to_all(node: &Node, value_bytes: usize) -> Vec<u8> {
+    let mut builder = BatchBuilder::new(Offset::ZERO);
+    builder.append(Timestamp::NONE, None, Some(&vec![7; value_bytes]), &[]);
+    let batch = builder.build();
+    let data = |index| PartitionProduceData {
+        index,
+        records: Some(batch.clone().into()),
+    };
+    let produce = ProduceRequest {
+        acks: 1,
+        timeout_ms: 60_000,
+        topic_data: vec![TopicProduceData {
+            name: "many".into(),
+            partition_data: (0..PARTITIONS).map(data).collect(),
+            ..TopicProduceData::default()
+        }],
+        ..ProduceRequest::default()
+    };
+    let written = call(node, &produce).responses.remove(0).partition_responses;
+    assert_eq!(written.iter().find(|it| it.error_code != 0), None);
+    batch[HEADER_LEN..].to_vec()
+}
+
+#[test]
+fn a_fetch_of_all_partitions_does_not_use_up_the_file_descriptors() {
+    let node = node_with_partitions();
+    let record = write_to_all(&node, 5000);
+    node.limit_open_files(OPEN_FILES);
+    let mut left: BTreeSet<i32> = (0..PARTITIONS).collect();
+    // The records are 2 MB, and one answer copies 1 MiB.
+    for is_last in [false, true] {
+        for read in call(&node, &fetch_of(&left)).responses.remove(0).partitions {
+            assert_eq!(read.error_code, 0, "partition {}", read.partition_index);
+            let bytes = read
+                .records
+                .unwrap_or_default()
+                .into_bytes()
+                .expect("in memory");
+            if bytes.ends_with(&record) {
+                left.remove(&read.partition_index);
+            }
+        }
+        assert_eq!(left.is_empty(), is_last, "{left:?}");
+    }
+}
+
+#[test]
+fn consumers_that_do_not_read_their_answers_do_not_use_up_the_file_descriptors() {
+    let node = node_with_partitions();
+    let record = write_to_all(&node, 80_000);
+    let fetch_eight = |first| send(&node, &fetch_of(&(first..first + 8).collect()));
+    let stalled: Vec<_> = (0..PARTITIONS).step_by(8).map(fetch_eight).collect();
+    let open = node.open_files();
+    assert!(open < OPEN_FILES, "{open} files are open");
+    for answer in stalled {
+        let partitions = read_answer::<FetchRequest>(answer)
+            .responses
+            .remove(0)
+            .partitions;
+        assert_eq!(partitions.len(), 8);
+        for read in partitions {
+            let bytes = read.records.unwrap_or_default().into_bytes();
+            assert!(bytes.expect("in memory").ends_with(&record));
+        }
+    }
+}

@@ -1,0 +1,81 @@
+//! A replica that copies a compacted log learns where its leader epochs end.
+
+use partition_log::ReadRequest;
+use records::Batch;
+use types::{LeaderEpoch, Offset};
+
+use super::{Bench, TERMS, config};
+
+/// Twenty updates of one key in each of the epochs 2, 5 and 7.
+fn written() -> Bench {
+    let mut bench = Bench::new(config());
+    for epoch in [2, 5, 7] {
+        bench.epoch = epoch;
+        for update in 0..20 {
+            bench.append(&[(Some(1), Some(update.to_string()))]);
+        }
+    }
+    bench.flush();
+    bench
+}
+
+fn compacted(mut bench: Bench) -> Bench {
+    bench.clean(i64::MAX, &TERMS).unwrap().unwrap();
+    assert!(bench.records().keys().all(|offset| *offset > 40));
+    bench
+}
+
+fn copy_of(leader: &mut Bench, start: Offset) -> Bench {
+    let mut copy = Bench::new(config());
+    let now = copy.now;
+    copy.log().truncate_fully_and_start_at(start, now).unwrap();
+    caught_up(copy, leader)
+}
+
+fn caught_up(mut copy: Bench, leader: &mut Bench) -> Bench {
+    let (now, up_to) = (copy.now, leader.log().log_end_offset());
+    while copy.log().log_end_offset() < up_to {
+        let request = ReadRequest {
+            from: copy.log().log_end_offset(),
+            up_to,
+            bytes_max: 1 << 20,
+            at_least_one: true,
+        };
+        let read = leader.log().read(&request).unwrap().records;
+        let batches = Batch::split(read.into_bytes().unwrap());
+        let batches: Vec<_> = batches.map(Result::unwrap).collect();
+        copy.log().append_as_follower(&batches, now).unwrap();
+    }
+    copy
+}
+
+#[test]
+fn a_copy_knows_where_each_epoch_ends_wherever_it_starts() {
+    let mut leader = compacted(written());
+    for start in 0..60 {
+        let mut copy = copy_of(&mut leader, Offset(start));
+        for (epoch, end) in [(1, 0), (2, 20), (4, 20), (5, 40), (7, 60)] {
+            let found = copy.log().end_of_epoch(LeaderEpoch(epoch)).unwrap();
+            assert_eq!(
+                found.unwrap().end_offset,
+                Offset(start.max(end)),
+                "epoch {epoch} in a copy from offset {start}"
+            );
+        }
+    }
+}
+
+#[test]
+fn a_follower_learns_an_epoch_that_begins_at_the_log_start_of_its_leader() {
+    let mut leader = written();
+    let now = leader.now;
+    leader.log().advance_log_start(Offset(20), now).unwrap();
+    let mut follower = Bench::new(config());
+    follower.epoch = 2;
+    for update in 0..20 {
+        follower.append(&[(Some(1), Some(update.to_string()))]);
+    }
+    let mut follower = caught_up(follower, &mut compacted(leader));
+    let found = follower.log().end_of_epoch(LeaderEpoch(2)).unwrap();
+    assert_eq!(found.unwrap().end_offset, Offset(20));
+}

@@ -1,0 +1,20 @@
+//! Logs and their directories. The tests are one program, so that their common code is compiled once.
+
+#![allow(clippy::unwrap_used, reason = "tests")]
+
+mod compaction;
+mod cuts;
+mod kafka;
+mod kafka_compaction;
+mod log;
+mod lost_files;
+mod misplaced;
+mod model;
+mod new_logs;
+mod old_formats;
+mod open_files;
+mod recovery;
+mod reservation;
+mod scrub;
+mod support;
+mod times;

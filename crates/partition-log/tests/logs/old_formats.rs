@@ -1,0 +1,217 @@
+//! Logs that begin with messages of format 0 or 1, as Kafka wrote them before 0.11.
+
+use crate::support::*;
+use environment::Disk as _;
+use partition_log::{LogError, ReadRequest};
+use records::Batch;
+use types::{Offset, Timestamp};
+
+/// CRC-32 as in gzip, bit by bit.
+fn crc32(bytes: &[u8]) -> u32 {
+    !bytes.iter().fold(u32::MAX, |crc, byte| {
+        (0..8).fold(crc ^ u32::from(*byte), |crc, _| {
+            (crc >> 1) ^ (0xedb8_8320 & (crc & 1).wrapping_neg())
+        })
+    })
+}
+
+fn message(magic: u8, attributes: u8, offset: i64, time: i64, value: &[u8]) -> Vec<u8> {
+    let mut body = vec![magic, attributes];
+    if magic == 1 {
+        body.extend(time.to_be_bytes());
+    }
+    // No key.
+    body.extend((-1_i32).to_be_bytes());
+    body.extend(i32::try_from(value.len()).unwrap().to_be_bytes());
+    body.extend(value);
+    let mut message = offset.to_be_bytes().to_vec();
+    message.extend((i32::try_from(body.len()).unwrap() + 4).to_be_bytes());
+    message.extend(crc32(&body).to_be_bytes());
+    message.extend(body);
+    message
+}
+
+/// Gzip that does not compress.
+fn gzip(bytes: &[u8]) -> Vec<u8> {
+    let len = u16::try_from(bytes.len()).unwrap();
+    let mut gzip = vec![0x1f, 0x8b, 8, 0, 0, 0, 0, 0, 0, 255, 1];
+    gzip.extend(len.to_le_bytes());
+    gzip.extend((!len).to_le_bytes());
+    gzip.extend(bytes);
+    gzip.extend(crc32(bytes).to_le_bytes());
+    gzip.extend(u32::from(len).to_le_bytes());
+    gzip
+}
+
+/// Two messages for each of `pairs`, compressed together where that is wanted, from offset 0 on. The time of each is a thousand times
+/// its offset.
+fn old_messages(magic: u8, is_compressed: bool, pairs: i64) -> Vec<u8> {
+    let value = |offset: i64| format!("old {offset}").into_bytes();
+    let mut log = Vec::new();
+    for first in (0..pairs).map(|pair| pair * 2) {
+        if !is_compressed {
+            log.extend(message(magic, 0, first, first * 1000, &value(first)));
+            let second = first + 1;
+            log.extend(message(magic, 0, second, second * 1000, &value(second)));
+            continue;
+        }
+        // Format 1 numbers them from zero.
+        let offset = |at| if magic == 0 { first + at } else { at };
+        let time = |at| (first + at) * 1000;
+        let inner = [0, 1].map(|at| message(magic, 0, offset(at), time(at), &value(first + at)));
+        log.extend(message(
+            magic,
+            1,
+            first + 1,
+            time(1),
+            &gzip(&inner.concat()),
+        ));
+    }
+    log
+}
+
+/// A closed log with 20 old messages and one new batch behind them.
+fn stage(magic: u8, is_compressed: bool) -> Stage {
+    let mut stage = Stage::new(small_config());
+    for number in 0..21 {
+        stage.append(0, &[&format!("new {number}")]);
+    }
+    stage.close_clean();
+    let mut content = old_messages(magic, is_compressed, 10);
+    content.extend(batch(20, &["new 20"], 1_000_000).bytes());
+    for name in stage.disk.names(&log_path()) {
+        if name != "partition.metadata" {
+            stage.disk.remove_file(&log_path().join(name)).unwrap();
+        }
+    }
+    stage.disk.set_content(&segment_path(0, "log"), content);
+    stage
+}
+
+/// All records that a reader gets from an offset on.
+fn read(stage: &mut Stage, from: i64) -> Vec<(i64, String)> {
+    let request = ReadRequest {
+        from: Offset(from),
+        up_to: Offset::MAX,
+        bytes_max: 1 << 20,
+        at_least_one: true,
+    };
+    let read = stage.log().read(&request).unwrap().records;
+    let mut found = Vec::new();
+    for batch in Batch::split_stored(read.into_bytes().unwrap()) {
+        let batch = batch.unwrap();
+        batch.verify_crc().unwrap();
+        for record in batch.records(1 << 20).unwrap() {
+            let record = record.unwrap();
+            let value = String::from_utf8(record.value.unwrap().to_vec()).unwrap();
+            found.push((record.offset.0, value));
+        }
+    }
+    found.retain(|(offset, _)| *offset >= from);
+    found
+}
+
+fn each_format(check: impl Fn(Stage, u8)) {
+    for magic in [0, 1] {
+        for is_compressed in [false, true] {
+            check(stage(magic, is_compressed), magic);
+        }
+    }
+}
+
+fn expected(from: i64, end: i64) -> Vec<(i64, String)> {
+    let age = |offset| if offset < 20 { "old" } else { "new" };
+    (from..end)
+        .map(|offset| (offset, format!("{} {offset}", age(offset))))
+        .collect()
+}
+
+#[test]
+fn they_are_read_from_every_offset_and_new_batches_follow() {
+    each_format(|mut stage, _| {
+        stage.open();
+        assert!(!stage.recovery.scanned);
+        assert_eq!(stage.log().log_end_offset(), Offset(21));
+        for from in 0..21 {
+            assert_eq!(read(&mut stage, from), expected(from, 21));
+        }
+        let appended = stage.append(0, &["new 21"]);
+        assert_eq!(appended.first_offset, Offset(21));
+        assert_eq!(read(&mut stage, 0), expected(0, 22));
+        stage.restart_clean();
+        assert_eq!(read(&mut stage, 0), expected(0, 22));
+    });
+}
+
+#[test]
+fn a_crash_takes_nothing_of_them() {
+    each_format(|mut stage, _| {
+        stage.open();
+        stage.append(0, &["new 21"]);
+        stage.flush();
+        stage.die();
+        stage.open();
+        assert!(stage.recovery.scanned);
+        assert_eq!(stage.recovery.damaged, []);
+        assert_eq!(read(&mut stage, 0), expected(0, 22));
+        stage.crash_machine(&mut Dice::new(7));
+        stage.open();
+        assert_eq!(stage.recovery.damaged, []);
+        assert_eq!(read(&mut stage, 0), expected(0, 22));
+    });
+}
+
+#[test]
+fn they_are_found_by_their_times() {
+    each_format(|mut stage, magic| {
+        stage.open();
+        let found = stage.log().offset_for_timestamp(Timestamp(6500)).unwrap();
+        // Format 0 has no times.
+        let offset = if magic == 0 { 20 } else { 7 };
+        assert_eq!(found.unwrap().offset, Offset(offset));
+    });
+}
+
+#[test]
+fn a_follower_gets_them_byte_for_byte() {
+    each_format(|mut leader, _| {
+        leader.open();
+        let content = leader.disk.content(&segment_path(0, "log"));
+        let batches: Result<Vec<_>, _> = Batch::split_stored(content.clone().into()).collect();
+        let mut follower = Stage::new(small_config());
+        let now = follower.now;
+        let batches = batches.unwrap();
+        follower.log().append_as_follower(&batches, now).unwrap();
+        assert_eq!(follower.disk.content(&segment_path(0, "log")), content);
+        assert_eq!(read(&mut follower, 0), expected(0, 21));
+    });
+}
+
+#[test]
+fn a_damaged_one_is_reported_and_the_others_are_read() {
+    each_format(|mut stage, _| {
+        stage.open();
+        stage.flush();
+        stage.die();
+        let path = segment_path(0, "log");
+        let mut content = stage.disk.content(&path);
+        let first =
+            12 + usize::try_from(u32::from_be_bytes(content[8..12].try_into().unwrap())).unwrap();
+        content[first + 40] ^= 1;
+        stage.disk.set_content(&path, content);
+        stage.open();
+        let [damaged] = &stage.recovery.damaged[..] else {
+            panic!("{:?}", stage.recovery);
+        };
+        let (start, end) = (damaged.start, damaged.end.0);
+        assert_eq!(read(&mut stage, end), expected(end, 21));
+        let request = ReadRequest {
+            from: start,
+            up_to: Offset::MAX,
+            bytes_max: 1,
+            at_least_one: true,
+        };
+        let error = stage.log().read(&request).unwrap_err();
+        assert!(matches!(error, LogError::Damaged { .. }), "{error}");
+    });
+}

@@ -1,0 +1,241 @@
+//! Who has which quota, and for how long a client that uses more is throttled.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use metadata::SecurityAndQuotas;
+use quota_core::{
+    AddressLimits, ClientLimits, ClientName, ConnectionLimits, ConnectionQuota, MutationQuota,
+    QuotaType, Rate, RateQuota, ReplicationQuota, ThrottledReplicas, Windows,
+};
+use types::{BrokerId, Instant, PartitionIndex, TopicId};
+
+type Entity<'a> = &'a [(&'a str, Option<&'a str>)];
+
+fn quotas(quota_type: QuotaType, set: &[(Entity<'_>, f64)]) -> SecurityAndQuotas {
+    let mut quotas = SecurityAndQuotas::default();
+    for (entity, value) in set {
+        let entity = entity.iter();
+        let entity = entity.map(|(kind, name)| (Arc::from(*kind), name.map(Arc::from)));
+        let key = (entity.collect(), quota_type.key().into());
+        quotas.client_quotas.insert(key, *value);
+    }
+    quotas
+}
+
+fn client<'a>(user: &'a str, client_id: &'a str) -> ClientName<'a> {
+    ClientName { user, client_id }
+}
+
+fn at(seconds: f64) -> Instant {
+    Instant(3_600_000_000_000) + Duration::from_secs_f64(seconds)
+}
+
+#[test]
+fn the_most_specific_quota_applies() {
+    let (u, c) = ("user", "client-id");
+    let set: [(Entity<'_>, f64); 8] = [
+        (&[(c, Some("app")), (u, Some("alice"))], 1.0),
+        (&[(c, None), (u, Some("alice"))], 2.0),
+        (&[(u, Some("alice"))], 3.0),
+        (&[(c, Some("app")), (u, None)], 4.0),
+        (&[(c, None), (u, None)], 5.0),
+        (&[(u, None)], 6.0),
+        (&[(c, Some("app"))], 7.0),
+        (&[(c, None)], 8.0),
+    ];
+    let (alice, per_user, per_client) = (
+        client("alice", "app"),
+        client("alice", ""),
+        client("", "app"),
+    );
+    let shared_by = [
+        alice, alice, per_user, alice, alice, per_user, per_client, per_client,
+    ];
+    for (from, shared_by) in shared_by.into_iter().enumerate() {
+        let quotas = quotas(QuotaType::Produce, &set[from..]);
+        let limits = ClientLimits::of(&quotas, QuotaType::Produce);
+        let found = limits.find(alice).expect("a limit");
+        assert_eq!((found.rate, found.shared_by), (set[from].1, shared_by));
+        assert!(ClientLimits::of(&quotas, QuotaType::Fetch).is_empty());
+    }
+    let quotas = quotas(QuotaType::Produce, &set);
+    let limits = ClientLimits::of(&quotas, QuotaType::Produce);
+    let rate = |user, client_id| limits.find(client(user, client_id)).map(|limit| limit.rate);
+    assert_eq!(rate("alice", "other"), Some(2.0));
+    assert_eq!(rate("bob", "app"), Some(4.0));
+    assert_eq!(rate("bob", "other"), Some(5.0));
+    // A request without a client id has the quota of its user.
+    assert_eq!((rate("alice", ""), rate("bob", "")), (Some(3.0), Some(6.0)));
+}
+
+#[test]
+fn addresses_have_their_own_quota_or_the_default() {
+    let set: [(Entity<'_>, f64); 2] = [(&[("ip", Some("10.1.0.7"))], 5.0), (&[("ip", None)], 10.0)];
+    let limits = AddressLimits::of(&quotas(QuotaType::ConnectionRate, &set));
+    let find = |address: &str| limits.find(address.parse().expect("an address"));
+    assert_eq!(
+        (find("10.1.0.7"), find("10.1.0.8")),
+        (Some(5.0), Some(10.0))
+    );
+    assert_eq!(AddressLimits::default().find([10, 1, 0, 7].into()), None);
+}
+
+#[test]
+fn a_rate_counts_what_was_used_in_the_last_windows() {
+    let (windows, mut rate) = (Windows::default(), Rate::default());
+    rate.record(windows, 1000.0, at(0.0));
+    // All whole windows count from the beginning.
+    assert_eq!(rate.per_second(windows, at(0.0)), 100.0);
+    assert_eq!(rate.per_second_of_use(windows, at(0.0)), 1000.0);
+    rate.record(windows, 1000.0, at(5.0));
+    assert_eq!(rate.per_second(windows, at(5.0)), 200.0);
+    assert_eq!(rate.per_second_of_use(windows, at(5.0)), 400.0);
+    // The first window is older than 11 s.
+    assert_eq!(rate.per_second(windows, at(11.0)), 1000.0 / 10.0);
+    assert_eq!(rate.per_second(windows, at(16.0)), 0.0);
+}
+
+#[test]
+fn a_client_above_its_quota_is_throttled_until_the_rate_is_down() {
+    let quotas = quotas(QuotaType::Produce, &[(&[("user", None)], 100.0)]);
+    let mut quota = RateQuota::new(Windows::default());
+    quota.set_limits(ClientLimits::of(&quotas, QuotaType::Produce));
+    let (alice, bob) = (client("alice", "app"), client("bob", "app"));
+    assert_eq!(quota.value_max(alice), Some(1000.0));
+    assert_eq!(quota.record(alice, 1000.0, at(0.0)), Duration::ZERO);
+    // 1500 bytes are allowed in 15 s; 10 s count from the beginning.
+    assert_eq!(quota.record(alice, 500.0, at(0.0)), Duration::from_secs(5));
+    assert_eq!(quota.record(bob, 1000.0, at(0.0)), Duration::ZERO);
+    quota.take_back(alice, 500.0, at(0.0));
+    assert_eq!(quota.record(alice, 0.0, at(0.0)), Duration::ZERO);
+    // Other client ids of a user share its quota.
+    assert!(quota.record(client("alice", "other"), 1.0, at(0.0)) > Duration::ZERO);
+    let usage = quota.usage(at(0.0));
+    let usage: Vec<_> = usage
+        .map(|it| (it.shared_by, it.rate, it.throttle_time))
+        .collect();
+    let (alice, bob) = (client("alice", ""), client("bob", ""));
+    let ten = Duration::from_millis(10);
+    assert_eq!(usage, [(alice, 100.1, ten), (bob, 100.0, Duration::ZERO)]);
+}
+
+#[test]
+fn who_obeys_its_throttle_time_gets_what_its_quota_allows() {
+    let quotas = quotas(
+        QuotaType::Produce,
+        &[(&[("client-id", Some("app"))], 1_000_000.0)],
+    );
+    let mut quota = RateQuota::new(Windows::default());
+    quota.set_limits(ClientLimits::of(&quotas, QuotaType::Produce));
+    let (mut seconds, mut sent, mut sent_at_half) = (0.0, 0.0, 0.0);
+    while seconds < 60.0 {
+        sent += 16_384.0;
+        let wait = quota.record(client("alice", "app"), 16_384.0, at(seconds));
+        seconds += 0.001 + wait.as_secs_f64();
+        if seconds < 30.0 {
+            sent_at_half = sent;
+        }
+    }
+    let rate = (sent - sent_at_half) / 30.0;
+    assert!((900_000.0..1_100_000.0).contains(&rate), "{rate}");
+}
+
+#[test]
+fn changes_are_refused_when_no_token_is_left_or_throttled_afterwards() {
+    let quotas = quotas(
+        QuotaType::ControllerMutation,
+        &[(&[("user", Some("alice"))], 2.0)],
+    );
+    let mut quota = MutationQuota::new(Windows::default());
+    quota.set_limits(ClientLimits::of(&quotas, QuotaType::ControllerMutation));
+    let alice = client("alice", "");
+
+    let mut strict = quota.allowance(alice, true, at(0.0));
+    // 22 tokens: the last change may take more than there are.
+    assert!(strict.take(20) && strict.take(12) && !strict.take(1));
+    assert_eq!(strict.throttle_time(), Duration::from_secs(5));
+    quota.take(alice, strict.taken(), at(0.0));
+    assert!(!quota.allowance(alice, true, at(4.9)).take(1));
+    assert!(quota.allowance(alice, true, at(5.0)).take(1));
+
+    let mut permissive = quota.allowance(alice, false, at(5.0));
+    assert!(permissive.take(1) && permissive.take(3));
+    assert_eq!(permissive.throttle_time(), Duration::from_secs(2));
+
+    let mut unlimited = quota.allowance(client("bob", ""), true, at(0.0));
+    assert!(unlimited.take(1_000_000));
+    assert_eq!(unlimited.throttle_time(), Duration::ZERO);
+}
+
+#[test]
+fn clients_that_come_once_are_forgotten() {
+    let quotas = quotas(QuotaType::Produce, &[(&[("client-id", None)], 100.0)]);
+    let mut quota = RateQuota::new(Windows::default());
+    quota.set_limits(ClientLimits::of(&quotas, QuotaType::Produce));
+    for number in 0..1000 {
+        let client_id = number.to_string();
+        let _ = quota.record(client("alice", &client_id), 1.0, at(f64::from(number)));
+    }
+    assert!(quota.usage(at(1000.0)).count() < 30);
+}
+
+#[test]
+fn connections_wait_at_their_listener_and_an_address_that_opens_too_many_is_refused() {
+    let (mut quota, windows) = (ConnectionQuota::default(), Windows::default());
+    let limits = ConnectionLimits {
+        all: Some(2.0),
+        ..ConnectionLimits::default()
+    };
+    quota.set_limits(windows, limits.clone());
+    let delays: Vec<_> = (0..22)
+        .map(|_| quota.delay("PLAINTEXT", false, at(0.0)))
+        .collect();
+    // 10 s count from the beginning.
+    assert!(delays[..20].iter().all(Duration::is_zero));
+    assert_eq!(
+        delays[20..],
+        [Duration::from_millis(500), Duration::from_secs(1)]
+    );
+    assert_eq!(quota.delay("INTERNAL", true, at(0.0)), Duration::ZERO);
+
+    let mut limits = ConnectionLimits {
+        listeners: [("PLAINTEXT".to_owned(), 1.0)].into(),
+        ..limits
+    };
+    limits.addresses.default = Some(0.1);
+    quota.set_limits(windows, limits);
+    assert_eq!(quota.delay("PLAINTEXT", false, at(20.0)), Duration::ZERO);
+    let refusal = |quota: &mut ConnectionQuota, last| {
+        quota.refusal("PLAINTEXT", false, [10, 0, 0, last].into(), at(20.0))
+    };
+    assert_eq!(refusal(&mut quota, 1), None);
+    assert_eq!(refusal(&mut quota, 1), Some(Duration::from_secs(1)));
+    assert_eq!(refusal(&mut quota, 2), None);
+}
+
+#[test]
+fn replicas_of_one_broker_are_throttled_together() {
+    let read = |text| ThrottledReplicas::read(text, BrokerId(2));
+    assert_eq!(read("*"), ThrottledReplicas::All);
+    let partitions = |indexes: &[i32]| {
+        let indexes = indexes.iter().map(|index| PartitionIndex(*index));
+        ThrottledReplicas::Of(indexes.collect())
+    };
+    assert_eq!(read("0:1, 1:2,3:2"), partitions(&[1, 3]));
+    assert_eq!(read(""), partitions(&[]));
+
+    let (topic, mut quota) = (TopicId::from_u128(7), ReplicationQuota::default());
+    let throttled = [(topic, partitions(&[1]))];
+    quota.set(Windows::default(), 1000.0, throttled.into());
+    assert!(quota.is_throttled(topic, PartitionIndex(1)));
+    assert!(!quota.is_throttled(topic, PartitionIndex(0)));
+    quota.record(1000, at(0.0));
+    assert_eq!(quota.throttle_time(at(0.0)), Duration::ZERO);
+    quota.record(3000, at(0.0));
+    assert_eq!(quota.throttle_time(at(0.0)), Duration::from_secs(4));
+    assert_eq!(quota.throttle_time(at(3.0)), Duration::from_secs(1));
+    assert_eq!(quota.throttle_time(at(4.0)), Duration::ZERO);
+    quota.record(1_000_000, at(4.0));
+    assert_eq!(quota.throttle_time(at(4.0)), Duration::from_secs(11));
+}

@@ -1,0 +1,137 @@
+//! Jobs on disks: flushes, checks, and repairs.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
+use std::io;
+use std::sync::Arc;
+use std::time::Duration;
+
+use environment::{File, JobId, Output};
+use partition_log::{Cleaning, Repair, Scrub};
+use types::{Instant, Offset};
+
+use crate::Replicas;
+use crate::context::Context;
+use crate::locked;
+use crate::partitions::HostedPartition;
+use crate::shared::ImageView;
+use crate::sync::Mutex;
+
+/// What is under way.
+pub enum DiskJob {
+    /// Everything below the offset is being flushed.
+    Flush(Arc<HostedPartition>, Offset),
+    /// A slice is being read, perhaps because somebody met damage.
+    Scrub(Arc<HostedPartition>, Arc<Scrub>, bool),
+    /// What was put back is being flushed.
+    Repair(Arc<HostedPartition>, Repair),
+    /// A step of a compaction.
+    Clean(Arc<HostedPartition>, Arc<Cleaning>),
+}
+
+impl fmt::Debug for DiskJob {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let (what, hosted) = match self {
+            Self::Flush(hosted, _) => ("Flush", hosted),
+            Self::Scrub(hosted, ..) => ("Scrub", hosted),
+            Self::Repair(hosted, _) => ("Repair", hosted),
+            Self::Clean(hosted, _) => ("Clean", hosted),
+        };
+        f.debug_tuple(what).field(&hosted.name).finish()
+    }
+}
+
+/// All work that is under way. A leaf lock.
+#[derive(Debug, Default)]
+pub(crate) struct DiskJobs {
+    state: Mutex<State>,
+}
+
+#[derive(Debug, Default)]
+struct State {
+    next: u64,
+    /// With the moment at which it began.
+    under_way: BTreeMap<JobId, (Instant, DiskJob)>,
+}
+
+impl DiskJobs {
+    /// Remembers what a job is for.
+    pub(crate) fn begin(&self, now: Instant, work: DiskJob) -> JobId {
+        let mut state = locked(&self.state);
+        state.next += 1;
+        let job = JobId(state.next);
+        state.under_way.insert(job, (now, work));
+        job
+    }
+
+    /// The directories in which acknowledgements have waited for a flush for `limit` or longer.
+    pub(crate) fn directories_flushing_for(
+        &self,
+        now: Instant,
+        limit: Duration,
+    ) -> BTreeSet<usize> {
+        let state = locked(&self.state);
+        let long = state
+            .under_way
+            .values()
+            .filter(|(begun, _)| *begun + limit <= now);
+        let flushing = long.filter_map(|(_, work)| match work {
+            DiskJob::Flush(hosted, _) => Some(hosted),
+            DiskJob::Scrub(..) | DiskJob::Repair(..) | DiskJob::Clean(..) => None,
+        });
+        // Collected first: no partition is locked under a leaf lock.
+        let flushing: Vec<_> = flushing.cloned().collect();
+        drop(state);
+        let awaited = flushing.iter().filter(|hosted| hosted.awaits_flushes());
+        awaited.map(|hosted| hosted.directory).collect()
+    }
+}
+
+impl Replicas {
+    /// Has files flushed, and remembers what for.
+    pub fn begin_disk_job(&self, cx: &mut Context<'_>, work: DiskJob, files: Vec<Arc<dyn File>>) {
+        let job = self.disk_jobs.begin(cx.now.instant, work);
+        cx.out.push(Output::Flush(job, files));
+    }
+
+    /// A job is done, or its disk failed.
+    pub fn on_ran(&self, cx: &mut Context<'_>, job: JobId, result: io::Result<()>) {
+        let work = locked(&self.disk_jobs.state).under_way.remove(&job);
+        let Some((_, work)) = work else {
+            return;
+        };
+        if let Err(error) = result {
+            let (DiskJob::Flush(hosted, _)
+            | DiskJob::Scrub(hosted, ..)
+            | DiskJob::Repair(hosted, _)
+            | DiskJob::Clean(hosted, _)) = &work;
+            if matches!(work, DiskJob::Clean(..)) {
+                self.end_cleaning(hosted);
+            }
+            if error.kind() == io::ErrorKind::NotFound && hosted.is_retired() {
+                // The partition was deleted or moved meanwhile, and its files have other names.
+                return;
+            }
+            let what = match &work {
+                DiskJob::Scrub(..) => "reading",
+                DiskJob::Clean(..) => "compacting",
+                _ => "flushing",
+            };
+            let why = format!("{what} {} failed: {error}", hosted.name);
+            cx.effects.failed_directories.push((hosted.directory, why));
+            return;
+        }
+        match work {
+            DiskJob::Flush(hosted, up_to) => {
+                let image = self.shared.image.load();
+                hosted.on_flushed(cx.now, up_to, &ImageView(&image), &mut cx.effects);
+                self.follow_flushed(cx, &hosted);
+            }
+            DiskJob::Scrub(hosted, scrub, is_suspect) => {
+                self.on_scrubbed(cx, hosted, (&scrub, is_suspect))
+            }
+            DiskJob::Repair(hosted, repair) => self.on_repaired(cx, &hosted, &repair),
+            DiskJob::Clean(hosted, cleaning) => self.on_cleaned(cx, (hosted, cleaning)),
+        }
+    }
+}

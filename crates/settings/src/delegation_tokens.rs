@@ -1,0 +1,68 @@
+//! Delegation tokens, where a node has the key that they are made with.
+
+use std::time::Duration;
+
+use authentication::Secret;
+
+use crate::error::Warning;
+use crate::read::Read;
+
+const SECRET: &str = "delegation.token.secret.key";
+
+/// The settings of delegation tokens.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct DelegationTokensConfig {
+    /// `delegation.token.secret.key`; never empty.
+    pub secret: Secret,
+    /// `delegation.token.max.lifetime.ms`.
+    pub lifetime_ms_max: i64,
+    /// `delegation.token.expiry.time.ms`: how long a token is valid without being renewed.
+    pub expiry_time_ms: i64,
+    /// `delegation.token.expiry.check.interval.ms`.
+    pub expiry_check_interval: Duration,
+}
+
+/// Reads them; none if there is no key, or if the cluster keeps no tokens.
+pub(crate) fn delegation_tokens(
+    read: &Read<'_, '_>,
+    on_zookeeper: bool,
+    warnings: &mut Vec<Warning>,
+) -> Option<DelegationTokensConfig> {
+    let secret = read.set_text(SECRET)?;
+    if on_zookeeper {
+        let why = "a cluster that is kept in ZooKeeper has no delegation tokens. Requests for them are refused";
+        warnings.push(Warning::no_effect(SECRET, why));
+        return None;
+    }
+    Some(DelegationTokensConfig {
+        secret: Secret(secret.to_owned()),
+        lifetime_ms_max: read.number("delegation.token.max.lifetime.ms"),
+        expiry_time_ms: read.number("delegation.token.expiry.time.ms"),
+        expiry_check_interval: read.duration("delegation.token.expiry.check.interval.ms"),
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::{BrokerConfig, Properties};
+
+    #[test]
+    fn a_key_switches_them_on_unless_the_cluster_is_kept_in_zookeeper() {
+        let read = |text: &str| {
+            let properties = Properties::parse(text).expect("well formed");
+            let (config, warnings) =
+                BrokerConfig::from_properties(&properties, "box").expect("accepted");
+            let warnings: Vec<_> = warnings.iter().map(ToString::to_string).collect();
+            (config.delegation_tokens, warnings.join(" "))
+        };
+        assert_eq!(read("delegation.token.secret.key="), (None, String::new()));
+        let (tokens, warnings) = read("delegation.token.secret.key=hunter2");
+        let tokens = tokens.expect("switched on");
+        assert_eq!(tokens.expiry_time_ms, 86_400_000);
+        assert!(warnings.is_empty() && !format!("{tokens:?}").contains("hunter2"));
+        let (tokens, warnings) =
+            read("delegation.token.secret.key=hunter2\nbroker.id=1\nzookeeper.connect=box:2181");
+        assert_eq!(tokens, None);
+        assert!(warnings.contains("ZooKeeper") && !warnings.contains("hunter2"));
+    }
+}

@@ -1,0 +1,149 @@
+//! A permission that is given and taken away, and clients that log in, while everything else happens.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use environment_sim::Random;
+use metadata::{Image, Position};
+use types::Instant;
+
+use super::fault::Fault;
+use super::plan::{Plan, millis, pick};
+use super::run::Run;
+use crate::clients::{GUARDED, Standing, Wish, is_permission};
+
+/// Without an access control entry everything is allowed: what clients of other topics do needs none.
+const AUTHORIZER: [&str; 2] = [
+    "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+    "allow.everyone.if.no.acl.found=true",
+];
+
+/// Nodes log in with SCRAM as a user who may do everything, and clients with a password as another one.
+const LOGINS: [&str; 10] = [
+    "super.users=User:node",
+    "listener.security.protocol.map=PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:SASL_PLAINTEXT",
+    "sasl.enabled.mechanisms=SCRAM-SHA-256,PLAIN",
+    "sasl.mechanism.inter.broker.protocol=SCRAM-SHA-256",
+    "sasl.mechanism.controller.protocol=SCRAM-SHA-256",
+    "connections.max.reauth.ms=20000",
+    "listener.name.plaintext.scram-sha-256.sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule \
+     required username=\"node\" password=\"secret\";",
+    "listener.name.controller.scram-sha-256.sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule \
+     required username=\"node\" password=\"secret\";",
+    "listener.name.plaintext.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule \
+     required username=\"node\" password=\"secret\" user_node=\"secret\" user_client=\"secret\";",
+    "listener.name.controller.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule \
+     required username=\"node\" password=\"secret\" user_node=\"secret\";",
+];
+
+impl Plan {
+    /// Changes of a permission, half of them soon after something else goes wrong. In a quorum everybody logs in: its controllers
+    /// have to know each other before they know any permission.
+    pub(super) fn add_permissions(&mut self, random: &mut Random) {
+        if self.ensemble.is_some() {
+            return;
+        }
+        self.properties.extend(AUTHORIZER.map(str::to_owned));
+        self.has_permissions = true;
+        let last = self.faulty_for - Duration::from_secs(1);
+        let moments: Vec<Duration> = self.faults.iter().map(|(at, _)| *at).collect();
+        let changes = 4 + random.below(8);
+        let mut changes: Vec<Duration> = (0..changes)
+            .map(|_| match random.below(2) {
+                0 => random.between(Duration::from_secs(2), last),
+                _ => (pick(random, &moments) + millis(random, 0, 4_000)).min(last),
+            })
+            .collect();
+        changes.sort_unstable();
+        let changes = changes.into_iter().enumerate();
+        let changes = changes.map(|(number, at)| (at, Fault::Permission(number % 2 == 1)));
+        self.faults.extend(changes);
+        if self.memory.is_none() {
+            self.properties.extend(LOGINS.map(str::to_owned));
+        }
+    }
+}
+
+/// What is known of the permission.
+#[derive(Debug, Default)]
+pub(super) struct Applied {
+    /// The newest metadata that a controller had, and whether the permission was given in it.
+    newest: Option<(Position, bool)>,
+    /// Nodes whose brokers have applied that. What they have applied once counts for later runs of theirs.
+    nodes: BTreeSet<usize>,
+    standing: Option<Standing>,
+}
+
+fn is_given(image: &Image) -> bool {
+    let entries = &image.security_and_quotas().access_control_entries;
+    entries.values().any(|entry| is_permission(entry))
+}
+
+impl Applied {
+    /// Takes note of the newest metadata of a controller, and of the metadata that brokers have applied.
+    fn note(&mut self, newest: &Image, brokers: &[(usize, Image)], nodes: usize, now: Instant) {
+        let (position, given) = (newest.position(), is_given(newest));
+        let before = self.newest;
+        if before.is_some_and(|(before, _)| before > position) {
+            return;
+        }
+        self.newest = Some((position, given));
+        if before.is_none_or(|(_, before)| before != given) {
+            self.nodes.clear();
+            self.standing = None;
+        }
+        if self.standing.is_some() {
+            return;
+        }
+        let applied = brokers.iter().filter(|(_, image)| is_given(image) == given);
+        self.nodes.extend(applied.map(|(node, _)| *node));
+        if self.nodes.len() == nodes {
+            let since = now;
+            self.standing = Some(Standing { given, since });
+        }
+    }
+}
+
+impl Run {
+    pub(super) fn wish_for_guarded(&self) {
+        if self.plan.has_permissions {
+            let create = Wish::Create {
+                topic: GUARDED.into(),
+                partitions: 1,
+                replication_factor: 3,
+                configs: self.plan.ledger_configs(),
+            };
+            let wishes = [create, Wish::Guard, Wish::Permit(true)];
+            self.clients.wish_in_turn(wishes);
+        }
+    }
+
+    pub(super) fn begin_to_use_permission(&self) {
+        if self.plan.has_permissions {
+            self.clients.use_permission();
+        }
+    }
+
+    /// Has clients know whether all brokers have applied what holds of the permission.
+    pub(super) fn watch_permission(&mut self) {
+        if !self.plan.has_permissions {
+            return;
+        }
+        let (newest, brokers) = self.images();
+        if let Some(newest) = newest {
+            let (nodes, now) = (self.plan.nodes, self.now());
+            self.applied.note(&newest, &brokers, nodes, now);
+        }
+        self.clients.note_permission(self.applied.standing);
+    }
+
+    pub(super) fn count_permission_uses(&mut self) {
+        let uses = self.clients.permission_uses();
+        let names = ["a permission used", "a permission refused"];
+        for (what, count) in names.into_iter().zip(uses) {
+            if count > 0 {
+                self.outcome.sometimes.insert(what, count);
+            }
+        }
+    }
+}

@@ -1,0 +1,103 @@
+//! What a broker answers to clients that want what it does not support.
+
+use std::time::Duration;
+
+use crate::asking::ask;
+use environment_sim::SimulationSettings;
+use protocol::ErrorCode;
+use protocol::messages::api_versions::ApiVersionsRequest;
+use protocol::messages::consumer_group_heartbeat::ConsumerGroupHeartbeatRequest;
+use protocol::messages::create_delegation_token::CreateDelegationTokenRequest;
+use protocol::messages::metadata::{MetadataRequest, MetadataRequestTopic};
+use protocol::messages::sasl_authenticate::SaslAuthenticateRequest;
+use protocol::messages::sasl_handshake::SaslHandshakeRequest;
+use simulator::{Cluster, ClusterSettings};
+use types::Uuid;
+
+fn cluster() -> Cluster {
+    let mut cluster = Cluster::new(&ClusterSettings {
+        nodes: 1,
+        properties: String::new(),
+        simulation: SimulationSettings::default(),
+    });
+    cluster.start(0).expect("an empty disk starts");
+    cluster.simulation.run_for(Duration::from_secs(1));
+    cluster
+}
+
+#[test]
+fn clients_are_reported_what_is_not_supported() {
+    let cluster = &mut cluster();
+    let answer = ask(cluster, 0, 1, &ConsumerGroupHeartbeatRequest::default());
+    assert_eq!(answer.error_code, ErrorCode::UnsupportedVersion.code());
+    let message = answer.error_message.expect("a remedy");
+    assert!(message.contains("group.protocol=classic"), "{message}");
+
+    let answer = ask(cluster, 0, 1, &SaslHandshakeRequest::default());
+    assert_eq!(answer.error_code, ErrorCode::IllegalSaslState.code());
+    assert!(answer.mechanisms.is_empty());
+    let answer = ask(cluster, 0, 2, &SaslAuthenticateRequest::default());
+    assert_eq!(answer.error_code, ErrorCode::IllegalSaslState.code());
+}
+
+#[test]
+fn clients_of_version_3_are_reported_no_feature_from_level_0() {
+    let cluster = &mut cluster();
+    let request = ApiVersionsRequest {
+        client_software_name: "test".into(),
+        client_software_version: "1".into(),
+        ..ApiVersionsRequest::default()
+    };
+    let mut lowest = |version| {
+        let features = ask(cluster, 0, version, &request).supported_features;
+        let levels = features
+            .into_iter()
+            .map(|it| ((*it.name).to_owned(), it.min_version));
+        levels.collect::<Vec<_>>()
+    };
+    let all = lowest(4);
+    assert!(
+        all.contains(&("eligible.leader.replicas.version".into(), 0)),
+        "{all:?}"
+    );
+    let older = lowest(3);
+    assert!(
+        !older.is_empty() && older.iter().all(|(_, lowest)| *lowest > 0),
+        "{older:?}"
+    );
+}
+
+#[test]
+fn an_unknown_topic_id_comes_without_allowed_operations() {
+    let asked = MetadataRequestTopic {
+        topic_id: Uuid([7; 16]),
+        ..MetadataRequestTopic::default()
+    };
+    let request = MetadataRequest {
+        topics: Some(vec![asked]),
+        include_topic_authorized_operations: true,
+        ..MetadataRequest::default()
+    };
+    let topics = ask(&mut cluster(), 0, 13, &request).topics;
+    let found = (topics[0].error_code, topics[0].topic_authorized_operations);
+    assert_eq!(found, (ErrorCode::UnknownTopicId.code(), i32::MIN));
+}
+
+#[test]
+fn a_refused_token_names_its_owner_and_its_requester() {
+    let cluster = &mut cluster();
+    for (version, requester) in [(2, ""), (3, "ANONYMOUS")] {
+        let answer = ask(
+            cluster,
+            0,
+            version,
+            &CreateDelegationTokenRequest::default(),
+        );
+        assert_eq!(
+            answer.error_code,
+            ErrorCode::DelegationTokenRequestNotAllowed.code()
+        );
+        assert_eq!(answer.principal_name.as_str(), "ANONYMOUS");
+        assert_eq!(answer.token_requester_principal_name.as_str(), requester);
+    }
+}

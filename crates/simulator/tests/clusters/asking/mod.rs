@@ -1,0 +1,172 @@
+//! A client with one question, for tests.
+
+#![allow(dead_code, reason = "each test uses a part of it")]
+
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
+
+use bytes::Bytes;
+use environment::{Call, CallError, CallId, Endpoint, Event, Node, Output};
+use environment_sim::NodeSpec;
+use protocol::messages::create_topics::{CreatableTopic, CreateTopicsRequest};
+use protocol::messages::delete_topics::{DeleteTopicState, DeleteTopicsRequest};
+use protocol::messages::fetch::{FetchPartition, FetchRequest, FetchTopic};
+use protocol::{Request, decode_response, encode_request};
+use simulator::Cluster;
+use types::{BrokerId, Now};
+
+const LIMIT: Duration = Duration::from_secs(30);
+
+/// A client with one question.
+#[derive(Debug)]
+struct Asker {
+    question: Mutex<Option<Output>>,
+    answer: Mutex<Option<Result<Bytes, CallError>>>,
+}
+
+impl Node for Asker {
+    fn on(&self, _: Now, event: Event, _: &mut Vec<Output>) {
+        if let Event::Called(_, answer) = event {
+            *self.answer.lock().unwrap_or_else(PoisonError::into_inner) =
+                Some(answer.map(|answer| answer.frame));
+        }
+    }
+
+    fn tick(&self, now: Now, out: &mut Vec<Output>) {
+        let question = self
+            .question
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .take();
+        if let Some(Output::Call(mut call)) = question {
+            call.deadline = now.instant + LIMIT;
+            out.push(Output::Call(call));
+        }
+    }
+}
+
+/// A question that is under way.
+pub(crate) struct Asked {
+    asker: Arc<Asker>,
+    version: i16,
+}
+
+impl Asked {
+    /// Whether there is an answer, or nobody to give one.
+    pub(crate) fn has_ended(&self) -> bool {
+        let answer = self.asker.answer.lock();
+        answer.unwrap_or_else(PoisonError::into_inner).is_some()
+    }
+
+    /// Waits for the answer.
+    pub(crate) fn answer<R: Request>(self, cluster: &mut Cluster) -> R::Response {
+        let answered = || {
+            let answer = self.asker.answer.lock();
+            answer.unwrap_or_else(PoisonError::into_inner).take()
+        };
+        let mut answer = None;
+        cluster.simulation.run_until(LIMIT, |_| {
+            answer = answer.take().or_else(answered);
+            answer.is_some()
+        });
+        let bytes = answer.expect("answered").expect("there is somebody");
+        let (_, response) = decode_response::<R>(self.version, bytes).expect("it can be read");
+        response
+    }
+}
+
+/// Asks a node, and waits for the answer.
+pub(crate) fn ask<R: Request>(
+    cluster: &mut Cluster,
+    member: usize,
+    version: i16,
+    request: &R,
+) -> R::Response {
+    begin(cluster, (member, 9092), version, request).answer::<R>(cluster)
+}
+
+/// Asks a node by the listener at a port.
+pub(crate) fn begin<R: Request>(
+    cluster: &mut Cluster,
+    (member, port): (usize, u16),
+    version: i16,
+    request: &R,
+) -> Asked {
+    let frame = encode_request(version, 1, Some("asker"), request).expect("it fits its version");
+    let endpoint = Endpoint {
+        host: format!("n{}", member + 1),
+        port,
+    };
+    let call = Call {
+        id: CallId(1),
+        peer: BrokerId(1),
+        endpoint,
+        role: environment::Role::Broker,
+        lane: 0,
+        question: Arc::new(frame),
+        deadline: types::Instant(0),
+    };
+    let asker = Arc::new(Asker {
+        question: Mutex::new(Some(Output::Call(call))),
+        answer: Mutex::default(),
+    });
+    let process = cluster.simulation.add_process("asker");
+    let node = NodeSpec {
+        name: "asker",
+        node: asker.clone() as Arc<dyn Node>,
+        first: Vec::new(),
+        listeners: Vec::new(),
+    };
+    cluster.simulation.start(process, vec![node]);
+    Asked { asker, version }
+}
+
+/// Has a topic of one partition on one broker made; the error code.
+pub(crate) fn make_topic(cluster: &mut Cluster, member: usize, name: &str) -> i16 {
+    let request = CreateTopicsRequest {
+        topics: vec![CreatableTopic {
+            name: name.into(),
+            num_partitions: 1,
+            replication_factor: 1,
+            ..CreatableTopic::default()
+        }],
+        timeout_ms: 2000,
+        ..CreateTopicsRequest::default()
+    };
+    ask(cluster, member, 7, &request).topics[0].error_code
+}
+
+/// Asks for the deletion of a topic.
+pub(crate) fn deletion_of(topic: &str) -> DeleteTopicsRequest {
+    DeleteTopicsRequest {
+        topics: vec![DeleteTopicState {
+            name: Some(topic.into()),
+            ..DeleteTopicState::default()
+        }],
+        timeout_ms: 2000,
+        ..DeleteTopicsRequest::default()
+    }
+}
+
+/// Asks for the one batch of a partition that has this offset.
+pub(crate) fn fetch_of(topic: &str, partition: i32, offset: i64) -> FetchRequest {
+    let partition = FetchPartition {
+        partition,
+        fetch_offset: offset,
+        current_leader_epoch: -1,
+        last_fetched_epoch: -1,
+        partition_max_bytes: 1,
+        ..FetchPartition::default()
+    };
+    FetchRequest {
+        replica_id: -1,
+        max_bytes: 1,
+        session_epoch: -1,
+        topics: vec![FetchTopic {
+            topic: topic.into(),
+            partitions: vec![partition],
+            ..FetchTopic::default()
+        }],
+        ..FetchRequest::default()
+    }
+}

@@ -1,0 +1,94 @@
+//! A second process with the id of a running broker and other log directories, as if its settings were copied.
+
+use std::time::Duration;
+
+use environment_sim::{Crash, SimulationSettings};
+use simulator::{Cluster, ClusterSettings};
+use types::BrokerId;
+
+const CONTROLLER: usize = 0;
+const BROKER: usize = 2;
+const DUPLICATE: usize = 3;
+/// `broker.session.timeout.ms`.
+const SESSION: Duration = Duration::from_secs(3);
+const STEP: Duration = Duration::from_millis(5);
+
+/// A controller, two active brokers, and another running process with the id of the last broker.
+fn begin(seed: u64) -> Cluster {
+    let settings = ClusterSettings {
+        nodes: 4,
+        properties: String::new(),
+        simulation: SimulationSettings {
+            seed,
+            ..SimulationSettings::default()
+        },
+    };
+    let mut cluster = Cluster::with_controllers(&settings, 1);
+    cluster.copy_id(DUPLICATE, BROKER);
+    for member in [CONTROLLER, 1, BROKER] {
+        cluster.start(member).expect("an empty disk starts");
+    }
+    assert!(becomes(&mut cluster, BROKER, Duration::from_secs(20)));
+    cluster.start(DUPLICATE).expect("it asks for the id");
+    cluster
+}
+
+/// The member whose process is registered with the id and not fenced.
+fn owner(cluster: &Cluster) -> Option<usize> {
+    let controller = cluster.controller(CONTROLLER)?;
+    let image = controller.image();
+    let id = i32::try_from(BROKER + 1).expect("few");
+    let registered = image.broker(BrokerId(id)).filter(|it| !it.fenced)?;
+    let host = &registered.endpoints.first()?.host;
+    [BROKER, DUPLICATE]
+        .into_iter()
+        .find(|member| **host == *format!("n{}", member + 1))
+}
+
+/// Whether the id belongs to the process of a member within a time.
+fn becomes(cluster: &mut Cluster, member: usize, limit: Duration) -> bool {
+    let end = cluster.simulation.now() + limit;
+    while cluster.simulation.now() < end {
+        if owner(cluster) == Some(member) {
+            return true;
+        }
+        cluster.simulation.run_for(STEP);
+    }
+    false
+}
+
+#[test]
+fn a_running_broker_keeps_its_id_however_often_it_is_disconnected_or_paused() {
+    for seed in 0..5 {
+        let mut cluster = begin(seed);
+        let (controller, broker) = (cluster.process(CONTROLLER), cluster.process(BROKER));
+        for round in 0..20 {
+            match round % 5 {
+                0 => cluster.simulation.pause(broker, SESSION / 2),
+                _ => cluster.simulation.break_links(controller, broker),
+            }
+            for _ in 0..100 {
+                cluster.simulation.run_for(STEP);
+                assert_ne!(owner(&cluster), Some(DUPLICATE), "seed {seed}, {round}");
+            }
+        }
+        assert!(becomes(&mut cluster, BROKER, SESSION));
+    }
+}
+
+#[test]
+fn a_restarted_broker_has_its_id_again_at_once_and_another_process_only_after_the_session() {
+    for seed in 0..5 {
+        let mut cluster = begin(seed);
+        cluster.crash(BROKER, Crash::Process);
+        cluster.simulation.run_for(Duration::from_millis(100));
+        cluster.start(BROKER).expect("starts again");
+        let at_once = becomes(&mut cluster, BROKER, SESSION / 3);
+        assert!(at_once, "seed {seed}");
+        cluster.simulation.run_for(Duration::from_secs(1));
+        cluster.crash(BROKER, Crash::Process);
+        let early = becomes(&mut cluster, DUPLICATE, SESSION / 2);
+        assert!(!early, "seed {seed}");
+        assert!(becomes(&mut cluster, DUPLICATE, SESSION), "seed {seed}");
+    }
+}

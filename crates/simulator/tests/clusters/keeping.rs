@@ -1,0 +1,88 @@
+//! What a broker keeps of its logs, and what it says of a volume that is full.
+
+use std::path::Path;
+use std::sync::Arc;
+use std::time::Duration;
+
+use crate::asking::ask;
+use environment::Disk;
+use environment_sim::SimulationSettings;
+use protocol::messages::describe_log_dirs::DescribeLogDirsRequest;
+use protocol::messages::list_offsets::{
+    ListOffsetsPartition, ListOffsetsRequest, ListOffsetsTopic,
+};
+use simulator::{Cluster, ClusterSettings, Workload, WorkloadSettings};
+
+const LIMIT: Duration = Duration::from_secs(30);
+
+fn running(properties: &str) -> (Cluster, Arc<Workload>) {
+    let mut cluster = Cluster::new(&ClusterSettings {
+        nodes: 1,
+        properties: properties.to_owned(),
+        simulation: SimulationSettings::default(),
+    });
+    cluster.start(0).expect("an empty disk starts");
+    let workload = cluster.start_workload(WorkloadSettings::default());
+    write(&mut cluster, &workload, 50);
+    (cluster, workload)
+}
+
+fn write(cluster: &mut Cluster, workload: &Workload, records: usize) {
+    let wanted = workload.acknowledged() + records;
+    let written = cluster
+        .simulation
+        .run_until(LIMIT, |_| workload.acknowledged() >= wanted);
+    assert!(written, "{:?}", workload.observed().errors);
+}
+
+fn log_start(cluster: &mut Cluster) -> i64 {
+    const EARLIEST: i64 = -2;
+    let request = ListOffsetsRequest {
+        topics: vec![ListOffsetsTopic {
+            name: "events".into(),
+            partitions: vec![ListOffsetsPartition {
+                timestamp: EARLIEST,
+                ..Default::default()
+            }],
+        }],
+        ..Default::default()
+    };
+    let answer = ask(cluster, 0, 7, &request);
+    answer.topics[0].partitions[0].offset
+}
+
+#[test]
+fn retention_goes_on_with_a_short_interval() {
+    let (mut cluster, workload) = running(
+        "log.retention.ms=100\nlog.retention.check.interval.ms=100\nlog.initial.task.delay.ms=100\nlog.roll.ms=100\n",
+    );
+    let mut before = 0;
+    // A dropped segment waits for its removal from the first pass on.
+    for _ in 0..3 {
+        write(&mut cluster, &workload, 50);
+        cluster.simulation.run_for(Duration::from_secs(1));
+        let start = log_start(&mut cluster);
+        assert!(start > before, "{start} after {before}");
+        before = start;
+    }
+}
+
+#[test]
+fn a_full_volume_has_no_usable_bytes_until_there_is_space() {
+    let (mut cluster, workload) = running("");
+    let usable = |cluster: &mut Cluster| {
+        let answer = ask(cluster, 0, 4, &DescribeLogDirsRequest { topics: None });
+        answer.results[0].usable_bytes
+    };
+    assert!(usable(&mut cluster) > 0);
+    let disk = cluster.simulation.disk(cluster.process(0)).clone();
+    let usage = disk.usage(Path::new("/data")).expect("known");
+    disk.set_capacity(usage.total - usage.available + 50_000);
+    cluster.simulation.run_for(Duration::from_secs(5));
+    assert!(disk.usage(Path::new("/data")).expect("known").available > 0);
+    assert_eq!(usable(&mut cluster), 0);
+    disk.set_capacity(usage.total);
+    write(&mut cluster, &workload, 50);
+    cluster.simulation.run_for(Duration::from_secs(2));
+    assert!(usable(&mut cluster) > 0);
+}

@@ -1,0 +1,331 @@
+//! What a broker takes from producers, what it refuses, and with which of Kafka's errors.
+
+use std::path::Path;
+use std::time::Duration;
+
+use crate::asking::ask;
+use bytes::Bytes;
+use codec::{Piece, Records};
+use environment::Disk as _;
+use environment_sim::{Crash, SimulationSettings};
+use protocol::ErrorCode;
+use protocol::messages::create_topics::{
+    CreatableTopic, CreatableTopicConfig, CreateTopicsRequest,
+};
+use protocol::messages::delete_records::{
+    DeleteRecordsPartition, DeleteRecordsRequest, DeleteRecordsTopic,
+};
+use protocol::messages::find_coordinator::{FindCoordinatorRequest, FindCoordinatorResponse};
+use protocol::messages::incremental_alter_configs::{
+    AlterConfigsResource, AlterableConfig, IncrementalAlterConfigsRequest,
+};
+use protocol::messages::list_offsets::{
+    ListOffsetsPartition, ListOffsetsRequest, ListOffsetsTopic,
+};
+use protocol::messages::produce::{
+    PartitionProduceData, PartitionProduceResponse, ProduceRequest, TopicProduceData,
+};
+use records::{BatchBuilder, Compression};
+use simulator::{Cluster, ClusterSettings};
+use types::{Offset, ProducerEpoch, ProducerId, Timestamp};
+
+const OFFSETS: &str = "__consumer_offsets";
+
+fn running() -> Cluster {
+    running_with("")
+}
+
+fn running_with(properties: &str) -> Cluster {
+    let simulation = SimulationSettings {
+        seed: 1,
+        ..SimulationSettings::default()
+    };
+    let mut cluster = Cluster::new(&ClusterSettings {
+        nodes: 1,
+        properties: properties.to_owned(),
+        simulation,
+    });
+    cluster.start(0).expect("an empty disk starts");
+    cluster
+}
+
+fn create(cluster: &mut Cluster, name: &str, configs: &[(&str, &str)]) {
+    let config = |(key, value): &(&str, &str)| CreatableTopicConfig {
+        name: (*key).into(),
+        value: Some((*value).into()),
+    };
+    let request = CreateTopicsRequest {
+        topics: vec![CreatableTopic {
+            name: name.into(),
+            num_partitions: 1,
+            replication_factor: 1,
+            configs: configs.iter().map(config).collect(),
+            ..CreatableTopic::default()
+        }],
+        timeout_ms: 2000,
+        ..CreateTopicsRequest::default()
+    };
+    let answer = ask(cluster, 0, 7, &request);
+    assert_eq!(answer.topics[0].error_code, 0, "{answer:?}");
+}
+
+fn produce_as(
+    cluster: &mut Cluster,
+    transactional_id: Option<&str>,
+    topics: &[(&str, Bytes)],
+) -> Vec<PartitionProduceResponse> {
+    let data = |(name, batch): &(&str, Bytes)| TopicProduceData {
+        name: (*name).into(),
+        partition_data: vec![PartitionProduceData {
+            index: 0,
+            records: Some(Records {
+                pieces: vec![Piece::Bytes(batch.clone())],
+            }),
+        }],
+        ..TopicProduceData::default()
+    };
+    let request = ProduceRequest {
+        transactional_id: transactional_id.map(Into::into),
+        acks: -1,
+        timeout_ms: 2000,
+        topic_data: topics.iter().map(data).collect(),
+    };
+    let answer = ask(cluster, 0, 9, &request);
+    let partitions = answer.responses.into_iter();
+    partitions
+        .flat_map(|topic| topic.partition_responses)
+        .collect()
+}
+
+fn produce(cluster: &mut Cluster, topic: &str, batch: Bytes) -> PartitionProduceResponse {
+    produce_as(cluster, None, &[(topic, batch)]).remove(0)
+}
+
+fn batch(keys: &[Option<&[u8]>]) -> Bytes {
+    let mut builder = BatchBuilder::new(Offset::ZERO);
+    for key in keys {
+        builder.append(Timestamp(-1), *key, Some(b"value"), &[]);
+    }
+    builder.build()
+}
+
+fn transactional(base_offset: i64) -> Bytes {
+    let builder = BatchBuilder::new(Offset(base_offset));
+    let mut builder = builder
+        .producer(ProducerId(7), ProducerEpoch(0), 0)
+        .transactional();
+    builder.append(Timestamp(-1), Some(b"key"), Some(b"value"), &[]);
+    builder.build()
+}
+
+fn delete_below(cluster: &mut Cluster, topic: &str, offset: i64) -> i16 {
+    let request = DeleteRecordsRequest {
+        topics: vec![DeleteRecordsTopic {
+            name: topic.into(),
+            partitions: vec![DeleteRecordsPartition {
+                partition_index: 0,
+                offset,
+            }],
+        }],
+        timeout_ms: 2000,
+    };
+    let answer = ask(cluster, 0, 2, &request);
+    answer.topics[0].partitions[0].error_code
+}
+
+/// How far a reader of committed transactions gets.
+fn last_stable_offset(cluster: &mut Cluster, topic: &str) -> i64 {
+    let request = ListOffsetsRequest {
+        replica_id: -1,
+        isolation_level: 1,
+        topics: vec![ListOffsetsTopic {
+            name: topic.into(),
+            partitions: vec![ListOffsetsPartition {
+                partition_index: 0,
+                current_leader_epoch: -1,
+                timestamp: -1,
+            }],
+        }],
+        ..ListOffsetsRequest::default()
+    };
+    let answer = ask(cluster, 0, 7, &request);
+    answer.topics[0].partitions[0].offset
+}
+
+/// Has the topic of groups created.
+fn find_coordinator(cluster: &mut Cluster) -> FindCoordinatorResponse {
+    let request = FindCoordinatorRequest {
+        key: "readers".into(),
+        ..FindCoordinatorRequest::default()
+    };
+    ask(cluster, 0, 2, &request)
+}
+
+#[test]
+fn clients_change_no_records_of_internal_topics() {
+    let mut cluster = running();
+    let _ = find_coordinator(&mut cluster);
+    for name in ["__transaction_state", "__share_group_state"] {
+        create(&mut cluster, name, &[]);
+    }
+    let invalid = ErrorCode::InvalidTopicException.code();
+    for name in [OFFSETS, "__transaction_state", "__share_group_state"] {
+        let answer = produce(&mut cluster, name, batch(&[Some(b"key")]));
+        assert_eq!(answer.error_code, invalid, "{name}: {answer:?}");
+        assert_eq!(delete_below(&mut cluster, name, 0), invalid, "{name}");
+    }
+}
+
+#[test]
+fn transactional_records_without_a_transaction_are_refused_with_their_whole_request() {
+    let mut cluster = running();
+    create(&mut cluster, "orders", &[]);
+    create(&mut cluster, "events", &[]);
+    let refused = ErrorCode::TransactionalIdAuthorizationFailed.code();
+    let plain = batch(&[Some(b"key")]);
+    let both = [("orders", plain.clone()), ("events", transactional(0))];
+    for answer in produce_as(&mut cluster, None, &both) {
+        assert_eq!(answer.error_code, refused, "{answer:?}");
+    }
+    let answer = produce(&mut cluster, "events", plain);
+    assert_eq!((answer.error_code, answer.base_offset), (0, 0));
+    assert_eq!(last_stable_offset(&mut cluster, "events"), 1);
+}
+
+#[test]
+fn an_open_transaction_of_a_kafka_ends_with_its_records() {
+    let mut cluster = running();
+    create(&mut cluster, "orders", &[]);
+    for _ in 0..6 {
+        let answer = produce(&mut cluster, "orders", batch(&[Some(b"key")]));
+        assert_eq!(answer.error_code, 0);
+    }
+    let disk = cluster.simulation.disk(cluster.process(0)).clone();
+    cluster.crash(0, Crash::Process);
+    let mut log = Vec::new();
+    for offset in 0..6 {
+        let mut builder = BatchBuilder::new(Offset(offset));
+        builder.append(Timestamp(-1), Some(b"key"), Some(b"value"), &[]);
+        let is_open = offset == 1 || offset == 3;
+        log.extend(if is_open {
+            transactional(offset)
+        } else {
+            builder.build()
+        });
+    }
+    let path = Path::new("/data/orders-0/00000000000000000000.log");
+    let file = disk
+        .open(path, environment::OpenMode::Truncate)
+        .expect("opened");
+    file.write_all_at(&[&log], 0).expect("written");
+    cluster.start(0).expect("it starts");
+
+    assert_eq!(last_stable_offset(&mut cluster, "orders"), 1);
+    assert_eq!(delete_below(&mut cluster, "orders", 3), 0);
+    assert_eq!(last_stable_offset(&mut cluster, "orders"), 3);
+    assert_eq!(delete_below(&mut cluster, "orders", 4), 0);
+    assert_eq!(last_stable_offset(&mut cluster, "orders"), 6);
+
+    // It stays so when what is known of producers is read from the disk again.
+    assert!(cluster.stop(0, Duration::from_secs(30)));
+    cluster.start(0).expect("it starts");
+    assert_eq!(last_stable_offset(&mut cluster, "orders"), 6);
+}
+
+#[test]
+fn every_refused_record_of_a_batch_is_named() {
+    let mut cluster = running();
+    create(&mut cluster, "latest", &[("cleanup.policy", "compact")]);
+    let keys = [Some(&b"a"[..]), None, Some(b"c"), None];
+    let answer = produce(&mut cluster, "latest", batch(&keys));
+    assert_eq!(answer.error_code, ErrorCode::InvalidRecord.code());
+    let errors = answer.record_errors.iter();
+    let named: Vec<i32> = errors.map(|error| error.batch_index).collect();
+    assert_eq!(named, [1, 3]);
+    let second = answer.record_errors[1].batch_index_error_message.as_deref();
+    assert!(
+        second.is_some_and(|why| why.contains("record 3")),
+        "{second:?}"
+    );
+
+    let many = answer_to_many_without_keys(&mut cluster);
+    assert_eq!(many.len(), 500);
+    let with_message = many.iter().filter(|has_message| **has_message).count();
+    assert_eq!(with_message, 100);
+}
+
+fn answer_to_many_without_keys(cluster: &mut Cluster) -> Vec<bool> {
+    let answer = produce(cluster, "latest", batch(&[None; 500]));
+    let errors = answer.record_errors.iter();
+    errors
+        .map(|error| error.batch_index_error_message.is_some())
+        .collect()
+}
+
+#[test]
+fn the_limits_of_sizes_hold_for_what_is_stored() {
+    let mut cluster = running();
+    let mut zeros = BatchBuilder::new(Offset::ZERO).compression(Compression::Gzip);
+    zeros.append(Timestamp(-1), Some(b"key"), Some(&vec![0; 2 << 20]), &[]);
+    let zeros = zeros.build();
+    let small = ("max.message.bytes", "100000");
+    let large = ("max.message.bytes", "10000000");
+    let plain = ("compression.type", "uncompressed");
+    let segments = ("segment.bytes", "1048576");
+    let cases: [(&str, &[_], ErrorCode); 3] = [
+        ("packed", &[("compression.type", "lz4")], ErrorCode::None),
+        ("small", &[plain, small], ErrorCode::MessageTooLarge),
+        (
+            "segments",
+            &[plain, large, segments],
+            ErrorCode::RecordListTooLarge,
+        ),
+    ];
+    for (name, configs, error) in cases {
+        create(&mut cluster, name, configs);
+        let answer = produce(&mut cluster, name, zeros.clone());
+        assert_eq!(answer.error_code, error.code(), "{name}: {answer:?}");
+    }
+}
+
+/// Changes a setting of all brokers while they run.
+fn set_for_brokers(cluster: &mut Cluster, name: &str, value: &str) {
+    const BROKER: i8 = 4;
+    let request = IncrementalAlterConfigsRequest {
+        resources: vec![AlterConfigsResource {
+            resource_type: BROKER,
+            configs: vec![AlterableConfig {
+                name: name.into(),
+                value: Some(value.into()),
+                ..AlterableConfig::default()
+            }],
+            ..AlterConfigsResource::default()
+        }],
+        ..IncrementalAlterConfigsRequest::default()
+    };
+    let answer = ask(cluster, 0, 1, &request);
+    assert_eq!(answer.responses[0].error_code, 0, "{answer:?}");
+}
+
+#[test]
+fn a_changed_expiration_of_producers_holds_without_a_restart() {
+    let properties = "log.retention.check.interval.ms=100\nlog.initial.task.delay.ms=100\n";
+    let mut cluster = running_with(properties);
+    let stamped = [("message.timestamp.type", "LogAppendTime")];
+    create(&mut cluster, "orders", &stamped);
+    let numbered = |sequence| {
+        let builder = BatchBuilder::new(Offset::ZERO);
+        let mut builder = builder.producer(ProducerId(7), ProducerEpoch(0), sequence);
+        builder.append(Timestamp(-1), Some(b"key"), Some(b"value"), &[]);
+        builder.build()
+    };
+    let write = |cluster: &mut Cluster, sequence| {
+        cluster.simulation.run_for(Duration::from_secs(5));
+        produce(cluster, "orders", numbered(sequence)).error_code
+    };
+    assert_eq!(write(&mut cluster, 0), 0);
+    let gap = ErrorCode::OutOfOrderSequenceNumber.code();
+    assert_eq!(write(&mut cluster, 100), gap);
+    set_for_brokers(&mut cluster, "producer.id.expiration.ms", "1000");
+    assert_eq!(write(&mut cluster, 100), 0);
+}

@@ -1,0 +1,449 @@
+//! What clients are answered when they write and read: addresses, sessions, limits.
+
+use std::time::Duration;
+
+use crate::asking::{ask, begin};
+use codec::Records;
+use environment_sim::{Crash, SimulationSettings};
+use protocol::ErrorCode;
+use protocol::messages::alter_partition_reassignments::{
+    AlterPartitionReassignmentsRequest, ReassignablePartition, ReassignableTopic,
+};
+use protocol::messages::create_topics::{
+    CreatableReplicaAssignment, CreatableTopic, CreateTopicsRequest,
+};
+use protocol::messages::describe_producers::{DescribeProducersRequest, TopicRequest};
+use protocol::messages::fetch::{
+    FetchPartition, FetchRequest, FetchResponse, FetchTopic, ForgottenTopic,
+};
+use protocol::messages::list_offsets::{
+    ListOffsetsPartition, ListOffsetsRequest, ListOffsetsTopic,
+};
+use protocol::messages::metadata::{MetadataRequest, MetadataRequestTopic};
+use protocol::messages::produce::{
+    PartitionProduceData, ProduceRequest, ProduceResponse, TopicProduceData,
+};
+use records::{Batch, BatchBuilder};
+use simulator::{Cluster, ClusterSettings};
+use types::{Offset, ProducerEpoch, ProducerId, Timestamp, Uuid};
+
+const CLIENTS: u16 = 9092;
+const BROKERS: u16 = 9094;
+/// By names; an answer names the leader.
+const PRODUCE: i16 = 10;
+/// By ids; an answer names the leader.
+const FETCH: i16 = 16;
+
+/// Nodes with one listener for clients and one for brokers, and a topic with these replicas of its partitions.
+fn cluster(nodes: usize, replicas: &[&[i32]]) -> (Cluster, Uuid) {
+    let mut cluster = Cluster::new(&ClusterSettings {
+        nodes,
+        properties: String::new(),
+        simulation: SimulationSettings::default(),
+    });
+    for member in 0..nodes {
+        let host = format!("n{}", member + 1);
+        let lines = format!(
+            "listeners=CLIENTS://{host}:{CLIENTS},BROKERS://{host}:{BROKERS},CONTROLLER://{host}:9093\n\
+             listener.security.protocol.map=CLIENTS:PLAINTEXT,BROKERS:PLAINTEXT,CONTROLLER:PLAINTEXT\n\
+             inter.broker.listener.name=BROKERS\n"
+        );
+        cluster.configure(member, &lines);
+        cluster.start(member).expect("an empty disk starts");
+    }
+    let assignments = replicas.iter().zip(0..);
+    let assignments = assignments.map(|(replicas, index)| CreatableReplicaAssignment {
+        partition_index: index,
+        broker_ids: replicas.to_vec(),
+    });
+    let topic = CreatableTopic {
+        name: "read".into(),
+        num_partitions: -1,
+        replication_factor: -1,
+        assignments: assignments.collect(),
+        ..CreatableTopic::default()
+    };
+    let request = CreateTopicsRequest {
+        topics: vec![topic],
+        timeout_ms: 10_000,
+        ..CreateTopicsRequest::default()
+    };
+    // Until all brokers are registered the assignment is refused.
+    let mut created = ask(&mut cluster, 0, 7, &request).topics.remove(0);
+    for _ in 0..100 {
+        if created.error_code == 0 {
+            break;
+        }
+        cluster.simulation.run_for(Duration::from_millis(100));
+        created = ask(&mut cluster, 0, 7, &request).topics.remove(0);
+    }
+    assert_eq!(created.error_code, 0, "{:?}", created.error_message);
+    cluster.simulation.run_for(Duration::from_secs(1));
+    (cluster, created.topic_id)
+}
+
+fn batch(bytes: usize) -> Records {
+    let mut batch = BatchBuilder::new(Offset(0));
+    batch.append(Timestamp(1), None, Some(&vec![b'.'; bytes]), &[]);
+    batch.build().into()
+}
+
+fn produce(
+    cluster: &mut Cluster,
+    at: (usize, u16),
+    partition: i32,
+    bytes: usize,
+) -> ProduceResponse {
+    let mut request = one_batch(1, "read", batch(bytes));
+    request.topic_data[0].partition_data[0].index = partition;
+    begin(cluster, at, PRODUCE, &request).answer::<ProduceRequest>(cluster)
+}
+
+/// A request that stores records in the first partition of a topic.
+fn one_batch(acks: i16, topic: &str, records: Records) -> ProduceRequest {
+    let data = PartitionProduceData {
+        index: 0,
+        records: Some(records),
+    };
+    let topic = TopicProduceData {
+        name: topic.into(),
+        partition_data: vec![data],
+        ..TopicProduceData::default()
+    };
+    ProduceRequest {
+        acks,
+        timeout_ms: 3000,
+        topic_data: vec![topic],
+        ..ProduceRequest::default()
+    }
+}
+
+/// A consumer's request for partitions from offsets, in a session.
+fn fetch(topic: Uuid, (id, epoch): (i32, i32), from: &[(i32, i64)]) -> FetchRequest {
+    let partition = |&(partition, offset): &(i32, i64)| FetchPartition {
+        partition,
+        fetch_offset: offset,
+        current_leader_epoch: -1,
+        partition_max_bytes: 50_000,
+        ..FetchPartition::default()
+    };
+    let named = FetchTopic {
+        topic_id: topic,
+        partitions: from.iter().map(partition).collect(),
+        ..FetchTopic::default()
+    };
+    FetchRequest {
+        min_bytes: 1,
+        max_bytes: 100_000,
+        session_id: id,
+        session_epoch: epoch,
+        topics: Vec::from_iter((!from.is_empty()).then_some(named)),
+        ..FetchRequest::default()
+    }
+}
+
+/// The offset behind what each partition gave.
+fn read(answer: FetchResponse) -> Vec<(i32, i64)> {
+    let partitions = answer.responses.into_iter().flat_map(|it| it.partitions);
+    let next = partitions.filter_map(|data| {
+        let bytes = data.records?.into_bytes().expect("bytes");
+        let last = Batch::split_lenient(bytes).last()?.expect("whole");
+        Some((data.partition_index, last.header().next_offset().0))
+    });
+    next.collect()
+}
+
+#[test]
+fn an_answer_names_the_leader_by_the_listener_of_the_request() {
+    let (mut cluster, topic) = cluster(2, &[&[1]]);
+    for port in [CLIENTS, BROKERS] {
+        let answer = produce(&mut cluster, (1, port), 0, 10);
+        let place = &answer.responses[0].partition_responses[0];
+        assert_eq!(place.error_code, ErrorCode::NotLeaderOrFollower.code());
+        let named: Vec<_> = answer.node_endpoints.iter().map(|it| it.port).collect();
+        assert_eq!(named, [i32::from(port)]);
+        let request = fetch(topic, (0, -1), &[(0, 0)]);
+        let answer = begin(&mut cluster, (1, port), FETCH, &request);
+        let answer = answer.answer::<FetchRequest>(&mut cluster);
+        let named: Vec<_> = answer.node_endpoints.iter().map(|it| it.port).collect();
+        assert_eq!(named, [i32::from(port)]);
+    }
+}
+
+#[test]
+fn so_does_the_answer_to_a_fetch_that_waited_while_the_leader_moved() {
+    let (mut cluster, topic) = cluster(2, &[&[1]]);
+    let request = FetchRequest {
+        max_wait_ms: 600_000,
+        ..fetch(topic, (0, -1), &[(0, 0)])
+    };
+    let waits = begin(&mut cluster, (0, CLIENTS), FETCH, &request);
+    cluster.simulation.run_for(Duration::from_secs(1));
+    let partition = ReassignablePartition {
+        partition_index: 0,
+        replicas: Some(vec![2]),
+    };
+    let moved = ReassignableTopic {
+        name: "read".into(),
+        partitions: vec![partition],
+    };
+    let request = AlterPartitionReassignmentsRequest {
+        topics: vec![moved],
+        ..AlterPartitionReassignmentsRequest::default()
+    };
+    let answer = ask(&mut cluster, 0, 0, &request);
+    assert_eq!(answer.responses[0].partitions[0].error_code, 0);
+    let answer = waits.answer::<FetchRequest>(&mut cluster);
+    let place = &answer.responses[0].partitions[0];
+    assert_eq!(place.error_code, ErrorCode::NotLeaderOrFollower.code());
+    assert_eq!(place.current_leader.leader_id, 2);
+    assert_eq!(answer.node_endpoints[0].port, i32::from(CLIENTS));
+}
+
+#[test]
+fn batches_above_the_limit_come_while_other_partitions_have_more() {
+    let (mut cluster, topic) = cluster(1, &[&[1][..]; 5]);
+    for partition in 0..5 {
+        let is_large = [1, 2].contains(&partition);
+        let (times, bytes) = if is_large { (1, 60_000) } else { (60, 10_000) };
+        for _ in 0..times {
+            produce(&mut cluster, (0, CLIENTS), partition, bytes);
+        }
+    }
+    let mut next = vec![(0, 0), (1, 0), (2, 0), (3, 0), (4, 0)];
+    let (mut session, mut seen) = (0, Vec::new());
+    for epoch in 0..8 {
+        let request = fetch(topic, (session, epoch), &next);
+        let answer = ask(&mut cluster, 0, FETCH, &request);
+        session = answer.session_id;
+        next = read(answer);
+        seen.extend(next.iter().map(|(partition, _)| *partition));
+    }
+    assert!(seen.contains(&1) && seen.contains(&2), "{seen:?}");
+}
+
+#[test]
+fn a_fetch_does_not_wait_for_bytes_that_its_limits_rule_out() {
+    let (mut cluster, topic) = cluster(1, &[&[1]]);
+    for _ in 0..6 {
+        produce(&mut cluster, (0, CLIENTS), 0, 20_000);
+    }
+    // Two batches fit into the partition's 50,000 bytes.
+    for (min_bytes, max_bytes, read_to) in
+        [(50_000, 100_000, 2), (i32::MAX, 45_000, 2), (50_000, 1, 1)]
+    {
+        let request = FetchRequest {
+            max_wait_ms: 600_000,
+            min_bytes,
+            max_bytes,
+            ..fetch(topic, (0, -1), &[(0, 0)])
+        };
+        let answer = ask(&mut cluster, 0, FETCH, &request);
+        assert_eq!(read(answer), [(0, read_to)]);
+    }
+}
+
+#[test]
+fn a_session_ends_with_its_last_partition() {
+    let (mut cluster, topic) = cluster(1, &[&[1]]);
+    let opened = ask(&mut cluster, 0, FETCH, &fetch(topic, (0, 0), &[(0, 0)]));
+    let request = FetchRequest {
+        max_wait_ms: 600_000,
+        forgotten_topics_data: vec![ForgottenTopic {
+            topic_id: topic,
+            partitions: vec![0],
+            ..ForgottenTopic::default()
+        }],
+        ..fetch(topic, (opened.session_id, 1), &[])
+    };
+    let ended = ask(&mut cluster, 0, FETCH, &request);
+    assert_eq!((ended.error_code, ended.session_id), (0, 0));
+    let request = fetch(topic, (opened.session_id, 2), &[(0, 0)]);
+    let gone = ask(&mut cluster, 0, FETCH, &request).error_code;
+    assert_eq!(gone, ErrorCode::FetchSessionIdNotFound.code());
+}
+
+#[test]
+fn a_partition_that_list_offsets_names_twice_is_refused() {
+    let (mut cluster, _) = cluster(1, &[&[1], &[1]]);
+    let asked = |(partition_index, timestamp)| ListOffsetsPartition {
+        partition_index,
+        timestamp,
+        ..ListOffsetsPartition::default()
+    };
+    let topic = ListOffsetsTopic {
+        name: "read".into(),
+        partitions: [(0, -1), (0, -2), (1, -1)].map(asked).into(),
+    };
+    let request = ListOffsetsRequest {
+        replica_id: -1,
+        topics: vec![topic],
+        ..ListOffsetsRequest::default()
+    };
+    let answer = ask(&mut cluster, 0, 5, &request);
+    let errors = answer.topics[0].partitions.iter().map(|it| it.error_code);
+    let invalid = ErrorCode::InvalidRequest.code();
+    assert_eq!(errors.collect::<Vec<_>>(), [invalid, invalid, 0]);
+}
+
+#[test]
+fn a_broker_that_died_stays_in_the_list_until_clients_know_the_new_leaders() {
+    let (mut cluster, _) = cluster(3, &[&[1, 2, 3]]);
+    let topic = MetadataRequestTopic {
+        name: Some("read".into()),
+        ..MetadataRequestTopic::default()
+    };
+    let request = MetadataRequest {
+        topics: Some(vec![topic]),
+        ..MetadataRequest::default()
+    };
+    let listed = |cluster: &mut Cluster| {
+        let answer = ask(cluster, 1, 12, &request);
+        let brokers = answer.brokers.iter().map(|broker| broker.node_id);
+        let leader = answer.topics[0].partitions[0].leader_id;
+        (leader, brokers.collect::<Vec<_>>())
+    };
+    assert_eq!(listed(&mut cluster), (1, vec![1, 2, 3]));
+    cluster.crash(0, Crash::Process);
+    let mut after = listed(&mut cluster);
+    for _ in 0..100 {
+        if ![1, -1].contains(&after.0) {
+            break;
+        }
+        cluster.simulation.run_for(Duration::from_millis(20));
+        after = listed(&mut cluster);
+    }
+    assert_eq!(after, (2, vec![1, 2, 3]), "it has no partitions any more");
+    let brokers_only = MetadataRequest {
+        topics: Some(Vec::new()),
+        ..MetadataRequest::default()
+    };
+    let live = ask(&mut cluster, 1, 12, &brokers_only).brokers;
+    assert!(live.iter().all(|broker| broker.node_id != 1));
+    cluster.simulation.run_for(Duration::from_secs(4));
+    assert_eq!(listed(&mut cluster).1, [2, 3], "a session later it is gone");
+}
+
+#[test]
+fn a_session_that_names_topics_takes_no_ids() {
+    let (mut cluster, topic) = cluster(1, &[&[1]]);
+    let mut by_name = fetch(topic, (0, 0), &[(0, 0)]);
+    by_name.topics[0].topic = "read".into();
+    by_name.topics[0].topic_id = Uuid([0; 16]);
+    let opened = ask(&mut cluster, 0, 12, &by_name);
+    assert_eq!(opened.error_code, 0);
+    let by_id = fetch(topic, (opened.session_id, 1), &[(0, 0)]);
+    let mixed = ask(&mut cluster, 0, FETCH, &by_id);
+    let refused = (ErrorCode::FetchSessionTopicIdError.code(), 0);
+    assert_eq!((mixed.error_code, mixed.session_id), refused);
+}
+
+#[test]
+fn a_refused_batch_is_answered_with_the_start_of_the_log() {
+    const FAR_AHEAD: Timestamp = Timestamp(i64::MAX / 2);
+    let (mut cluster, _) = cluster(1, &[&[1]]);
+    let mut batch = BatchBuilder::new(Offset(0));
+    batch.append(FAR_AHEAD, None, Some(b"late"), &[]);
+    let request = one_batch(1, "read", batch.build().into());
+    let refused = ask(&mut cluster, 0, PRODUCE, &request);
+    let refused = &refused.responses[0].partition_responses[0];
+    assert_eq!(refused.error_code, ErrorCode::InvalidTimestamp.code());
+    assert_eq!(refused.log_start_offset, 0);
+}
+
+#[test]
+fn a_topic_that_does_not_exist_is_reported_before_invalid_acks() {
+    let (mut cluster, _) = cluster(1, &[&[1]]);
+    for (topic, error) in [
+        ("read", ErrorCode::InvalidRequiredAcks),
+        ("missing", ErrorCode::UnknownTopicOrPartition),
+    ] {
+        let answer = ask(&mut cluster, 0, PRODUCE, &one_batch(2, topic, batch(1)));
+        let answer = &answer.responses[0].partition_responses[0];
+        assert_eq!(answer.error_code, error.code(), "{topic}");
+    }
+}
+
+#[test]
+fn a_special_time_is_checked_before_the_topic() {
+    let (mut cluster, _) = cluster(1, &[&[1]]);
+    // The record with the latest time is known from version 7 on, and nothing is below -6.
+    for (version, timestamp) in [(6, -3), (10, -7)] {
+        let asked = ListOffsetsPartition {
+            timestamp,
+            ..ListOffsetsPartition::default()
+        };
+        let topic = ListOffsetsTopic {
+            name: "missing".into(),
+            partitions: vec![asked],
+        };
+        let request = ListOffsetsRequest {
+            replica_id: -1,
+            topics: vec![topic],
+            ..ListOffsetsRequest::default()
+        };
+        let answer = ask(&mut cluster, 0, version, &request);
+        let error = answer.topics[0].partitions[0].error_code;
+        assert_eq!(error, ErrorCode::UnsupportedVersion.code(), "{timestamp}");
+    }
+}
+
+#[test]
+fn a_follower_lists_the_producers_of_a_partition() {
+    let (mut cluster, _) = cluster(2, &[&[1, 2]]);
+    let mut batch = BatchBuilder::new(Offset(0)).producer(ProducerId(77), ProducerEpoch(3), 0);
+    batch.append(Timestamp(1), None, Some(b"one"), &[]);
+    let stored = ask(
+        &mut cluster,
+        0,
+        PRODUCE,
+        &one_batch(-1, "read", batch.build().into()),
+    );
+    assert_eq!(stored.responses[0].partition_responses[0].error_code, 0);
+    let topic = TopicRequest {
+        name: "read".into(),
+        partition_indexes: vec![0],
+    };
+    let request = DescribeProducersRequest {
+        topics: vec![topic],
+    };
+    for node in [0, 1] {
+        let answer = ask(&mut cluster, node, 0, &request);
+        let partition = &answer.topics[0].partitions[0];
+        let listed = partition.active_producers.iter().map(|it| it.producer_id);
+        let listed: Vec<i64> = listed.collect();
+        assert_eq!((partition.error_code, listed), (0, vec![77]), "node {node}");
+    }
+}
+
+#[test]
+fn a_batch_that_no_broker_takes_is_refused_by_any() {
+    let (mut cluster, _) = cluster(2, &[&[1]]);
+    for (records, error) in [
+        (batch(1), ErrorCode::NotLeaderOrFollower),
+        (Records::default(), ErrorCode::InvalidRecord),
+    ] {
+        let answer = ask(&mut cluster, 1, PRODUCE, &one_batch(1, "read", records));
+        let answer = &answer.responses[0].partition_responses[0];
+        assert_eq!(answer.error_code, error.code());
+    }
+}
+
+#[test]
+fn aborted_transactions_are_null_with_errors_of_a_partition_that_exists() {
+    let (mut cluster, topic) = cluster(2, &[&[1]]);
+    let missing = Uuid([7; 16]);
+    for (topic, error, is_null) in [
+        (topic, ErrorCode::NotLeaderOrFollower, true),
+        (missing, ErrorCode::UnknownTopicId, false),
+    ] {
+        let answer = ask(&mut cluster, 1, FETCH, &fetch(topic, (0, -1), &[(0, 0)]));
+        let partition = &answer.responses[0].partitions[0];
+        assert_eq!(partition.error_code, error.code());
+        assert_eq!(
+            partition.aborted_transactions.is_none(),
+            is_null,
+            "{error:?}"
+        );
+    }
+}

@@ -1,0 +1,71 @@
+//! Nodes of two releases in one cluster, which is upgraded and downgraded node by node while a client writes.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use environment_sim::SimulationSettings;
+use simulator::{Cluster, ClusterSettings, Workload, WorkloadSettings, checkers};
+
+const NODES: usize = 3;
+const LIMIT: Duration = Duration::from_secs(30);
+
+/// Runs until the client has written so many values more.
+fn goes_on(cluster: &mut Cluster, workload: &Arc<Workload>, what: &str) {
+    let until = workload.acknowledged() + 20;
+    let went_on = cluster
+        .simulation
+        .run_until(LIMIT, |_| workload.acknowledged() >= until);
+    assert!(went_on, "{what}: nothing is acknowledged in {LIMIT:?}");
+}
+
+fn upgraded_and_downgraded(seed: u64) {
+    let simulation = SimulationSettings {
+        seed,
+        ..SimulationSettings::default()
+    };
+    let mut cluster = Cluster::new(&ClusterSettings {
+        nodes: NODES,
+        properties: String::new(),
+        simulation,
+    });
+    for member in 0..NODES {
+        cluster.change_release(member, true);
+        cluster.start(member).expect("an empty disk starts");
+    }
+    let workload = cluster.start_workload(WorkloadSettings {
+        topic: "t".into(),
+        replication_factor: 3,
+        ..WorkloadSettings::default()
+    });
+    goes_on(&mut cluster, &workload, "earlier release");
+    for is_older in [false, true] {
+        for member in 0..NODES {
+            assert!(cluster.stop(member, LIMIT), "node {member} stops in order");
+            cluster.change_release(member, is_older);
+            cluster.start(member).expect("its own disk starts");
+            goes_on(
+                &mut cluster,
+                &workload,
+                &format!("node {member}, older: {is_older}"),
+            );
+            cluster.simulation.run_for(Duration::from_secs(2));
+        }
+    }
+    workload.read_back();
+    let read = cluster
+        .simulation
+        .run_until(LIMIT * 2, |_| workload.has_read_all());
+    assert!(
+        read,
+        "not read to the end, {:?}",
+        workload.observed().errors
+    );
+    assert_eq!(checkers::all(&workload.observed()), [""; 0]);
+}
+
+#[test]
+fn a_cluster_is_upgraded_and_downgraded_node_by_node() {
+    for seed in 1..4 {
+        upgraded_and_downgraded(seed);
+    }
+}

@@ -1,0 +1,32 @@
+//! Clusters whose nodes and clients log in.
+
+use crate::story::Story;
+use environment_sim::{Crash, NetworkSettings};
+
+/// Everybody has the same user, and logs in again every few seconds.
+const SCRAM: &str = "listener.security.protocol.map=PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:SASL_PLAINTEXT\n\
+    sasl.enabled.mechanisms=SCRAM-SHA-256\nsasl.mechanism.inter.broker.protocol=SCRAM-SHA-256\n\
+    sasl.mechanism.controller.protocol=SCRAM-SHA-256\nconnections.max.reauth.ms=3000\n\
+    listener.name.plaintext.scram-sha-256.sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required \
+    username=\"node\" password=\"secret\";\n\
+    listener.name.controller.scram-sha-256.sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required \
+    username=\"node\" password=\"secret\";\n";
+
+#[test]
+fn a_cluster_with_logins_survives_the_loss_of_each_node() {
+    for seed in crate::story::seeds(2) {
+        let mut story = Story::begin(seed, NetworkSettings::default(), SCRAM, &[]);
+        story.progress(200, "at the start");
+        for victim in 0..crate::story::NODES {
+            story.cluster.crash(victim, Crash::Process);
+            story.progress(200, "without a node");
+            story.restart(victim);
+            // Longer than a login is valid.
+            story
+                .cluster
+                .simulation
+                .run_for(std::time::Duration::from_secs(5));
+            story.progress(200, "with all nodes again");
+        }
+    }
+}

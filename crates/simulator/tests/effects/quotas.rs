@@ -1,0 +1,227 @@
+//! Quotas: who is throttled for how long, and how fast replicas may catch up.
+
+use protocol::ErrorCode;
+use protocol::messages::alter_client_quotas::request::{EntityData, EntryData};
+use protocol::messages::alter_client_quotas::{AlterClientQuotasRequest, OpData};
+use protocol::messages::alter_partition_reassignments::{
+    AlterPartitionReassignmentsRequest, ReassignablePartition, ReassignableTopic,
+};
+use protocol::messages::create_topics::{
+    CreatableTopic, CreateTopicsRequest, CreateTopicsResponse,
+};
+use protocol::messages::fetch::FetchRequest;
+use protocol::messages::produce::ProduceRequest;
+use types::PartitionIndex;
+
+use crate::asking::fetch_of;
+use crate::stage::{Given, Layout, Stage, TOPIC, WALL_MS, record};
+
+/// Gives all users a quota.
+fn limit(stage: &mut Stage, key: &str, value: f64) {
+    let everybody = EntityData {
+        entity_type: "user".into(),
+        entity_name: None,
+    };
+    let request = AlterClientQuotasRequest {
+        entries: vec![EntryData {
+            entity: vec![everybody],
+            ops: vec![OpData {
+                key: key.into(),
+                value,
+                remove: false,
+            }],
+        }],
+        validate_only: false,
+    };
+    let answer = stage.ask(1, &request);
+    assert_eq!(answer.entries[0].error_code, 0, "{answer:?}");
+    stage.run(1000);
+}
+
+fn bytes(count: usize) -> bytes::Bytes {
+    record(WALL_MS, &vec![b'.'; count])
+}
+
+#[test]
+fn producers_and_consumers_are_throttled_by_the_windows_of_the_file() {
+    for (line, seconds) in [
+        ("", 10),
+        ("quota.window.num=3\n", 2),
+        ("quota.window.size.seconds=2\n", 20),
+    ] {
+        let mut stage = Stage::with(line, &Given::Nowhere);
+        limit(&mut stage, "producer_byte_rate", 1000.0);
+        limit(&mut stage, "consumer_byte_rate", 1000.0);
+        let asked = stage.begin_produce(TOPIC, bytes(50_000));
+        let answer = asked.answer::<ProduceRequest>(&mut stage.cluster);
+        assert_eq!(answer.responses[0].partition_responses[0].error_code, 0);
+        // 50 KB take 50 s, and all whole windows count from the beginning.
+        let expected = 50_000 - seconds * 1000;
+        let throttled = answer.throttle_time_ms;
+        assert!((throttled - expected).abs() < 1000, "{line}{throttled}");
+
+        // A consumer gets nothing while it is above its quota. The first batch is never too large.
+        let fetch = fetch_of(TOPIC, 0, 0);
+        let answer = stage.ask::<FetchRequest>(12, &fetch);
+        assert!(answer.responses.is_empty(), "{answer:?}");
+        let throttled = answer.throttle_time_ms;
+        assert!((throttled - expected).abs() < 1000, "{line}{throttled}");
+    }
+}
+
+#[test]
+fn partitions_are_created_as_fast_as_the_windows_of_the_file_allow() {
+    let create = |stage: &mut Stage, version, name: &str, partitions| -> CreateTopicsResponse {
+        let topic = CreatableTopic {
+            name: name.into(),
+            num_partitions: partitions,
+            replication_factor: 1,
+            ..CreatableTopic::default()
+        };
+        let request = CreateTopicsRequest {
+            topics: vec![topic],
+            timeout_ms: 2000,
+            ..CreateTopicsRequest::default()
+        };
+        stage.ask(version, &request)
+    };
+    for (line, seconds) in [
+        ("", 11),
+        ("controller.quota.window.num=3\n", 3),
+        ("controller.quota.window.size.seconds=2\n", 22),
+    ] {
+        let mut stage = Stage::with(line, &Given::Nowhere);
+        limit(&mut stage, "controller_mutation_rate", 1.0);
+        let answer = create(&mut stage, 7, "a", 30);
+        assert_eq!(
+            (answer.topics[0].error_code, answer.throttle_time_ms),
+            (0, 0)
+        );
+        let answer = create(&mut stage, 7, "b", 1);
+        let refused = ErrorCode::ThrottlingQuotaExceeded.code();
+        assert_eq!(answer.topics[0].error_code, refused, "{answer:?}");
+        let (expected, throttled) = (30_000 - seconds * 1000, answer.throttle_time_ms);
+        assert!((throttled - expected).abs() < 1000, "{line}{throttled}");
+        // Who does not know that error gets its topic, and is throttled too.
+        let answer = create(&mut stage, 5, "b", 1);
+        assert_eq!(answer.topics[0].error_code, 0, "{answer:?}");
+        assert!(answer.throttle_time_ms > throttled, "{answer:?}");
+    }
+}
+
+#[test]
+fn rates_of_connections_are_given_to_the_driver_from_every_level() {
+    for given in Given::to_brokers("max.connection.creation.rate", "70") {
+        let stage = Stage::with(
+            "listener.name.plaintext.max.connection.creation.rate=7\n",
+            &given,
+        );
+        let rates = stage.seen.connection_rates(stage.first, "broker");
+        let rates = rates.expect("given");
+        assert_eq!(rates.all, Some(70.0), "{given:?}");
+        assert_eq!(rates.by_listener.get("PLAINTEXT"), Some(&7.0));
+    }
+    let mut stage = Stage::with("", &Given::Nowhere);
+    let rates = |stage: &Stage| stage.seen.connection_rates(stage.first, "broker");
+    assert_eq!(rates(&stage).expect("given").all, None);
+    let request = AlterClientQuotasRequest {
+        entries: vec![EntryData {
+            entity: vec![EntityData {
+                entity_type: "ip".into(),
+                entity_name: Some("10.1.0.7".into()),
+            }],
+            ops: vec![OpData {
+                key: "connection_creation_rate".into(),
+                value: 5.0,
+                remove: false,
+            }],
+        }],
+        validate_only: false,
+    };
+    assert_eq!(stage.ask(1, &request).entries[0].error_code, 0);
+    stage.run(1000);
+    let rates = rates(&stage).expect("given");
+    assert_eq!(rates.by_address, [([10, 1, 0, 7].into(), 5.0)].into());
+}
+
+/// A cluster in which a partition of so many batches gets a second replica, on the second broker.
+fn reassigned(properties: &str, given: &Given, batches: usize, one: usize) -> Stage {
+    let all = format!(
+        "replica.fetch.max.bytes=50000\n{properties}{}",
+        given.line()
+    );
+    let mut stage = Stage::running(Layout::Separate(2), &all);
+    stage.one = one;
+    stage.create(
+        TOPIC,
+        1,
+        &[
+            ("leader.replication.throttled.replicas", "0:2"),
+            ("follower.replication.throttled.replicas", "0:3"),
+        ],
+    );
+    stage.give(given);
+    for _ in 0..batches {
+        assert_eq!(stage.produce(TOPIC, bytes(50_000)).error_code, 0);
+    }
+    let partition = ReassignablePartition {
+        partition_index: 0,
+        replicas: Some(vec![2, 3]),
+    };
+    let request = AlterPartitionReassignmentsRequest {
+        topics: vec![ReassignableTopic {
+            name: TOPIC.into(),
+            partitions: vec![partition],
+        }],
+        timeout_ms: 2000,
+        ..AlterPartitionReassignmentsRequest::default()
+    };
+    let answer = stage.ask(0, &request);
+    assert_eq!(
+        answer.responses[0].partitions[0].error_code, 0,
+        "{answer:?}"
+    );
+    stage
+}
+
+/// Lets seconds go by, and says whether the new replica has all records.
+fn catches_up(stage: &mut Stage, seconds: u64) -> bool {
+    stage.run(seconds * 1000);
+    let controller = stage.cluster.controller(0).expect("it runs");
+    let image = controller.image();
+    let topic = image.topic(TOPIC).expect("it is there");
+    let partition = topic.partition(PartitionIndex(0)).expect("it is there");
+    partition.in_sync.len() == 2
+}
+
+#[test]
+fn new_replicas_catch_up_as_fast_as_the_throttles_allow_from_every_level() {
+    let mut stage = reassigned("", &Given::Nowhere, 20, 1);
+    assert!(catches_up(&mut stage, 5), "nothing is throttled");
+    for (key, one) in [
+        ("leader.replication.throttled.rate", 1),
+        ("follower.replication.throttled.rate", 2),
+    ] {
+        for given in Given::to_brokers(key, "50000") {
+            let mut stage = reassigned("", &given, 20, one);
+            // 1 MB takes 20 s.
+            assert!(!catches_up(&mut stage, 14), "{given:?}");
+            assert!(catches_up(&mut stage, 30), "{given:?}");
+        }
+    }
+}
+
+#[test]
+fn throttled_replication_is_measured_over_the_windows_of_the_file() {
+    for (line, in_20_s, in_100_s) in [
+        ("", false, true),
+        ("replication.quota.window.num=1\n", true, true),
+        ("replication.quota.window.size.seconds=5\n", false, false),
+    ] {
+        // Each of the batches takes 50 s, if what was replicated is known for so long.
+        let throttle = format!("{line}follower.replication.throttled.rate=1000\n");
+        let mut stage = reassigned(&throttle, &Given::Nowhere, 5, 1);
+        assert_eq!(catches_up(&mut stage, 20), in_20_s, "{line}");
+        assert_eq!(catches_up(&mut stage, 80), in_100_s, "{line}");
+    }
+}

@@ -1,0 +1,279 @@
+//! A coordinator with a log in memory, and leaders that write markers when they are asked to.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use coordinator_core::{Answers, Coordinator, Log, NotCommitted, Shard, Step, Ticket, Written};
+use types::{
+    Instant, Now, Offset, PartitionIndex, ProducerEpoch, ProducerId, Timestamp, TopicName,
+    TopicPartition,
+};
+
+use crate::*;
+
+pub(super) const ID: &str = "payments";
+const COMMIT_TIMEOUT: Duration = Duration::from_secs(5);
+
+pub(super) type Answer = Result<Granted, TransactionError>;
+
+/// Counts from 1000.
+#[derive(Debug)]
+struct Counted(i64);
+
+impl ProducerIds for Counted {
+    fn next(&mut self) -> Option<ProducerId> {
+        self.0 += 1;
+        Some(ProducerId(self.0 - 1))
+    }
+}
+
+#[derive(Default)]
+pub(super) struct MemoryLog {
+    pub(super) records: Vec<TransactionRecord>,
+    pub(super) refuses: Option<NotCommitted>,
+}
+
+impl Log<Transactions> for MemoryLog {
+    fn append(&mut self, records: &[TransactionRecord]) -> Result<Written, NotCommitted> {
+        if let Some(why) = self.refuses {
+            return Err(why);
+        }
+        self.records.extend_from_slice(records);
+        Ok(Written {
+            end: offset(self.records.len()),
+            is_committed: false,
+        })
+    }
+}
+
+fn offset(records: usize) -> Offset {
+    Offset(i64::try_from(records).expect("short"))
+}
+
+pub(super) fn partition(topic: &str, index: i32) -> TopicPartition {
+    TopicPartition {
+        topic: TopicName::trusted(topic),
+        partition: PartitionIndex(index),
+    }
+}
+
+pub(super) fn producer(id: i64, epoch: i16) -> Producer {
+    Producer {
+        id: ProducerId(id),
+        epoch: ProducerEpoch(epoch),
+    }
+}
+
+pub(super) struct Simulation {
+    pub(super) coordinator: Coordinator<Transactions>,
+    pub(super) version: TransactionVersion,
+    pub(super) settings: TransactionSettings,
+    pub(super) log: MemoryLog,
+    pub(super) now: Now,
+    pub(super) commits_at_once: bool,
+    /// Whether leaders write markers at once.
+    pub(super) writes_markers: bool,
+    /// Every marker that was sent.
+    pub(super) markers: Vec<Marker>,
+    answers: BTreeMap<Ticket, Answer>,
+    last_ticket: u64,
+    committed: usize,
+    next_id: i64,
+}
+
+impl Simulation {
+    pub(super) fn at(version: TransactionVersion) -> Self {
+        let settings = TransactionSettings::default();
+        let mut simulation = Self {
+            coordinator: Coordinator::new(shard(&settings, version, 1000), COMMIT_TIMEOUT),
+            version,
+            settings,
+            log: MemoryLog::default(),
+            now: Now {
+                instant: Instant(1_000_000_000),
+                wall: Timestamp(1_700_000_000_000),
+            },
+            commits_at_once: true,
+            writes_markers: true,
+            markers: Vec::new(),
+            answers: BTreeMap::new(),
+            last_ticket: 0,
+            committed: 0,
+            next_id: 1000,
+        };
+        simulation.run(Shard::loaded);
+        simulation
+    }
+
+    pub(super) fn new() -> Self {
+        Self::at(TransactionVersion::RISING_EPOCH)
+    }
+
+    pub(super) fn known(&self) -> &Transaction {
+        self.coordinator.shard().get(ID).expect("known")
+    }
+
+    pub(super) fn run(&mut self, act: impl FnOnce(&mut Transactions, &mut Step<'_, Transactions>)) {
+        let answers = self.coordinator.act(self.now, &mut self.log, act);
+        self.take(answers);
+        self.settle();
+    }
+
+    fn take(&mut self, answers: Answers<Transactions>) {
+        for (ticket, answer) in answers {
+            let before = self.answers.insert(ticket, answer);
+            assert_eq!(before, None, "{ticket:?} is answered twice");
+        }
+    }
+
+    /// Commits and writes markers as far as that happens by itself.
+    pub(super) fn settle(&mut self) {
+        while self.commits_at_once && self.committed < self.log.records.len() {
+            self.committed = self.log.records.len();
+            let end = offset(self.committed);
+            let answers = self.coordinator.committed(self.now, end, &mut self.log);
+            self.take(answers);
+        }
+        if self.coordinator.shard().has_markers() {
+            let mut sent = Vec::new();
+            let take = |shard: &mut Transactions, _: &mut Step<'_, _>| sent = shard.take_markers();
+            let answers = self.coordinator.act(self.now, &mut self.log, take);
+            self.take(answers);
+            self.markers.extend(sent.iter().cloned());
+            if self.writes_markers {
+                for marker in &sent {
+                    self.write(marker, MarkerOutcome::Written);
+                }
+            }
+        }
+    }
+
+    /// All leaders of a marker answer the same.
+    pub(super) fn write(&mut self, marker: &Marker, outcome: MarkerOutcome) {
+        let outcomes = marker.partitions.iter().map(|it| (it.clone(), outcome));
+        let result = MarkerResult {
+            id: marker.id.clone(),
+            producer: marker.producer,
+            outcomes: outcomes.collect(),
+        };
+        self.run(|shard, step| shard.markers_written(&[result], step));
+    }
+
+    /// Another broker has read the log as far as it is committed.
+    pub(super) fn fail_over(&mut self) {
+        self.log.records.truncate(self.committed);
+        self.next_id += 1000;
+        let mut shard = shard(&self.settings, self.version, self.next_id);
+        for record in &self.log.records {
+            // The log does not have the last epoch.
+            let mut record = record.clone();
+            if let Some(value) = &mut record.value {
+                std::sync::Arc::make_mut(value).last_epoch = ProducerEpoch::NONE;
+            }
+            shard.replay(&record, None);
+        }
+        let next = Coordinator::new(shard, COMMIT_TIMEOUT);
+        let answers = std::mem::replace(&mut self.coordinator, next).resign(self.now);
+        self.take(answers);
+        self.run(Shard::loaded);
+    }
+
+    pub(super) fn pass(&mut self, time: Duration) {
+        self.now.instant = self.now.instant + time;
+        self.now.wall.0 += i64::try_from(time.as_millis()).expect("short");
+        let answers = self.coordinator.tick(self.now, &mut self.log);
+        self.take(answers);
+        self.settle();
+    }
+
+    fn ask(
+        &mut self,
+        act: impl FnOnce(&mut Transactions, Ticket, &mut Step<'_, Transactions>),
+    ) -> Ticket {
+        self.last_ticket += 1;
+        let ticket = Ticket(self.last_ticket);
+        self.run(|shard, step| act(shard, ticket, step));
+        ticket
+    }
+
+    pub(super) fn answer(&self, ticket: Ticket) -> Option<&Answer> {
+        self.answers.get(&ticket)
+    }
+
+    fn answered(&mut self, ticket: Ticket) -> Answer {
+        self.answers.remove(&ticket).expect("answered at once")
+    }
+
+    pub(super) fn ask_init(&mut self, expected: Option<Producer>) -> Ticket {
+        let request = InitProducer {
+            id: ID.into(),
+            timeout_ms: 60_000,
+            expected,
+        };
+        self.ask(|shard, ticket, step| shard.init_producer(ticket, request, step))
+    }
+
+    pub(super) fn init(
+        &mut self,
+        expected: Option<Producer>,
+    ) -> Result<Producer, TransactionError> {
+        let ticket = self.ask_init(expected);
+        self.answered(ticket).map(|granted| granted.producer)
+    }
+
+    pub(super) fn ask_add(&mut self, producer: Producer, partitions: &[TopicPartition]) -> Ticket {
+        let request = AddPartitions {
+            id: ID.into(),
+            producer,
+            partitions: partitions.to_vec(),
+            version: self.version,
+        };
+        self.ask(|shard, ticket, step| shard.add_partitions(ticket, request, step))
+    }
+
+    pub(super) fn add(&mut self, producer: Producer, index: i32) -> Result<(), TransactionError> {
+        let ticket = self.ask_add(producer, &[partition("t", index)]);
+        self.answered(ticket).map(|_| ())
+    }
+
+    pub(super) fn verify(&mut self, producer: Producer, indexes: &[i32]) -> Answer {
+        let partitions = indexes.iter().map(|index| partition("t", *index));
+        let request = VerifyPartitions {
+            id: ID.into(),
+            producer,
+            partitions: partitions.collect(),
+        };
+        let ticket =
+            self.ask(|shard, ticket, step| shard.verify_partitions(ticket, &request, step));
+        self.answered(ticket)
+    }
+
+    pub(super) fn ask_end(&mut self, producer: Producer, is_commit: bool) -> Ticket {
+        let request = EndTransaction {
+            id: ID.into(),
+            producer,
+            is_commit,
+            version: self.version,
+        };
+        self.ask(|shard, ticket, step| shard.end(ticket, &request, step))
+    }
+
+    pub(super) fn end(
+        &mut self,
+        producer: Producer,
+        is_commit: bool,
+    ) -> Result<Producer, TransactionError> {
+        let ticket = self.ask_end(producer, is_commit);
+        self.answered(ticket).map(|granted| granted.producer)
+    }
+}
+
+fn shard(
+    settings: &TransactionSettings,
+    version: TransactionVersion,
+    first_id: i64,
+) -> Transactions {
+    let mut shard = Transactions::new(settings.clone(), Box::new(Counted(first_id)));
+    shard.set_version(version);
+    shard
+}

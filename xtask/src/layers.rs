@@ -1,0 +1,154 @@
+//! Checks the layers: a crate imports only crates of lower layers.
+
+use std::collections::BTreeMap;
+
+use serde_json::Value;
+
+use crate::steps::cargo;
+
+/// The crates by layer, without the prefix of their packages. A new edge that does not go down needs a decision record
+/// and a new place in this table.
+const LAYERS: [&[&str]; 12] = [
+    &["types"],
+    &["authentication", "codec"],
+    &[
+        "records",
+        "protocol",
+        "metadata",
+        "log-state",
+        "settings",
+        "environment",
+        "coordinator-core",
+        "history",
+        "metrics",
+        "tls",
+    ],
+    &[
+        "replica-core",
+        "quorum-core",
+        "controller-core",
+        "group-core",
+        "transaction-core",
+        "authorizer-core",
+        "quota-core",
+        "partition-log",
+        "server",
+        "peers",
+        "logins",
+    ],
+    &["coordination", "environment-os", "environment-sim"],
+    &["replicas"],
+    &["broker", "controller"],
+    &["node"],
+    &["highwater", "simulator"],
+    &["conformance", "fuzz"],
+    &["benches"],
+    &["xtask"],
+];
+
+/// Who may build a clock, a disk, a network: nobody else imports the implementations.
+const WIRING: [(&str, &[&str]); 2] = [
+    ("environment-os", &["highwater", "benches"]),
+    ("environment-sim", &["simulator", "fuzz"]),
+];
+
+/// Checks every edge of the workspace, but those of tests.
+pub(crate) fn check() -> Result<(), String> {
+    let text = cargo(&["metadata", "--format-version", "1", "--no-deps", "--locked"])?;
+    let metadata: Value = serde_json::from_str(&text).map_err(|error| error.to_string())?;
+    let problems = problems(&metadata);
+    if problems.is_empty() {
+        Ok(())
+    } else {
+        Err(problems.join("\n"))
+    }
+}
+
+fn short(package: &str) -> &str {
+    package.strip_prefix("highwater-").unwrap_or(package)
+}
+
+fn problems(metadata: &Value) -> Vec<String> {
+    let layers: BTreeMap<&str, usize> = (0..)
+        .zip(LAYERS)
+        .flat_map(|(layer, crates)| crates.iter().map(move |name| (*name, layer)))
+        .collect();
+    let list = |value: &Value| value.as_array().cloned().unwrap_or_default();
+    let text = |value: &Value| short(value.as_str().unwrap_or_default()).to_owned();
+    let packages = list(&metadata["packages"]);
+    let names: Vec<String> = packages
+        .iter()
+        .map(|package| text(&package["name"]))
+        .collect();
+    let mut problems = Vec::new();
+    for (package, from) in packages.iter().zip(&names) {
+        let Some(from_layer) = layers.get(from.as_str()) else {
+            problems.push(format!("{from} has no layer in xtask/src/layers.rs"));
+            continue;
+        };
+        for dependency in list(&package["dependencies"]) {
+            let to = text(&dependency["name"]);
+            if !names.contains(&to) || dependency["kind"] == "dev" {
+                continue;
+            }
+            if layers
+                .get(to.as_str())
+                .is_none_or(|to_layer| to_layer >= from_layer)
+            {
+                problems.push(format!(
+                    "{from} imports {to}, which is not in a lower layer"
+                ));
+            }
+            let wired = WIRING.iter().find(|(name, _)| *name == to);
+            if wired.is_some_and(|(_, allowed)| !allowed.contains(&from.as_str())) {
+                problems.push(format!("{from} imports {to}: only the two wirings may"));
+            }
+        }
+    }
+    problems
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn package(name: &str, dependencies: &[(&str, Option<&str>)]) -> Value {
+        let dependencies: Vec<Value> = dependencies
+            .iter()
+            .map(|(name, kind)| serde_json::json!({ "name": name, "kind": kind }))
+            .collect();
+        serde_json::json!({ "name": name, "dependencies": dependencies })
+    }
+
+    #[test]
+    fn an_edge_that_does_not_go_down_is_found() {
+        let packages = [
+            package("highwater-types", &[("serde", None)]),
+            package("highwater-records", &[("highwater-types", None)]),
+            package(
+                "highwater-broker",
+                &[
+                    ("highwater-controller", None),
+                    ("highwater-environment-sim", Some("dev")),
+                ],
+            ),
+            package(
+                "highwater-controller",
+                &[("highwater-environment-os", None)],
+            ),
+            package("highwater-environment-sim", &[]),
+            package("highwater-environment-os", &[]),
+            package("highwater-attic", &[]),
+        ];
+        let found = problems(&serde_json::json!({ "packages": packages }));
+        let words = [
+            "broker imports controller",
+            "controller imports environment-os",
+            "attic has no layer",
+        ];
+        assert_eq!(found.len(), words.len(), "{found:?}");
+        for (problem, word) in found.iter().zip(words) {
+            assert!(problem.starts_with(word), "{problem}");
+        }
+    }
+}
