@@ -269,11 +269,36 @@ impl Environment {
         offset: Offset,
     ) -> Result<(), LogError> {
         let mut marks = lock(&self.high_watermarks);
-        match marks.get_mut(partition) {
-            Some(mark) if *mark > offset => *mark = offset,
-            _ => return Ok(()),
+        match marks.get(partition) {
+            Some(mark) if *mark > offset => {
+                self.write_entry(HIGH_WATERMARKS, &mut marks, partition, Some(offset))
+            }
+            _ => Ok(()),
         }
-        self.write(HIGH_WATERMARKS, &text::write_offsets(marks.iter()))
+    }
+
+    /// Sets or removes the entry of a partition in a checkpoint file, whose content is `offsets`. After an error they still say what
+    /// the file says, so that the next attempt writes it again.
+    pub(crate) fn write_entry(
+        &self,
+        name: &str,
+        offsets: &mut BTreeMap<TopicPartition, Offset>,
+        partition: &TopicPartition,
+        offset: Option<Offset>,
+    ) -> Result<(), LogError> {
+        let put = |offsets: &mut BTreeMap<_, _>, offset| match offset {
+            Some(offset) => offsets.insert(partition.clone(), offset),
+            None => offsets.remove(partition),
+        };
+        let before = put(offsets, offset);
+        if before == offset {
+            return Ok(());
+        }
+        let written = self.write(name, &text::write_offsets(offsets.iter()));
+        if written.is_err() {
+            put(offsets, before);
+        }
+        written
     }
 
     /// Makes sure that the checkpoint on the disk says that everything below `offset` is flushed, as it is.
@@ -326,19 +351,21 @@ impl Environment {
     /// not inherit them.
     pub(crate) fn forget_checkpoints(&self, partition: &TopicPartition) -> Result<(), LogError> {
         let mut known = lock(&self.known);
-        if let Some(entry) = known.remove(partition) {
-            if entry.written.is_some() {
+        if let Some(entry) = known.get_mut(partition) {
+            // The entry stays until both files are written: after an error the next attempt finds it.
+            (entry.recovery_point, entry.log_start) = (None, None);
+            let (has_point, has_start) = (entry.written.is_some(), entry.start_written.is_some());
+            if has_point {
                 self.write_recovery_points(&mut known)?;
             }
-            if entry.start_written.is_some() {
+            if has_start {
                 self.write_log_starts(&mut known)?;
             }
+            known.remove(partition);
         }
         drop(known);
         let mut marks = lock(&self.high_watermarks);
-        if marks.remove(partition).is_some() {
-            self.write(HIGH_WATERMARKS, &text::write_offsets(marks.iter()))?;
-        }
+        self.write_entry(HIGH_WATERMARKS, &mut marks, partition, None)?;
         drop(marks);
         self.forget_cleaned(partition)
     }

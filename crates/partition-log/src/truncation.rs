@@ -34,7 +34,7 @@ impl PartitionLog {
     /// flushes a small file.
     ///
     /// # Errors
-    /// The disk failed.
+    /// The disk failed or is full. The log may have been truncated nevertheless: its offsets tell.
     pub fn truncate_to(&mut self, offset: Offset, now: Now) -> Result<(), LogError> {
         if offset >= self.log_end {
             let is_cut = self.cut_epochs(offset)?;
@@ -58,8 +58,12 @@ impl PartitionLog {
         if cut.end <= self.log_start {
             return self.truncate_fully_and_start_at(self.log_start, now);
         }
-        self.cut_epochs(offset)?;
-        self.lower_recovery_point(offset)?;
+        let end = cut.end;
+        // Whatever needs space comes first. The epochs go last: a follower whose truncation has failed must go on naming the epoch of
+        // its last batch, or its leader would not see that the logs differ.
+        self.epochs()?;
+        self.lower_recovery_point(end)?;
+        self.remove_snapshots_from(end.next())?;
         // From the end: a crash in between leaves a log without a hole.
         while self.segments.len() > cut.index + 1
             && let Some(segment) = self.segments.pop()
@@ -68,18 +72,14 @@ impl PartitionLog {
         }
         self.positions.clear();
         self.cut_segment(&cut)?;
-        let end = cut.end;
         self.log_end = end;
         let is_last = |it: &Damage| it.offsets.start < end && it.offsets.end >= end;
         self.must_roll = self.damaged.iter().any(is_last);
-        self.lower_recovery_point(end)?;
         self.cut_epochs(end)?;
-        self.remove_snapshots_from(end.next())?;
         self.producers = Some(Box::new(cut.producers));
-        self.trim_damage()?;
         self.flush.directory_changed = true;
         self.note(LogState::Open);
-        Ok(())
+        self.trim_damage()
     }
 
     /// Reads all that a cut needs, before anything is changed.
@@ -211,7 +211,7 @@ impl PartitionLog {
     /// `file.delete.delay.ms`.
     ///
     /// # Errors
-    /// The disk failed.
+    /// As [`PartitionLog::truncate_to`].
     pub fn truncate_fully_and_start_at(
         &mut self,
         offset: Offset,

@@ -7,7 +7,6 @@ use types::{Offset, TopicPartition};
 
 use crate::environment::{CLEANER_OFFSETS, Environment};
 use crate::error::LogError;
-use crate::text;
 
 /// What the file says. Its lock is a leaf; the file is written under it.
 #[derive(Debug, Default)]
@@ -38,11 +37,12 @@ impl Environment {
         partition: &TopicPartition,
         offset: Offset,
     ) -> Result<(), LogError> {
-        let mut offsets = self.cleaned.lock();
-        if offsets.insert(partition.clone(), offset) == Some(offset) {
-            return Ok(());
-        }
-        self.write(CLEANER_OFFSETS, &text::write_offsets(offsets.iter()))
+        self.write_entry(
+            CLEANER_OFFSETS,
+            &mut self.cleaned.lock(),
+            partition,
+            Some(offset),
+        )
     }
 
     /// Notes that a log was truncated: what is written from `offset` on was not cleaned.
@@ -59,10 +59,6 @@ impl Environment {
 
     /// Forgets a log, so that a new one of its name does not inherit what was cleaned.
     pub(crate) fn forget_cleaned(&self, partition: &TopicPartition) -> Result<(), LogError> {
-        let mut offsets = self.cleaned.lock();
-        if offsets.remove(partition).is_none() {
-            return Ok(());
-        }
-        self.write(CLEANER_OFFSETS, &text::write_offsets(offsets.iter()))
+        self.write_entry(CLEANER_OFFSETS, &mut self.cleaned.lock(), partition, None)
     }
 }

@@ -253,3 +253,70 @@ fn what_is_below_the_start_goes_with_all_that_is_above() {
         }
     }
 }
+
+/// Ten flushed batches of two records in each of the epochs 4 and 6, with all checkpoints at the end.
+fn checkpointed() -> Stage {
+    let mut stage = Stage::new(small_config());
+    for epoch in [4, 6] {
+        for _ in 0..10 {
+            stage.append(epoch, &["first", "second"]);
+        }
+    }
+    stage.flush();
+    stage.directory().write_checkpoints().unwrap();
+    let marks = [(partition(), Offset(40))].into();
+    stage.directory().write_high_watermarks(marks).unwrap();
+    stage
+}
+
+/// A follower that fetched with an earlier epoch than its last batch has would not learn that its log differs from the leader's.
+/// The space runs out at each byte of the checkpoints in turn.
+#[test]
+fn a_truncation_that_meets_a_full_disk_changes_nothing_and_can_be_repeated() {
+    let mut failures = 0;
+    for (offset, space) in [20, 19]
+        .into_iter()
+        .flat_map(|at| (0..80).map(move |space| (at, space)))
+    {
+        let mut stage = checkpointed();
+        let (now, end) = (stage.now, Offset(offset / 2 * 2));
+        let case = format!("offset {offset}, {space} bytes of space");
+        stage.disk.limit_space(Some(space));
+        if let Err(error) = stage.log().truncate_to(Offset(offset), now) {
+            failures += 1;
+            assert!(!error.is_disk_failure(), "{case}: {error}");
+            let latest = stage.log().epochs().unwrap().latest().unwrap();
+            assert_eq!(latest.epoch, LeaderEpoch(6), "{case}");
+            assert_eq!(stage.values().len(), 40, "{case}");
+            stage.disk.limit_space(None);
+            stage.log().truncate_to(Offset(offset), now).unwrap();
+        }
+        stage.disk.limit_space(None);
+        let latest = stage.log().epochs().unwrap().latest().unwrap();
+        assert_eq!(latest.epoch, LeaderEpoch(4), "{case}");
+        stage.die();
+        stage.open();
+        assert_eq!(extent(&mut stage), (Offset::ZERO, end), "{case}");
+        let high_watermark = stage.directory().checkpointed_high_watermark(&partition());
+        assert_eq!(high_watermark, Some(end), "{case}");
+    }
+    assert!(failures > 40, "{failures}");
+}
+
+#[test]
+fn a_log_that_is_created_again_on_a_full_disk_inherits_no_checkpoint() {
+    for space in 0..20 {
+        let mut stage = checkpointed();
+        let now = stage.now;
+        stage.log().delete(now.instant).unwrap();
+        stage.disk.limit_space(Some(space));
+        assert!(stage.try_append(0, &["refused"]).is_err());
+        stage.disk.limit_space(None);
+        stage.append(0, &["new"]);
+        stage.die();
+        stage.open();
+        assert_eq!(extent(&mut stage), (Offset(0), Offset(1)), "{space} bytes");
+        let high_watermark = stage.directory().checkpointed_high_watermark(&partition());
+        assert_eq!(high_watermark, None, "{space} bytes");
+    }
+}

@@ -264,14 +264,14 @@ impl PartitionState {
         last_unclean: LeaderEpoch,
     ) -> Result<Taken, LogError> {
         let cut;
-        match step {
+        let truncated = match step {
             NextStep::Truncate(offset) => {
                 tracing::debug!(
                     name: "a follower is truncated", partition = %self.log.partition(), %offset,
                     "truncating a replica to match its leader"
                 );
                 cut = self.what_is_lost(offset, last_unclean)?;
-                self.log.truncate_to(offset, now)?;
+                self.log.truncate_to(offset, now)
             }
             NextStep::Restart(offset) => {
                 tracing::info!(
@@ -279,14 +279,15 @@ impl PartitionState {
                     "a replica has no records in common with its leader: deleting them and replicating from this offset"
                 );
                 cut = self.what_is_lost(offset, last_unclean)?;
-                self.log.truncate_fully_and_start_at(offset, now)?;
+                self.log.truncate_fully_and_start_at(offset, now)
             }
             NextStep::Retry => return Ok(Taken::Again),
             NextStep::Ignore | NextStep::Park | NextStep::Append => return Ok(Taken::Done(None)),
-        }
+        };
+        // Also after an error: a replica that fetched from its former end would leave a gap in the log.
         self.replica
             .on_truncated(self.log.log_start_offset(), self.log.log_end_offset());
-        Ok(Taken::Done(cut))
+        truncated.map(|()| Taken::Done(cut))
     }
 
     /// Looks at what a cut at `offset` takes away: nothing that matters, where it is above the watermark and no unclean

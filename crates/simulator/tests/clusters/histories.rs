@@ -369,3 +369,9 @@ fn a_broker_whose_session_with_the_ensemble_has_ended_joins_idle_partitions_agai
     plan.faults = vec![(Duration::from_secs(20), expired)];
     assert_eq!(run(&plan, false).violations, [""; 0], "{plan}");
 }
+
+/// A truncation failed after it had dropped the leader epoch of records that were still in the log.
+#[test]
+fn a_log_whose_truncation_fails_keeps_its_leader_epochs() {
+    holds(12, 194_834_537_619_851);
+}

@@ -3,11 +3,14 @@
 //! Five nodes, so that the controllers keep their majority while both followers of a partition are away.
 
 use std::collections::BTreeSet;
+use std::io::ErrorKind;
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
 use crate::asking::ask;
-use environment_sim::{Crash, SimulationSettings};
+use environment::Disk as _;
+use environment_sim::{Crash, DiskFault, DiskOperation, SimulationSettings};
 use metadata::PartitionRegistration;
 use protocol::messages::describe_configs::{DescribeConfigsRequest, DescribeConfigsResource};
 use protocol::messages::incremental_alter_configs::{
@@ -79,6 +82,10 @@ fn progress(cluster: &mut Cluster, workload: &Workload, records: usize) {
 fn leave_the_followers_behind(cluster: &mut Cluster, workload: &Workload) -> (usize, [usize; 2]) {
     progress(cluster, workload, 30);
     until(cluster, "everybody", |it| it.in_sync.len() == 3);
+    leave_the_followers_now(cluster, workload)
+}
+
+fn leave_the_followers_now(cluster: &mut Cluster, workload: &Workload) -> (usize, [usize; 2]) {
     let before = partition(cluster).expect("there");
     let member = |id: &types::BrokerId| usize::try_from(id.0 - 1).expect("a broker");
     let leader = member(&before.leader);
@@ -177,16 +184,63 @@ fn what_an_unclean_election_costs_is_what_is_reported() {
             it.in_sync.len() == 3
         });
         assert_eq!(losses_asked_for(&mut cluster, old), reported, "seed {seed}");
-        let mut logs = Logs::new();
-        for member in 0..NODES {
-            let log = cluster
-                .log_on_disk(member, TOPIC, 0)
-                .expect("the disk is well");
-            logs.extend(log.map(|log| ((0, member), log)));
-        }
-        let found = checkers::replicas_agree(&logs, &workload.high_watermarks());
-        assert_eq!(found, [""; 0], "seed {seed}");
+        assert_eq!(differences(&cluster, &workload), [""; 0], "seed {seed}");
     }
+}
+
+/// How the replicas differ below the high watermark.
+fn differences(cluster: &Cluster, workload: &Workload) -> Vec<String> {
+    let mut logs = Logs::new();
+    for member in 0..NODES {
+        let log = cluster.log_on_disk(member, TOPIC, 0);
+        logs.extend(log.expect("the disk is well").map(|log| ((0, member), log)));
+    }
+    checkers::replicas_agree(&logs, &workload.high_watermarks())
+}
+
+/// Runs in steps that are shorter than any round trip, and stops at the first moment at which the condition holds.
+fn until_the_moment(cluster: &mut Cluster, what: &str, holds: impl Fn(&Cluster) -> bool) {
+    for _ in 0..1_000_000 {
+        if holds(cluster) {
+            return;
+        }
+        cluster.simulation.run_for(Duration::from_micros(20));
+    }
+    panic!("{what} does not come");
+}
+
+/// The replicas have no record in common, so the former leader deletes its log. It finds no space for the new first segment.
+#[test]
+fn a_follower_whose_truncation_met_a_full_disk_copies_all_records_of_its_leader() {
+    let (mut cluster, workload) = cluster(0, "true", "");
+    until_the_moment(&mut cluster, "the topic", |it| partition(it).is_some());
+    let (old, _) = leave_the_followers_now(&mut cluster, &workload);
+    progress(&mut cluster, &workload, 200);
+    cluster.start(old).expect("starts");
+    until_the_moment(&mut cluster, "the replica", |it| {
+        it.broker(old)
+            .is_some_and(|broker| !broker.replica_views().is_empty())
+    });
+    let segment = PathBuf::from(format!("/data/{TOPIC}-0/{:020}.log", 0));
+    let fault = DiskFault {
+        operation: DiskOperation::Open,
+        path_contains: segment.display().to_string(),
+        error: ErrorKind::StorageFull,
+        times: 1,
+    };
+    cluster.simulation.inject(cluster.process(old), fault);
+    until_the_moment(&mut cluster, "the truncation", |it| {
+        !it.simulation.disk(it.process(old)).exists(&segment)
+    });
+    // Any change of the topic makes the follower read its position again.
+    turn_on(&mut cluster, old, "preallocate");
+    until(&mut cluster, "everybody", |it| it.in_sync.len() == 3);
+    workload.read_back();
+    let limit = Duration::from_secs(60);
+    let simulation = &mut cluster.simulation;
+    assert!(simulation.run_until(limit, |_| workload.has_read_all()));
+    simulation.run_for(Duration::from_secs(2));
+    assert_eq!(differences(&cluster, &workload), [""; 0]);
 }
 
 #[test]
@@ -216,14 +270,14 @@ fn without_unclean_elections_the_partition_waits_and_loses_nothing() {
     }
 }
 
-/// Allows a topic unclean elections while it is in use.
-fn allow(cluster: &mut Cluster, member: usize) {
+/// Turns a setting of the topic on while it is in use.
+fn turn_on(cluster: &mut Cluster, member: usize, key: &str) {
     let request = IncrementalAlterConfigsRequest {
         resources: vec![AlterConfigsResource {
             resource_type: 2,
             resource_name: TOPIC.into(),
             configs: vec![AlterableConfig {
-                name: "unclean.leader.election.enable".into(),
+                name: key.into(),
                 config_operation: 0,
                 value: Some("true".into()),
             }],
@@ -243,7 +297,7 @@ fn a_topic_that_comes_to_allow_it_has_its_election_with_the_next_look() {
         until(&mut cluster, "no leader", |it| !it.has_leader());
         // A broker that comes into service has elections of its own.
         cluster.simulation.run_for(Duration::from_secs(10));
-        allow(&mut cluster, followers[0]);
+        turn_on(&mut cluster, followers[0], "unclean.leader.election.enable");
         cluster.simulation.run_for(Duration::from_secs(10));
         let has_leader = partition(&cluster).map(|it| it.has_leader());
         assert_eq!(has_leader, Some(is_soon), "{property}");
