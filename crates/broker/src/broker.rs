@@ -261,7 +261,6 @@ impl Broker {
             Due::Verification(number) => verification::resume(self, cx, number),
             Due::Following(session) => self.replicas.fetch_due(cx, session),
             Due::Metadata(parked) => topic_creation::expire(self, cx, parked),
-            Due::Removal(partition) => self.replicas.remove_replaced(cx, &partition),
             Due::DeletedLogs => self.replicas.remove_deleted_logs(cx.now),
             Due::Task(Task::Lifecycle) => lifecycle::advance(self, cx),
             Due::Task(Task::Forward) => forwarding::resend(self, cx),

@@ -4,7 +4,7 @@
 //! next one, so that all cleanings together stay within `log.cleaner.io.max.bytes.per.second`.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Arc, Weak};
+use std::sync::Arc;
 use std::time::Duration;
 
 use environment::Output;
@@ -27,8 +27,6 @@ const STEP_BYTES: u64 = 4 << 20;
 const STEP_SHARE: f64 = 0.1;
 /// A log that could not be cleaned is tried again after this time.
 const RETRY_AFTER: Duration = Duration::from_secs(600);
-/// Replaced segments are removed together that are due within this time.
-const REMOVALS_EVERY: Duration = Duration::from_millis(100);
 
 type Run = (Arc<HostedPartition>, Arc<Cleaning>);
 
@@ -147,7 +145,6 @@ impl Replicas {
                         .under_way
                         .insert(hosted.serial, cx.now.instant);
                     cleaning.set_step_bytes(step_bytes(settings));
-                    self.remove_replaced_later(cx, &hosted);
                     self.run_step(cx, (hosted, Arc::new(cleaning)));
                 }
                 Err(error) => self.give_up_cleaning(cx, &hosted, &error),
@@ -279,37 +276,6 @@ impl Replicas {
             name: "a partition cannot be compacted", partition = %hosted.name, %error,
             "cannot compact the log of a partition: trying again in {} minutes", RETRY_AFTER.as_secs() / 60
         );
-    }
-
-    /// Sees to it that replaced segments are removed when `file.delete.delay.ms` is over.
-    fn remove_replaced_later(&self, cx: &mut Context<'_>, hosted: &Arc<HostedPartition>) {
-        let delay = hosted.lock().log.config().file_delete_delay_ms;
-        let at = cx.now.instant + delay.max(REMOVALS_EVERY);
-        let due = Due::Removal(Arc::downgrade(hosted));
-        self.shared.deadlines.enter(at, due, cx.out);
-    }
-
-    /// Removes replaced segments whose delay is over.
-    pub fn remove_replaced(&self, cx: &mut Context<'_>, hosted: &Weak<HostedPartition>) {
-        let Some(hosted) = hosted.upgrade() else {
-            return;
-        };
-        let removed = hosted.lock().log.delete_due(cx.now.instant);
-        let is_under_way = locked(&self.compacting.state)
-            .under_way
-            .contains_key(&hosted.serial);
-        match removed {
-            Ok(None) if !is_under_way => {}
-            Ok(None) => self.remove_replaced_later(cx, &hosted),
-            Ok(Some(next)) => {
-                let at = next.max(cx.now.instant + REMOVALS_EVERY);
-                let due = Due::Removal(Arc::downgrade(&hosted));
-                self.shared.deadlines.enter(at, due, cx.out);
-            }
-            Err(error) => {
-                cx.effects.note_disk_failure(&hosted, &error);
-            }
-        }
     }
 }
 

@@ -8,7 +8,6 @@ use types::Instant;
 
 use crate::fetcher::SessionId;
 use crate::locked;
-use crate::partitions::HostedPartition;
 use crate::sync::Mutex;
 use crate::waiting::{FetchSession, PendingDelete, PendingMarkers, PendingProduce};
 
@@ -34,8 +33,6 @@ pub enum Due {
     Following(SessionId),
     /// A parked request that waits for metadata answers with what there is.
     Metadata(u64),
-    /// Segments that compaction has replaced can be removed.
-    Removal(Weak<HostedPartition>),
     /// Directories of deleted partitions can be removed.
     DeletedLogs,
     /// A regular task.

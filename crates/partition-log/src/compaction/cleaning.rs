@@ -80,6 +80,8 @@ pub(super) struct Work {
     /// For the second pass.
     pub(super) aborted: Vec<AbortedTransaction>,
     pub(super) groups: Vec<Range<usize>>,
+    /// The bases of replaced segments whose files the next step removes.
+    pub(super) replaced: Vec<Offset>,
     pub(super) totals: Cleaned,
     /// Read and written since somebody asked.
     pub(super) bytes: u64,
@@ -139,6 +141,7 @@ impl Cleaning {
             stage: Stage::Mapping(Walk::over(first..places), Transactions::new(ahead)),
             aborted: begun.aborted,
             groups: Vec::new(),
+            replaced: Vec::new(),
             totals: Cleaned {
                 from: start,
                 ..Cleaned::default()
@@ -170,6 +173,10 @@ impl Cleaning {
     }
 
     fn step(&self, work: &mut Work) -> Result<(), LogError> {
+        // Readers have these files open. To wait for `file.delete.delay.ms` would keep the whole log on the disk beside its copy.
+        for base in std::mem::take(&mut work.replaced) {
+            self.files.remove_deleted(base)?;
+        }
         let bytes_max = self.step_bytes.load(Ordering::Relaxed);
         while work.bytes < bytes_max {
             let goes_on = match &mut work.stage {

@@ -240,6 +240,7 @@ impl PartitionLog {
         self.cleaned_end = self.cleaned_end.max(work.totals.below);
         self.unflushed_swap = true;
         self.swap_files(base, replaced, now)?;
+        work.replaced = replaced.iter().map(|source| source.base).collect();
         let Copying {
             transactions,
             output,
@@ -266,6 +267,7 @@ impl PartitionLog {
                 true => &Output::KINDS,
                 false => &FileKind::ALL,
             };
+            // The next step removes the files. The regular removal is for a cleaning that ends before.
             self.drop_later(source.base, kinds, now)?;
         }
         for kind in Output::KINDS {

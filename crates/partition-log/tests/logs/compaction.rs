@@ -401,6 +401,16 @@ fn a_log_without_its_checkpoints_keeps_what_was_left_of_it() {
 }
 
 #[test]
+fn replaced_segments_leave_the_disk_during_the_cleaning() {
+    let mut bench = filled();
+    let cleaned = bench.clean(i64::MAX, &TERMS).unwrap().unwrap();
+    assert!(cleaned.bytes_after < cleaned.bytes_before);
+    let mut deleted = bench.names();
+    deleted.retain(|name| name.ends_with(".deleted"));
+    assert_eq!(deleted, [""; 0]);
+}
+
+#[test]
 fn a_full_disk_ends_a_cleaning_and_changes_nothing() {
     for space in [0, 100, 500, 1500] {
         let mut bench = filled();

@@ -151,7 +151,7 @@ pub(super) const SETTINGS: &[Setting] = &[
         .at_least(0)
         .high()
         .cluster_wide()
-        .doc("How long a deleted file stays on disk."),
+        .doc("How long a deleted file stays on disk. Segments that compaction has replaced are removed at once."),
     Setting::broker("log.preallocate", Kind::Boolean, Some("false"))
         .cluster_wide()
         .doc("Whether a new segment's file has its full length from the start."),

@@ -43,7 +43,7 @@ pub(super) const SETTINGS: &[Setting] = &[
     Setting::topic("file.delete.delay.ms", Kind::Long, Some("60000"))
         .at_least(0)
         .synonyms(&[("log.segment.delete.delay.ms", 1)])
-        .doc("How long a deleted file stays on disk."),
+        .doc("How long a deleted file stays on disk. Segments that compaction has replaced are removed at once."),
     Setting::topic("flush.messages", Kind::Long, Some("9223372036854775807"))
         .at_least(1)
         .synonyms(&[("log.flush.interval.messages", 1)])
