@@ -3,6 +3,7 @@
 use std::fs;
 use std::io::{BufRead as _, BufReader};
 use std::process::{Child, Command, Stdio};
+use std::sync::mpsc::IntoIter;
 
 use rcgen::{
     BasicConstraints, CertificateParams, CertifiedIssuer, DistinguishedName, DnType, IsCa, KeyPair,
@@ -34,6 +35,8 @@ struct Node {
     ca: Ca,
     process: Child,
     address: String,
+    /// The lines of its log after the start.
+    log: IntoIter<String>,
 }
 
 impl Drop for Node {
@@ -84,6 +87,7 @@ impl Node {
             ca,
             process,
             address,
+            log: lines,
         }
     }
 
@@ -179,4 +183,20 @@ fn without_acls_everybody_may_do_everything_if_the_file_says_so() {
     let read = "consume orders --from-beginning --exit-at-end";
     node.refuses("alice", read);
     said("bob", read);
+}
+
+#[test]
+fn the_controller_logs_a_principal_without_permission_once() {
+    let mut node = Node::start("super.users=User:CN=admin");
+    for user in ["alice", "alice", "alice", "bob"] {
+        // The command asks for the quorum, and does without it.
+        let _ = node.run(user, "cluster describe");
+    }
+    let rejections = node
+        .log
+        .by_ref()
+        .filter(|it| it.contains("rejected a request"));
+    let before_bob: Vec<_> = rejections.take_while(|it| !it.contains("CN=bob")).collect();
+    assert_eq!(before_bob.len(), 1, "{before_bob:#?}");
+    assert!(before_bob[0].contains("CN=alice"), "{before_bob:?}");
 }

@@ -51,7 +51,7 @@ fn operation(api: ApiKey) -> Option<Operation> {
 }
 
 /// Lets a request through, or answers it.
-pub(super) fn check<'a>(state: &State, incoming: Incoming<'a>) -> Result<Incoming<'a>, Reply> {
+pub(super) fn check<'a>(state: &mut State, incoming: Incoming<'a>) -> Result<Incoming<'a>, Reply> {
     let Some(operation) = operation(incoming.to.api) else {
         return Ok(incoming);
     };
@@ -59,7 +59,10 @@ pub(super) fn check<'a>(state: &State, incoming: Incoming<'a>) -> Result<Incomin
     if state.access(&requester).may(operation, Resource::CLUSTER) {
         return Ok(incoming);
     }
-    if let Requester::Client(client) = &requester {
+    if let Requester::Client(client) = &requester
+        && let sender = (client.principal.clone(), client.host.clone())
+        && state.denials.is_news(sender, &(), incoming.now.instant)
+    {
         tracing::warn!(
             principal = %client.principal, host = &*client.host, api = incoming.to.api.name(),
             "rejected a request: {operation} on the cluster is not allowed. If another node sent it, add its principal to super.users"

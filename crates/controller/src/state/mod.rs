@@ -11,13 +11,13 @@ use std::time::Duration;
 
 use authorizer_core::{Access, Authorizer, Requester};
 use bytes::Bytes;
-use controller_core::ClusterSettings;
+use controller_core::{ClusterSettings, RegistrationError};
 use coordination::{CommittedBatch, Effects, StoreEvent};
 use environment::{ConnectionInfo, Entropy, Event, Output, Reply, RequestId};
 use metadata::{Image, Position, replay};
 use protocol::ErrorCode;
 use quorum_core::LogPosition;
-use types::{BrokerId, ControllerEpoch, Instant, LeaderEpoch, Now, Offset, Timestamp};
+use types::{BrokerId, ControllerEpoch, Instant, LeaderEpoch, Now, Offset, Principal, Timestamp};
 
 use crate::counting::Counters;
 use crate::driver::StoreDriver;
@@ -53,7 +53,9 @@ pub(crate) struct State {
     driver: StoreDriver,
     mutations: Mutations,
     probes: RefusalProbes,
-    refusals: Refusals,
+    refusals: Refusals<BrokerId, RegistrationError>,
+    /// Requests without the permission on the cluster, by principal and host.
+    pub(crate) denials: Refusals<(Arc<Principal>, Arc<str>), ()>,
     registration: Registration,
     pub(crate) publisher: Publisher,
     counters: Counters,
@@ -128,6 +130,7 @@ impl State {
             mutations: Mutations::new(settings.node.as_deref()),
             probes: RefusalProbes::default(),
             refusals: Refusals::default(),
+            denials: Refusals::default(),
             registration: Registration::default(),
             publisher: Publisher::default(),
             counters: Counters::default(),

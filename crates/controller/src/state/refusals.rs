@@ -1,31 +1,31 @@
-//! Registrations that were refused, so that a broker that asks again and again does not fill the log.
+//! Requests that were refused, so that a node that asks again and again does not fill the log.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use controller_core::RegistrationError;
-use types::{BrokerId, Instant};
+use types::Instant;
 
 /// How long the same refusal is not logged again.
 const SILENCE: Duration = Duration::from_secs(60);
 
-/// What was logged last of each broker.
-#[derive(Debug, Default)]
-pub(crate) struct Refusals(BTreeMap<BrokerId, (RegistrationError, Instant)>);
+/// The refusal that was logged last for each sender.
+#[derive(Debug)]
+pub(crate) struct Refusals<Sender, Reason>(BTreeMap<Sender, (Reason, Instant)>);
 
-impl Refusals {
+impl<Sender, Reason> Default for Refusals<Sender, Reason> {
+    fn default() -> Self {
+        Self(BTreeMap::new())
+    }
+}
+
+impl<Sender: Ord, Reason: Clone + PartialEq> Refusals<Sender, Reason> {
     /// Whether a refusal is to be logged.
-    pub(crate) fn is_news(
-        &mut self,
-        broker: BrokerId,
-        error: &RegistrationError,
-        now: Instant,
-    ) -> bool {
+    pub(crate) fn is_news(&mut self, sender: Sender, reason: &Reason, now: Instant) -> bool {
         self.0
             .retain(|_, (_, logged_at)| now.since(*logged_at) < SILENCE);
-        let is_news = self.0.get(&broker).is_none_or(|(known, _)| known != error);
+        let is_news = self.0.get(&sender).is_none_or(|(known, _)| known != reason);
         if is_news {
-            self.0.insert(broker, (error.clone(), now));
+            self.0.insert(sender, (reason.clone(), now));
         }
         is_news
     }
@@ -33,6 +33,9 @@ impl Refusals {
 
 #[cfg(test)]
 mod tests {
+    use controller_core::RegistrationError;
+    use types::BrokerId;
+
     use super::*;
 
     #[test]
