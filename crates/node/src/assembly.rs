@@ -80,6 +80,7 @@ impl From<StartError> for AssemblyError {
 /// What the process is to say before it ends.
 pub fn assemble(config: BrokerConfig, ports: &Ports) -> Result<Assembled, AssemblyError> {
     let directories = Directories::open(&config, ports)?;
+    directories.log_recovery();
     let (found, warnings) = (directories.found(), directories.warnings());
     let cluster_id = directories.cluster_id.clone();
     let voters = voters(&config);

@@ -99,6 +99,15 @@ impl Directories {
         open.chain(offline).collect()
     }
 
+    /// Logs which directories were not closed cleanly. Their recovery delays the start.
+    pub(crate) fn log_recovery(&self) {
+        let open = self.log_dirs.open.iter();
+        for directory in open.filter(|directory| !directory.restart().is_clean()) {
+            let path = directory.path().display();
+            tracing::info!(%path, "a log directory was not closed cleanly: recovering its partitions");
+        }
+    }
+
     /// The directory of some partition that is kept here, other than the metadata log's.
     pub(crate) fn any_partition(&self) -> Option<PathBuf> {
         let metadata = metadata_partition();

@@ -189,6 +189,10 @@ impl Replicas {
             .enumerate()
             .filter_map(|(place, directory)| Some((place, directory.as_ref()?)))
             .collect();
+        let is_any_offline = !self.offline.paths().is_empty();
+        if let ([(place, _)], false) = (open.as_slice(), is_any_offline) {
+            return Ok(*place);
+        }
         let assigned = registration.directory(self.shared.id);
         let named = open
             .iter()
@@ -215,9 +219,7 @@ impl Replicas {
             return Ok(place);
         }
         let is_somewhere_else = assigned.is_some_and(|assigned| !assigned.is_reserved());
-        if !self.offline.paths().is_empty()
-            && (is_somewhere_else || !self.may_begin_empty(registration))
-        {
+        if is_any_offline && (is_somewhere_else || !self.may_begin_empty(registration)) {
             return Err(NotHosted::Offline);
         }
         let requested = self.requested_directories.take(topic, name.partition);
@@ -225,9 +227,6 @@ impl Replicas {
             requested.filter(|requested| open.iter().any(|(place, _)| place == requested))
         {
             return Ok(place);
-        }
-        if let [(place, _)] = open.as_slice() {
-            return Ok(*place);
         }
         let places = open.iter().map(|(place, _)| *place);
         places

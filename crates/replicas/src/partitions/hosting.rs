@@ -361,7 +361,7 @@ impl Replicas {
 
 fn report_recovery(name: &TopicPartition, recovery: &Recovery) {
     if recovery.scanned {
-        tracing::info!(
+        tracing::debug!(
             name: "a log is recovered", partition = %name, truncated_bytes = recovery.cut_bytes,
             "recovered the log of a partition"
         );
