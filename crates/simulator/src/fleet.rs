@@ -8,7 +8,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 use crate::branches;
-use crate::histories::{EDITION, Fault, NEWEST_EDITION, Outcome, Plan, run, shrink};
+use crate::histories::{EDITION, Fault, Outcome, Plan, run, shrink};
 
 const USAGE: &str = "usage: sim [--minutes N] [--seconds N] [--seed S] [--from S] [--histories N] [--cores N] [--trace FILE]
        [--digests N]
@@ -19,8 +19,7 @@ const USAGE: &str = "usage: sim [--minutes N] [--seconds N] [--seed S] [--from S
   --trace FILE  with --seed: writes the whole trace, and beside it what clients saw as lines of JSON
   --digests N   runs N seeds, from 1 unless --from says otherwise, and prints a digest of the whole trace of each: builds that do
                 the same print the same
-  --edition N   takes seeds for what they stand for in that edition of plans; by default the newest for ten minutes or more, and
-                the one that verify runs for less
+  --edition N   takes seeds for what they stand for in that edition of plans; by default the newest
   --log FILTER  prints what the nodes log, such as info or broker=debug";
 
 /// What is asked for.
@@ -47,7 +46,7 @@ fn parse(arguments: &[String]) -> Result<Wanted, String> {
         digests: None,
         broken: BROKEN_MAX,
         cores: std::thread::available_parallelism().map_or(1, usize::from),
-        edition: 0,
+        edition: EDITION,
         trace: None,
         log: None,
     };
@@ -79,10 +78,6 @@ fn parse(arguments: &[String]) -> Result<Wanted, String> {
             "--trace" => wanted.trace = Some(value.clone()),
             _ => return Err(USAGE.to_owned()),
         }
-    }
-    if wanted.edition == 0 {
-        let is_long = wanted.time >= LONG;
-        wanted.edition = if is_long { NEWEST_EDITION } else { EDITION };
     }
     Ok(wanted)
 }

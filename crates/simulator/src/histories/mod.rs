@@ -18,7 +18,7 @@ mod shrink;
 mod transactions;
 
 pub use fault::{DiskTrouble, EnsembleTrouble, Fault, Target};
-pub use plan::{Durability, EDITION, NEWEST_EDITION, Plan, TopicAgain, TopicPlan};
+pub use plan::{Durability, EDITION, Plan, TopicAgain, TopicPlan};
 pub use retention::{RETAINED, RetainedTopic, Retention};
 pub use run::{Outcome, Run, run};
 pub use shrink::shrink;

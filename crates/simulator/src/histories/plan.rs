@@ -64,10 +64,8 @@ pub struct TopicAgain {
     pub made_anew_after: Duration,
 }
 
-/// The edition of what seeds stand for where none is given: the newest that many histories have shown to be sound.
-pub const EDITION: u32 = 12;
-/// The newest edition.
-pub const NEWEST_EDITION: u32 = 13;
+/// The newest edition of plans. A seed stands for its plan in this one where no other is given.
+pub const EDITION: u32 = 13;
 
 /// A history before it is lived.
 #[derive(Clone, PartialEq, Debug)]

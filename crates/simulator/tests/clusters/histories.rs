@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use simulator::histories::{EnsembleTrouble, Fault, NEWEST_EDITION, Plan, Target, run};
+use simulator::histories::{EDITION, EnsembleTrouble, Fault, Plan, Target, run};
 
 /// Runs a seed that found a bug; it must find none any more.
 fn holds(edition: u32, seed: u64) {
@@ -39,7 +39,7 @@ fn a_history_is_long_and_eventful() {
 
 #[test]
 fn a_few_seeds_hold() {
-    (100..104).for_each(|seed| holds(NEWEST_EDITION, seed));
+    (100..104).for_each(|seed| holds(EDITION, seed));
 }
 
 /// A machine that crashes again while no controller runs has not made up for the first crash.
