@@ -16,7 +16,7 @@ pub(crate) enum Part {
     Cluster,
 }
 
-/// Writes a part anew.
+/// Writes a part again.
 pub(crate) fn write(part: Part, text: &str) -> Result<(), Failure> {
     let before = fs::read_to_string(target().join("reports").join(REPORT)).unwrap_or_default();
     write_report(REPORT, &with(&before, part, text))

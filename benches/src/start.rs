@@ -13,7 +13,7 @@ use conformance::{Failure, target};
 use crate::brokers::{highwater, kafka};
 use crate::requests::{METADATA_VERSION, batch, metadata, until_acknowledged};
 
-/// Starts of ours, and of Kafka for the scale.
+/// Starts of Highwater, and of Kafka for the scale.
 const STARTS: usize = 20;
 const STARTS_OF_KAFKA: usize = 3;
 /// Longest wait for the first acknowledgement.

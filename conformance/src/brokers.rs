@@ -183,7 +183,7 @@ impl Broker {
             );
             moved = moved.replace(key, older);
         }
-        // A single node of ours is a fixed voter, and Kafka needs a setting for that.
+        // A single Highwater node is a fixed voter, and Kafka needs a setting for that.
         let moved = if kind.is_ours() {
             moved
         } else {

@@ -68,7 +68,7 @@ const FORGERIES: [Forgery; 9] = [
     ("directories of a stale broker epoch", wrong_directory),
 ];
 
-/// Sends all of it to a cluster of ours.
+/// Sends all of it to a Highwater cluster.
 ///
 /// # Errors
 /// The cluster does not come up.

@@ -1,5 +1,5 @@
-//! A broker of ours among Kafka's: it registers with a Java controller, follows, leads, is followed, and hands back. And Java
-//! brokers under a controller of ours.
+//! A Highwater broker among Kafka's: it registers with a Java controller, follows, leads, is followed, and hands back. And Java
+//! brokers under a Highwater controller.
 
 use std::time::Duration;
 
@@ -52,26 +52,26 @@ const AMONG_THEIRS: [Step; 8] = [
 
 const UNDER_OURS: [Step; 3] = [
     (
-        "a Java broker registers with a controller of ours",
+        "a Java broker registers with a Highwater controller",
         registers_under_ours,
     ),
     (
-        "a Java broker follows a leader of ours and enters the ISR",
+        "a Java broker follows a Highwater leader and enters the ISR",
         follows,
     ),
     (
-        "a Java broker leads and is followed by one of ours",
+        "a Java broker leads and is followed by a Highwater broker",
         java_leads,
     ),
 ];
 
-/// A broker of ours in a cluster of Kafka's.
+/// A Highwater broker in a cluster of Kafka's.
 ///
 /// # Errors
 /// The cluster of Java nodes does not come up.
 pub fn among_theirs(ours: &Kind, kafka: &Kind, clients: &Clients) -> Result<Vec<Outcome>, Failure> {
     let mut layout = Layout::separate(3, 1);
-    layout.features = NOT_SERVED.map(str::to_owned).to_vec();
+    layout.features = UNSUPPORTED.map(str::to_owned).to_vec();
     let mut cluster = Cluster::prepare(kafka, &layout)?;
     cluster.node(OURS)?.become_kind(ours.clone());
     for id in [FIRST_CONTROLLER, 0, 1] {
@@ -87,7 +87,7 @@ pub fn among_theirs(ours: &Kind, kafka: &Kind, clients: &Clients) -> Result<Vec<
 }
 
 /// Features of Kafka that we do not serve, at the level that turns them off.
-pub const NOT_SERVED: [&str; 4] = [
+pub const UNSUPPORTED: [&str; 4] = [
     "group.version=0",
     "share.version=0",
     "streams.version=0",
@@ -100,7 +100,7 @@ pub const NOT_SERVED: [&str; 4] = [
 /// Our nodes do not come up.
 pub fn under_ours(ours: &Kind, kafka: &Kind, clients: &Clients) -> Result<Vec<Outcome>, Failure> {
     let mut layout = Layout::separate(2, 1);
-    layout.features = NOT_SERVED.map(str::to_owned).to_vec();
+    layout.features = UNSUPPORTED.map(str::to_owned).to_vec();
     // Formatted by Kafka, so that all agree on the id of the cluster.
     let mut cluster = Cluster::prepare(kafka, &layout)?;
     for id in [FIRST_CONTROLLER, 0] {

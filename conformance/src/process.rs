@@ -180,7 +180,7 @@ impl Run {
         Ok(output)
     }
 
-    /// Runs it, and hands over each line that it prints.
+    /// Runs it, and passes on each line that it prints.
     ///
     /// # Errors
     /// It cannot be started, or does not end well in time.

@@ -174,7 +174,8 @@ mod tests {
 
     #[test]
     fn the_lines_of_a_client_are_read() {
-        let printed = "noise\nPASS produce\nFAIL consume: 3 of 5\nSKIP share groups: not served\n";
+        let printed =
+            "noise\nPASS produce\nFAIL consume: 3 of 5\nSKIP share groups: not supported\n";
         let outcomes = parse("go", printed);
         assert_eq!(outcomes[0], Outcome::of("go: produce", Ok(())));
         assert_eq!(outcomes[1].ending, Ending::Failed("3 of 5".into()));

@@ -1,4 +1,4 @@
-//! A cluster of Kafka 3.9 in ZooKeeper is filled, stopped, taken over by one command, and goes on as brokers of ours on the same
+//! A cluster of Kafka 3.9 in ZooKeeper is filled, stopped, taken over by one command, and goes on as Highwater brokers on the same
 //! ensemble and directories. So is one that was killed.
 
 mod clients;
@@ -23,7 +23,7 @@ type Step = (&'static str, fn(&mut Takeover<'_>) -> Result<(), Failure>);
 
 const STEPS: [Step; 5] = [
     (
-        "before the import a broker of ours stops at once and says which command is missing",
+        "before the import a Highwater broker stops at once and says which command is missing",
         refused,
     ),
     (
@@ -185,7 +185,7 @@ fn read_as_group(kafka: &Java, bootstrap: &str, count: usize) -> Result<Output, 
 impl Takeover<'_> {
     fn import(&mut self, more: &[&str]) -> Result<Output, Failure> {
         let Kind::Highwater(program) = self.ours else {
-            return Err("only a broker of ours takes a cluster over".to_owned());
+            return Err("only a Highwater broker takes a cluster over".to_owned());
         };
         let mut files = Vec::new();
         for id in self.cluster.brokers() {
@@ -240,7 +240,7 @@ fn living(takeover: &mut Takeover<'_>) -> Result<(), Failure> {
     }
     match takeover.tree()?.contains("/highwater") {
         false => Ok(()),
-        true => Err("the tree has znodes of ours".to_owned()),
+        true => Err("the tree has znodes of Highwater".to_owned()),
     }
 }
 

@@ -21,7 +21,7 @@ pub struct Suite {
     pub name: &'static str,
     /// What the suite expects of a broker.
     settings: &'static [&'static str],
-    /// Longest run of its tests: a few times what a busy machine needs. What waits for something that is not served ends
+    /// Longest run of its tests: a few times what a busy machine needs. What waits for something that is not supported ends
     /// with it.
     limit_seconds: u64,
 }
@@ -50,17 +50,19 @@ pub const SUITES: [Suite; 4] = [
     },
 ];
 
-/// Tests that need what is not served yet, each with what that is: lines `suite: test = what`, where a `*` in the name stands
+/// Tests that need what is not supported yet, each with what that is: lines `suite: test = what`, where a `*` in the name stands
 /// for any letters. Those of [`AMONG_SEVERAL`] need it where there are several brokers.
-const NOT_SERVED: &str = include_str!("../third-party-not-served.txt");
+const UNSUPPORTED: &str = include_str!("../third-party-unsupported.txt");
 
 /// How a line begins that holds for several brokers only.
 const AMONG_SEVERAL: &str = "among several, ";
 
-/// What a test needs that is not served yet, or not there by so many brokers, if that is known of it.
+/// What a test needs that is not supported yet, or not there by so many brokers, if that is known of it.
 #[must_use]
-pub fn not_served(test: &str, nodes: usize) -> Option<&'static str> {
-    let lines = NOT_SERVED.lines().filter_map(|line| line.split_once(" = "));
+pub fn unsupported(test: &str, nodes: usize) -> Option<&'static str> {
+    let lines = UNSUPPORTED
+        .lines()
+        .filter_map(|line| line.split_once(" = "));
     let mut found = lines.filter(|(pattern, _)| match pattern.strip_prefix(AMONG_SEVERAL) {
         Some(pattern) => nodes > 1 && fits(pattern, test),
         None => fits(pattern, test),
@@ -175,18 +177,18 @@ mod tests {
         assert!(fits("s: a*", "s: abc") && fits("s: *b*", "s: abc") && fits("s: abc", "s: abc"));
         assert!(!fits("s: b*", "s: abc") && !fits("s: ab", "s: abc") && !fits("s: *b", "s: abc"));
         assert_eq!(
-            not_served("java-tools: share-consumer", 1),
+            unsupported("java-tools: share-consumer", 1),
             Some("share groups")
         );
-        assert_eq!(not_served("java-tools: topic-create", 1), None);
+        assert_eq!(unsupported("java-tools: topic-create", 1), None);
     }
 
     #[test]
     fn what_is_chance_among_several_is_none_of_one() {
         let test =
             "kafka-python: test/integration/test_admin_integration.py::test_alter_replica_log_dirs";
-        assert_eq!(not_served(test, 1), None);
-        assert!(not_served(test, 3).is_some());
+        assert_eq!(unsupported(test, 1), None);
+        assert!(unsupported(test, 3).is_some());
     }
 
     #[test]

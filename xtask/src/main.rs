@@ -20,7 +20,7 @@ use std::process::ExitCode;
 
 const USAGE: &str = "usage: cargo xtask COMMAND
   verify [STEP …]        everything that must hold; writes nothing outside the target folder
-  fix                    generated code, docs/CONFIG.md, docs/METRICS.md and formatting, written anew
+  fix                    generated code, docs/CONFIG.md, docs/METRICS.md and formatting, written again
   codegen [--check | --golden] [--jars DIR]
   conformance [--only highwater|kafka] [--nodes N] [SUITE …]
                          real clients against us and against Kafka, side by side

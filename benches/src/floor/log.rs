@@ -19,7 +19,7 @@ impl Log {
     /// An empty one, in place of what was there.
     pub(super) fn new(folder: &Path) -> std::io::Result<Self> {
         let path = folder.join("floor.log");
-        // A file that is made anew, not cut: cutting one waits until its pages are gone.
+        // A file that is created again, not cut: cutting one waits until its pages are gone.
         if path.exists() {
             std::fs::remove_file(&path)?;
         }
@@ -38,7 +38,7 @@ impl Log {
         })
     }
 
-    /// Begins anew.
+    /// Begins again.
     pub(super) fn clear(&mut self) -> std::io::Result<()> {
         *self = Self::new(&self.folder.clone())?;
         Ok(())

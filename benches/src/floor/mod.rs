@@ -62,7 +62,7 @@ impl Leader {
         copied.unwrap_or(self.log.end)
     }
 
-    fn begin_anew(&mut self) -> std::io::Result<()> {
+    fn start_again(&mut self) -> std::io::Result<()> {
         self.generation += 1;
         self.positions.clear();
         self.log.clear()
@@ -287,7 +287,7 @@ impl Peer {
                 self.parked = Some(asked);
             }
             Some(&CREATE_TOPICS) => {
-                leader.begin_anew()?;
+                leader.start_again()?;
                 self.head(PRODUCE_ANSWER_BYTES, 0);
             }
             _ => return Err(ErrorKind::InvalidData.into()),

@@ -6,7 +6,7 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use records::{BatchBuilder, Compression};
 use types::{Offset, Timestamp};
 
-use super::disk::{NOT_SERVED, dump};
+use super::disk::{UNSUPPORTED, dump};
 use super::{Clients, expect};
 use crate::Failure;
 use crate::brokers::{Broker, Kind, highwater};
@@ -55,7 +55,7 @@ pub(super) fn suite(clients: &Clients, broker: &mut Broker) -> Vec<Outcome> {
         let features: &[&str] = if broker.kind().is_ours() {
             &[]
         } else {
-            &NOT_SERVED
+            &UNSUPPORTED
         };
         let broker = Broker::start_with(broker.kind().clone(), &SETTINGS, features)?;
         Ok((other, broker))

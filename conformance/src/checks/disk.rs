@@ -22,7 +22,7 @@ const OPEN_MS: i32 = 20_000;
 const LEDGER_LIMIT: Duration = Duration::from_secs(90);
 
 /// Features of Kafka that Highwater does not serve yet: a broker must support what a cluster has switched on.
-pub(super) const NOT_SERVED: [&str; 3] =
+pub(super) const UNSUPPORTED: [&str; 3] =
     ["group.version=0", "share.version=0", "streams.version=0"];
 
 /// Stops the broker and looks at its directory.
@@ -142,7 +142,7 @@ fn comes_back(kcat: &Kcat, broker: &mut Broker) -> Result<(), Failure> {
 
 /// Highwater opens the directory of a Kafka that has no feature switched on which Highwater does not serve yet.
 fn highwater_opens(kcat: &Kcat, kafka: &Kind) -> Result<(), Failure> {
-    let mut broker = Broker::start_with(kafka.clone(), &[], &NOT_SERVED)?;
+    let mut broker = Broker::start_with(kafka.clone(), &[], &UNSUPPORTED)?;
     write(kcat, &broker)?;
     broker.stop()?;
     opens(kcat, highwater()?, &broker)

@@ -1,6 +1,6 @@
 //! The group APIs at every version, answer by answer, beside what Kafka answers.
 //!
-//! `golden/groups/` holds what Kafka says in each scenario; with `UPDATE_GOLDEN=1` a run against Kafka writes it anew.
+//! `golden/groups/` holds what Kafka says in each scenario; with `UPDATE_GOLDEN=1` a run against Kafka writes it again.
 
 mod requests;
 mod scenarios;

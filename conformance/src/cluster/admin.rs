@@ -34,7 +34,7 @@ use crate::Failure;
 use crate::brokers::Kind;
 use crate::wire::Connection;
 
-/// Longest wait for one answer: a broker that is paused is passed over.
+/// Longest wait for one answer: a broker that is paused is skipped.
 const ANSWER_LIMIT: Duration = Duration::from_secs(5);
 /// How long the controller may take for a change.
 const CHANGE_LIMIT_MS: i32 = 15_000;

@@ -88,7 +88,7 @@ fn directories(mut response: DescribeLogDirsResponse) -> Value {
         directory
             .topics
             .retain(|topic| !is_own(topic.name.as_str()));
-        // Batches that the broker compresses anew have another size.
+        // Batches that the broker compresses again have another size.
         let topics = directory.topics.iter_mut();
         for partition in topics.flat_map(|topic| &mut topic.partitions) {
             partition.partition_size = partition.partition_size.signum();
@@ -134,20 +134,20 @@ fn fetched(mut response: FetchResponse) -> Value {
         .collect();
     records.reverse();
     let mut tree = Value::of(&response);
-    put_back(&mut tree, &mut records);
+    restore(&mut tree, &mut records);
     tree
 }
 
 /// Puts the records of each partition in their place; the last one is that of the first partition.
-fn put_back(tree: &mut Value, records: &mut Vec<Value>) {
+fn restore(tree: &mut Value, records: &mut Vec<Value>) {
     match tree {
         Value::Leaf(_) => {}
-        Value::List(items) => items.iter_mut().for_each(|item| put_back(item, records)),
+        Value::List(items) => items.iter_mut().for_each(|item| restore(item, records)),
         Value::Fields(fields) => {
             for (name, value) in fields {
                 match name.as_str() {
                     "records" => *value = records.pop().unwrap_or_else(|| Value::leaf("lost")),
-                    _ => put_back(value, records),
+                    _ => restore(value, records),
                 }
             }
         }

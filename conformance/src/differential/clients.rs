@@ -39,7 +39,7 @@ impl Clients {
     }
 
     /// Ends all connections: brokers that change their threads may end some too.
-    pub(crate) fn connect_anew(&mut self) {
+    pub(crate) fn reconnect(&mut self) {
         self.links.clear();
     }
 

@@ -53,7 +53,7 @@ impl Clients {
         };
         let mut said = Vec::new();
         let mut link = self.member_link(who)?;
-        // A static member starts anew each time; another one keeps its id.
+        // A static member starts again each time; another one keeps its id.
         let mut id = match who.is_static() {
             true => String::new(),
             false => self.known.member(who).id,

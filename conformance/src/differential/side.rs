@@ -133,7 +133,7 @@ impl Side {
             if asks.clone().any(Ask::changes_metadata) {
                 self.settle()?;
                 if asks.clone().any(Ask::changes_brokers) {
-                    clients.connect_anew();
+                    clients.reconnect();
                 }
                 clients.learn_topics()?;
             }

@@ -1,5 +1,5 @@
 //! Files of metadata that are gone while the partitions are there: the start is refused with the file and the remedy, or they
-//! are made anew, and no partition loses anything. And a metadata log that is damaged while the broker runs.
+//! are created again, and no partition loses anything. And a metadata log that is damaged while the broker runs.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -130,7 +130,7 @@ fn shown(broker: &mut Broker, loss: &Loss, killed: bool) -> Result<(), Failure> 
         if segments(&data)? != before {
             return Err("the refused start has changed segments".to_owned());
         }
-        put_back(&data, &aside, &taken)?;
+        restore(&data, &aside, &taken)?;
     }
     broker.up()?;
     let found = read_all(broker, TOPIC)?;
@@ -168,7 +168,7 @@ fn repairs_damage(kind: &Kind) -> Result<(), Failure> {
     }
 }
 
-/// All segments of all partitions, wherever they are set aside, with what is in them.
+/// All segments of all partitions, also in stray directories, with what is in them.
 fn segments(data: &Path) -> Result<BTreeMap<String, Vec<u8>>, Failure> {
     let all = paths(data)?.into_iter();
     let segments = all.filter(|path| path.contains(TOPIC) && path.ends_with(".log"));
@@ -208,7 +208,7 @@ fn take(data: &Path, aside: &Path, takes: fn(&str) -> bool) -> Result<Vec<String
     Ok(taken)
 }
 
-fn put_back(data: &Path, aside: &Path, taken: &[String]) -> Result<(), Failure> {
+fn restore(data: &Path, aside: &Path, taken: &[String]) -> Result<(), Failure> {
     for path in taken {
         // The refused start may have made a file of that name.
         drop(fs::remove_file(data.join(path)));

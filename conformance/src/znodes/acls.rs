@@ -158,7 +158,7 @@ pub(super) fn run(ours: &Kind, shell: &Java) -> Result<Vec<Outcome>, Failure> {
     Ok(vec![
         Outcome::of(name, compared),
         Outcome::of(
-            "after a connection that was lost the broker proves its name anew, and changes what it made",
+            "after a connection that was lost the broker proves its name again, and changes what it made",
             scene.reconnect(),
         ),
         Outcome::of(
@@ -222,7 +222,7 @@ impl Scene<'_> {
         std::fs::write(self.logins.path("server"), "Nobody { };\n")
             .map_err(|error| error.to_string())?;
         self.cluster.ensemble()?.start_killed()?;
-        let unserved = ["it does not support SASL", remedy[0], remedy[1]];
-        stops_saying(&mut self.cluster, &unserved)
+        let unsupported = ["it does not support SASL", remedy[0], remedy[1]];
+        stops_saying(&mut self.cluster, &unsupported)
     }
 }

@@ -1,9 +1,9 @@
 //! The same topics and events in a Kafka 3.9 and in our own brokers, both kept in ZooKeeper, and the trees that they leave, as
-//! ZooKeeper's shell shows them, side by side; and what ours do where a tree is spoilt, and where the servers ask who they are.
+//! ZooKeeper's shell shows them, side by side; and what ours do where a tree is corrupt, and where the servers ask who they are.
 
 mod acls;
 mod compare;
-mod spoilt;
+mod corrupt;
 mod tls;
 
 use std::time::Duration;
@@ -205,8 +205,8 @@ fn play(kind: &Kind, shell: &Java) -> Result<Vec<(&'static str, Tree)>, Failure>
 pub enum Part {
     /// Both trees after every act.
     Trees,
-    /// What ours do where a tree is spoilt.
-    Spoilt,
+    /// What ours do where a tree is corrupt.
+    Corruption,
     /// What ours do where the servers ask who is there.
     Acls,
     /// What ours do where the servers want TLS.
@@ -217,7 +217,7 @@ impl Part {
     /// All, with their names.
     pub const ALL: [(&'static str, Self); 4] = [
         ("trees", Self::Trees),
-        ("spoilt", Self::Spoilt),
+        ("corrupt", Self::Corruption),
         ("acls", Self::Acls),
         ("tls", Self::Tls),
     ];
@@ -230,7 +230,7 @@ impl Part {
 pub fn run(part: Part, ours: &Kind, kafka: &Java) -> Result<Vec<Outcome>, Failure> {
     match part {
         Part::Trees => compare_trees(ours, kafka),
-        Part::Spoilt => spoilt::run(ours, kafka),
+        Part::Corruption => corrupt::run(ours, kafka),
         Part::Acls => acls::run(ours, kafka),
         Part::Tls => tls::run(ours, kafka),
     }

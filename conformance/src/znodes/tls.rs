@@ -1,4 +1,4 @@
-//! An ensemble that serves brokers by TLS alone and asks for their certificates: a broker of ours works there, is known by its
+//! An ensemble that serves brokers by TLS alone and asks for their certificates: a Highwater broker works there, is known by its
 //! certificate, and stops where it cannot trust.
 
 use std::path::{Path, PathBuf};

@@ -9,7 +9,7 @@ use replica_core::{AckOutcome, AppendRefusal};
 use transaction_core::TransactionError;
 use types::TopicPartition;
 
-use crate::coordinators::NotServed;
+use crate::coordinators::Unavailable;
 use crate::fetch_sessions::SessionError;
 use replicas::partitions::{AppendFailure, ReadFailure};
 
@@ -127,10 +127,10 @@ pub(crate) fn session_error(error: SessionError) -> ErrorCode {
 }
 
 /// Why this broker cannot answer for a group now.
-pub(crate) fn not_served(why: NotServed) -> ErrorCode {
+pub(crate) fn unavailable(why: Unavailable) -> ErrorCode {
     match why {
-        NotServed::NotCoordinator => ErrorCode::NotCoordinator,
-        NotServed::Loading => ErrorCode::CoordinatorLoadInProgress,
+        Unavailable::NotCoordinator => ErrorCode::NotCoordinator,
+        Unavailable::Loading => ErrorCode::CoordinatorLoadInProgress,
     }
 }
 

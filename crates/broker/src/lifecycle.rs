@@ -322,7 +322,7 @@ pub(crate) fn note_applied(broker: &Broker, cx: &mut Context<'_>) {
         (first, let_in)
     };
     if caught_up {
-        broker.replicas.set_aside_what_went_elsewhere(cx.now);
+        broker.replicas.mark_reassigned_logs_stray(cx.now);
         if let Some(registered) = registered {
             broker.replicas.write_broker_epoch(registered);
         }

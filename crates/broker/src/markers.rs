@@ -1,5 +1,5 @@
 //! Markers: the leader of each partition of a transaction writes how it ended. Coordinators here say what is to be written, and
-//! hear of it when it is; who leads is looked up anew for each attempt.
+//! hear of it when it is; who leads is looked up again for each attempt.
 
 use std::collections::BTreeMap;
 

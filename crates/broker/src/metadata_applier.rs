@@ -59,11 +59,11 @@ pub(crate) fn apply(broker: &Broker, cx: &mut Context<'_>, image: Image, delta: 
     topic_creation::apply(broker, cx, delta);
     broker.replicas.send_directory_assignments(cx);
     leader_queries::answer_ready(broker, cx);
-    let hands_over = |id| {
+    let is_transferring = |id| {
         let broker = image.broker(id);
         broker.is_some_and(|broker| broker.in_controlled_shutdown && !broker.fenced)
     };
-    if delta.brokers.keys().any(|id| hands_over(*id)) {
+    if delta.brokers.keys().any(|id| is_transferring(*id)) {
         // A stopping broker waits until all others know the new leaders: they say how much they have applied.
         lifecycle::heartbeat_now(broker, cx);
     }

@@ -43,7 +43,7 @@ pub enum AlterConfigError {
     /// There is no such topic.
     UnknownTopic(String),
     /// The resource's kind has no configuration here.
-    UnservedResource(ConfigResource),
+    UnsupportedResource(ConfigResource),
     /// A broker's name is not its id.
     NotABrokerId(String),
     /// A resource or a key is named twice.
@@ -66,7 +66,7 @@ impl fmt::Display for AlterConfigError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::UnknownTopic(topic) => write!(f, "The topic '{topic}' does not exist."),
-            Self::UnservedResource(resource) => {
+            Self::UnsupportedResource(resource) => {
                 write!(
                     f,
                     "Configuration of {resource} is not supported: topics and brokers can be configured."
@@ -212,7 +212,7 @@ fn check_resource(image: &Image, resource: &ConfigResource) -> Result<(), AlterC
             Ok(0..) => Ok(()),
             _ => Err(AlterConfigError::NotABrokerId(resource.name.to_string())),
         },
-        _ => Err(AlterConfigError::UnservedResource(resource.clone())),
+        _ => Err(AlterConfigError::UnsupportedResource(resource.clone())),
     }
 }
 
@@ -320,7 +320,7 @@ fn check_values(
 }
 
 fn changed_records(resource: &ConfigResource, current: &Config, values: &NewValues) -> Vec<Record> {
-    // A broker reads anew what a value names, such as a key store, also when the value stays.
+    // A broker reads again what a value names, such as a key store, also when the value stays.
     let always = resource.resource_type == ConfigResourceType::BROKER;
     let differs = |key: &str, value: &Option<String>| {
         current.get(key).map(|value| &**value) != value.as_deref()

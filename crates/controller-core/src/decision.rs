@@ -9,7 +9,7 @@ use metadata::Record;
 pub struct Decision<T> {
     /// The records, in the order in which they must be committed: all or none of them, where the
     /// store can do that. A store that must cut them may do so between any two partitions of
-    /// [`Decision::may_be_cut`]; the rest is then decided anew.
+    /// [`Decision::may_be_cut`]; the rest is then decided again.
     pub records: Vec<Record>,
     /// What to answer once the records are committed; at once when there are none.
     pub outcome: T,

@@ -169,7 +169,7 @@ impl StoreDriver {
         done
     }
 
-    /// Only the first records of a commit are there: what they do not complete is decided anew.
+    /// Only the first records of a commit are there: what they do not complete is decided again.
     pub(crate) fn on_cut(
         &mut self,
         ticket: Ticket,

@@ -123,7 +123,7 @@ impl ToErrorCode for AlterConfigError {
     fn error_code(&self) -> ErrorCode {
         match self {
             Self::UnknownTopic(_) => ErrorCode::UnknownTopicOrPartition,
-            Self::UnservedResource(_)
+            Self::UnsupportedResource(_)
             | Self::NotABrokerId(_)
             | Self::NamedTwice(_)
             | Self::NullValue(_) => ErrorCode::InvalidRequest,

@@ -152,7 +152,7 @@ pub(crate) struct Taken {
 }
 
 impl Taken {
-    /// What is decided anew after a cut commit counts twice: that is rare, and only slows the client.
+    /// What is decided again after a cut commit counts twice: that is rare, and only slows the client.
     pub(crate) fn take_from(quota: &mut MutationQuota, taken: Option<Self>, now: Instant) {
         if let Some(Self { client, count }) = taken {
             quota.take(client.name(), count, now);
@@ -190,7 +190,7 @@ impl Decided {
     }
 }
 
-/// Something to decide. It may be decided more than once: what a cut left out is decided anew.
+/// Something to decide. It may be decided more than once: what a cut left out is decided again.
 pub(crate) trait Job: Send + Debug {
     fn decide(&self, context: &DecisionContext<'_>) -> Decided;
 

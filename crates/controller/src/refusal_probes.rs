@@ -73,7 +73,7 @@ pub(crate) struct RefusalProbes {
 }
 
 impl RefusalProbes {
-    /// Begins to probe, unless that is being done. What waits for its next round begins anew.
+    /// Begins to probe, unless that is being done. What waits for its next round begins again.
     pub(crate) fn begin(
         &mut self,
         broker: BrokerId,

@@ -27,7 +27,7 @@ pub(crate) struct Session {
     metadata_offset: Offset,
     /// The connection that the last heartbeat came on, while it lasts.
     pub(crate) connection: Option<ConnectionId>,
-    /// Where the records end by which its leaderships were handed over.
+    /// Where the records end by which its leaderships were transferred.
     shutdown_offset: Option<Offset>,
     /// Its fencing is being decided.
     fencing: bool,
@@ -78,7 +78,7 @@ impl BrokerSessions {
         }
     }
 
-    /// Begins anew: every broker in service gets a whole session.
+    /// Begins again: every broker in service gets a whole session.
     pub(crate) fn begin(&mut self, image: &Image, now: Instant) {
         self.sessions.clear();
         for broker in image.brokers().values().filter(|broker| !broker.fenced) {

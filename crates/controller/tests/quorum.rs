@@ -104,7 +104,7 @@ fn a_broker_that_died_together_with_the_active_controller_is_fenced_by_the_next_
 }
 
 #[test]
-fn an_active_controller_that_is_asked_to_stop_hands_over() {
+fn an_active_controller_that_is_asked_to_stop_transfers_leadership() {
     let mut cluster = running(4);
     let active = cluster.active().expect("one");
     let process = cluster.process(active);

@@ -68,7 +68,7 @@ pub enum StoreEvent {
         /// Whether it lives.
         up: bool,
     },
-    /// The state begins anew with this: all that is committed up to an offset.
+    /// The state begins again with this: all that is committed up to an offset.
     Snapshot {
         /// The last offset contained.
         last_offset: Offset,

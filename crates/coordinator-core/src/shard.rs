@@ -30,7 +30,7 @@ pub struct TransactionEnd {
 ///
 /// A decision changes nothing that the log keeps: it appends records, and they change the state. By default they do so as soon as
 /// they are in the log, so that the next decision sees them. Nothing has to be taken back: where the leadership ends before they
-/// are committed, the whole state is dropped, and loaded anew from the log.
+/// are committed, the whole state is dropped, and loaded again from the log.
 pub trait Shard: Sized + Send + 'static {
     /// One fact that the log keeps, without its encoding.
     type Record: Send + Sync;

@@ -3,7 +3,7 @@
 //! The driver owns connections, pings and the search for a server that answers. A node opens a session and asks; operations of
 //! one session take effect in the order in which they were asked for, and their answers come in that order too. What a watch
 //! sees is reported before the answer to any operation that sees it. A watch ends with the connection: what changes before the
-//! session is connected again is not reported, so a node watches and reads anew after each new connection.
+//! session is connected again is not reported, so a node watches and reads again after each new connection.
 
 use std::fmt;
 use std::path::PathBuf;

@@ -177,7 +177,7 @@ pub enum Event {
     Disconnected(ConnectionId),
     /// The ZooKeeper ensemble says something.
     Ensemble(EnsembleEvent),
-    /// The process is asked to end: hand over, flush, mark the stop clean, then answer [`Output::Stopped`]. Requests and
+    /// The process is asked to end: transfer leadership, flush, mark the stop clean, then answer [`Output::Stopped`]. Requests and
     /// calls go on until then.
     Stop,
 }

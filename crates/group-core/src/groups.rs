@@ -268,7 +268,7 @@ impl Shard for Groups {
         }
     }
 
-    /// Sessions start anew.
+    /// Sessions start again.
     fn loaded(&mut self, step: &mut Step<'_, Self>) {
         self.next_sweep = step.now.instant + self.settings.offsets_retention_check_interval;
         let ids: Vec<GroupId> = self.groups.keys().cloned().collect();

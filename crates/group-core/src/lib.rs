@@ -2,7 +2,7 @@
 //!
 //! [`Groups`] holds the groups of one coordinator partition, and is driven by a [`coordinator_core::Coordinator`]. Committed
 //! offsets are seen when their records are committed, and answers that depend on a record leave only then. Who is joining, and
-//! whose session lives, is soft: it changes at once, and a successor learns it anew from the members.
+//! whose session lives, is soft: it changes at once, and a successor learns it again from the members.
 //!
 //! Nothing here knows the wire, the log's bytes, a clock or chance: member ids are made from a [`types::Uuid`] handed in.
 //! Groups of the newer protocol (KIP-848) and share groups have no state here yet; their records are for the caller to skip.

@@ -32,7 +32,7 @@ impl Producers {
     }
 
     /// Adds the batches of [`Producers::encode_windows`] to what [`Producers::decode_snapshot`] read from the file
-    /// beside it, before anything is replayed. What does not belong before a producer's newest batch is passed over.
+    /// beside it, before anything is replayed. What does not belong before a producer's newest batch is skipped.
     ///
     /// # Errors
     /// Another version, a wrong checksum, or a length that does not match; nothing is added then.

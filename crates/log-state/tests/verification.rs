@@ -81,7 +81,7 @@ fn a_batch_does_not_overtake_one_that_has_to_be_sent_again() {
     assert!(asked.check_sequence(&append(0, 10), false).is_ok());
     asked.begin(&first(1, 30), false, Timestamp(0));
     let follows = asked.check_sequence(&append(1, 30), false);
-    assert!(follows.is_ok(), "a new epoch begins anew");
+    assert!(follows.is_ok(), "a new epoch begins again");
 }
 
 #[test]

@@ -83,7 +83,7 @@ pub struct Delta {
     /// Controllers whose registration differs.
     pub controllers: BTreeSet<BrokerId>,
     /// The keys that differ, per resource. Also keys of a broker that were set to what they were:
-    /// the broker then reads files anew that the value names.
+    /// the broker then reads files again that the value names.
     pub configs: BTreeMap<ConfigResource, BTreeSet<Arc<str>>>,
     /// Features with another finalized level.
     pub features: BTreeSet<Arc<str>>,

@@ -229,7 +229,7 @@ impl LogDirectory {
         listed.all(|listed| listed.kind != DirectoryKind::Log || recovered(listed))
     }
 
-    /// What was in it when it was opened, in the order of the partitions: logs, and what is set aside. What is to be deleted is
+    /// What was in it when it was opened, in the order of the partitions: logs, and stray directories. What is to be deleted is
     /// scheduled already.
     #[must_use]
     pub fn listed(&self) -> &[ListedDirectory] {
@@ -305,20 +305,20 @@ impl LogDirectory {
         self.disk().exists(&self.path().join(partition.to_string()))
     }
 
-    /// Sets a partition's directory aside as stray: the log of the replica is elsewhere.
+    /// Marks a partition's directory as stray: the log of the replica is elsewhere.
     ///
     /// # Errors
     /// The disk failed.
-    pub fn set_aside(
+    pub fn mark_stray(
         &self,
         partition: &TopicPartition,
         topic_id: TopicId,
         wall: Timestamp,
     ) -> Result<(), LogError> {
-        set_aside(&self.environment, partition, topic_id, wall)
+        mark_stray(&self.environment, partition, topic_id, wall)
     }
 
-    /// A record removed a topic, or this broker's replica of one of its partitions: what is set aside of it may be deleted
+    /// A record removed a topic, or this broker's replica of one of its partitions: its stray directory may be deleted
     /// once it was kept long enough.
     ///
     /// # Errors
@@ -333,7 +333,7 @@ impl LogDirectory {
         strays.note_removed(self.disk(), topic_id, partition, wall)
     }
 
-    /// Deletes what is set aside, if a record has removed it and it was kept for `kept_ms`; how many directories.
+    /// Deletes a stray directory, if a record has removed it and it was kept for `kept_ms`; how many directories.
     ///
     /// # Errors
     /// The disk failed.
@@ -350,7 +350,7 @@ impl LogDirectory {
 
     /// Opens the log of a partition, recovering it where the restart was not clean. Where there is
     /// none, nothing is made until the first append. A directory of that name whose topic id is
-    /// another is set aside as stray first.
+    /// another is marked as stray first.
     ///
     /// # Errors
     /// The disk failed, or what is on it contradicts itself.
@@ -365,7 +365,7 @@ impl LogDirectory {
         if let (Some(stored), Some(wanted)) = (stored_id, topic_id)
             && stored != wanted
         {
-            set_aside(&self.environment, partition, stored, now.wall)?;
+            mark_stray(&self.environment, partition, stored, now.wall)?;
         }
         let environment = Arc::clone(&self.environment);
         let topic_id = topic_id.or(stored_id);
@@ -542,8 +542,8 @@ pub(crate) fn read_if_present(disk: &dyn Disk, path: &Path) -> Result<Option<Vec
     }
 }
 
-/// Sets a partition's directory aside as stray.
-pub(crate) fn set_aside(
+/// Marks a partition's directory as stray.
+pub(crate) fn mark_stray(
     environment: &Environment,
     partition: &TopicPartition,
     topic_id: TopicId,

@@ -32,7 +32,7 @@ pub(crate) struct Environment {
     high_watermarks: Mutex<BTreeMap<TopicPartition, Offset>>,
     removals: Mutex<BTreeSet<(Instant, PathBuf)>>,
     clock: Mutex<WallClock>,
-    /// Directories that are set aside.
+    /// Stray directories.
     pub(crate) strays: Strays,
     /// Logs that were made since the start.
     pub(crate) new_logs: NewLogs,
@@ -262,7 +262,7 @@ impl Environment {
     }
 
     /// Makes sure that no checkpoint on the disk says that more than `offset` is committed: before the log is cut there. Else what
-    /// is written anew above would pass for committed after a crash.
+    /// is written again above would pass for committed after a crash.
     pub(crate) fn lower_high_watermark(
         &self,
         partition: &TopicPartition,

@@ -79,7 +79,7 @@ impl LogFiles {
         self.environment.files.remove(self.key(base, kind));
     }
 
-    /// Renames files of a segment for a later removal. A file that is not there is passed over.
+    /// Renames files of a segment for a later removal. A file that is not there is skipped.
     pub(crate) fn mark_deleted(&self, base: Offset, kinds: &[FileKind]) -> Result<(), LogError> {
         for kind in kinds {
             self.release(base, *kind);
@@ -89,7 +89,7 @@ impl LogFiles {
         Ok(())
     }
 
-    /// Renames one file; one that is not there is passed over.
+    /// Renames one file; one that is not there is skipped.
     pub(crate) fn rename(&self, from: &str, to: &str) -> Result<(), LogError> {
         let path = self.path(from);
         allow_missing(self.disk().rename(&path, &self.path(to)))

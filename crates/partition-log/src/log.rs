@@ -13,7 +13,7 @@ use types::{Instant, LeaderEpoch, Offset, Timestamp, TopicId, TopicPartition};
 use crate::config::LogConfig;
 use crate::damage::Damage;
 use crate::deletion::Deletion;
-use crate::directory::{move_away, set_aside};
+use crate::directory::{mark_stray, move_away};
 use crate::environment::LogState;
 use crate::error::{Doing, LogError};
 use crate::files::LogFiles;
@@ -394,11 +394,11 @@ impl PartitionLog {
     ///
     /// # Errors
     /// The disk failed.
-    pub fn set_aside(&mut self, wall: Timestamp) -> Result<(), LogError> {
+    pub fn mark_stray(&mut self, wall: Timestamp) -> Result<(), LogError> {
         self.release_files();
         if self.exists {
             let id = self.topic_id.unwrap_or(TopicId::ZERO);
-            set_aside(&self.files.environment, &self.files.partition, id, wall)?;
+            mark_stray(&self.files.environment, &self.files.partition, id, wall)?;
         }
         self.abandon();
         Ok(())

@@ -87,7 +87,7 @@ pub enum DirectoryKind {
     Log,
     /// Dropped; to be removed.
     Delete,
-    /// The log of a partition that this node was not assigned; set aside.
+    /// The log of a partition that this node was not assigned.
     Stray,
     /// A copy that is still being made, to replace the log in another directory.
     Future,
@@ -102,7 +102,7 @@ pub(crate) fn parse_directory_name(name: &str) -> Option<(TopicPartition, Direct
     ];
     for (suffix, kind) in marked {
         if let Some(rest) = name.strip_suffix(suffix) {
-            // A topic may itself be called so: what is set aside has a unique part of 32
+            // A topic may itself be called so: a stray directory has a unique part of 32
             // hexadecimal digits too.
             let Some((partition, unique)) = rest.rsplit_once('.') else {
                 continue;
@@ -129,7 +129,7 @@ fn parse_partition(name: &str) -> Option<TopicPartition> {
     })
 }
 
-/// The name of a directory that is set aside. Kafka cuts the topic where the name would be too long
+/// The name of a directory that is marked as stray. Kafka cuts the topic where the name would be too long
 /// for a file system.
 pub(crate) fn marked_directory_name(
     partition: &TopicPartition,

@@ -361,7 +361,7 @@ impl PartitionLog {
         // An append goes on after a rest that cannot be read.
         self.must_roll |= end == self.log_end;
         match self.save_damage() {
-            // It is put back all the same, and a pass after the next start finds what is not put back by then.
+            // It is repaired all the same, and a pass after the next start finds what is not repaired by then.
             Err(LogError::DiskFull { .. } | LogError::TooManyOpenFiles { .. }) => {}
             other => other?,
         }

@@ -403,7 +403,7 @@ impl PartitionLog {
     }
 
     /// Calls `visit` with the header of every batch that overlaps with the range, and a way to get
-    /// the whole batch, until it says to stop. Damage is passed over.
+    /// the whole batch, until it says to stop. Damage is skipped.
     pub(crate) fn for_each_header(
         &mut self,
         from: Offset,

@@ -42,7 +42,7 @@ pub enum Action {
         snapshot: LogPosition,
         /// Where the bytes belong.
         position: u64,
-        /// Whether they are the last: the log then starts anew where the snapshot ends; [`crate::Quorum::on_truncated`] follows.
+        /// Whether they are the last: the log then starts again where the snapshot ends; [`crate::Quorum::on_truncated`] follows.
         last: bool,
     },
     /// Records below this offset are committed.

@@ -228,7 +228,7 @@ fn a_voter_that_lost_its_directory_has_no_voice_until_it_has_caught_up() {
 }
 
 #[test]
-fn nobody_founds_a_quorum_anew_with_one_that_knows_of_the_one_before() {
+fn nobody_founds_a_quorum_again_with_one_that_knows_of_the_one_before() {
     for bereft in [vec![A, B, C], vec![B], vec![C]] {
         let mut simulation = founded(3, 7);
         simulation.run_for(ms(500));

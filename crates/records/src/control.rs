@@ -23,7 +23,7 @@ pub enum ControlRecordType {
     KRaftVersion,
     /// The voters of a KRaft quorum (KIP-853).
     KRaftVoters,
-    /// Of a newer Kafka: to be passed over.
+    /// Of a newer Kafka: to be skipped.
     Unknown(i16),
 }
 

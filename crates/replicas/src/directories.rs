@@ -210,7 +210,7 @@ impl Replicas {
             // A directory that came back may hold a copy that went on elsewhere meanwhile.
             let copies = holding.into_iter().filter(|holder| *holder != place);
             for copy in copies.filter_map(|copy| directories[copy].as_ref()) {
-                copy.set_aside(name, topic, wall)
+                copy.mark_stray(name, topic, wall)
                     .map_err(|error| NotHosted::Log(place, error))?;
             }
             return Ok(place);
@@ -317,9 +317,9 @@ impl Replicas {
         retired
     }
 
-    /// Sets aside logs whose replicas went to other brokers while this one was away, once it knows all that was decided until it
+    /// Marks logs as stray whose replicas went to other brokers while this one was away, once it knows all that was decided until it
     /// registered. What the metadata do not have at all stays where it is: that may be a question of which metadata these are.
-    pub fn set_aside_what_went_elsewhere(&self, now: Now) {
+    pub fn mark_reassigned_logs_stray(&self, now: Now) {
         let image = self.shared.image.load();
         for directory in locked(&self.directories).iter().flatten() {
             let listed = directory.listed().iter();
@@ -329,10 +329,10 @@ impl Replicas {
                     continue;
                 };
                 tracing::warn!(partition = %name, "a replica was reassigned to other brokers: moving its log to a -stray directory");
-                let set_aside = directory
-                    .set_aside(name, topic, now.wall)
+                let marked = directory
+                    .mark_stray(name, topic, now.wall)
                     .and_then(|()| directory.note_removed(topic, Some(name.partition), now.wall));
-                if let Err(error) = set_aside {
+                if let Err(error) = marked {
                     tracing::error!(partition = %name, %error, "cannot move the log of a reassigned replica to a -stray directory");
                 }
             }

@@ -23,7 +23,7 @@ pub enum DiskJob {
     Flush(Arc<HostedPartition>, Offset),
     /// A slice is being read, perhaps because somebody met damage.
     Scrub(Arc<HostedPartition>, Arc<Scrub>, bool),
-    /// What was put back is being flushed.
+    /// Repaired batches are being flushed.
     Repair(Arc<HostedPartition>, Repair),
     /// A step of a compaction.
     Clean(Arc<HostedPartition>, Arc<Cleaning>),

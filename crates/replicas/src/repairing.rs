@@ -234,11 +234,11 @@ impl Replicas {
             locked(&self.repairs.state).remove(&wanted.key);
             return;
         };
-        let put_back = batches(answer).map(|batches| {
+        let repaired = batches(answer).map(|batches| {
             let mut hosted = hosted.lock();
             hosted.log.repair(wanted.from, &batches)
         });
-        let why = match put_back {
+        let why = match repaired {
             Ok(Ok(repair)) => {
                 let files = vec![repair.file()];
                 let work = DiskJob::Repair(hosted, repair);

@@ -153,7 +153,7 @@ impl Replicas {
         }
         let failed = hosted.retire(cx.now, &mut cx.effects, |log| match removal {
             Removal::ByRecord => log.delete(cx.now.instant),
-            Removal::AbsentFromSnapshot => log.set_aside(cx.now.wall),
+            Removal::AbsentFromSnapshot => log.mark_stray(cx.now.wall),
         });
         if let Err(error) = failed {
             tracing::error!(partition = %hosted.name, %error, "cannot delete the log of a partition");

@@ -76,7 +76,7 @@ pub struct BrokerConfig {
     pub request_timeout: Duration,
     /// `highwater.fence.on.refused`.
     pub fence_on_refused: bool,
-    /// `highwater.metrics.listener`, as host and port; none where metrics are not served.
+    /// `highwater.metrics.listener`, as host and port; none where metrics are off.
     pub metrics_listener: Option<(String, u16)>,
     /// The ensemble that the cluster is kept in; none where it is kept by a quorum of controllers.
     pub zookeeper: Option<ZookeeperConfig>,

@@ -19,7 +19,7 @@ pub fn validate_topic(key: &str, value: &str) -> Result<(), ConfigError> {
         ));
     };
     setting.validate(value)?;
-    refuse_unserved(setting, value)
+    refuse_unsupported(setting, value)
 }
 
 /// What applies instead of a stored value of a topic that is out of range: the nearest valid one. An older Kafka accepted
@@ -96,7 +96,7 @@ pub fn validate_broker_dynamic(
         _ => {}
     }
     setting.validate(value)?;
-    refuse_unserved(setting, value)
+    refuse_unsupported(setting, value)
 }
 
 /// Numbers of threads that a running Kafka changes in steps, at most to double and at least to half.
@@ -148,7 +148,7 @@ fn refuse_ignored(setting: &Setting, key: &str) -> Result<(), ConfigError> {
     }
 }
 
-fn refuse_unserved(setting: &Setting, value: &str) -> Result<(), ConfigError> {
+fn refuse_unsupported(setting: &Setting, value: &str) -> Result<(), ConfigError> {
     match setting.treatment {
         Treatment::Refused(why) if !setting.is_default(value) => {
             Err(ConfigError::new(setting.name, Some(value), why))

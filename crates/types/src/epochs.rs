@@ -51,6 +51,6 @@ epoch! {
 
 impl BrokerEpoch {
     /// What a broker was registered with by a Kafka that numbers no registrations in its log directories, as one with ZooKeeper: no
-    /// registration of ours has it.
+    /// registration of Highwater has it.
     pub const NOT_NUMBERED: Self = Self(0);
 }

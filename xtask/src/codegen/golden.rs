@@ -8,7 +8,7 @@ const GOLDEN: [(&str, &str); 2] = [
     ("metadata", "crates/metadata/tests/golden.txt"),
 ];
 
-/// Writes the golden files anew; needs Java and Kafka's jars.
+/// Writes the golden files again; needs Java and Kafka's jars.
 ///
 /// # Errors
 /// When Java does not run or its program fails.

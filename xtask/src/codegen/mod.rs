@@ -1,7 +1,7 @@
 //! `cargo xtask codegen`: message schemas and the Rust made from them.
 //!
-//! Without options, the Rust is written anew from the committed schemas. With `--jars DIR`, the
-//! schemas are first written anew from the JSON in Kafka's jars. `--check` writes nothing and fails
+//! Without options, the Rust is written again from the committed schemas. With `--jars DIR`, the
+//! schemas are first written again from the JSON in Kafka's jars. `--check` writes nothing and fails
 //! when the committed Rust is stale.
 
 mod emit;

@@ -4,7 +4,7 @@ use std::fmt::Write as _;
 
 use conformance::goal::{Goal, Verdict};
 use conformance::report::{Ending, Outcome, Tally};
-use conformance::third_party::not_served;
+use conformance::third_party::unsupported;
 
 use super::today;
 
@@ -44,7 +44,7 @@ impl Suite {
         self.ours.as_ref().map_or(&[], |made| &made.outcomes)
     }
 
-    /// What we do not pass, unless Kafka does not pass it either or it needs what is not served; and what Kafka passes
+    /// What we do not pass, unless Kafka does not pass it either or it needs what is not supported; and what Kafka passes
     /// and nobody asked us.
     pub(super) fn worse(&self) -> Vec<String> {
         let passes = |ending: &Ending| matches!(ending, Ending::Passed);
@@ -56,7 +56,7 @@ impl Suite {
         {
             let same_there =
                 ending(self.kafka(), &outcome.name).is_some_and(|theirs| !passes(theirs));
-            if !same_there && not_served(&outcome.name, self.nodes).is_none() {
+            if !same_there && unsupported(&outcome.name, self.nodes).is_none() {
                 worse.push(format!("{}: {}", outcome.name, outcome.ending));
             }
         }
@@ -84,7 +84,7 @@ impl Suite {
             .iter()
             .filter(|outcome| outcome.ending != Ending::Passed);
         let apart = apart
-            .filter(|outcome| not_served(&outcome.name, self.nodes).is_some())
+            .filter(|outcome| unsupported(&outcome.name, self.nodes).is_some())
             .count();
         let apart = if apart == 0 {
             String::new()
@@ -130,7 +130,7 @@ pub(super) fn document(versions: &[String], suites: &[Suite]) -> String {
          written by `cargo xtask conformance`. What Kafka passes, Highwater must pass. An answer to bad input passes where \
          it is Kafka's, or one of [ours that differ on purpose](../conformance/golden/bad-input-ours.txt), each with its \
          reason. Suites of other projects are compared by difference, apart from what needs something \
-         [that is not there](../conformance/third-party-not-served.txt); of some of them only the tests that did not pass are \
+         [that is not there](../conformance/third-party-unsupported.txt); of some of them only the tests that did not pass are \
          known by name.\n\n",
     );
     let _ = writeln!(text, "Made on {} with {}.\n", today(), versions.join("; "));
@@ -167,7 +167,7 @@ pub(super) fn checks(suites: &[Suite]) -> String {
             let cell =
                 |outcomes| ending(outcomes, name).map_or("–".to_owned(), ToString::to_string);
             let plain = |text: String| text.replace('|', "/").replace('\n', " ");
-            let mine = match (ending(suite.ours(), name), not_served(name, suite.nodes)) {
+            let mine = match (ending(suite.ours(), name), unsupported(name, suite.nodes)) {
                 (Some(Ending::Passed), _) | (_, None) => cell(suite.ours()),
                 (_, Some(what)) => format!("needs what is not there: {what}"),
             };

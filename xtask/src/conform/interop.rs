@@ -79,7 +79,8 @@ fn beside(version: &'static str, ours: &Kind, clients: &Clients) -> Result<Vec<O
 fn document(clients: &Clients, outcomes: &[Outcome]) -> String {
     let mut text = format!(
         "# Among Kafka's nodes\n\nWritten by `cargo xtask conformance interop`. First a cluster of one Java controller and two Java \
-         brokers, into which a broker of ours comes as the third; then a controller and a broker of ours, to which a Java broker comes. \
+         brokers, into which a Highwater broker comes as the third; then Highwater's controller and broker, to which a Java \
+         broker comes. \
          Each step builds on the one before; after one that fails the rest is not tried. All nodes have the same \
          `server.properties` but for ids and ports.\n\nMade on {} with {}.\n\n| step | |\n|---|---|\n",
         today(),
@@ -97,12 +98,12 @@ fn document(clients: &Clients, outcomes: &[Outcome]) -> String {
     let _ = write!(
         text,
         "\n## What to mind\n\n\
-         - The Java cluster is formatted with what we do not serve at level 0: `{}`. A broker of ours says in its registration which \
+         - The Java cluster is formatted with unsupported features at level 0: `{}`. A Highwater broker says in its registration which \
          levels it knows; a cluster at a higher one refuses it.\n\
-         - Internal topics for transactions and share groups are to be kept on Java brokers: a broker of ours that led a partition of \
+         - Internal topics for transactions and share groups are to be kept on Java brokers: a Highwater broker that led a partition of \
          `__transaction_state` or `__share_group_state` would hold its records and coordinate nothing.\n\
          - `flush.messages=1` holds on our replicas; Java replicas cannot promise that what they acknowledge is flushed.\n",
-        interop::NOT_SERVED.join("`, `")
+        interop::UNSUPPORTED.join("`, `")
     );
     text
 }

@@ -151,7 +151,7 @@ fn released(arguments: &[String]) -> Result<(), String> {
     }
 }
 
-/// What no honest broker sends, against a cluster of ours.
+/// What no honest broker sends, against a Highwater cluster.
 fn cluster_input() -> Result<(), String> {
     let outcomes = conformance::cluster_input::run(&highwater()?)?;
     for outcome in &outcomes {

@@ -36,7 +36,7 @@ pub(super) fn run(arguments: &[String]) -> Result<(), String> {
     tell("zookeeper", &outcomes)
 }
 
-/// A stopped Kafka 3.9 becomes a cluster of ours.
+/// A stopped Kafka 3.9 becomes a Highwater cluster.
 pub(super) fn takeover(arguments: &[String]) -> Result<(), String> {
     let kafka = kafka_3().map_err(|missing| missing.to_string())?;
     let (ours, mut outcomes) = (highwater()?, Vec::new());

@@ -1,5 +1,5 @@
 //! What a run has shown so far, beside the build: so that one that was cut short, or missed a goal, can go on and need not begin
-//! anew.
+//! again.
 
 use std::fmt::Write as _;
 use std::fs;

@@ -10,7 +10,7 @@ pub(super) const TABLE: Table = Table {
     lines: &[
         Line {
             command: "cargo xtask conformance",
-            // A goal for each suite of ours, the real text, and each of the four suites of others.
+            // A goal for each suite of Highwater, the real text, and each of the four suites of others.
             read: Read::Goals(14),
         },
         Line {

@@ -1,4 +1,4 @@
-//! The file that a run of evidence writes: anew after each command, so that one that was cut short shows what is missing.
+//! The file that a run of evidence writes: again after each command, so that one that was cut short shows what is missing.
 
 use std::fmt::Write as _;
 use std::time::Duration;

@@ -10,7 +10,7 @@ pub(super) const TABLE: Table = Table {
     lines: &[
         Line {
             command: "cargo xtask conformance zookeeper",
-            // A goal for each act, and for each way to spoil a tree.
+            // A goal for each act, and for each way to corrupt a tree.
             read: Read::Goals(10),
         },
         Line {

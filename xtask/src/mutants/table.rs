@@ -449,7 +449,7 @@ pub(super) const MUTANTS: &[Mutant] = &[
         )],
     },
     Mutant {
-        // Each of the two alone is enough: a log that is cut below what was cleaned begins anew.
+        // Each of the two alone is enough: a log that is cut below what was cleaned begins again.
         name: "compaction deletes for the sake of records that are not committed",
         edits: &[
             edit(

@@ -1,7 +1,7 @@
 //! What no honest client sends: broken frames, lying batches, damaged requests. Each gets the answer that Kafka gives.
 //!
-//! `golden/bad-input.txt` holds Kafka's answers; with `UPDATE_GOLDEN=1` a run against Kafka writes it anew.
-//! `golden/bad-input-ours.txt` holds those answers of ours that differ, below the reason. `golden/bad-input-three.txt` holds
+//! `golden/bad-input.txt` holds Kafka's answers; with `UPDATE_GOLDEN=1` a run against Kafka writes it again.
+//! `golden/bad-input-ours.txt` holds those answers of Highwater that differ, below the reason. `golden/bad-input-three.txt` holds
 //! those of Kafka's answers that differ where it has two other brokers beside it.
 
 mod batches;

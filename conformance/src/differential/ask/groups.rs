@@ -14,7 +14,7 @@ pub(crate) struct Who {
 }
 
 impl Who {
-    /// Whether it keeps its place when it joins anew.
+    /// Whether it keeps its place when it joins again.
     #[must_use]
     pub(crate) fn is_static(self) -> bool {
         self.member % 2 == 1

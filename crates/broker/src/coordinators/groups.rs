@@ -282,7 +282,7 @@ mod tests {
     fn a_key_of_another_kind_is_passed_over() {
         let key = Bytes::from_static(&[0, 16, 0, 1, b'g']);
         assert_eq!(
-            decode(key, Some(Bytes::from_static(b"what"))).expect("passed over"),
+            decode(key, Some(Bytes::from_static(b"what"))).expect("skipped"),
             None
         );
     }

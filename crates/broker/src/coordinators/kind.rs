@@ -21,7 +21,7 @@ use replicas::sync::Mutex;
 
 /// Why this broker cannot answer for a key now.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum NotServed {
+pub(crate) enum Unavailable {
     /// Its partition is not led here.
     NotCoordinator,
     /// Its partition is still being read.
@@ -29,7 +29,7 @@ pub(crate) enum NotServed {
 }
 
 /// Makes the response of an answer; [`Reply::Later`] as long as the request needs other answers, too.
-type Respond<A> = Box<dyn FnOnce(Result<A, NotServed>) -> Reply + Send>;
+type Respond<A> = Box<dyn FnOnce(Result<A, Unavailable>) -> Reply + Send>;
 
 /// The coordinators of the partitions of one topic that are led here.
 pub(crate) struct Kind<S: Stored> {
@@ -148,7 +148,7 @@ impl<S: Stored> Kind<S> {
         to: ReturnAddress,
         key: &str,
         act: impl FnOnce(&mut S, Ticket, &mut Step<'_, S>),
-        respond: impl FnOnce(Result<S::Answer, NotServed>) -> M + Send + 'static,
+        respond: impl FnOnce(Result<S::Answer, Unavailable>) -> M + Send + 'static,
     ) -> Reply {
         self.ask_part(cx, to, key, act, |answer| Some(respond(answer)))
     }
@@ -160,7 +160,7 @@ impl<S: Stored> Kind<S> {
         to: ReturnAddress,
         key: &str,
         act: impl FnOnce(&mut S, Ticket, &mut Step<'_, S>),
-        respond: impl FnOnce(Result<S::Answer, NotServed>) -> Option<M> + Send + 'static,
+        respond: impl FnOnce(Result<S::Answer, Unavailable>) -> Option<M> + Send + 'static,
     ) -> Reply {
         let led = self.coordinator_of(key);
         self.ask_led(cx, to, (led, Verification::NotAsked), act, respond)
@@ -173,7 +173,7 @@ impl<S: Stored> Kind<S> {
         to: ReturnAddress,
         (key, verification): (&str, Verification),
         act: impl FnOnce(&mut S, Ticket, &mut Step<'_, S>),
-        respond: impl FnOnce(Result<S::Answer, NotServed>) -> M + Send + 'static,
+        respond: impl FnOnce(Result<S::Answer, Unavailable>) -> M + Send + 'static,
     ) -> Reply {
         let led = self.coordinator_of(key);
         let respond = |answer| Some(respond(answer));
@@ -187,7 +187,7 @@ impl<S: Stored> Kind<S> {
         to: ReturnAddress,
         index: PartitionIndex,
         act: impl FnOnce(&mut S, Ticket, &mut Step<'_, S>),
-        respond: impl FnOnce(Result<S::Answer, NotServed>) -> Option<M> + Send + 'static,
+        respond: impl FnOnce(Result<S::Answer, Unavailable>) -> Option<M> + Send + 'static,
     ) -> Reply {
         let led = locked(&self.led).get(&index).cloned();
         self.ask_led(cx, to, (led, Verification::NotAsked), act, respond)
@@ -199,14 +199,14 @@ impl<S: Stored> Kind<S> {
         to: ReturnAddress,
         (led, verification): (Option<Arc<Led<S>>>, Verification),
         act: impl FnOnce(&mut S, Ticket, &mut Step<'_, S>),
-        respond: impl FnOnce(Result<S::Answer, NotServed>) -> Option<M> + Send + 'static,
+        respond: impl FnOnce(Result<S::Answer, Unavailable>) -> Option<M> + Send + 'static,
     ) -> Reply {
         let respond = move |answer| {
             let response = respond(answer);
             response.map_or(Reply::Later, |response| to.reply(&response))
         };
         let Some(led) = led else {
-            return respond(Err(NotServed::NotCoordinator));
+            return respond(Err(Unavailable::NotCoordinator));
         };
         match &mut *locked(&led.state) {
             State::Active(active) => {
@@ -216,27 +216,29 @@ impl<S: Stored> Kind<S> {
                     coordinator.act(now, log, |shard, step| act(shard, ticket, step))
                 })
             }
-            State::Loading(_) => respond(Err(NotServed::Loading)),
-            State::Resigned => respond(Err(NotServed::NotCoordinator)),
+            State::Loading(_) => respond(Err(Unavailable::Loading)),
+            State::Resigned => respond(Err(Unavailable::NotCoordinator)),
         }
     }
 
     /// Looks at the state that a key belongs to.
-    pub(crate) fn see<T>(&self, key: &str, look: impl FnOnce(&S) -> T) -> Result<T, NotServed> {
-        let led = self.coordinator_of(key).ok_or(NotServed::NotCoordinator)?;
+    pub(crate) fn see<T>(&self, key: &str, look: impl FnOnce(&S) -> T) -> Result<T, Unavailable> {
+        let led = self
+            .coordinator_of(key)
+            .ok_or(Unavailable::NotCoordinator)?;
         match &*locked(&led.state) {
             State::Active(active) => Ok(look(active.coordinator.shard())),
-            State::Loading(_) => Err(NotServed::Loading),
-            State::Resigned => Err(NotServed::NotCoordinator),
+            State::Loading(_) => Err(Unavailable::Loading),
+            State::Resigned => Err(Unavailable::NotCoordinator),
         }
     }
 
     /// Looks at everything that is coordinated here.
-    pub(crate) fn see_all(&self, mut look: impl FnMut(&S)) -> Result<(), NotServed> {
+    pub(crate) fn see_all(&self, mut look: impl FnMut(&S)) -> Result<(), Unavailable> {
         for led in self.all() {
             match &*locked(&led.state) {
                 State::Active(active) => look(active.coordinator.shard()),
-                State::Loading(_) => return Err(NotServed::Loading),
+                State::Loading(_) => return Err(Unavailable::Loading),
                 State::Resigned => {}
             }
         }
@@ -533,7 +535,7 @@ impl<S: Stored> Led<S> {
         };
         waiting.respond(coordinator.resign(cx.now), None, cx.out);
         for (request, respond) in waiting.requests.into_values() {
-            send(request, respond(Err(NotServed::NotCoordinator)), cx.out);
+            send(request, respond(Err(Unavailable::NotCoordinator)), cx.out);
         }
     }
 }

@@ -35,7 +35,7 @@ use replicas::partitions::{HostedPartition, Table};
 use replicas::shared::Shared;
 use replicas::sync::{AtomicU64, Ordering};
 
-pub(crate) use kind::{Kind, Leadership, NotServed, partition_of};
+pub(crate) use kind::{Kind, Leadership, Unavailable, partition_of};
 
 /// A state that is kept in an internal topic, with the form of its records there.
 pub(crate) trait Stored: Shard {

@@ -60,7 +60,7 @@ fn describe_one(broker: &Broker, version: i16, group_id: &Text) -> DescribedGrou
         Ok(Some(found)) => found,
         Ok(None) => return not_found(version, group_id),
         Err(error) => {
-            let error_code = error_map::not_served(error).code();
+            let error_code = error_map::unavailable(error).code();
             return DescribedGroup {
                 error_code,
                 group_id: group_id.clone(),

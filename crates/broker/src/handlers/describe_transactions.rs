@@ -49,7 +49,7 @@ fn see(broker: &Broker, access: Access<'_>, id: &str) -> Result<TransactionState
         let found = transactions.get(id);
         found.map(|transaction| describe(access, transaction))
     });
-    let found = seen.map_err(error_map::not_served)?;
+    let found = seen.map_err(error_map::unavailable)?;
     found.ok_or(ErrorCode::TransactionalIdNotFound)
 }
 

@@ -7,17 +7,17 @@ use codec::Text;
 use group_core::{Answer, GroupError, InstanceId};
 use protocol::ErrorCode;
 
-use crate::coordinators::NotServed;
+use crate::coordinators::Unavailable;
 use crate::error_map;
 use replicas::locked;
 use replicas::sync::Mutex;
 
 /// What came of a request to a coordinator, as a code where it failed.
 pub(super) fn outcome_of<T>(
-    answer: Result<Answer, NotServed>,
+    answer: Result<Answer, Unavailable>,
     pick: impl FnOnce(Answer) -> Option<Result<T, GroupError>>,
 ) -> Result<T, ErrorCode> {
-    let answer = answer.map_err(error_map::not_served)?;
+    let answer = answer.map_err(error_map::unavailable)?;
     // A coordinator answers a request with an answer to such a request.
     let outcome = pick(answer).unwrap_or(Err(GroupError::NotAppended));
     outcome.map_err(error_map::group_error)

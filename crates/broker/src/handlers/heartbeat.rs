@@ -8,7 +8,7 @@ use protocol::messages::heartbeat::{HeartbeatRequest, HeartbeatResponse};
 use super::groups::{instance, outcome_of};
 use crate::access::{Operation, Resource};
 use crate::broker::Broker;
-use crate::coordinators::NotServed;
+use crate::coordinators::Unavailable;
 use crate::request::Request;
 use replicas::context::Context;
 
@@ -39,10 +39,10 @@ pub(crate) fn heartbeat(
     )
 }
 
-fn response(answer: Result<Answer, NotServed>) -> HeartbeatResponse {
+fn response(answer: Result<Answer, Unavailable>) -> HeartbeatResponse {
     let error_code = match answer {
-        // The sessions start anew when the groups are loaded: until then every member lives.
-        Err(NotServed::Loading) => ErrorCode::None,
+        // The sessions start again when the groups are loaded: until then every member lives.
+        Err(Unavailable::Loading) => ErrorCode::None,
         answer => outcome_of(answer, |answer| match answer {
             Answer::Heartbeat(outcome) => Some(outcome),
             _ => None,

@@ -13,7 +13,7 @@ use protocol::messages::join_group::{
 use super::groups::{detached, instance, instance_text, shared};
 use crate::access::{Operation, Resource};
 use crate::broker::Broker;
-use crate::coordinators::NotServed;
+use crate::coordinators::Unavailable;
 use crate::error_map;
 use crate::request::Request;
 use replicas::context::Context;
@@ -74,7 +74,7 @@ pub(crate) fn join_group(
     )
 }
 
-fn response(version: i16, asked: Text, answer: Result<Answer, NotServed>) -> JoinGroupResponse {
+fn response(version: i16, asked: Text, answer: Result<Answer, Unavailable>) -> JoinGroupResponse {
     match answer {
         Ok(Answer::Join(Ok(joined))) => joined_response(version, joined),
         Ok(Answer::Join(Err(refused))) => {
@@ -82,7 +82,7 @@ fn response(version: i16, asked: Text, answer: Result<Answer, NotServed>) -> Joi
             failed(version, Text::from(refused.member.as_str()), code)
         }
         Ok(_) => failed(version, asked, ErrorCode::UnknownServerError),
-        Err(error) => failed(version, asked, error_map::not_served(error)),
+        Err(error) => failed(version, asked, error_map::unavailable(error)),
     }
 }
 

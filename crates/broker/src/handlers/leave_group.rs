@@ -9,7 +9,7 @@ use protocol::messages::leave_group::{LeaveGroupRequest, LeaveGroupResponse, Mem
 use super::groups::{instance, instance_text, outcome_of};
 use crate::access::{Operation, Resource};
 use crate::broker::Broker;
-use crate::coordinators::NotServed;
+use crate::coordinators::Unavailable;
 use crate::error_map;
 use crate::request::Request;
 use replicas::context::Context;
@@ -55,7 +55,7 @@ pub(crate) fn leave_group(
     )
 }
 
-fn response(version: i16, answer: Result<Answer, NotServed>) -> LeaveGroupResponse {
+fn response(version: i16, answer: Result<Answer, Unavailable>) -> LeaveGroupResponse {
     let outcome = outcome_of(answer, |answer| match answer {
         Answer::Leave(outcome) => Some(outcome),
         _ => None,

@@ -50,7 +50,7 @@ pub(crate) fn list_groups(
             ..ListGroupsResponse::default()
         },
         Err(error) => ListGroupsResponse {
-            error_code: error_map::not_served(error).code(),
+            error_code: error_map::unavailable(error).code(),
             ..ListGroupsResponse::default()
         },
     };

@@ -62,7 +62,7 @@ pub(crate) fn list_transactions(
             transaction_states,
             ..ListTransactionsResponse::default()
         },
-        Err(error) => failed(error_map::not_served(error)),
+        Err(error) => failed(error_map::unavailable(error)),
     })
 }
 

@@ -15,7 +15,7 @@ use types::{LeaderEpoch, Offset, PartitionIndex};
 use super::groups::{instance, outcome_of};
 use crate::access::{Operation, Resource, Topics};
 use crate::broker::Broker;
-use crate::coordinators::NotServed;
+use crate::coordinators::Unavailable;
 use crate::error_map;
 use crate::request::Request;
 use replicas::context::Context;
@@ -149,7 +149,7 @@ fn completed(
     version: i16,
     mut response: OffsetCommitResponse,
     asked: &[(usize, usize)],
-    answer: Result<Answer, NotServed>,
+    answer: Result<Answer, Unavailable>,
 ) -> OffsetCommitResponse {
     let outcome = outcome_of(answer, |answer| match answer {
         Answer::Commit(outcome) => Some(outcome),

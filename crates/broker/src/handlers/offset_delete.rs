@@ -15,7 +15,7 @@ use types::{PartitionIndex, TopicName};
 use super::groups::outcome_of;
 use crate::access::{Operation, Resource};
 use crate::broker::Broker;
-use crate::coordinators::NotServed;
+use crate::coordinators::Unavailable;
 use crate::error_map;
 use crate::request::Request;
 use replicas::context::Context;
@@ -80,7 +80,7 @@ fn result(partition: PartitionIndex, error: ErrorCode) -> OffsetDeleteResponsePa
 
 fn response(
     refused: Vec<OffsetDeleteResponseTopic>,
-    answer: Result<Answer, NotServed>,
+    answer: Result<Answer, Unavailable>,
 ) -> OffsetDeleteResponse {
     let outcome = outcome_of(answer, |answer| match answer {
         Answer::DeleteOffsets(outcome) => Some(outcome),

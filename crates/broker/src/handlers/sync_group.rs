@@ -9,7 +9,7 @@ use protocol::messages::sync_group::{SyncGroupRequest, SyncGroupResponse};
 use super::groups::{detached, instance, outcome_of, shared};
 use crate::access::{Operation, Resource};
 use crate::broker::Broker;
-use crate::coordinators::NotServed;
+use crate::coordinators::Unavailable;
 use crate::request::Request;
 use replicas::context::Context;
 
@@ -50,7 +50,7 @@ pub(crate) fn sync_group(
     )
 }
 
-fn response(answer: Result<Answer, NotServed>) -> SyncGroupResponse {
+fn response(answer: Result<Answer, Unavailable>) -> SyncGroupResponse {
     let outcome = outcome_of(answer, |answer| match answer {
         Answer::Sync(outcome) => Some(outcome),
         _ => None,

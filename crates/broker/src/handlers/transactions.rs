@@ -6,12 +6,12 @@ use types::{PartitionIndex, ProducerEpoch, ProducerId, TopicName, TopicPartition
 
 use crate::access::{Operation, Resource};
 use crate::broker::Broker;
-use crate::coordinators::NotServed;
+use crate::coordinators::Unavailable;
 use crate::error_map;
 use crate::request::Request;
 
 /// What a coordinator of transactions answers.
-pub(super) type Answer = Result<Result<Granted, TransactionError>, NotServed>;
+pub(super) type Answer = Result<Result<Granted, TransactionError>, Unavailable>;
 
 pub(super) fn producer(id: i64, epoch: i16) -> Producer {
     Producer {
@@ -40,7 +40,7 @@ pub(super) fn may_commit_offsets(
 
 /// What came of a request to a coordinator, as a code where it failed.
 pub(super) fn outcome_of(answer: Answer) -> Result<Granted, ErrorCode> {
-    let answer = answer.map_err(error_map::not_served)?;
+    let answer = answer.map_err(error_map::unavailable)?;
     answer.map_err(error_map::transaction_error)
 }
 

@@ -19,7 +19,7 @@ use super::offset_commit::offset_to_commit;
 use super::transactions::may_commit_offsets;
 use crate::access::{Operation, Topics};
 use crate::broker::Broker;
-use crate::coordinators::{NotServed, partition_of};
+use crate::coordinators::{Unavailable, partition_of};
 use crate::error_map;
 use crate::request::Request;
 use crate::verification::{self, ClientSupport, Question, Turn};
@@ -276,7 +276,7 @@ fn complete(
     version: i16,
     response: &mut TxnOffsetCommitResponse,
     asked: &[(usize, usize)],
-    answer: Result<Answer, NotServed>,
+    answer: Result<Answer, Unavailable>,
 ) {
     let outcome = outcome_of(answer, |answer| match answer {
         Answer::Commit(outcome) => Some(outcome),

@@ -148,7 +148,7 @@ fn on_registered(
                 state.heartbeat_at = cx.now.instant;
                 state.obstacles.end();
             }
-            broker.replicas.fetcher.begin_anew();
+            broker.replicas.fetcher.start_again();
             broker.replicas.write_broker_epoch(epoch);
             tracing::info!(
                 broker_epoch = epoch.0,

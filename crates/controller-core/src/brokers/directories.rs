@@ -88,7 +88,7 @@ pub fn decide_assign_replicas_to_directories(
         if !registration.has_online_directory(directory) {
             leave(&mut change, broker);
         } else if is_gone && before != Some(directory) {
-            // The log that it had is not there: this one was begun anew.
+            // The log that it had is not there: this one was begun again.
             lose(&mut change, broker);
         }
         records.extend(change.build().map(Record::from));

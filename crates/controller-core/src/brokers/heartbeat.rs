@@ -1,4 +1,4 @@
-//! What a heartbeat changes: a broker comes into service, leaves it, or hands over and stops.
+//! What a heartbeat changes: a broker comes into service, leaves it, or transfers leadership and stops.
 
 use std::sync::Arc;
 
@@ -13,7 +13,7 @@ use crate::decision::Decision;
 use crate::partitions::leadership::{Passage, change_all, leads_any};
 use crate::policy::Cluster;
 
-/// What `BrokerRegistrationChangeRecord` says for a broker that begins to hand over.
+/// What `BrokerRegistrationChangeRecord` says for a broker that begins to transfer leadership.
 const IN_CONTROLLED_SHUTDOWN: i8 = 1;
 
 /// What a broker reports.
@@ -41,7 +41,7 @@ pub struct Liveness {
     /// Whether nothing but the image speaks against unfencing the broker: it has a session with the
     /// store, and nothing proves that it is dead.
     pub may_unfence: bool,
-    /// Where the records end by which the broker's leaderships were handed over; `None` while that
+    /// Where the records end by which the broker's leaderships were transferred; `None` while that
     /// is not known to this controller.
     pub shutdown_offset: Option<Offset>,
     /// The lowest metadata offset that an active broker has reported: all have seen what is not
@@ -162,7 +162,7 @@ fn next_state(
 ) -> BrokerState {
     match state_of(broker) {
         BrokerState::Fenced if heartbeat.wants_shutdown => BrokerState::ShutdownNow,
-        // What began to stop does not come back into service: its next run registers anew.
+        // What began to stop does not come back into service: its next run registers again.
         BrokerState::Fenced if broker.in_controlled_shutdown => BrokerState::Fenced,
         BrokerState::Fenced if !heartbeat.wants_fence && is_caught_up && liveness.may_unfence => {
             BrokerState::Unfenced

@@ -1,4 +1,4 @@
-//! A broker joins, or says anew what it is.
+//! A broker joins, or says again what it is.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;

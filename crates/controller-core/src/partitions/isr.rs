@@ -63,7 +63,7 @@ pub enum AlterPartitionError {
     /// A leader that has recovered cannot become recovering.
     RecoveryTakenBack,
     /// A member is not registered, fenced, about to stop, or was seen in sync before it registered
-    /// anew. The proposal was not applied and never will be.
+    /// again. The proposal was not applied and never will be.
     IneligibleReplicas(Vec<(BrokerId, &'static str)>),
     /// The proposal completed a reassignment, which moved the leadership: it **is** recorded, and
     /// the leader must wait for it.

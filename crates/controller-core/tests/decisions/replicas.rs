@@ -181,7 +181,7 @@ fn a_proposal_with_a_fenced_or_stopping_member_is_refused_and_changes_nothing() 
 }
 
 #[test]
-fn a_member_that_registered_anew_is_refused_under_its_old_epoch() {
+fn a_member_that_registered_again_is_refused_under_its_old_epoch() {
     let mut simulation = Simulation::with_brokers(2);
     simulation.topic("t", &[1, 2], 1);
     let old = simulation.epoch(2);
@@ -444,7 +444,8 @@ fn an_eligible_replica_does_not_lead_while_anybody_is_in_sync() {
 }
 
 #[test]
-fn two_brokers_that_stop_at_once_hand_over_to_the_third_and_wait_until_it_has_seen_that() {
+fn two_brokers_that_stop_at_once_transfer_leadership_to_the_third_and_wait_until_it_has_seen_that()
+{
     let mut simulation = Simulation::with_brokers(3);
     let assignments: Vec<&[i32]> = vec![&[1, 2, 3], &[2, 1, 3]];
     simulation.topic_with("t", &assignments, &[("min.insync.replicas", "1")]);
@@ -489,7 +490,7 @@ fn two_brokers_that_stop_at_once_hand_over_to_the_third_and_wait_until_it_has_se
             .broker(id(1))
             .is_some_and(|broker| broker.fenced)
     );
-    // It does not come back into service before it registers anew.
+    // It does not come back into service before it registers again.
     let beat = simulation.beat(1);
     assert_eq!(
         simulation.heartbeat(&beat, alive()).state,
@@ -661,7 +662,7 @@ fn an_eligible_replica_whose_directory_failed_is_eligible_no_more() {
 }
 
 #[test]
-fn a_replica_that_was_begun_anew_elsewhere_is_not_eligible() {
+fn a_replica_that_was_begun_again_elsewhere_is_not_eligible() {
     let mut simulation = Simulation::with_brokers(1);
     let (good, _) = with_two_directories(&mut simulation, 2, &[1, 2], 2);
     simulation.fence(&[2]);
@@ -677,7 +678,7 @@ fn a_replica_that_was_begun_anew_elsewhere_is_not_eligible() {
 }
 
 #[test]
-fn a_forgotten_broker_stays_eligible_until_it_registers_anew() {
+fn a_forgotten_broker_stays_eligible_until_it_registers_again() {
     let mut simulation = Simulation::with_brokers(2);
     simulation.topic("t", &[1, 2], 2);
     let decision = decide_unregister_broker(simulation.cluster(), id(1)).expect("it is registered");

@@ -10,12 +10,12 @@ use super::State;
 use crate::settings::ControllerStore;
 
 /// How long a controller that stops waits until the others know that it leads no longer.
-const HAND_OVER_MAX: Duration = Duration::from_millis(500);
+const TRANSFER_MAX: Duration = Duration::from_millis(500);
 
 impl State {
     /// Resigns as active controller; the rest follows when the others know.
     pub(super) fn begin_stop(&mut self, now: Now, effects: &mut Effects) {
-        self.stopping = Some(now.instant + HAND_OVER_MAX);
+        self.stopping = Some(now.instant + TRANSFER_MAX);
         if let Some(epoch) = self.active {
             self.store.port().resign(now, epoch, effects);
         }
@@ -23,17 +23,17 @@ impl State {
 
     pub(super) fn finish_stop(&mut self, now: Now, out: &mut Vec<Output>) {
         let Some(until) = self.stopping else { return };
-        let hands_over = match &self.store {
+        let is_transferring = match &self.store {
             ControllerStore::Embedded(store) => store.is_handing_over(),
             ControllerStore::Zookeeper(store) => store.is_handing_over(),
             ControllerStore::Memory(_) => false,
         };
-        if hands_over && until > now.instant {
+        if is_transferring && until > now.instant {
             return out.push(Output::WakeAt(until));
         }
         self.stopping = None;
         if self.active.is_some() {
-            // A store that is closed would cut whatever is decided, for ever anew.
+            // A store that is closed would cut whatever is decided, again and again.
             let mut effects = Effects::default();
             self.become_standby(&mut effects);
             out.append(&mut effects.outputs);

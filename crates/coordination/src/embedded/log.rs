@@ -101,7 +101,7 @@ impl MetadataLog {
         };
         let covered = snapshot.as_ref().map_or(Offset::ZERO, |(at, _)| at.offset);
         if log.log_end_offset() < covered {
-            // The snapshot came from the leader, and the process ended before the log began anew behind it.
+            // The snapshot came from the leader, and the process ended before the log began again behind it.
             log.truncate_fully_and_start_at(covered, now)?;
         }
         if log.log_start_offset() > covered {
@@ -321,7 +321,7 @@ impl MetadataLog {
         Ok(())
     }
 
-    /// Begins anew behind a snapshot that is complete on the disk; its records.
+    /// Begins again behind a snapshot that is complete on the disk; its records.
     pub(crate) fn begin_behind(
         &mut self,
         snapshot: LogPosition,

@@ -351,7 +351,7 @@ impl Embedded {
 }
 
 /// The metadata log is empty, and partitions tell that it was not always. The other voters may have it; where there are none,
-/// this node must not begin anew.
+/// this node must not begin again.
 fn reported_of_loss(settings: &EmbeddedSettings) -> Result<(), EmbeddedError> {
     let directory = settings.directory.clone();
     let partition = settings.partition.clone().unwrap_or_default();

@@ -162,7 +162,7 @@ fn a_write_that_fails_leaves_a_part() {
 }
 
 #[test]
-fn a_copy_that_is_put_back_is_as_it_was_and_a_new_disk_is_empty() {
+fn a_copy_that_is_restored_is_as_it_was_and_a_new_disk_is_empty() {
     let disk = SimDisk::new();
     disk.write_atomically(path("/f"), b"old").expect("written");
     let (copy, boot) = (

@@ -163,7 +163,7 @@ impl Simulation {
         assert!(!self.is_running(id), "{id} runs");
         self.trace.line(
             self.now,
-            &format_args!("disk of {id}: an old copy is put back"),
+            &format_args!("disk of {id}: an old copy is restored"),
         );
         self.process(id).disk.restore(copy);
     }

@@ -130,7 +130,7 @@ impl GroupStep<'_, '_> {
             GroupState::CompletingRebalance if unchanged => {
                 self.answer_joined(ticket, &request.member, is_leader)
             }
-            // A leader may join to have topics that have changed assigned anew.
+            // A leader may join to have topics that have changed assigned again.
             GroupState::Stable if unchanged && !is_leader => {
                 self.answer_joined(ticket, &request.member, false)
             }

@@ -246,7 +246,7 @@ impl GroupStep<'_, '_> {
         }
     }
 
-    /// Takes a member out; what it waits for is answered, so that a client that lives joins anew.
+    /// Takes a member out; what it waits for is answered, so that a client that lives joins again.
     pub(crate) fn remove_member(&mut self, id: &MemberId, error: GroupError) {
         self.fail_member(id, error);
         self.group.remove(id);

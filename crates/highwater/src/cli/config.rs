@@ -120,7 +120,7 @@ pub(crate) fn describe(
     output::text(&text)
 }
 
-/// What must be said of a value, when the broker is one of ours: it documents the setting in our words.
+/// What must be said of a value, when the broker is Highwater's: it documents the setting in our words.
 fn note(entry: &ConfigEntry) -> Option<&'static str> {
     let ours = settings::topic_setting(&entry.name)
         .is_some_and(|setting| entry.documentation.as_deref() == Some(setting.doc));

@@ -111,7 +111,7 @@ impl Reading<'_> {
                 is_member = membership.commit(cluster, &printed)?;
             }
             if !is_member {
-                // While the group is being dealt out anew this generation may still commit.
+                // While the group is being rebalanced this generation may still commit.
                 let _ = membership.commit(cluster, &printed);
                 self.printer.give_up();
                 membership.rejoin(cluster)?;

@@ -18,7 +18,7 @@ use crate::client::{Cluster, Delivered, Producer, ProducerOptions};
 
 /// How long records are gathered while no more come.
 const LINGER: Duration = Duration::from_millis(5);
-/// Lines handed over at once at most.
+/// Lines passed on at once at most.
 const LINES_MAX: usize = 4096;
 
 pub(crate) fn run(
@@ -121,8 +121,8 @@ fn read_lines() -> Receiver<io::Result<Vec<Vec<u8>>>> {
                     return;
                 }
             };
-            let hand_over = !more || input.buffer().is_empty() || chunk.len() >= LINES_MAX;
-            if hand_over && sender.send(Ok(std::mem::take(&mut chunk))).is_err() {
+            let is_complete = !more || input.buffer().is_empty() || chunk.len() >= LINES_MAX;
+            if is_complete && sender.send(Ok(std::mem::take(&mut chunk))).is_err() {
                 return;
             }
             if !more {

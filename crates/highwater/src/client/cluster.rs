@@ -281,7 +281,7 @@ impl Cluster {
         Ok(answer)
     }
 
-    /// How many partitions a topic has, asked anew; waits while the topic is being made or has no leaders.
+    /// How many partitions a topic has, asked again; waits while the topic is being made or has no leaders.
     pub(crate) fn find_topic(&mut self, topic: &str, create: bool) -> Result<usize, ClientError> {
         let names = [topic.to_owned()];
         let what = || format!("topic {topic}");
@@ -301,7 +301,7 @@ impl Cluster {
         found.ok_or_else(|| ClientError::refused(what(), unknown, None))
     }
 
-    /// Asks anew who leads a topic's partitions. When no known broker answers, the bootstrap addresses are asked.
+    /// Asks again who leads a topic's partitions. When no known broker answers, the bootstrap addresses are asked.
     pub(crate) fn refresh(&mut self, topic: &str) -> Result<(), ClientError> {
         let names = [topic.to_owned()];
         if self.metadata(Some(&names), false).is_err() {

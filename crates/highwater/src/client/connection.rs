@@ -183,11 +183,11 @@ impl Connection {
     ) -> Result<(), ClientError> {
         let ours = R::KEY.versions();
         let Some(&(lowest, theirs)) = self.versions.get(&R::KEY.code()) else {
-            return Err(self.unserved(R::KEY));
+            return Err(self.unsupported(R::KEY));
         };
         let version = ours.highest.min(theirs).min(highest);
         if version < lowest || version < ours.lowest {
-            return Err(self.unserved(R::KEY));
+            return Err(self.unsupported(R::KEY));
         }
         self.post_as(request, version)
     }
@@ -203,8 +203,8 @@ impl Connection {
         Ok(())
     }
 
-    fn unserved(&self, api: ApiKey) -> ClientError {
-        ClientError::Unserved {
+    fn unsupported(&self, api: ApiKey) -> ClientError {
+        ClientError::Unsupported {
             what: api.name().to_owned(),
             address: self.address.clone(),
         }

@@ -21,7 +21,7 @@ pub(crate) enum ClientError {
         message: Option<String>,
     },
     /// The broker does not offer what is asked for.
-    Unserved { what: String, address: String },
+    Unsupported { what: String, address: String },
     /// The other side does not speak as expected.
     Protocol { what: String, reason: String },
     /// The broker does not let this client in.
@@ -56,8 +56,8 @@ impl ClientError {
     }
 
     /// Whether the broker does not offer what is asked for.
-    pub(crate) fn is_unserved(&self) -> bool {
-        matches!(self, Self::Unserved { .. })
+    pub(crate) fn is_unsupported(&self) -> bool {
+        matches!(self, Self::Unsupported { .. })
     }
 
     /// Whether the same request may succeed a moment later.
@@ -67,7 +67,7 @@ impl ClientError {
             Self::Disconnected { .. } => true,
             Self::Unreachable { .. }
             | Self::TimedOut { .. }
-            | Self::Unserved { .. }
+            | Self::Unsupported { .. }
             | Self::Protocol { .. }
             | Self::LoginRefused { .. } => false,
         }
@@ -93,7 +93,7 @@ impl ClientError {
                 return Some("See the broker's log for why it closed the connection.");
             }
             Self::TimedOut { .. } => return Some("Allow more with --request-timeout SECONDS."),
-            Self::Unserved { .. } => {
+            Self::Unsupported { .. } => {
                 return Some("It needs a newer broker; see ApiVersions for what this one offers.");
             }
             Self::Protocol { .. } => {
@@ -174,7 +174,7 @@ impl fmt::Display for ClientError {
                 code,
                 message: None,
             } => write!(out, "{what}: {}", code.name()),
-            Self::Unserved { what, address } => {
+            Self::Unsupported { what, address } => {
                 write!(
                     out,
                     "{what}: {address} supports no version that this client supports"

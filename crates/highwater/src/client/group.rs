@@ -222,7 +222,7 @@ impl Membership {
             .collect())
     }
 
-    /// Sends a heartbeat when one is due. False when the group is being dealt out anew and this member must join again.
+    /// Sends a heartbeat when one is due. False when the group is being rebalanced and this member must join again.
     pub(crate) fn heartbeat(&mut self, cluster: &mut Cluster) -> Result<bool, ClientError> {
         if Instant::now() < self.next_heartbeat {
             return Ok(true);

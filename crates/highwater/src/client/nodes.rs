@@ -124,7 +124,7 @@ impl Cluster {
             Ok(answer)
         });
         let answer = match answer {
-            Err(error) if error.is_unserved() => return Ok(None),
+            Err(error) if error.is_unsupported() => return Ok(None),
             answer => answer?,
         };
         let partitions = answer.topics.first().map(|topic| &topic.partitions);

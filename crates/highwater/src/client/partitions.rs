@@ -71,7 +71,7 @@ impl Cluster {
             described => described.map(Ok),
         });
         match described.flatten() {
-            Err(error) if error.is_unserved() => self.topics(names),
+            Err(error) if error.is_unsupported() => self.topics(names),
             Err(error) => Err(error),
             Ok(topics) => Ok(topics.into_values().collect()),
         }

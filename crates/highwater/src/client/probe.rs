@@ -81,7 +81,7 @@ impl Cluster {
         let newest = probe.offset(MAX_TIMESTAMP)?;
         // A broker that does not tell of its epochs can still be compared by its ends.
         let (high_watermark, epochs) = probe.epochs(epoch_max).unwrap_or_default();
-        // Only a broker of ours keeps account of this.
+        // Only a Highwater broker keeps account of this.
         let losses = probe.losses().unwrap_or_default();
         Ok(Some(ReplicaLog {
             start,

@@ -21,7 +21,7 @@ pub enum Restart {
     /// Everything was flushed and closed.
     Clean {
         /// The broker's last registration: [`BrokerEpoch::NOT_NUMBERED`] where Kafka's marker has none,
-        /// [`BrokerEpoch::NONE`] where a broker of ours never was, or where something may be lost that no registration reported since.
+        /// [`BrokerEpoch::NONE`] where a Highwater broker never was, or where something may be lost that no registration reported since.
         broker_epoch: BrokerEpoch,
     },
     /// Only the process died: what it wrote is there, flushed or not.

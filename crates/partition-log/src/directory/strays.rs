@@ -1,4 +1,4 @@
-//! What is set aside: directories of partitions that the metadata does not know, or that it has elsewhere.
+//! Stray directories: those of partitions that the metadata does not know, or that it has elsewhere.
 //!
 //! That something is absent never deletes it: a snapshot may be too old, or of the wrong cluster. A stray is deleted when a
 //! record has removed its topic, or taken this replica from it, and not before it was kept for a while.
@@ -48,7 +48,7 @@ impl Strays {
         Ok(Self(Mutex::new(strays.collect::<Result<_, _>>()?)))
     }
 
-    /// One more, set aside now.
+    /// One more, marked as stray now.
     pub(super) fn add(
         &self,
         disk: &dyn Disk,

@@ -1,4 +1,4 @@
-//! Logs that were cut, or began anew, and what a crash may bring back of what they had.
+//! Logs that were cut, or began again, and what a crash may bring back of what they had.
 
 use crate::support::scrubbing::*;
 use crate::support::*;
@@ -14,7 +14,7 @@ fn extent(stage: &mut Stage) -> (Offset, Offset) {
 /// Whatever of the old files a crash brings back: also the epochs, which would say that the log agrees with a leader's, or does
 /// not, where it has nothing.
 #[test]
-fn a_log_that_began_anew_has_nothing_from_before_after_a_crash() {
+fn a_log_that_began_again_has_nothing_from_before_after_a_crash() {
     for seed in 0..40 {
         let mut stage = Stage::new(small_config());
         fill_with_pairs(&mut stage, 30);
@@ -56,7 +56,7 @@ fn a_log_that_was_not_on_the_disk_and_began_above_zero_is_there_after_a_restart(
     assert_eq!(extent(&mut stage), (Offset(50), Offset(50)));
 }
 
-/// A follower that began anew, and whose next leader has less, is cut below its start.
+/// A follower that began again, and whose next leader has less, is cut below its start.
 #[test]
 fn a_log_that_is_cut_below_its_start_starts_there_after_every_crash() {
     for is_checkpointed in [false, true] {

@@ -1,4 +1,4 @@
-//! Beside a real Kafka: its tools read what is written here, it goes on with a directory of ours, and ours with one of its.
+//! Beside a real Kafka: its tools read what is written here, it goes on with a Highwater directory, and ours with one of its.
 //!
 //! Runs where `HIGHWATER_KAFKA_JARS` names the directory of Kafka's jars and `java` is on the path; else it does nothing.
 

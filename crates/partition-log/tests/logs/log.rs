@@ -759,7 +759,7 @@ fn another_topic_of_the_same_name_does_not_inherit_records() {
 }
 
 #[test]
-fn what_is_set_aside_goes_when_a_record_removed_it_and_it_was_kept() {
+fn a_stray_log_goes_when_a_record_removed_it_and_it_was_kept() {
     const KEPT_MS: i64 = 7 * 86_400_000;
     let strays = |stage: &Stage| {
         let names = stage.disk.names(Path::new(ROOT));
@@ -767,10 +767,10 @@ fn what_is_set_aside_goes_when_a_record_removed_it_and_it_was_kept() {
     };
     let mut stage = Stage::new(small_config());
     fill(&mut stage, 3);
-    let set_aside = stage.now.wall;
-    stage.log().set_aside(set_aside).unwrap();
+    let marked = stage.now.wall;
+    stage.log().mark_stray(marked).unwrap();
     stage.close_clean();
-    let later = |ms: i64| Timestamp(set_aside.0 + ms);
+    let later = |ms: i64| Timestamp(marked.0 + ms);
     let delete = |directory: &partition_log::LogDirectory, wall: Timestamp| {
         let deleted = directory.delete_strays(wall, KEPT_MS).unwrap();
         directory.delete_due(Instant(u64::MAX - 1)).unwrap();

@@ -143,7 +143,7 @@ fn a_file_of_epochs_that_is_cut_is_made_again_of_the_batches() {
 }
 
 /// Damages one file at random: a bit, the end, or everything from some point on.
-fn spoil(stage: &Stage, dice: &mut Dice) {
+fn corrupt(stage: &Stage, dice: &mut Dice) {
     let names = stage.disk.names(&log_path());
     let name = &names[dice.roll(names.len() as u64) as usize];
     let path = log_path().join(name);
@@ -182,7 +182,7 @@ fn no_damage_to_any_file_makes_a_log_panic_or_lose_what_is_intact() {
             }
             _ => stage.die(),
         }
-        spoil(&stage, &mut dice);
+        corrupt(&stage, &mut dice);
         let directory = stage.open_directory();
         let id = Some(types::TopicId::from_u128(4711));
         let config = std::sync::Arc::clone(&stage.config);

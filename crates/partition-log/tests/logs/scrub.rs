@@ -1,4 +1,4 @@
-//! Damage that no start has met: found by scrubbing, kept apart, and put back from another replica.
+//! Damage that no start has met: found by scrubbing, kept apart, and repaired from another replica.
 
 use crate::support::scrubbing::*;
 use crate::support::*;
@@ -20,7 +20,7 @@ fn a_whole_log_is_read_once_and_nothing_is_found() {
 }
 
 #[test]
-fn any_damaged_byte_is_found_kept_apart_and_put_back() {
+fn any_damaged_byte_is_found_kept_apart_and_repaired() {
     let mut whole = filled(40);
     let values = whole.values();
     let bases = logs(&whole);
@@ -63,9 +63,9 @@ fn any_damaged_byte_is_found_kept_apart_and_put_back() {
     }
 }
 
-/// Where there is no space to write down what is damaged, it is put back all the same.
+/// Where there is no space to write down what is damaged, it is repaired all the same.
 #[test]
-fn damage_that_is_found_on_a_full_disk_is_put_back() {
+fn damage_that_is_found_on_a_full_disk_is_repaired() {
     let (mut stage, mut whole) = (filled(12), filled(12));
     let path = segment_path(logs(&stage)[0], "log");
     let mut content = stage.disk.content(&path);
@@ -101,7 +101,7 @@ fn a_file_that_lost_its_end_gets_it_back() {
 }
 
 #[test]
-fn nothing_but_what_was_there_is_put_back() {
+fn nothing_but_what_was_there_is_repaired() {
     let mut whole = filled(40);
     let mut stage = filled(40);
     let path = segment_path(0, "log");
@@ -171,7 +171,7 @@ fn a_log_that_was_cut_meanwhile_is_not_called_damaged_or_whole() {
         assert_eq!(scrubbed.found, None);
         place = scrubbed.next;
     }
-    // And what was being put back is gone with the rest.
+    // And what was being repaired is gone with the rest.
     let mut whole = filled(40);
     let mut stage = filled(40);
     stage.disk.set_content(&path, content);
@@ -186,7 +186,7 @@ fn a_log_that_was_cut_meanwhile_is_not_called_damaged_or_whole() {
 
 /// The leader cuts what is not committed, and the damage begins in what is.
 #[test]
-fn what_stays_of_damage_that_is_cut_is_put_back() {
+fn what_stays_of_damage_that_is_cut_is_repaired() {
     let mut whole = filled(38);
     let base = logs(&whole).last().copied().unwrap();
     let path = segment_path(base, "log");

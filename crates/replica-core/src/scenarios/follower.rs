@@ -46,7 +46,7 @@ fn decide_from(
 }
 
 #[test]
-fn a_log_that_only_has_what_its_leader_has_deleted_begins_anew() {
+fn a_log_that_only_has_what_its_leader_has_deleted_begins_again() {
     let story = following(20);
     let own = [(3, 0), (5, 12)];
     let restart = |at| NextStep::Restart(Offset(at));

@@ -105,10 +105,10 @@ impl ReplicaFetcher {
         }
     }
 
-    /// This broker has registered anew: every leader has to learn it with every partition.
-    pub fn begin_anew(&self) {
+    /// This broker has registered again: every leader has to learn it with every partition.
+    pub fn start_again(&self) {
         let mut state = locked(&self.state);
-        state.sessions.values_mut().for_each(Session::begin_anew);
+        state.sessions.values_mut().for_each(Session::start_again);
     }
 
     /// Follows nothing any more.
@@ -155,7 +155,7 @@ impl Replicas {
         self.send_fetch(cx, SessionId { leader, flushed });
     }
 
-    /// Asks the leaders whose sessions have something to ask; those that registered anew at once.
+    /// Asks the leaders whose sessions have something to ask; those that registered again at once.
     pub(crate) fn send_fetches(&self, cx: &mut Context<'_>, delta: &Delta) {
         for id in self.fetcher.ids() {
             if delta.brokers.contains_key(&id.leader) {

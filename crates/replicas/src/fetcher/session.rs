@@ -27,7 +27,7 @@ pub(crate) struct Ask {
     pub(crate) serial: u64,
     pub(crate) session_id: i32,
     pub(crate) session_epoch: i32,
-    /// The session is made anew, and the leader is not to wait.
+    /// The session is created again, and the leader is not to wait.
     pub(crate) opens: bool,
     pub(crate) partitions: Vec<(Key, FetchPosition)>,
     pub(crate) forgotten: Vec<Key>,
@@ -241,9 +241,9 @@ impl Session {
         true
     }
 
-    /// This broker has registered anew. A leader takes in a registration with the partitions that a fetch names, and it counts
+    /// This broker has registered again. A leader takes in a registration with the partitions that a fetch names, and it counts
     /// for each of them: the next fetch names all.
-    pub(crate) fn begin_anew(&mut self) {
+    pub(crate) fn start_again(&mut self) {
         self.restart(self.last_serial);
     }
 
@@ -365,7 +365,7 @@ mod tests {
         session.ask(now(0), 3).expect("overtakes");
         session.put(key(0), 2, position(15));
         assert_eq!(session.ask(now(0), 4), None, "two are under way");
-        assert_eq!(session.asked(2, key(1)), None, "asked anew since");
+        assert_eq!(session.asked(2, key(1)), None, "asked again since");
         let asked = session.asked(3, key(1)).expect("the answer to the last");
         assert_eq!(asked.offset, Offset(15));
         assert!(session.asked(2, key(2)).is_some(), "it was not touched");
@@ -420,7 +420,7 @@ mod tests {
     }
 
     #[test]
-    fn a_session_that_the_leader_lost_is_opened_anew_once() {
+    fn a_session_that_the_leader_lost_is_opened_again_once() {
         let mut session = open();
         session.ask(now(0), 2).expect("waits");
         session.put(key(1), 2, position(15));
@@ -437,13 +437,13 @@ mod tests {
     fn every_partition_is_named_after_a_new_registration() {
         let mut session = open();
         session.ask(now(0), 2).expect("waits");
-        session.begin_anew();
+        session.start_again();
         assert_eq!(session.asked(2, key(1)), None, "of the registration before");
         assert!(session.end(2));
         session.answered(2, 9);
         let ask = session.ask(now(0), 3).expect("opens");
         assert!(ask.opens && named(&ask) == [0, 1, 2]);
-        session.begin_anew();
+        session.start_again();
         assert!(session.end(3));
         session.answered(3, 11);
         let ask = session.ask(now(0), 4).expect("opens once more");

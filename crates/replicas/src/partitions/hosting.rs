@@ -51,7 +51,7 @@ impl Replicas {
             .open_log(&name, Some(topic_id), settings.log.clone(), now)
             .map_err(failed)?;
         report_recovery(&name, &recovery);
-        // What is beyond may be what the leader had this replica cut, and must not be shown as committed. The leader says anew
+        // What is beyond may be what the leader had this replica cut, and must not be shown as committed. The leader says again
         // how far it is.
         let believed = recovery.flushed_end.unwrap_or(Offset(i64::MAX));
         let high_watermark = directory.checkpointed_high_watermark(&name);

@@ -319,7 +319,7 @@ pub(super) const PROOFS: &[Proof] = &[
     ),
     in_file(
         &[
-            "crates/simulator/tests/clusters/forming.rs::a_broker_that_need_not_hand_over_stops_at_once",
+            "crates/simulator/tests/clusters/forming.rs::a_broker_that_need_not_transfer_leadership_stops_at_once",
         ],
         &["controlled.shutdown.enable"],
     ),

@@ -48,7 +48,7 @@ impl CommittedLog {
     }
 
     /// What an uncleanly elected leader has is all that is committed now. Says how many committed records it lacks.
-    fn begin_anew(&mut self, epoch: LeaderEpoch, batches: &[BatchMark], end: i64) -> u64 {
+    fn start_again(&mut self, epoch: LeaderEpoch, batches: &[BatchMark], end: i64) -> u64 {
         self.unclean_since = Some(epoch);
         let before = self.end;
         let mut place = 0;
@@ -188,7 +188,7 @@ impl CommittedNeverChanges {
                 };
                 let batches = leader.batches(&name);
                 let end = leader.end(&name, &batches);
-                self.lost += log.begin_anew(epoch, &batches, end);
+                self.lost += log.start_again(epoch, &batches, end);
                 self.unclean_elections += 1;
             }
         }

@@ -40,7 +40,7 @@ impl LastStableMovesOn {
                 };
                 let place = (node.id, replica.topic_id, partition);
                 let before = self.replicas.get(&place).filter(|it| it.run == now.run);
-                // A replica that begins anew starts from nothing, with its high watermark. What a log has of producers when it was
+                // A replica that begins again starts from nothing, with its high watermark. What a log has of producers when it was
                 // closed in order does not say which ends of transactions are committed: one that is cut opens its transaction again.
                 let goes_back = before.filter(|before| {
                     now.last_stable < before.last_stable

@@ -222,7 +222,7 @@ impl Task for Reader {
                 if self.follower.take().is_none()
                     && failure == Failure::Code(ErrorCode::OffsetOutOfRange)
                 {
-                    // Begins anew, as another client: what it has seen says nothing of what it sees next.
+                    // Begins again, as another client: what it has seen says nothing of what it sees next.
                     self.lives += 1;
                     self.name = format!("{}#{}", self.base, self.lives).into();
                     if self.position == 0 {

@@ -65,7 +65,7 @@ impl Recorder {
         self.history().entries.clone()
     }
 
-    /// Takes what is written down, and begins anew.
+    /// Takes what is written down, and begins again.
     #[must_use]
     pub fn take(&self) -> Vec<Entry> {
         std::mem::take(&mut self.history().entries)

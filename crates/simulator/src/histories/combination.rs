@@ -290,7 +290,7 @@ fn deleted_while_one_is_away(random: &mut Random, durability: Durability) -> Tog
     ]
 }
 
-/// As before, to a follower that goes on running, and perhaps loses what it has not flushed after it has begun anew.
+/// As before, to a follower that goes on running, and perhaps loses what it has not flushed after it has begun again.
 fn deleted_while_one_is_cut_off(random: &mut Random) -> Together {
     let cut = millis(random, 9_000, 16_000);
     let deleted = cut - millis(random, 20, 1_500);
@@ -315,7 +315,7 @@ fn leader_dies_after_deleting(random: &mut Random) -> Together {
 }
 
 /// KIP-903: a follower has been away, and is proposed when its leader knows that it is in service and has caught up, batch by
-/// batch. Only then does the controller not hear of it for a while, in which the follower loses everything and registers anew.
+/// batch. Only then does the controller not hear of it for a while, in which the follower loses everything and registers again.
 pub(super) fn lost_while_proposed(random: &mut Random) -> Together {
     let away = millis(random, 3_000, 6_000);
     let slow = millis(random, 5, 20);

@@ -61,7 +61,7 @@ pub struct TopicAgain {
     /// How long somebody writes to it.
     pub written_for: Duration,
     /// When it is deleted and made again; nobody writes to it after.
-    pub made_anew_after: Duration,
+    pub recreated_after: Duration,
 }
 
 /// The newest edition of plans. A seed stands for its plan in this one where no other is given.
@@ -146,7 +146,7 @@ impl Plan {
         if edition >= 4 && random.below(3) == 0 {
             plan.again = Some(TopicAgain {
                 written_for: millis(random, 4_000, 12_000),
-                made_anew_after: millis(random, 36_000, 55_000),
+                recreated_after: millis(random, 36_000, 55_000),
             });
         }
         if edition >= 5 {

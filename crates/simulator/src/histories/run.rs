@@ -62,7 +62,7 @@ enum Action {
     DeleteTopic(Arc<str>),
     RollOn(usize),
     CopyDisks,
-    MakeAnew,
+    Recreate,
 }
 
 /// A node that stops in order.

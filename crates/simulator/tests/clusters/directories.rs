@@ -283,7 +283,7 @@ fn a_directory_that_fails_takes_down_its_replicas_only() {
             errors,
             [(FIRST, 0), (SECOND, ErrorCode::KafkaStorageError.code())]
         );
-        // With the disk whole again and the process started anew, everything is there.
+        // With the disk whole again and the process started again, everything is there.
         assert!(cluster.stop(0, LIMIT));
         cluster.start(0).expect("both disks are whole");
         let served = |cluster: &mut Cluster| {

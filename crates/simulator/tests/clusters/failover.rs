@@ -160,7 +160,7 @@ fn a_paused_node_that_was_the_active_controller_is_replaced_and_nobody_else_is_f
 }
 
 #[test]
-fn a_node_that_is_informed_to_stop_hands_over_without_waiting_for_heartbeats() {
+fn a_node_that_is_informed_to_stop_transfers_leadership_without_waiting_for_heartbeats() {
     for seed in 0..10 {
         let mut story = Story::begin(seed);
         let victim = (story.active() + 1) % NODES;

@@ -127,7 +127,7 @@ fn nodes_that_stop_one_after_the_other_all_stop() {
         start_all(&mut cluster);
         run_until_whole(&mut cluster, seed);
         for member in 0..NODES {
-            // The last two have no majority of controllers to hand over to.
+            // The last two have no majority of controllers to transfer leadership to.
             let stopped = cluster.stop(member, Duration::from_secs(10));
             assert!(stopped, "seed {seed}: node {member} does not stop");
         }
@@ -186,7 +186,7 @@ fn stops_within(properties: &str, limit: Duration) -> bool {
 }
 
 #[test]
-fn a_broker_that_need_not_hand_over_stops_at_once() {
+fn a_broker_that_need_not_transfer_leadership_stops_at_once() {
     let limit = Duration::from_secs(1);
     assert!(!stops_within("", limit), "it waits for a controller");
     assert!(stops_within("controlled.shutdown.enable=false\n", limit));

@@ -56,7 +56,7 @@ fn a_topic_that_is_made_again_while_a_broker_is_away() {
 
 /// Damage where a leader epoch began; a write that went to another place, and one that was lost.
 #[test]
-fn damage_is_put_back_wherever_it_is() {
+fn damage_is_repaired_wherever_it_is() {
     for seed in [147, 164, 178] {
         holds(3, seed);
     }
@@ -143,13 +143,13 @@ fn a_misdirected_end_costs_nothing_after_a_crash() {
     holds(6, 91_790);
 }
 
-/// A follower that had begun anew remembered leader epochs of before after a crash, and was cut below its start.
+/// A follower that had begun again remembered leader epochs of before after a crash, and was cut below its start.
 #[test]
-fn who_began_anew_has_no_epochs_from_before() {
+fn who_began_again_has_no_epochs_from_before() {
     holds(6, 91_026);
 }
 
-/// A crash took the name of the only segment of a log that had begun anew.
+/// A crash took the name of the only segment of a log that had begun again.
 #[test]
 fn an_empty_log_has_its_place_after_a_crash() {
     holds(6, 310_102);
@@ -193,7 +193,7 @@ fn an_unclean_leader_with_another_batch_around_the_place_has_other_records() {
     holds(7, 400_430);
 }
 
-/// A follower that had begun anew was cut below its start, and nothing on the disk said where that is.
+/// A follower that had begun again was cut below its start, and nothing on the disk said where that is.
 #[test]
 fn who_is_cut_below_its_start_knows_the_place_after_a_crash() {
     holds(7, 401_276);
@@ -213,7 +213,7 @@ fn an_unclean_leader_may_lose_what_it_had_not_flushed() {
 
 /// A replica went to another broker while its own was away, and its log stayed, damaged, where it was.
 #[test]
-fn what_went_elsewhere_while_a_broker_was_away_is_set_aside() {
+fn a_log_that_was_reassigned_while_its_broker_was_away_is_marked_as_stray() {
     holds(7, 401_608);
 }
 
@@ -223,13 +223,13 @@ fn who_has_nothing_left_begins_where_its_leader_does() {
     holds(7, 412_181);
 }
 
-/// A crash brought back the segments that a follower had dropped when it began anew, and took the name of the new one.
+/// A crash brought back the segments that a follower had dropped when it began again, and took the name of the new one.
 #[test]
-fn who_began_anew_is_where_it_wrote_down_that_it_starts() {
+fn who_began_again_is_where_it_wrote_down_that_it_starts() {
     holds(7, 415_707);
 }
 
-/// Damage was found while the disk was full, could not be written down, and was never put back.
+/// Damage was found while the disk was full, could not be written down, and was never repaired.
 #[test]
 fn damage_that_is_found_on_a_full_disk_heals() {
     holds(7, 434_090);
@@ -267,7 +267,7 @@ fn batches_that_come_again_under_another_epoch_have_that_after_a_crash() {
 
 /// Something was written over the first of three places, when what was in the last was known to be damaged already.
 #[test]
-fn damage_whose_place_is_not_where_its_offsets_are_is_put_back() {
+fn damage_whose_place_is_not_where_its_offsets_are_is_repaired() {
     holds(7, 1_795_847_828_001_953);
 }
 
@@ -297,7 +297,7 @@ fn batches_that_have_taken_the_place_of_earlier_ones_are_reported_from_them() {
 
 /// The first bytes of a batch, which no checksum covers, were its own, and the rest those of another, which was shorter.
 #[test]
-fn a_batch_of_another_place_behind_a_base_offset_of_this_one_is_put_back() {
+fn a_batch_of_another_place_behind_a_base_offset_of_this_one_is_repaired() {
     holds(7, 456);
 }
 

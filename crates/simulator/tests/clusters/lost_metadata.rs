@@ -1,4 +1,4 @@
-//! Metadata that is gone or damaged while the partitions are whole: nothing of them is deleted, and no cluster begins anew.
+//! Metadata that is gone or damaged while the partitions are whole: nothing of them is deleted, and no cluster begins again.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -65,7 +65,7 @@ impl Story {
         assert!(went_on, "stuck: {:?}", self.workload.observed().errors);
     }
 
-    /// What a node has of the topic, wherever it is set aside.
+    /// What a node has of the topic, also in stray directories.
     fn records(&self, member: usize) -> BTreeMap<String, Vec<u8>> {
         let disk = self.disk(member);
         let all = disk.files_below(Path::new(DATA)).into_iter();
@@ -90,7 +90,7 @@ impl Story {
         disk.sync_dir(Path::new(DATA)).expect("flushed");
     }
 
-    fn put_back(&mut self, member: usize, copy: &DiskCopy) {
+    fn restore(&mut self, member: usize, copy: &DiskCopy) {
         let process = self.cluster.process(member);
         self.cluster.simulation.restore_disk(process, copy);
         self.cluster.start(member).expect("it starts");
@@ -109,7 +109,7 @@ impl Story {
 }
 
 #[test]
-fn a_lone_node_without_its_metadata_log_refuses_to_begin_anew() {
+fn a_lone_node_without_its_metadata_log_refuses_to_start_again() {
     for seed in 0..4 {
         let mut story = Story::begin(seed, 1, "");
         match seed % 2 {
@@ -123,7 +123,7 @@ fn a_lone_node_without_its_metadata_log_refuses_to_begin_anew() {
             assert!(refused.contains(word), "{refused}");
         }
         assert_eq!(story.records(0), before, "seed {seed}");
-        story.put_back(0, &copy);
+        story.restore(0, &copy);
         story.end();
     }
 }
@@ -179,7 +179,7 @@ fn a_voter_without_its_metadata_log_is_given_it_and_all_of_them_together_begin_n
         }
         for (member, (copy, _)) in before.iter().enumerate() {
             story.cluster.crash(member, Crash::Process);
-            story.put_back(member, copy);
+            story.restore(member, copy);
         }
         story.end();
     }

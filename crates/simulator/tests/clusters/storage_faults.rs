@@ -239,7 +239,7 @@ fn broken(logs: &Logs) -> Vec<String> {
 const SCRUBBED: &str = "highwater.scrub.interval.ms=4000\n";
 
 #[test]
-fn damage_is_found_and_put_back_from_another_replica_while_clients_go_on() {
+fn damage_is_found_and_repaired_from_another_replica_while_clients_go_on() {
     for seed in seeds(15) {
         let mut story = Story::begin(seed, 3, SCRUBBED, 500);
         story.progress(200);
@@ -255,7 +255,7 @@ fn damage_is_found_and_put_back_from_another_replica_while_clients_go_on() {
 }
 
 #[test]
-fn a_leader_with_damage_hands_over_first() {
+fn a_leader_with_damage_transfers_leadership_first() {
     for seed in seeds(6) {
         let mut story = Story::begin(seed, 3, SCRUBBED, 500);
         story.progress(200);
@@ -281,7 +281,7 @@ fn a_leader_with_damage_hands_over_first() {
 }
 
 #[test]
-fn damage_that_a_start_finds_is_put_back_too() {
+fn damage_that_a_start_finds_is_repaired_too() {
     for seed in seeds(6) {
         let mut story = Story::begin(seed, 3, "", 500);
         story.progress(200);
@@ -450,7 +450,7 @@ fn a_clock_that_jumps_years_ahead_and_back_costs_no_record() {
 }
 
 #[test]
-fn a_leader_on_a_slow_disk_hands_over_and_comes_back_when_it_keeps_pace() {
+fn a_leader_on_a_slow_disk_transfers_leadership_and_comes_back_when_it_keeps_pace() {
     for seed in seeds(4) {
         let mut story = Story::begin(seed, 3, "replica.lag.time.max.ms=2000\n", 500);
         story.progress(200);

@@ -54,7 +54,7 @@ fn a_log_that_is_damaged_asks_for_a_snapshot_and_starts_again_with_it() {
 }
 
 #[test]
-fn a_snapshot_that_is_damaged_or_gone_is_written_anew() {
+fn a_snapshot_that_is_damaged_or_gone_is_written_again() {
     for is_gone in [false, true] {
         let mut quorum = Quorum::new(1, 8);
         quorum.contest(0);

@@ -119,7 +119,7 @@ fn what_another_program_changes_is_reported_and_is_not_undone() {
 }
 
 #[test]
-fn a_change_at_the_same_time_wins_and_the_commit_is_decided_anew() {
+fn a_change_at_the_same_time_wins_and_the_commit_is_decided_again() {
     let (mut instances, epoch) = Instances::with_acls(2);
     instances.commit(0, epoch, Ticket(1), vec![acl("User:new")]);
     instances.set_orders(&["User:b"]);
@@ -161,7 +161,7 @@ fn changes_without_a_connection_are_found_after_it() {
 }
 
 #[test]
-fn a_spoilt_znode_leaves_what_held_before_and_cannot_be_changed() {
+fn a_corrupt_znode_leaves_what_held_before_and_cannot_be_changed() {
     let (mut instances, _) = Instances::with_acls(4);
     instances.write_by_hand(ORDERS, r#"{"version":1,"acls":[{"principal":"User:a"}]}"#);
     instances.pass(Duration::from_secs(1));

@@ -1,4 +1,4 @@
-//! Trees that are not as a controller left them: of another cluster, of a Kafka, spoilt, restored from an older state.
+//! Trees that are not as a controller left them: of another cluster, of a Kafka, corrupt, restored from an older state.
 
 use std::time::Duration;
 
@@ -220,7 +220,7 @@ fn a_znode_that_cannot_be_read_lets_nobody_lead_and_nothing_is_removed() {
 }
 
 #[test]
-fn an_epoch_that_is_spoilt_ends_a_controllership_and_no_process_and_is_looked_at_again() {
+fn an_epoch_that_is_corrupt_ends_a_controllership_and_no_process_and_is_looked_at_again() {
     let mut instances = Instances::quiet(2, 4);
     contest_all(&mut instances);
     let (first, epoch) = holder(&mut instances, ControllerEpoch(0));

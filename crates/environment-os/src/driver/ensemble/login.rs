@@ -18,7 +18,7 @@ pub(super) enum LoginError {
     /// The server says so, by its code.
     Refused(i32),
     /// It does not ask for a proof.
-    NotServed,
+    Unavailable,
     /// It asks for something else.
     Challenge(String),
     /// It does not know the password itself.
@@ -30,7 +30,7 @@ impl fmt::Display for LoginError {
         match self {
             Self::Refused(-115 | -124) => f.write_str("the name or the password is wrong"),
             Self::Refused(code) => write!(f, "its error is {code}"),
-            Self::NotServed => f.write_str("it does not support SASL"),
+            Self::Unavailable => f.write_str("it does not support SASL"),
             Self::Challenge(what) => {
                 write!(
                     f,
@@ -59,7 +59,7 @@ pub(super) struct Proof {
 impl Challenge {
     pub(super) fn read(token: &[u8]) -> Result<Self, LoginError> {
         if token.is_empty() {
-            return Err(LoginError::NotServed);
+            return Err(LoginError::Unavailable);
         }
         let text = String::from_utf8_lossy(token);
         let strange = || LoginError::Challenge(text.chars().take(200).collect());
@@ -212,7 +212,7 @@ mod tests {
 
     #[test]
     fn whatever_a_server_asks_is_a_challenge_or_an_error() {
-        assert_eq!(Challenge::read(b""), Err(LoginError::NotServed));
+        assert_eq!(Challenge::read(b""), Err(LoginError::Unavailable));
         let strange: [&[u8]; 6] = [
             b"nonce",
             b"nonce=\"",

@@ -52,7 +52,7 @@ impl Run {
                     }
                 }
             }
-            Action::MakeAnew => self.make_anew(),
+            Action::Recreate => self.recreate(),
             Action::CopyDisks => {
                 for member in 0..self.plan.nodes {
                     let process = self.cluster.process(member);

@@ -223,7 +223,7 @@ impl Run {
         self.recorder.invoke(now, &"retention".into(), operation);
     }
 
-    /// Has a topic written to, and made anew when nothing of that is under way any more.
+    /// Has a topic written to, and created again when nothing of that is under way any more.
     fn begin_topic_again(&mut self, again: TopicAgain) {
         for partition in 0..AGAIN_PARTITIONS {
             self.clients.produce(ProducerSettings {
@@ -239,14 +239,14 @@ impl Run {
                 until: self.now() + again.written_for,
             });
         }
-        self.at(again.made_anew_after, Action::MakeAnew);
+        self.at(again.recreated_after, Action::Recreate);
     }
 
-    /// Makes the topic anew, once nothing that was sent to it can come any more.
-    pub(super) fn make_anew(&mut self) {
+    /// Makes the topic again, once nothing that was sent to it can come any more.
+    pub(super) fn recreate(&mut self) {
         let quiet = self.clients.quiet_since(AGAIN);
         if quiet.is_none_or(|since| self.now().since(since) < LATE_MAX) {
-            self.at(Duration::from_secs(1), Action::MakeAnew);
+            self.at(Duration::from_secs(1), Action::Recreate);
             return;
         }
         self.count("topic made again under its name");

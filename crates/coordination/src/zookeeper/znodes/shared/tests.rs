@@ -165,9 +165,9 @@ fn acls_are_written_as_kafka_does_and_others_are_notified() {
 #[test]
 fn a_znode_that_cannot_be_read_is_not_replaced() {
     let path = "/kafka-acl/TransactionalId/x";
-    let spoilt = picture(&[(path, r#"{"version":2}"#)]);
-    assert!(read_records(&spoilt, EPOCH).is_err());
-    let shared = Shared::of_picture(&spoilt);
+    let corrupt = picture(&[(path, r#"{"version":2}"#)]);
+    assert!(read_records(&corrupt, EPOCH).is_err());
+    let shared = Shared::of_picture(&corrupt);
     let records = [acl("x", 3, "User:a").into()];
     let why = refusal(&records, &Image::empty(), &shared).expect("refused");
     assert!(why.contains(path) && why.contains("only 1 to 1"), "{why}");

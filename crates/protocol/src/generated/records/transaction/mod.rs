@@ -45,7 +45,7 @@ impl Key {
 /// Reads a record's key.
 ///
 /// # Errors
-/// When it is damaged; [`Problem::Unknown`] when its type is not known, and the record may be passed over.
+/// When it is damaged; [`Problem::Unknown`] when its type is not known, and the record may be ignored.
 pub fn decode_key(bytes: Bytes) -> Result<Key, DecodeError> {
     let mut reader = Reader::trusting(bytes);
     let kind = reader.i16("__transaction_state key")?;

@@ -19,103 +19,103 @@ const CLUSTER_ID: &str = "/cluster/id";
 const OF_ELECTIONS: [&str; 3] = ["/controller", EPOCH, "/highwater/commit"];
 
 /// What a znode is made to hold, nothing for one that is removed; and what is said of it then.
-struct Spoilt {
+struct Corruption {
     path: &'static str,
     data: Option<&'static str>,
     says: &'static str,
 }
 
-const fn spoilt(path: &'static str, data: &'static str, says: &'static str) -> Spoilt {
-    Spoilt {
+const fn corrupt(path: &'static str, data: &'static str, says: &'static str) -> Corruption {
+    Corruption {
         path,
         data: Some(data),
         says,
     }
 }
 
-const fn removed(path: &'static str) -> Spoilt {
-    Spoilt {
+const fn removed(path: &'static str) -> Corruption {
+    Corruption {
         path,
         data: None,
         says: "it is missing",
     }
 }
 
-const FOREIGN: [Spoilt; 16] = [
-    spoilt(TOPIC, r#"{"version":3"#, "it does not contain valid JSON"),
-    spoilt(TOPIC, "[1,2]", "it contains a list"),
-    spoilt(STATE, "true", "it contains a boolean"),
-    spoilt(
+const FOREIGN: [Corruption; 16] = [
+    corrupt(TOPIC, r#"{"version":3"#, "it does not contain valid JSON"),
+    corrupt(TOPIC, "[1,2]", "it contains a list"),
+    corrupt(STATE, "true", "it contains a boolean"),
+    corrupt(
         STATE,
         r#"{"version":1,"leader":"first","leader_epoch":0,"controller_epoch":1,"isr":[0]}"#,
         r#""leader" is "first""#,
     ),
-    spoilt(
+    corrupt(
         STATE,
         r#"{"version":1,"leader":0,"leader_epoch":0,"controller_epoch":1,"isr":[0,7]}"#,
         "is [0, 7] and names broker 7, which is not a replica",
     ),
-    spoilt(
+    corrupt(
         STATE,
         r#"{"version":1,"leader":7,"leader_epoch":0,"controller_epoch":1,"isr":[0]}"#,
         "is broker 7, which is not a replica",
     ),
-    spoilt(
+    corrupt(
         "/config/topics/orders",
         r#"{"version":1,"config":{"retention.ms":5}}"#,
         "the value of retention.ms is a number",
     ),
-    spoilt("/config/brokers/<default>", "7", "it contains a number"),
-    spoilt(
+    corrupt("/config/brokers/<default>", "7", "it contains a number"),
+    corrupt(
         "/latest_producer_id_block",
         r#"{"version":1,"broker":0,"block_start":"0","block_end":"x"}"#,
         r#""block_end" is not a producer id"#,
     ),
-    spoilt("/highwater/features", "null", "it contains null"),
-    spoilt(
+    corrupt("/highwater/features", "null", "it contains null"),
+    corrupt(
         "/highwater/producer_ids",
         r#"{"version":1}"#,
         r#"the field "next_producer_id" is missing"#,
     ),
-    spoilt(
+    corrupt(
         "/highwater/brokers/0",
         "{}",
         r#"the field "version" is missing"#,
     ),
-    spoilt(
+    corrupt(
         "/highwater/controllers/0",
         "words",
         "it does not contain valid JSON",
     ),
-    spoilt("/highwater/topics/orders", "7", "it contains a number"),
-    spoilt("/highwater/topics/orders/0", "[]", "it contains a list"),
-    spoilt(EPOCH, "many", r#""many" is not an epoch"#),
+    corrupt("/highwater/topics/orders", "7", "it contains a number"),
+    corrupt("/highwater/topics/orders/0", "[]", "it contains a list"),
+    corrupt(EPOCH, "many", r#""many" is not an epoch"#),
 ];
 
-const REMOVED: [Spoilt; 3] = [removed(STATE), removed("/highwater/commit"), removed(EPOCH)];
+const REMOVED: [Corruption; 3] = [removed(STATE), removed("/highwater/commit"), removed(EPOCH)];
 
-const VERSIONS: [Spoilt; 5] = [
-    spoilt(
+const VERSIONS: [Corruption; 5] = [
+    corrupt(
         TOPIC,
         r#"{"version":9,"partitions":{}}"#,
         r#"its "version" is 9"#,
     ),
-    spoilt(
+    corrupt(
         STATE,
         r#"{"version":2,"leader":0,"leader_epoch":0,"controller_epoch":1,"isr":[0]}"#,
         r#"its "version" is 2"#,
     ),
-    spoilt(
+    corrupt(
         STATE,
         r#"{"version":1,"leader":0,"leader_epoch":0,"controller_epoch":2000000000,"isr":[0]}"#,
         "a controller of epoch 2000000000 wrote it",
     ),
-    spoilt(
+    corrupt(
         "/config/topics/orders",
         r#"{"version":7,"config":{}}"#,
         r#"its "version" is 7"#,
     ),
-    spoilt(
+    corrupt(
         "/highwater/topics/orders/0",
         r#"{"version":2}"#,
         r#"its "version" is 2"#,
@@ -130,7 +130,7 @@ struct Scene<'a> {
     next_epoch: i32,
 }
 
-/// Spoils it, kind by kind.
+/// Corrupts it, kind by kind.
 ///
 /// # Errors
 /// The broker does not come up, or the shell does not answer.
@@ -145,7 +145,7 @@ pub(super) fn run(ours: &Kind, shell: &Java) -> Result<Vec<Outcome>, Failure> {
         cluster,
         next_epoch: 1_000,
     };
-    let kinds: [(&str, &[Spoilt]); 3] = [
+    let kinds: [(&str, &[Corruption]); 3] = [
         ("malformed and foreign content", &FOREIGN),
         ("removed znodes", &REMOVED),
         ("unknown versions and epochs to come", &VERSIONS),
@@ -156,7 +156,7 @@ pub(super) fn run(ours: &Kind, shell: &Java) -> Result<Vec<Outcome>, Failure> {
         let name = format!(
             "{name}, {count} of them: nobody leads, the znode and the remedy are named, nothing is changed, and repaired it goes on"
         );
-        outcomes.push(Outcome::of(name, scene.spoil(all)));
+        outcomes.push(Outcome::of(name, scene.corrupt(all)));
     }
     outcomes.push(Outcome::of(
         "/latest_producer_id_block is removed: no producer id is given out twice",
@@ -204,34 +204,36 @@ impl Scene<'_> {
     }
 
     /// The commands for the shell that undo it.
-    fn repair(&mut self, spoilt: &Spoilt, before: &Tree) -> String {
-        let known = before.get(spoilt.path).and_then(|shown| shown.data.clone());
+    fn repair(&mut self, corrupt: &Corruption, before: &Tree) -> String {
+        let known = before
+            .get(corrupt.path)
+            .and_then(|shown| shown.data.clone());
         let mut data = known.unwrap_or_else(|| "\"\"".to_owned());
-        if spoilt.path == EPOCH {
+        if corrupt.path == EPOCH {
             data = self.next_epoch.to_string();
             self.next_epoch += 1_000;
         }
-        let verb = match spoilt.data {
+        let verb = match corrupt.data {
             Some(_) => "set",
             None => "create",
         };
-        format!("{verb} {} {data}\n", spoilt.path)
+        format!("{verb} {} {data}\n", corrupt.path)
     }
 
-    fn spoil(&mut self, all: &[Spoilt]) -> Result<(), Failure> {
+    fn corrupt(&mut self, all: &[Corruption]) -> Result<(), Failure> {
         let before = self.tree()?;
         let mut repair = String::new();
-        for spoilt in all {
+        for corrupt in all {
             let after = self.log()?.len();
             let mut commands = std::mem::take(&mut repair);
-            let _ = match spoilt.data {
-                Some(data) => writeln!(commands, "set {} {data}", spoilt.path),
-                None => writeln!(commands, "delete {}", spoilt.path),
+            let _ = match corrupt.data {
+                Some(data) => writeln!(commands, "set {} {data}", corrupt.path),
+                None => writeln!(commands, "delete {}", corrupt.path),
             };
             commands.push_str("delete /controller\n");
             self.tell(&commands)?;
-            self.until_logged(after, &[spoilt.path, spoilt.says, "Nothing was changed"])?;
-            repair = self.repair(spoilt, &before);
+            self.until_logged(after, &[corrupt.path, corrupt.says, "Nothing was changed"])?;
+            repair = self.repair(corrupt, &before);
         }
         let after = self.log()?.len();
         self.tell(&repair)?;
