@@ -84,15 +84,19 @@ impl LogFiles {
         for kind in kinds {
             self.release(base, *kind);
             let name = file_name(base, *kind);
-            self.rename(&name, &format!("{name}{}", crate::names::DELETED))?;
+            let path = self.path(&name);
+            let deleted = self.path(&format!("{name}{}", crate::names::DELETED));
+            allow_missing(self.disk().rename(&path, &deleted))
+                .doing(|| format!("renaming {}", path.display()))?;
         }
         Ok(())
     }
 
-    /// Renames one file; one that is not there is skipped.
+    /// Renames a file, which must exist.
     pub(crate) fn rename(&self, from: &str, to: &str) -> Result<(), LogError> {
         let path = self.path(from);
-        allow_missing(self.disk().rename(&path, &self.path(to)))
+        self.disk()
+            .rename(&path, &self.path(to))
             .doing(|| format!("renaming {}", path.display()))
     }
 

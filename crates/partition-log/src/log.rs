@@ -10,6 +10,7 @@ use environment::File;
 use log_state::{LeaderEpochs, Producers};
 use types::{Instant, LeaderEpoch, Offset, Timestamp, TopicId, TopicPartition};
 
+use crate::compaction::ClaimSlot;
 use crate::config::LogConfig;
 use crate::damage::Damage;
 use crate::deletion::Deletion;
@@ -147,6 +148,8 @@ pub struct PartitionLog {
     pub(crate) unflushed_swap: bool,
     /// Records below were deleted for the sake of newer ones, up to here, since the log was opened.
     pub(crate) cleaned_end: Offset,
+    /// The cleaning that is in progress, if any.
+    pub(crate) cleaning: ClaimSlot,
 }
 
 /// What is needed to append to the last segment.
@@ -444,6 +447,7 @@ impl PartitionLog {
             replacements: 0,
             unflushed_swap: false,
             cleaned_end: Offset::ZERO,
+            cleaning: ClaimSlot::default(),
         }
     }
 

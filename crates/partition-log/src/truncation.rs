@@ -219,6 +219,7 @@ impl PartitionLog {
     ) -> Result<(), LogError> {
         self.flush_swap()?;
         self.truncations += 1;
+        self.cleaning.revoke();
         self.cleaned_end = Offset::ZERO;
         if offset > Offset::ZERO {
             // What is not on the disk begins at zero when the node starts again.

@@ -11,14 +11,14 @@ use environment::Output;
 use metrics::{Exposition, metric};
 use partition_log::{Cleanable, Cleaned, Cleaning, CleaningProgress, CleaningTerms, LogError};
 use settings::CleanerConfig;
-use types::Instant;
+use types::{Instant, Now};
 
 use crate::Replicas;
 use crate::context::Context;
 use crate::deadlines::{Due, Task};
 use crate::disk_jobs::DiskJob;
 use crate::locked;
-use crate::partitions::HostedPartition;
+use crate::partitions::{HostedPartition, PartitionState};
 use crate::sync::Mutex;
 
 /// Bytes that a step reads and writes.
@@ -64,6 +64,15 @@ impl State {
     fn may_clean(&self, now: Instant, hosted: &HostedPartition) -> bool {
         let skipped = self.skipped.get(&hosted.serial);
         !self.under_way.contains_key(&hosted.serial) && skipped.is_none_or(|until| *until <= now)
+    }
+
+    /// Reserves one of the cleaners for a log. Returns false if none is free or the log has one.
+    fn reserve(&mut self, now: Instant, hosted: &HostedPartition, cleanings_max: usize) -> bool {
+        let is_free = self.under_way.len() < cleanings_max && self.may_clean(now, hosted);
+        if is_free {
+            self.under_way.insert(hosted.serial, now);
+        }
+        is_free
     }
 
     /// Notes that a log is clean.
@@ -128,9 +137,12 @@ impl Replicas {
     fn begin_cleanings(&self, cx: &mut Context<'_>, settings: &CleanerConfig) {
         let cleanings_max = settings.cleanings_max.max(1) as usize;
         while locked(&self.compacting.state).under_way.len() < cleanings_max {
-            let Some((hosted, cleanable)) = self.dirtiest(cx) else {
+            let Some(hosted) = self.dirtiest(cx) else {
                 return;
             };
+            if !locked(&self.compacting.state).reserve(cx.now.instant, &hosted, cleanings_max) {
+                return;
+            }
             let mut hash_key = [0; 16];
             self.shared.entropy.fill(&mut hash_key);
             let terms = CleaningTerms {
@@ -138,22 +150,23 @@ impl Replicas {
                 load_factor: settings.load_factor,
                 hash_key,
             };
-            let begun = hosted.lock().log.begin_cleaning(&cleanable, &terms, cx.now);
+            let begun = hosted.lock().begin_cleaning(&terms, cx.now);
             match begun {
-                Ok(cleaning) => {
-                    locked(&self.compacting.state)
-                        .under_way
-                        .insert(hosted.serial, cx.now.instant);
+                Ok(None) => self.end_cleaning(&hosted),
+                Ok(Some(cleaning)) => {
                     cleaning.set_step_bytes(step_bytes(settings));
                     self.run_step(cx, (hosted, Arc::new(cleaning)));
                 }
-                Err(error) => self.give_up_cleaning(cx, &hosted, &error),
+                Err(error) => {
+                    self.give_up_cleaning(cx, &hosted, &error);
+                    self.end_cleaning(&hosted);
+                }
             }
         }
     }
 
     /// The log of which the largest part was not cleaned yet, if any is to be cleaned.
-    fn dirtiest(&self, cx: &mut Context<'_>) -> Option<(Arc<HostedPartition>, Cleanable)> {
+    fn dirtiest(&self, cx: &mut Context<'_>) -> Option<Arc<HostedPartition>> {
         let mut dirtiest: Option<(Arc<HostedPartition>, Cleanable)> = None;
         let mut dirty_ratio_max = 0.0_f64;
         for hosted in self.partitions.all() {
@@ -184,7 +197,7 @@ impl Replicas {
             }
         }
         locked(&self.compacting.state).dirty_ratio_max = dirty_ratio_max;
-        dirtiest
+        dirtiest.map(|(hosted, _)| hosted)
     }
 
     /// Has the next step run, now or when the one before it has been paid for.
@@ -308,6 +321,21 @@ impl Replicas {
             let count = partitions.iter().filter(here).count();
             text.labelled(&metric::UNCLEANABLE, &[&path], count);
         }
+    }
+}
+
+impl PartitionState {
+    /// Selects the segments again, because the log may have changed since it was chosen.
+    fn begin_cleaning(
+        &mut self,
+        terms: &CleaningTerms,
+        now: Now,
+    ) -> Result<Option<Cleaning>, LogError> {
+        let stable_end = self.last_stable_offset();
+        let cleanable = self.log.cleanable(stable_end, now)?;
+        cleanable
+            .map(|cleanable| self.log.begin_cleaning(&cleanable, terms, now))
+            .transpose()
     }
 }
 

@@ -5,6 +5,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use types::{Offset, TopicPartition};
 
+use super::claim::Claim;
 use crate::environment::{CLEANER_OFFSETS, Environment};
 use crate::error::LogError;
 
@@ -31,18 +32,21 @@ impl CleanerOffsets {
 }
 
 impl Environment {
-    /// Notes below which offset a log was cleaned, on the disk at once.
-    pub(crate) fn set_cleaned(
+    /// Durably records the offset below which a log is clean, unless the claim was revoked.
+    ///
+    /// A log revokes the claim before it resets its entry, and both happen under the lock of the
+    /// file, so a late cleaning cannot overwrite the reset.
+    pub(super) fn set_cleaned(
         &self,
         partition: &TopicPartition,
         offset: Offset,
+        claim: &Claim,
     ) -> Result<(), LogError> {
-        self.write_entry(
-            CLEANER_OFFSETS,
-            &mut self.cleaned.lock(),
-            partition,
-            Some(offset),
-        )
+        let mut offsets = self.cleaned.lock();
+        if claim.is_revoked() {
+            return Ok(());
+        }
+        self.write_entry(CLEANER_OFFSETS, &mut offsets, partition, Some(offset))
     }
 
     /// Notes that a log was truncated: what is written from `offset` on was not cleaned.
@@ -51,8 +55,11 @@ impl Environment {
         partition: &TopicPartition,
         offset: Offset,
     ) -> Result<(), LogError> {
-        match self.cleaned.get(partition) {
-            Some(cleaned) if cleaned > offset => self.set_cleaned(partition, offset),
+        let mut offsets = self.cleaned.lock();
+        match offsets.get(partition) {
+            Some(cleaned) if *cleaned > offset => {
+                self.write_entry(CLEANER_OFFSETS, &mut offsets, partition, Some(offset))
+            }
             _ => Ok(()),
         }
     }

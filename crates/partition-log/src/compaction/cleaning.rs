@@ -11,6 +11,7 @@ use log_state::AbortedTransaction;
 use records::{AppendLimits, Batch, BatchError};
 use types::{Offset, ProducerId};
 
+use super::claim::Claim;
 use super::copying::{Met, Output, Source, Walk, damaged, is_changed_log};
 use super::filter::{Group, LastBatch, Rules};
 use super::offset_map::OffsetMap;
@@ -48,6 +49,7 @@ pub enum CleaningProgress {
 
 /// A cleaning that is under way. As a job it reads and writes a bounded number of bytes.
 pub struct Cleaning {
+    pub(super) claim: Arc<Claim>,
     pub(super) files: LogFiles,
     pub(super) config: Arc<LogConfig>,
     /// All segments from the first on to where the cleaning ends.
@@ -116,6 +118,7 @@ pub(super) struct Copying {
 
 /// What a cleaning begins with.
 pub(super) struct Begun {
+    pub(super) claim: Arc<Claim>,
     pub(super) files: LogFiles,
     pub(super) config: Arc<LogConfig>,
     pub(super) sources: Vec<Source>,
@@ -150,6 +153,7 @@ impl Cleaning {
             error: None,
         };
         Self {
+            claim: begun.claim,
             files: begun.files,
             config: begun.config,
             sources: begun.sources,
@@ -332,7 +336,7 @@ impl Cleaning {
         let flushed = self.files.disk().sync_dir(&directory);
         flushed.doing(|| format!("flushing {}", directory.display()))?;
         let environment = &self.files.environment;
-        environment.set_cleaned(&self.files.partition, below)
+        environment.set_cleaned(&self.files.partition, below, &self.claim)
     }
 }
 
@@ -352,7 +356,7 @@ impl Job for Cleaning {
     fn run(&self) -> io::Result<()> {
         let mut work = self.work();
         // Nothing is written behind the marker of a clean stop.
-        if work.error.is_some() || self.files.is_closed() {
+        if work.error.is_some() || self.files.is_closed() || self.claim.is_revoked() {
             return Ok(());
         }
         match self.step(&mut work) {

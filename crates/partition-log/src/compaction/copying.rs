@@ -152,6 +152,34 @@ impl Output {
         })
     }
 
+    /// The kinds of files that were created, in the order in which they are renamed.
+    pub(super) fn kinds(&self) -> impl Iterator<Item = FileKind> + use<> {
+        let has_transactions = self.transactions.is_some();
+        Self::KINDS
+            .into_iter()
+            .filter(move |kind| *kind != FileKind::TransactionIndex || has_transactions)
+    }
+
+    /// Checks that the directory holds every file of the finished segment, and that the log file
+    /// has the size that was written.
+    pub(super) fn verify(&self, files: &LogFiles) -> Result<(), LogError> {
+        for kind in self.kinds() {
+            let path = files.path(&format!("{}{CLEANED}", file_name(self.segment.base, kind)));
+            let opened = files.disk().open(&path, OpenMode::Read);
+            let problem = match opened.and_then(|file| file.len()) {
+                Ok(len) if kind != FileKind::Log || len == self.segment.size => continue,
+                Ok(len) => format!("has {len} bytes instead of {}", self.segment.size),
+                Err(error) if error.kind() == ErrorKind::NotFound => "is missing".to_owned(),
+                Err(error) => return Err(error).doing(|| format!("opening {}", path.display())),
+            };
+            return Err(LogError::Inconsistent(format!(
+                "the compacted segment {} {problem}: keeping the old segments",
+                path.display()
+            )));
+        }
+        Ok(())
+    }
+
     /// Removes the files of a segment that is given up.
     pub(super) fn discard(files: &LogFiles, base: Offset) -> Result<(), LogError> {
         for kind in Self::KINDS {

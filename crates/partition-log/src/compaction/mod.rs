@@ -6,6 +6,7 @@
 //! segments are copied without the records that it has outdated.
 
 mod checkpoint;
+mod claim;
 mod cleaning;
 mod copying;
 mod filter;
@@ -19,6 +20,7 @@ use std::time::Duration;
 use types::{Now, Offset, Timestamp};
 
 pub(crate) use checkpoint::CleanerOffsets;
+pub(crate) use claim::ClaimSlot;
 pub use cleaning::{Cleaned, Cleaning, CleaningProgress};
 pub use selection::Cleanable;
 

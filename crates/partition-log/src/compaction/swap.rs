@@ -3,6 +3,7 @@
 //! A crash leaves the names as they were after one of the steps, and the next start goes on from there: files that are not finished
 //! are removed, and a new segment whose name is `.swap` replaces the segments that it covers.
 
+use std::io;
 use std::sync::Arc;
 
 use types::{Now, Offset, Timestamp};
@@ -29,7 +30,8 @@ impl PartitionLog {
     /// Begins a cleaning of what [`PartitionLog::cleanable`] has found. Nothing is changed yet.
     ///
     /// # Errors
-    /// [`LogError::Damaged`]: a log with damage is not cleaned; the disk failed.
+    /// [`LogError::Damaged`]: a log with damage is not cleaned; another cleaning of this log has not
+    /// ended; the disk failed.
     pub fn begin_cleaning(
         &mut self,
         cleanable: &Cleanable,
@@ -39,6 +41,9 @@ impl PartitionLog {
         if let Some(damage) = self.damaged.first() {
             return Err(damage.error());
         }
+        let claim = self.cleaning.acquire().ok_or_else(|| {
+            LogError::Inconsistent("another cleaning of this log is in progress".into())
+        })?;
         self.remove_unfinished()?;
         let (from, below) = (cleanable.from, cleanable.below);
         let count = self.segments.partition_point(|it| it.base < below);
@@ -54,6 +59,7 @@ impl PartitionLog {
         });
         let offsets = u64::try_from(below - from).unwrap_or(0);
         let begun = Begun {
+            claim,
             files: self.files.clone(),
             config: Arc::clone(&self.config),
             range: from..below,
@@ -120,11 +126,16 @@ impl PartitionLog {
         cleaning: &Cleaning,
         now: Now,
     ) -> Result<CleaningProgress, LogError> {
+        if !self.cleaning.is_held_by(&cleaning.claim) {
+            return Ok(CleaningProgress::Abandoned(DELETED));
+        }
         let mut work = cleaning.work();
         let progress = self.advance(cleaning, &mut work, now);
-        if !matches!(progress, Ok(CleaningProgress::Continue(_)))
-            && let Stage::Copying(copying) | Stage::Copied(copying) =
-                std::mem::take(&mut work.stage)
+        if matches!(progress, Ok(CleaningProgress::Continue(_))) {
+            return progress;
+        }
+        self.cleaning.release();
+        if let Stage::Copying(copying) | Stage::Copied(copying) = std::mem::take(&mut work.stage)
             && self.exists
             && !self.files.is_closed()
         {
@@ -150,6 +161,9 @@ impl PartitionLog {
         }
         if let Some(damage) = self.damaged.first() {
             return Err(damage.error());
+        }
+        if let Stage::Copied(copying) = &work.stage {
+            copying.output.verify(&self.files)?;
         }
         match std::mem::take(&mut work.stage) {
             Stage::Mapped => {
@@ -239,7 +253,7 @@ impl PartitionLog {
         // From here on what was removed for the sake of newer records cannot come back.
         self.cleaned_end = self.cleaned_end.max(work.totals.below);
         self.unflushed_swap = true;
-        self.swap_files(base, replaced, now)?;
+        self.swap_files(&copying.output, replaced, now)?;
         work.replaced = replaced.iter().map(|source| source.base).collect();
         let Copying {
             transactions,
@@ -256,11 +270,33 @@ impl PartitionLog {
         Ok(Some(transactions))
     }
 
-    fn swap_files(&mut self, base: Offset, replaced: &[Source], now: Now) -> Result<(), LogError> {
+    fn swap_files(
+        &mut self,
+        output: &Output,
+        replaced: &[Source],
+        now: Now,
+    ) -> Result<(), LogError> {
+        let base = output.segment.base;
         let name = |kind: FileKind, suffix: &str| format!("{}{suffix}", file_name(base, kind));
-        for kind in Output::KINDS {
+        for kind in output.kinds() {
             self.files.rename(&name(kind, CLEANED), &name(kind, SWAP))?;
         }
+        // From here on the `.swap` files may be the only copy, and only a restart completes the
+        // swap. Any error must take the log offline, or the next cleaning would remove them.
+        self.complete_swap(output, replaced, now)
+            .map_err(|error| LogError::Storage {
+                what: format!("replacing the segments of {}", self.files.partition),
+                source: io::Error::other(error),
+            })
+    }
+
+    fn complete_swap(
+        &mut self,
+        output: &Output,
+        replaced: &[Source],
+        now: Now,
+    ) -> Result<(), LogError> {
+        let base = output.segment.base;
         for source in replaced {
             // What producers had written where the new segment begins is still true.
             let kinds: &[FileKind] = match source.base == base {
@@ -270,9 +306,9 @@ impl PartitionLog {
             // The next step removes the files. The regular removal is for a cleaning that ends before.
             self.drop_later(source.base, kinds, now)?;
         }
-        for kind in Output::KINDS {
-            self.files
-                .rename(&name(kind, SWAP), &file_name(base, kind))?;
+        for kind in output.kinds() {
+            let name = file_name(base, kind);
+            self.files.rename(&format!("{name}{SWAP}"), &name)?;
         }
         Ok(())
     }

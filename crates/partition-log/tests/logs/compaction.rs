@@ -1,6 +1,7 @@
 //! Logs that are cleaned, against a list of records and Kafka's rules for them.
 
 mod epochs;
+mod ownership;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;

@@ -1,0 +1,56 @@
+//! The exclusive right of one cleaning to change a log.
+
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Weak};
+
+/// Held by a cleaning. Dropping it allows the next cleaning to begin.
+#[derive(Debug, Default)]
+pub(crate) struct Claim {
+    is_revoked: AtomicBool,
+}
+
+impl Claim {
+    /// Whether the log was emptied, deleted or closed after the cleaning began. Its name may
+    /// belong to another log by now.
+    pub(super) fn is_revoked(&self) -> bool {
+        self.is_revoked.load(Ordering::SeqCst)
+    }
+}
+
+/// Held by the log. Dropping it revokes the claim.
+#[derive(Debug, Default)]
+pub(crate) struct ClaimSlot(Weak<Claim>);
+
+impl ClaimSlot {
+    /// Claims the log, or returns `None` if another cleaning has not ended yet.
+    pub(super) fn acquire(&mut self) -> Option<Arc<Claim>> {
+        if self.0.strong_count() > 0 {
+            return None;
+        }
+        let claim = Arc::default();
+        self.0 = Arc::downgrade(&claim);
+        Some(claim)
+    }
+
+    pub(super) fn is_held_by(&self, claim: &Arc<Claim>) -> bool {
+        self.0.as_ptr() == Arc::as_ptr(claim)
+    }
+
+    pub(super) fn release(&mut self) {
+        self.0 = Weak::new();
+    }
+
+    /// Stops the cleaning from recording any result. The slot stays occupied until the cleaning
+    /// has ended, because it may still have files open.
+    pub(crate) fn revoke(&self) {
+        if let Some(claim) = self.0.upgrade() {
+            claim.is_revoked.store(true, Ordering::SeqCst);
+        }
+    }
+}
+
+impl Drop for ClaimSlot {
+    fn drop(&mut self) {
+        self.revoke();
+    }
+}
