@@ -114,6 +114,9 @@ pub trait Disk: Send + Sync + fmt::Debug {
     /// Names the present run of the operating system and the mount that holds `path`. While it is unchanged, what was
     /// written before a crash of the process is still there, flushed or not (a *warm* restart).
     ///
+    /// The first word identifies the boot. If the system cannot distinguish this mount from an
+    /// earlier mount of the same volume, the rest differs on every call.
+    ///
     /// # Errors
     /// As the operating system reports.
     fn boot_and_mount_id(&self, path: &Path) -> io::Result<String>;
