@@ -1,28 +1,36 @@
-//! Transactions that are open in a partition although their coordinator has ended them, or never knew them: an unclean election
-//! has cost their end, or a Kafka has left them so. They would hide all later records from readers of committed ones.
+//! Ends hanging transactions: those that are open in a partition although no coordinator will end
+//! them, because an unclean election lost their marker or Kafka left them behind. They would block
+//! `read_committed` consumers forever.
 //!
-//! A transaction that is open for long here is looked up at all coordinators. It is ended when they deny it twice, and led the
-//! same partitions both times: one that has just taken over may not have been asked for what it knows.
+//! The leader looks up long-running transactions at all coordinators. It ends one only if two
+//! lookups at the same coordinators prove that it is hanging, and its producer has not written to
+//! the partition since the last lookup began.
+
+pub(crate) mod unfiltered;
+mod verdict;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::fmt::Debug;
 use std::sync::Arc;
 use std::time::Duration;
 
 use codec::Text;
 use coordinator_core::{Producer, TransactionEnd};
-use environment::CallError;
 use metadata::internal_topics::{CONSUMER_OFFSETS, TRANSACTION_STATE};
+use protocol::Request;
 use protocol::messages::describe_transactions::{
-    DescribeTransactionsRequest, DescribeTransactionsResponse, TransactionState,
+    DescribeTransactionsRequest, DescribeTransactionsResponse,
 };
 use protocol::messages::list_transactions::{ListTransactionsRequest, ListTransactionsResponse};
 use types::{
-    BrokerId, Instant, LeaderEpoch, Offset, PartitionIndex, ProducerEpoch, ProducerId, Timestamp,
-    TopicId,
+    BrokerId, Instant, LeaderEpoch, Offset, PartitionIndex, ProducerId, Timestamp, TopicId,
 };
 
+use self::unfiltered::UNFILTERED;
+use self::verdict::{Description, Evidence, Verdict};
 use crate::access::Topics;
 use crate::broker::Broker;
+use crate::coordinators::{Leadership, partition_of};
 use replicas::calls::LANE_TRANSACTIONS;
 use replicas::context::Context;
 use replicas::deadlines::{Due, Task};
@@ -60,7 +68,7 @@ struct State {
     open: BTreeMap<Place, Instant>,
     /// Those that all coordinators have denied, and who these were.
     denied: BTreeMap<Place, Coordinators>,
-    asking: Option<Asking>,
+    lookup: Option<Lookup>,
     /// Partitions that are led here whose oldest transaction is late.
     late_partitions: usize,
     /// The broker without transactions that was logged while one was open.
@@ -92,13 +100,52 @@ impl HangingTransactions {
     }
 }
 
-/// Coordinators while they are asked.
-struct Asking {
-    suspects: Vec<(Place, ProducerEpoch)>,
+/// A lookup of the long-running transactions at all coordinators.
+struct Lookup {
+    started: Instant,
+    /// The transactions as they were when the lookup began.
+    suspects: Vec<(Place, OpenTransaction)>,
     coordinators: Coordinators,
-    /// Those who have not answered.
+    /// The coordinators that have not responded yet.
     waiting: BTreeSet<BrokerId>,
-    known: Vec<TransactionState>,
+    evidence: Evidence,
+}
+
+/// The part of a lookup that goes to one coordinator.
+#[derive(Clone, Copy)]
+struct Query {
+    /// Identifies the lookup, so that a late response does not count for the next one.
+    started: Instant,
+    coordinator: BrokerId,
+}
+
+impl Query {
+    /// Sends a request to the coordinator. If it fails, the lookup never completes.
+    fn send<R: Request + Debug + Send + Sync + 'static>(
+        self,
+        broker: &Broker,
+        cx: &mut Context<'_>,
+        request: R,
+        on_response: impl FnOnce(&Broker, &mut Context<'_>, R::Response) + Send + 'static,
+    ) {
+        let (shared, timeout) = (&broker.shared, LOOK_EVERY / 2);
+        let image = shared.image.load();
+        let target = shared.broker_target(&image, self.coordinator, LANE_TRANSACTIONS, timeout);
+        let Some(target) = target else { return };
+        broker
+            .calls
+            .ask(cx, target, request, move |broker, cx, response| {
+                if let Ok(response) = response {
+                    on_response(broker, cx, response);
+                }
+            });
+    }
+
+    /// Returns the lookup that this query belongs to, unless a newer one has replaced it.
+    fn lookup(self, state: &mut State) -> Option<&mut Lookup> {
+        let lookup = state.lookup.as_mut();
+        lookup.filter(|lookup| lookup.started == self.started)
+    }
 }
 
 /// Looks at all open transactions, and asks about those that are open for long.
@@ -120,7 +167,7 @@ pub(crate) fn look(broker: &Broker, cx: &mut Context<'_>) {
     };
     let suspects: Vec<_> = open.into_iter().filter(|it| is_suspect(&it.0)).collect();
     if suspects.is_empty() {
-        state.asking = None;
+        state.lookup = None;
         return;
     }
     let Some(coordinators) = coordinators(broker) else {
@@ -128,37 +175,38 @@ pub(crate) fn look(broker: &Broker, cx: &mut Context<'_>) {
     };
     let waiting: BTreeSet<_> = coordinators.values().map(|(leader, _)| *leader).collect();
     let producers: BTreeSet<_> = suspects.iter().map(|it| it.0.producer_id.0).collect();
-    state.asking = Some(Asking {
+    let started = cx.now.instant;
+    state.lookup = Some(Lookup {
+        started,
         suspects,
         coordinators,
         waiting: waiting.clone(),
-        known: Vec::new(),
+        evidence: Evidence::default(),
     });
     drop(state);
     if waiting.is_empty() {
         return judge(broker, cx);
     }
     for coordinator in waiting {
+        // Kafka would match nothing if the only state filter were one that it does not know.
+        let states = transaction_core::State::names().chain([UNFILTERED]);
         let request = ListTransactionsRequest {
+            state_filters: states.map(Text::from).collect(),
             producer_id_filters: producers.iter().copied().collect(),
             ..ListTransactionsRequest::default()
         };
-        let image = broker.shared.image.load();
-        let target =
-            broker
-                .shared
-                .broker_target(&image, coordinator, LANE_TRANSACTIONS, LOOK_EVERY / 2);
-        let Some(target) = target else { continue };
-        broker
-            .calls
-            .ask(cx, target, request, move |broker, cx, answer| {
-                on_listed(broker, cx, coordinator, answer);
-            });
+        let query = Query {
+            started,
+            coordinator,
+        };
+        query.send(broker, cx, request, move |broker, cx, response| {
+            on_listed(broker, cx, query, &response);
+        });
     }
 }
 
 /// The transactions that are open in partitions that are led here, and in how many of these the oldest one is late.
-fn open_here(broker: &Broker, now: Timestamp) -> (BTreeMap<Place, ProducerEpoch>, usize) {
+fn open_here(broker: &Broker, now: Timestamp) -> (BTreeMap<Place, OpenTransaction>, usize) {
     let (mut open, mut late) = (BTreeMap::new(), 0);
     let timeout_ms = i64::from(broker.shared.config.transactions.timeout_ms_max);
     for hosted in broker.replicas.partitions.all() {
@@ -172,7 +220,7 @@ fn open_here(broker: &Broker, now: Timestamp) -> (BTreeMap<Place, ProducerEpoch>
                 producer_id: transaction.producer_id,
                 first_offset: transaction.first_offset,
             };
-            open.insert(place, transaction.producer_epoch);
+            open.insert(place, transaction);
         }
     }
     (open, late)
@@ -202,159 +250,132 @@ fn coordinators(broker: &Broker) -> Option<Coordinators> {
 fn on_listed(
     broker: &Broker,
     cx: &mut Context<'_>,
-    coordinator: BrokerId,
-    answer: Result<ListTransactionsResponse, CallError>,
+    query: Query,
+    listed: &ListTransactionsResponse,
 ) {
-    let Some(listed) = answer.ok().filter(|listed| listed.error_code == 0) else {
+    if listed.error_code != 0 {
+        return;
+    }
+    let mut state = locked(&broker.clients.hanging_transactions.0);
+    let Some(lookup) = query.lookup(&mut state) else {
         return;
     };
-    let ids: Vec<Text> = listed
+    let coordinators = lookup.coordinators.iter();
+    let led: BTreeMap<_, _> = coordinators
+        .filter(|(_, (leader, _))| *leader == query.coordinator)
+        .map(|(&partition, &(_, epoch))| (partition, Leadership { partition, epoch }))
+        .collect();
+    let is_covered = |it: &Leadership| {
+        listed
+            .unknown_state_filters
+            .contains(&unfiltered::coverage(*it))
+    };
+    lookup.evidence.may_omit_ids |= !led.values().all(is_covered);
+    // A broker may still list ids from a partition that it no longer leads.
+    let partition_count = lookup.coordinators.len();
+    let mut transactional_ids: Vec<Text> = listed
         .transaction_states
         .iter()
         .map(|state| state.transactional_id.detached())
+        .filter(|id| led.contains_key(&partition_of(id, partition_count)))
         .collect();
-    if ids.is_empty() {
-        return on_known(broker, cx, coordinator, Vec::new());
+    drop(state);
+    if transactional_ids.is_empty() {
+        return complete_query(broker, cx, query, Vec::new());
     }
-    let image = broker.shared.image.load();
-    let target =
-        broker
-            .shared
-            .broker_target(&image, coordinator, LANE_TRANSACTIONS, LOOK_EVERY / 2);
-    let request = DescribeTransactionsRequest {
-        transactional_ids: ids,
+    let ids = transactional_ids.clone();
+    transactional_ids.push(Text::from(UNFILTERED));
+    let request = DescribeTransactionsRequest { transactional_ids };
+    query.send(broker, cx, request, move |broker, cx, response| {
+        if let Some(descriptions) = descriptions(&ids, &response) {
+            complete_query(broker, cx, query, descriptions);
+        }
+    });
+}
+
+/// Returns a description of each id, or `None` if one is missing or has an error.
+fn descriptions(ids: &[Text], response: &DescribeTransactionsResponse) -> Option<Vec<Description>> {
+    let states = response.transaction_states.iter();
+    let states = states.filter(|state| state.error_code == 0);
+    let by_id: BTreeMap<&str, _> = states.map(|it| (&*it.transactional_id, it)).collect();
+    let confirmation = by_id.get(UNFILTERED);
+    let is_unfiltered = confirmation.is_some_and(|it| it.transaction_state == UNFILTERED);
+    let describe = |id: &Text| {
+        let state = (*by_id.get(&**id)?).clone();
+        Some(Description {
+            state,
+            is_unfiltered,
+        })
     };
-    if let Some(target) = target {
-        broker
-            .calls
-            .ask(cx, target, request, move |broker, cx, answer| {
-                on_described(broker, cx, coordinator, answer);
-            });
-    }
+    ids.iter().map(describe).collect()
 }
 
-fn on_described(
+/// Records one coordinator's descriptions, and evaluates the lookup if they were the last.
+fn complete_query(
     broker: &Broker,
     cx: &mut Context<'_>,
-    coordinator: BrokerId,
-    answer: Result<DescribeTransactionsResponse, CallError>,
-) {
-    let known = answer.map(|described| described.transaction_states);
-    let is_known = |states: &Vec<TransactionState>| states.iter().all(|it| it.error_code == 0);
-    if let Some(known) = known.ok().filter(is_known) {
-        on_known(broker, cx, coordinator, known);
-    }
-}
-
-/// One coordinator has said all that it knows.
-fn on_known(
-    broker: &Broker,
-    cx: &mut Context<'_>,
-    coordinator: BrokerId,
-    known: Vec<TransactionState>,
+    query: Query,
+    descriptions: Vec<Description>,
 ) {
     let is_last = {
         let mut state = locked(&broker.clients.hanging_transactions.0);
-        let Some(asking) = &mut state.asking else {
+        let Some(lookup) = query.lookup(&mut state) else {
             return;
         };
-        asking.known.extend(known);
-        asking.waiting.remove(&coordinator) && asking.waiting.is_empty()
+        lookup.evidence.descriptions.extend(descriptions);
+        lookup.waiting.remove(&query.coordinator) && lookup.waiting.is_empty()
     };
     if is_last {
         judge(broker, cx);
     }
 }
 
-/// What a coordinator says of a transaction that is open here.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-enum Verdict {
-    /// It will end it.
-    Open,
-    /// It has ended it, or does not know it.
-    Denied { committed: bool },
-}
-
+/// Evaluates a completed lookup and ends the transactions that it confirms as hanging.
 fn judge(broker: &Broker, cx: &mut Context<'_>) {
-    let present = coordinators(broker);
-    let hanging = {
-        let mut state = locked(&broker.clients.hanging_transactions.0);
-        let Some(asking) = state.asking.take() else {
-            return;
-        };
-        if present.as_ref() != Some(&asking.coordinators) {
-            return;
-        }
-        let mut hanging = Vec::new();
-        for (place, epoch) in &asking.suspects {
-            let image = broker.shared.image.load();
-            let topic = image.topics().by_id(place.topic);
-            let name = topic.map(|topic| topic.name.as_str().to_owned());
-            let name = name.unwrap_or_default();
-            let at = (name.as_str(), place.partition);
-            let verdict = verdict(&asking.known, at, place.producer_id, *epoch);
-            let Verdict::Denied { committed } = verdict else {
-                state.denied.remove(place);
-                continue;
-            };
-            let before = state.denied.insert(*place, asking.coordinators.clone());
-            if before.as_ref() == Some(&asking.coordinators) {
-                hanging.push((*place, committed));
-            }
-        }
-        hanging
+    let current = coordinators(broker);
+    let image = broker.shared.image.load();
+    let mut state = locked(&broker.clients.hanging_transactions.0);
+    let Some(lookup) = state.lookup.take_if(|lookup| lookup.waiting.is_empty()) else {
+        return;
     };
-    for (place, committed) in hanging {
+    if current.as_ref() != Some(&lookup.coordinators) {
+        return;
+    }
+    let mut hanging = Vec::new();
+    for (place, transaction) in lookup.suspects {
+        let Some(topic) = image.topics().by_id(place.topic) else {
+            continue;
+        };
+        let partition = (topic.name.as_str(), place.partition);
+        let epoch = transaction.producer_epoch;
+        let verdict = lookup.evidence.verdict(partition, place.producer_id, epoch);
+        let Verdict::Hanging { committed } = verdict else {
+            state.denied.remove(&place);
+            continue;
+        };
+        let before = state.denied.insert(place, lookup.coordinators.clone());
+        if before.as_ref() == Some(&lookup.coordinators) {
+            hanging.push((place, transaction, committed));
+        }
+    }
+    drop((state, image));
+    for (place, transaction, committed) in hanging {
         if let Some(hosted) = broker.replicas.partitions.get(place.topic, place.partition) {
-            end(broker, cx, &hosted, &place, committed);
+            end(broker, cx, &hosted, &transaction, committed);
         }
     }
 }
 
-/// Judges a transaction by all that coordinators know of its producer.
-fn verdict(
-    known: &[TransactionState],
-    (topic, partition): (&str, PartitionIndex),
-    producer_id: ProducerId,
-    epoch: ProducerEpoch,
-) -> Verdict {
-    let mut committed = false;
-    for state in known.iter().filter(|it| it.producer_id == producer_id.0) {
-        let has_partition = state
-            .topics
-            .iter()
-            .any(|it| &*it.topic == topic && it.partitions.contains(&partition.0));
-        // A coordinator commits an epoch before the producer learns it. So one that knows only an older epoch was deposed, or has
-        // lost records in an unclean election. It will never end this transaction.
-        let is_behind = state.producer_epoch < epoch.0;
-        match &*state.transaction_state {
-            _ if is_behind => {}
-            "Ongoing" if !has_partition => {}
-            "Empty" | "CompleteAbort" | "Dead" => {}
-            // With an epoch for each transaction, the next one tells which has ended.
-            "CompleteCommit" => committed = state.producer_epoch == epoch.0.saturating_add(1),
-            _ => return Verdict::Open,
-        }
-    }
-    Verdict::Denied { committed }
-}
-
+/// Writes the marker, unless the transaction has changed since the lookup began.
 fn end(
     broker: &Broker,
     cx: &mut Context<'_>,
     hosted: &Arc<HostedPartition>,
-    place: &Place,
+    transaction: &OpenTransaction,
     committed: bool,
 ) {
-    let mut open = hosted.open_transactions_led().into_iter();
-    let is_it = |it: &OpenTransaction| {
-        it.producer_id == place.producer_id && it.first_offset == place.first_offset
-    };
-    let Some(transaction) = open.find(is_it) else {
-        return;
-    };
-    let image = broker.shared.image.load();
-    let ended = if hosted.name.topic.as_str() == CONSUMER_OFFSETS {
+    let mut ended = false;
+    if hosted.name.topic.as_str() == CONSUMER_OFFSETS {
         let end = TransactionEnd {
             producer: Producer {
                 id: transaction.producer_id,
@@ -365,56 +386,22 @@ fn end(
             committed,
         };
         let groups = &broker.coordinators.groups;
-        groups.act_on(cx, place.partition, |_, step| step.end_transaction(end));
-        true
+        // The group coordinator is the only writer, so its lock makes the check and the marker atomic.
+        groups.act_on(cx, hosted.name.partition, |_, step| {
+            ended = hosted.open_transactions_led().contains(transaction);
+            if ended {
+                step.end_transaction(end);
+            }
+        });
     } else {
+        let image = broker.shared.image.load();
         let view = ImageView(&image);
-        hosted.end_hanging(cx.now, &transaction, committed, &view, &mut cx.effects)
-    };
+        ended = hosted.end_hanging(cx.now, transaction, committed, &view, &mut cx.effects);
+    }
     if ended {
         tracing::warn!(
-            partition = %hosted.name, producer_id = %place.producer_id, first_offset = %place.first_offset, committed,
+            partition = %hosted.name, producer_id = %transaction.producer_id, first_offset = %transaction.first_offset, committed,
             "ended a transaction that no coordinator knows to be open: an unclean election may have cost its end"
         );
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use protocol::messages::describe_transactions::TopicData;
-
-    use super::*;
-
-    fn known(state: &str, epoch: i16, partitions: &[i32]) -> TransactionState {
-        TransactionState {
-            transaction_state: state.into(),
-            producer_id: 7,
-            producer_epoch: epoch,
-            topics: vec![TopicData {
-                topic: "t".into(),
-                partitions: partitions.to_vec(),
-            }],
-            ..TransactionState::default()
-        }
-    }
-
-    #[test]
-    fn only_what_every_coordinator_denies_is_hanging() {
-        let judge = |known: &[TransactionState]| {
-            let place = ("t", PartitionIndex(1));
-            verdict(known, place, ProducerId(7), ProducerEpoch(4))
-        };
-        let denied = |committed| Verdict::Denied { committed };
-        assert_eq!(judge(&[]), denied(false));
-        assert_eq!(judge(&[known("Ongoing", 4, &[0, 1])]), Verdict::Open);
-        assert_eq!(judge(&[known("Ongoing", 5, &[0])]), denied(false));
-        assert_eq!(judge(&[known("PrepareCommit", 5, &[1])]), Verdict::Open);
-        assert_eq!(judge(&[known("CompleteAbort", 5, &[])]), denied(false));
-        assert_eq!(judge(&[known("CompleteCommit", 5, &[])]), denied(true));
-        assert_eq!(judge(&[known("CompleteCommit", 6, &[])]), denied(false));
-        assert_eq!(judge(&[known("CompleteCommit", 3, &[])]), denied(false));
-        assert_eq!(judge(&[known("PrepareCommit", 3, &[1])]), denied(false));
-        let (deposed, present) = (known("CompleteCommit", 3, &[]), known("Ongoing", 4, &[1]));
-        assert_eq!(judge(&[deposed, present]), Verdict::Open);
     }
 }

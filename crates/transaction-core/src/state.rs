@@ -54,10 +54,15 @@ impl State {
         found.map_or("", |(.., name)| name)
     }
 
+    /// The names of all states that Kafka has.
+    pub fn names() -> impl Iterator<Item = &'static str> {
+        STATES.iter().map(|(.., name)| *name).chain(NEVER_SEEN)
+    }
+
     /// Whether Kafka has a state of this name.
     #[must_use]
     pub fn is_name(name: &str) -> bool {
-        STATES.iter().any(|(.., known)| *known == name) || NEVER_SEEN.contains(&name)
+        Self::names().any(|known| known == name)
     }
 
     /// Whether the markers of a transaction are being written.

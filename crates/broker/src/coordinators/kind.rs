@@ -235,9 +235,14 @@ impl<S: Stored> Kind<S> {
 
     /// Looks at everything that is coordinated here.
     pub(crate) fn see_all(&self, mut look: impl FnMut(&S)) -> Result<(), Unavailable> {
+        self.see_each(|_, shard| look(shard))
+    }
+
+    /// Like [`Kind::see_all`], and also passes the partition and leader epoch of each shard.
+    pub(crate) fn see_each(&self, mut look: impl FnMut(Leadership, &S)) -> Result<(), Unavailable> {
         for led in self.all() {
             match &*locked(&led.state) {
-                State::Active(active) => look(active.coordinator.shard()),
+                State::Active(active) => look(led.leadership(), active.coordinator.shard()),
                 State::Loading(_) => return Err(Unavailable::Loading),
                 State::Resigned => {}
             }

@@ -11,6 +11,7 @@ use transaction_core::Transaction;
 use crate::access::{Access, Operation, Resource};
 use crate::broker::Broker;
 use crate::error_map;
+use crate::hanging_transactions::unfiltered::{self, UNFILTERED};
 use crate::request::Request;
 use replicas::context::Context;
 
@@ -22,10 +23,17 @@ pub(crate) fn describe_transactions(
 ) -> Reply {
     let image = broker.shared.image.load();
     let access = request.access(&image);
+    let is_unfiltered = unfiltered::is_granted(access, &body.transactional_ids);
+    let filter = (!is_unfiltered).then_some(access);
     let ids = body.transactional_ids.iter();
     let transaction_states = ids.map(|id| {
-        let allowed = access.check(Operation::Describe, Resource::transactional_id(id));
-        let seen = allowed.and_then(|()| see(broker, access, id));
+        let seen = match is_unfiltered && *id == UNFILTERED {
+            true => Ok(TransactionState {
+                transaction_state: Text::from(UNFILTERED),
+                ..TransactionState::default()
+            }),
+            false => see(broker, filter, id),
+        };
         TransactionState {
             transactional_id: id.clone(),
             ..seen.unwrap_or_else(|error| TransactionState {
@@ -40,25 +48,33 @@ pub(crate) fn describe_transactions(
     })
 }
 
-fn see(broker: &Broker, access: Access<'_>, id: &str) -> Result<TransactionState, ErrorCode> {
+/// Describes one transactional id. `filter` is `None` for an unfiltered request.
+fn see(
+    broker: &Broker,
+    filter: Option<Access<'_>>,
+    id: &str,
+) -> Result<TransactionState, ErrorCode> {
+    if let Some(access) = filter {
+        access.check(Operation::Describe, Resource::transactional_id(id))?;
+    }
     if id.is_empty() {
         return Err(ErrorCode::InvalidRequest);
     }
     let transactions = &broker.coordinators.transactions;
     let seen = transactions.see(id, |transactions| {
         let found = transactions.get(id);
-        found.map(|transaction| describe(access, transaction))
+        found.map(|transaction| describe(filter, transaction))
     });
     let found = seen.map_err(error_map::unavailable)?;
     found.ok_or(ErrorCode::TransactionalIdNotFound)
 }
 
-fn describe(access: Access<'_>, transaction: &Transaction) -> TransactionState {
+fn describe(filter: Option<Access<'_>>, transaction: &Transaction) -> TransactionState {
     let mut topics: Vec<TopicData> = Vec::new();
     let partitions = transaction.partitions.iter();
     let visible = partitions.filter(|partition| {
         let topic = Resource::topic(partition.topic.as_str());
-        access.may(Operation::Describe, topic)
+        filter.is_none_or(|access| access.may(Operation::Describe, topic))
     });
     for partition in visible {
         match topics.last_mut() {

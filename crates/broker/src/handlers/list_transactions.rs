@@ -13,6 +13,7 @@ use types::Timestamp;
 use crate::access::{Operation, Resource};
 use crate::broker::Broker;
 use crate::error_map;
+use crate::hanging_transactions::unfiltered;
 use crate::request::Request;
 use replicas::context::Context;
 
@@ -40,12 +41,16 @@ pub(crate) fn list_transactions(
     };
     let image = broker.shared.image.load();
     let access = request.access(&image);
+    let is_unfiltered = unfiltered::is_granted(access, &body.state_filters);
     let may_see = |id: &TransactionalId| {
         let id = Resource::transactional_id(id.as_str());
-        access.may(Operation::Describe, id)
+        is_unfiltered || access.may(Operation::Describe, id)
     };
     let mut transaction_states = Vec::new();
-    let seen = broker.coordinators.transactions.see_all(|transactions| {
+    let mut coverage = Vec::new();
+    let coordinators = &broker.coordinators.transactions;
+    let seen = coordinators.see_each(|leadership, transactions| {
+        coverage.extend(is_unfiltered.then(|| unfiltered::coverage(leadership)));
         let wanted = transactions.iter();
         let wanted = wanted.filter(|(id, it)| passes(id, it) && may_see(id));
         transaction_states.extend(wanted.map(|(id, transaction)| TransactionState {
@@ -58,7 +63,7 @@ pub(crate) fn list_transactions(
     let unknown = unknown.filter(|name| !State::is_name(name));
     request.reply(&match seen {
         Ok(()) => ListTransactionsResponse {
-            unknown_state_filters: unknown.cloned().collect(),
+            unknown_state_filters: unknown.cloned().chain(coverage).collect(),
             transaction_states,
             ..ListTransactionsResponse::default()
         },

@@ -56,8 +56,23 @@ pub struct OpenTransaction {
     pub coordinator_epoch: i32,
     /// Where it begins.
     pub first_offset: Offset,
+    /// The last offset of the producer's newest batch, if it has one in its current epoch.
+    pub last_offset: Option<Offset>,
     /// The time of the producer's newest batch.
     pub last_timestamp: Timestamp,
+}
+
+impl OpenTransaction {
+    fn of(producer: &ProducerView) -> Option<Self> {
+        Some(Self {
+            producer_id: producer.producer_id,
+            producer_epoch: producer.producer_epoch,
+            coordinator_epoch: producer.coordinator_epoch.max(0),
+            first_offset: producer.transaction_first_offset?,
+            last_offset: producer.last_offset,
+            last_timestamp: producer.last_timestamp,
+        })
+    }
 }
 
 impl HostedPartition {
@@ -91,17 +106,12 @@ impl HostedPartition {
         if producers.oldest_transaction().is_none() {
             return Vec::new();
         }
-        let open = open(producers).map(|(producer, first_offset)| OpenTransaction {
-            producer_id: producer.producer_id,
-            producer_epoch: producer.producer_epoch,
-            coordinator_epoch: producer.coordinator_epoch.max(0),
-            first_offset,
-            last_timestamp: producer.last_timestamp,
-        });
+        let open = producers.iter().filter_map(|it| OpenTransaction::of(&it));
         open.collect()
     }
 
-    /// Ends a transaction that no coordinator will end, if it is still open; whether it was.
+    /// Ends a transaction that no coordinator will end, and returns whether it did. Does nothing if
+    /// the producer has written since `transaction` was read: those records may be part of a live one.
     pub fn end_hanging(
         self: &Arc<Self>,
         now: Now,
@@ -123,8 +133,7 @@ impl HostedPartition {
         self.change(now, effects, |hosted| {
             let known = hosted.log.producers();
             let known = known.ok().and_then(|all| all.get(marker.producer_id));
-            let first = known.and_then(|producer| producer.transaction_first_offset);
-            if first != Some(transaction.first_offset) {
+            if known.and_then(|it| OpenTransaction::of(&it)) != Some(*transaction) {
                 return (false, Consequences::default());
             }
             match hosted.write_marker(now, &marker, &batch, brokers) {

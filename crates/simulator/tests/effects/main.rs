@@ -8,6 +8,7 @@ mod controllers;
 mod creating;
 mod disks;
 mod groups;
+mod hanging_transactions;
 mod identity;
 mod limits;
 mod permissions;

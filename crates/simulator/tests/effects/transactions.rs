@@ -16,9 +16,9 @@ use types::{Offset, ProducerEpoch, ProducerId, Timestamp};
 
 use crate::stage::{Given, Layout, Stage, TOPIC, WALL_MS};
 
-const ID: &str = "payments";
+pub(crate) const ID: &str = "payments";
 const TRANSACTION: i8 = 1;
-const STATE: &str = "transaction.state.log.num.partitions=1\n";
+pub(crate) const STATE: &str = "transaction.state.log.num.partitions=1\n";
 
 /// A broker that coordinates transactions.
 fn coordinator(properties: &str) -> Stage {
@@ -27,7 +27,7 @@ fn coordinator(properties: &str) -> Stage {
 }
 
 /// Waits until the first broker of a cluster coordinates transactions.
-fn coordinating(mut stage: Stage) -> Stage {
+pub(crate) fn coordinating(mut stage: Stage) -> Stage {
     let request = FindCoordinatorRequest {
         key: ID.into(),
         key_type: TRANSACTION,
@@ -43,7 +43,7 @@ fn coordinating(mut stage: Stage) -> Stage {
     panic!("there is no coordinator");
 }
 
-fn init(stage: &mut Stage, timeout_ms: i32) -> InitProducerIdResponse {
+pub(crate) fn init(stage: &mut Stage, timeout_ms: i32) -> InitProducerIdResponse {
     let request = InitProducerIdRequest {
         transactional_id: Some(ID.into()),
         transaction_timeout_ms: timeout_ms,
@@ -53,7 +53,7 @@ fn init(stage: &mut Stage, timeout_ms: i32) -> InitProducerIdResponse {
 }
 
 /// Begins a transaction that may take this long.
-fn begin(stage: &mut Stage, timeout_ms: i32) -> InitProducerIdResponse {
+pub(crate) fn begin(stage: &mut Stage, timeout_ms: i32) -> InitProducerIdResponse {
     let producer = init(stage, timeout_ms);
     assert_eq!(producer.error_code, 0);
     let request = AddPartitionsToTxnRequest {
@@ -74,7 +74,12 @@ fn begin(stage: &mut Stage, timeout_ms: i32) -> InitProducerIdResponse {
 }
 
 /// Writes the first record of a transaction, of this time.
-fn write(stage: &mut Stage, version: i16, (id, epoch): (i64, i16), time: i64) -> i16 {
+pub(crate) fn write(stage: &mut Stage, version: i16, (id, epoch): (i64, i16), time: i64) -> i16 {
+    let response = stage.ask(version, &produce_request((id, epoch), time));
+    response.responses[0].partition_responses[0].error_code
+}
+
+fn produce_request((id, epoch): (i64, i16), time: i64) -> ProduceRequest {
     let batch = BatchBuilder::new(Offset::ZERO);
     let batch = batch.producer(ProducerId(id), ProducerEpoch(epoch), 0);
     let mut batch = batch.transactional();
@@ -88,18 +93,16 @@ fn write(stage: &mut Stage, version: i16, (id, epoch): (i64, i16), time: i64) ->
         partition_data: vec![partition],
         ..TopicProduceData::default()
     };
-    let request = ProduceRequest {
+    ProduceRequest {
         transactional_id: Some(ID.into()),
         acks: -1,
         timeout_ms: 2000,
         topic_data: vec![topic],
-    };
-    let answer = stage.ask(version, &request);
-    answer.responses[0].partition_responses[0].error_code
+    }
 }
 
 /// The error, and where the transactional id is.
-fn state(stage: &mut Stage) -> (i16, String) {
+pub(crate) fn state(stage: &mut Stage) -> (i16, String) {
     let request = DescribeTransactionsRequest {
         transactional_ids: vec![ID.into()],
     };

@@ -1,0 +1,143 @@
+//! Decides from the coordinators' responses whether an open transaction is hanging.
+
+use protocol::messages::describe_transactions::TransactionState;
+use types::{PartitionIndex, ProducerEpoch, ProducerId};
+
+/// The state of one transactional id, as its coordinator reported it.
+pub(super) struct Description {
+    pub(super) state: TransactionState,
+    /// The coordinator confirmed that it omitted no topic.
+    pub(super) is_unfiltered: bool,
+}
+
+/// The responses of all coordinators to one lookup.
+#[derive(Default)]
+pub(super) struct Evidence {
+    pub(super) descriptions: Vec<Description>,
+    /// At least one coordinator did not confirm that it listed every transactional id.
+    pub(super) may_omit_ids: bool,
+}
+
+/// The conclusion about a transaction that is open in a partition.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Verdict {
+    /// Its coordinator will end it.
+    Open,
+    /// The responses may be incomplete and prove nothing.
+    Inconclusive,
+    /// No coordinator will end it.
+    Hanging { committed: bool },
+}
+
+const ABORT: Verdict = Verdict::Hanging { committed: false };
+
+impl Evidence {
+    /// Returns the verdict on the transaction that a producer has open in a partition.
+    pub(super) fn verdict(
+        &self,
+        partition: (&str, PartitionIndex),
+        producer_id: ProducerId,
+        epoch: ProducerEpoch,
+    ) -> Verdict {
+        let descriptions = self.descriptions.iter();
+        let mut matching = descriptions.filter(|it| it.state.producer_id == producer_id.0);
+        match (matching.next(), matching.next()) {
+            (Some(description), None) => description.verdict(partition, epoch),
+            (None, _) if !self.may_omit_ids => ABORT,
+            // A producer id belongs to one transactional id, so two entries contradict each other.
+            _ => Verdict::Inconclusive,
+        }
+    }
+}
+
+impl Description {
+    fn verdict(&self, (topic, partition): (&str, PartitionIndex), epoch: ProducerEpoch) -> Verdict {
+        let state = &self.state;
+        // A coordinator commits an epoch before the producer learns it. One that has only an older
+        // epoch has lost records in an unclean election and will never end this transaction.
+        if state.producer_epoch < epoch.0 {
+            return ABORT;
+        }
+        match &*state.transaction_state {
+            "Ongoing" => match state.topics.iter().find(|it| it.topic == topic) {
+                Some(topic) if topic.partitions.contains(&partition.0) => Verdict::Open,
+                // ACLs hide whole topics, never single partitions.
+                None if !self.is_unfiltered => Verdict::Inconclusive,
+                _ => ABORT,
+            },
+            "Empty" | "CompleteAbort" | "Dead" => ABORT,
+            "CompleteCommit" => Verdict::Hanging {
+                committed: state.producer_epoch == epoch.0.saturating_add(1),
+            },
+            _ => Verdict::Open,
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use protocol::messages::describe_transactions::TopicData;
+
+    use super::*;
+
+    /// The state of producer 7, with these partitions of topic `t`.
+    fn state(name: &str, epoch: i16, partitions: &[i32]) -> TransactionState {
+        let topic = (!partitions.is_empty()).then(|| TopicData {
+            topic: "t".into(),
+            partitions: partitions.to_vec(),
+        });
+        TransactionState {
+            transaction_state: name.into(),
+            producer_id: 7,
+            producer_epoch: epoch,
+            topics: topic.into_iter().collect(),
+            ..TransactionState::default()
+        }
+    }
+
+    /// The verdict on the transaction of producer 7 with epoch 4 in partition `t-1`.
+    fn verdict(is_unfiltered: bool, states: &[TransactionState]) -> Verdict {
+        let describe = |state: &TransactionState| Description {
+            state: state.clone(),
+            is_unfiltered,
+        };
+        let evidence = Evidence {
+            descriptions: states.iter().map(describe).collect(),
+            may_omit_ids: !is_unfiltered,
+        };
+        evidence.verdict(("t", PartitionIndex(1)), ProducerId(7), ProducerEpoch(4))
+    }
+
+    #[test]
+    fn missing_id_or_topic_counts_only_in_an_unfiltered_response() {
+        for states in [&[][..], &[state("Ongoing", 4, &[])]] {
+            assert_eq!(verdict(true, states), ABORT);
+            assert_eq!(verdict(false, states), Verdict::Inconclusive);
+        }
+    }
+
+    #[test]
+    fn reported_state_counts_in_any_response() {
+        for (state, expected) in [
+            (state("Ongoing", 4, &[0, 1]), Verdict::Open),
+            (state("Ongoing", 4, &[0]), ABORT),
+            (state("Ongoing", 5, &[0]), ABORT),
+            (state("PrepareCommit", 5, &[]), Verdict::Open),
+            (state("PrepareCommit", 3, &[1]), ABORT),
+            (state("CompleteAbort", 5, &[]), ABORT),
+            (state("CompleteCommit", 3, &[]), ABORT),
+            (state("CompleteCommit", 6, &[]), ABORT),
+        ] {
+            for is_unfiltered in [false, true] {
+                let found = verdict(is_unfiltered, std::slice::from_ref(&state));
+                assert_eq!(found, expected, "{state:?}");
+            }
+        }
+    }
+
+    #[test]
+    fn contradictory_descriptions_are_inconclusive() {
+        let states = [state("CompleteCommit", 3, &[]), state("Ongoing", 4, &[1])];
+        assert_eq!(verdict(true, &states), Verdict::Inconclusive);
+    }
+}

@@ -1,0 +1,215 @@
+//! A partition leader ends a long-running transaction only if its coordinator confirms that it is not open.
+
+use std::time::Duration;
+
+use protocol::ErrorCode;
+use protocol::messages::add_partitions_to_txn::{
+    AddPartitionsToTxnRequest, AddPartitionsToTxnTopic,
+};
+use protocol::messages::create_acls::{AclCreation, CreateAclsRequest};
+use protocol::messages::describe_transactions::DescribeTransactionsRequest;
+use protocol::messages::end_txn::EndTxnRequest;
+use protocol::messages::init_producer_id::InitProducerIdResponse;
+use protocol::messages::list_transactions::ListTransactionsRequest;
+
+use crate::asking::{ask, fetch_of};
+use crate::stage::{Layout, Stage, TOPIC, WALL_MS};
+use crate::transactions::{ID, STATE, begin, coordinating, init, state, write};
+
+/// Verification is disabled, so that a test can open a transaction without its coordinator.
+const PROPERTIES: &str = "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\n\
+                          allow.everyone.if.no.acl.found=true\n\
+                          transaction.partition.verification.enable=false\n";
+const OTHER_TOPIC: &str = "other";
+const TIMEOUT_MS: i32 = 600_000;
+/// Long enough for the leader to query the coordinator several times.
+const DETECTION_MS: u64 = 80_000;
+
+/// An ACL resource type and name.
+type Resource = (i8, &'static str);
+const CLUSTER: Resource = (4, "kafka-cluster");
+const HIDDEN_RESOURCES: [Resource; 2] = [(5, ID), (2, TOPIC)];
+const DESCRIBE: i8 = 8;
+const CLUSTER_ACTION: i8 = 9;
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+enum Outcome {
+    Open,
+    Committed,
+    Aborted,
+}
+
+/// The first broker is the coordinator, and the second leads the test topic.
+fn cluster() -> Stage {
+    let mut stage = Stage::running(Layout::Separate(2), &format!("{STATE}{PROPERTIES}"));
+    stage.create("__transaction_state", 1, &[("cleanup.policy", "compact")]);
+    stage.create(OTHER_TOPIC, 1, &[]);
+    at_leader(&mut stage, |stage| stage.create(TOPIC, 1, &[]));
+    stage.run(1000);
+    coordinating(stage)
+}
+
+fn at_leader(stage: &mut Stage, action: impl FnOnce(&mut Stage)) {
+    stage.first += 1;
+    action(stage);
+    stage.first -= 1;
+}
+
+fn write_record(stage: &mut Stage, producer: &InitProducerIdResponse) {
+    let producer = (producer.producer_id, producer.producer_epoch);
+    at_leader(stage, |stage| {
+        assert_eq!(write(stage, 9, producer, WALL_MS), 0);
+    });
+}
+
+/// Denies one operation on a resource to all principals, and allows all others.
+fn deny(stage: &mut Stage, operation: i8, (resource_type, name): Resource) {
+    let (all, deny, allow) = (2, 2, 3);
+    let acl = |operation, permission_type| AclCreation {
+        resource_type,
+        resource_name: name.into(),
+        resource_pattern_type: 3,
+        principal: "User:*".into(),
+        host: "*".into(),
+        operation,
+        permission_type,
+    };
+    let creations = vec![acl(all, allow), acl(operation, deny)];
+    let response = stage.ask(3, &CreateAclsRequest { creations });
+    assert!(response.results.iter().all(|it| it.error_code == 0));
+    stage.run(1000);
+}
+
+fn add_other_topic(stage: &mut Stage, producer: &InitProducerIdResponse) {
+    let request = AddPartitionsToTxnRequest {
+        v3_and_below_transactional_id: ID.into(),
+        v3_and_below_producer_id: producer.producer_id,
+        v3_and_below_producer_epoch: producer.producer_epoch,
+        v3_and_below_topics: vec![AddPartitionsToTxnTopic {
+            name: OTHER_TOPIC.into(),
+            partitions: vec![0],
+        }],
+        ..AddPartitionsToTxnRequest::default()
+    };
+    stage.ask(3, &request);
+    assert_eq!(state(stage), (0, "Ongoing".to_owned()));
+}
+
+/// Version 5 of the request bumps the producer epoch; earlier versions do not.
+fn commit(stage: &mut Stage, version: i16, producer: &InitProducerIdResponse) {
+    let request = EndTxnRequest {
+        transactional_id: ID.into(),
+        producer_id: producer.producer_id,
+        producer_epoch: producer.producer_epoch,
+        committed: true,
+    };
+    assert_eq!(stage.ask(version, &request).error_code, 0);
+}
+
+/// The outcome of the first transaction in the test topic, once the leader has had time to end it.
+fn outcome(stage: &mut Stage) -> Outcome {
+    stage.run(DETECTION_MS);
+    current_outcome(stage)
+}
+
+fn current_outcome(stage: &mut Stage) -> Outcome {
+    let mut request = fetch_of(TOPIC, 0, 0);
+    request.isolation_level = 1;
+    let response = ask(&mut stage.cluster, stage.first + 1, 12, &request);
+    let partition = &response.responses[0].partitions[0];
+    assert_eq!(partition.error_code, 0);
+    let aborted = partition.aborted_transactions.iter().flatten().count();
+    match (partition.last_stable_offset, aborted) {
+        (0, _) => Outcome::Open,
+        (_, 0) => Outcome::Committed,
+        _ => Outcome::Aborted,
+    }
+}
+
+#[test]
+fn open_transaction_survives_when_brokers_lack_describe_permission() {
+    for resource in HIDDEN_RESOURCES {
+        let mut stage = cluster();
+        let producer = begin(&mut stage, TIMEOUT_MS);
+        write_record(&mut stage, &producer);
+        deny(&mut stage, DESCRIBE, resource);
+        assert_eq!(outcome(&mut stage), Outcome::Open, "{resource:?}");
+        commit(&mut stage, 3, &producer);
+        assert_eq!(outcome(&mut stage), Outcome::Committed, "{resource:?}");
+    }
+}
+
+#[test]
+fn hanging_transaction_is_aborted_when_brokers_lack_describe_permission() {
+    for resource in HIDDEN_RESOURCES {
+        let mut stage = cluster();
+        let producer = init(&mut stage, TIMEOUT_MS);
+        write_record(&mut stage, &producer);
+        add_other_topic(&mut stage, &producer);
+        deny(&mut stage, DESCRIBE, resource);
+        assert_eq!(outcome(&mut stage), Outcome::Aborted, "{resource:?}");
+    }
+}
+
+#[test]
+fn transaction_of_unknown_producer_is_aborted() {
+    let mut stage = cluster();
+    let mut producer = init(&mut stage, TIMEOUT_MS);
+    producer.producer_id += 1;
+    write_record(&mut stage, &producer);
+    assert_eq!(outcome(&mut stage), Outcome::Aborted);
+}
+
+#[test]
+fn unfiltered_lookup_requires_cluster_action() {
+    let unfiltered = "__highwater_unfiltered";
+    let mut stage = cluster();
+    begin(&mut stage, TIMEOUT_MS);
+    deny(&mut stage, DESCRIBE, HIDDEN_RESOURCES[0]);
+    let list = ListTransactionsRequest {
+        state_filters: vec![unfiltered.into(), "Ongoing".into()],
+        ..ListTransactionsRequest::default()
+    };
+    let describe = DescribeTransactionsRequest {
+        transactional_ids: vec![ID.into(), unfiltered.into()],
+    };
+    let denied = ErrorCode::TransactionalIdAuthorizationFailed.code();
+    assert_eq!(state(&mut stage).0, denied, "ordinary requests are checked");
+    assert_eq!(stage.ask(0, &list).transaction_states.len(), 1);
+    assert_eq!(stage.ask(0, &describe).transaction_states[0].error_code, 0);
+
+    deny(&mut stage, CLUSTER_ACTION, CLUSTER);
+    let listed = stage.ask(0, &list);
+    assert!(listed.transaction_states.is_empty());
+    assert_eq!(listed.unknown_state_filters, [unfiltered]);
+    let described = stage.ask(0, &describe);
+    assert_eq!(described.transaction_states[0].error_code, denied);
+}
+
+#[test]
+fn transaction_stays_open_if_the_producer_writes_during_the_lookup() {
+    let mut stage = cluster();
+    let producer = init(&mut stage, TIMEOUT_MS);
+    write_record(&mut stage, &producer);
+    let lookups = |stage: &Stage| {
+        let seen = &stage.seen;
+        seen.requests::<ListTransactionsRequest>(stage.first).len()
+    };
+    while lookups(&stage) == 0 {
+        stage.run(100);
+    }
+    // Lookups are ten seconds apart. The second one, which decides, finds the coordinator paused.
+    stage.run(9000);
+    let coordinator = stage.cluster.process(stage.first);
+    let pause = Duration::from_secs(3);
+    stage.cluster.simulation.pause(coordinator, pause);
+    stage.run(2000);
+    let next_epoch = InitProducerIdResponse {
+        producer_epoch: producer.producer_epoch + 1,
+        ..producer
+    };
+    write_record(&mut stage, &next_epoch);
+    stage.run(3000);
+    assert_eq!(lookups(&stage), 2);
+    assert_eq!(current_outcome(&mut stage), Outcome::Open);
+}
