@@ -102,6 +102,7 @@ impl PartitionLog {
         now: Now,
     ) -> Result<Appended, LogError> {
         let mut expected = self.log_end;
+        let mut has_gap = false;
         let mut epoch = self
             .epochs()?
             .latest()
@@ -119,6 +120,7 @@ impl PartitionLog {
                     "the last offset of a batch is below its first".into(),
                 ));
             }
+            has_gap |= header.base_offset > expected;
             expected = header.next_offset();
             // Messages of an old format have no leader epoch.
             if batch.is_old_format() {
@@ -131,6 +133,9 @@ impl PartitionLog {
                 )));
             }
             epoch = header.leader_epoch;
+        }
+        if has_gap {
+            self.note_gap()?;
         }
         let placed: Vec<_> = batches
             .iter()

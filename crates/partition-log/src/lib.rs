@@ -25,6 +25,7 @@ mod extent;
 mod file_cache;
 mod files;
 mod flush;
+mod incomplete;
 mod index;
 mod log;
 mod names;

@@ -150,6 +150,11 @@ pub struct PartitionLog {
     pub(crate) cleaned_end: Offset,
     /// The cleaning that is in progress, if any.
     pub(crate) cleaning: ClaimSlot,
+    /// When the first tombstone or marker in the cleaned segments expires. Zero until a cleaning
+    /// has read them.
+    pub(crate) next_delete_horizon: Option<Timestamp>,
+    /// Whether the log was emptied and is being copied again.
+    pub(crate) is_incomplete: bool,
 }
 
 /// What is needed to append to the last segment.
@@ -448,6 +453,8 @@ impl PartitionLog {
             unflushed_swap: false,
             cleaned_end: Offset::ZERO,
             cleaning: ClaimSlot::default(),
+            next_delete_horizon: Some(Timestamp(0)),
+            is_incomplete: false,
         }
     }
 

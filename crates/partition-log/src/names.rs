@@ -62,6 +62,8 @@ pub(crate) const LEADER_EPOCHS: &str = "leader-epoch-checkpoint";
 pub(crate) const PARTITION_METADATA: &str = "partition.metadata";
 /// What was found damaged; ours, derived, ignored by Kafka.
 pub(crate) const DAMAGED_RANGES: &str = "damaged-ranges";
+/// Present while a log is copied from its leader again; ignored by Kafka.
+pub(crate) const INCOMPLETE: &str = "incomplete-copy";
 
 /// The name of a segment's file.
 pub(crate) fn file_name(base: Offset, kind: FileKind) -> String {

@@ -14,7 +14,7 @@ use crate::error::{Doing, LogError};
 use crate::files::{LogFiles, allow_missing};
 use crate::log::{PartitionLog, Recovery, Writer};
 use crate::names::{
-    CLEANED, DAMAGED_RANGES, DELETED, FileKind, SWAP, TEMPORARY, file_name, file_path,
+    CLEANED, DAMAGED_RANGES, DELETED, FileKind, INCOMPLETE, SWAP, TEMPORARY, file_name, file_path,
     parse_file_name,
 };
 use crate::scan::{BatchScan, HeaderScan};
@@ -42,6 +42,7 @@ impl PartitionLog {
             return Ok((log, Recovery::default()));
         };
         log.exists = true;
+        log.is_incomplete = entries.iter().any(|entry| entry.name == INCOMPLETE);
         log.flush.id_written = log.is_named();
         log.find_segments(&entries, now.wall)?;
         log.found_snapshots = Some(snapshots_among(entries.iter().map(|it| &it.name)).into());

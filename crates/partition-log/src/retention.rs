@@ -7,16 +7,16 @@ use types::{Now, Offset};
 use crate::deletion::DeletionCause;
 use crate::error::LogError;
 use crate::log::{PartitionLog, Retained};
+use crate::segment::FUTURE_SLACK_MS;
 
-/// How far a record's time may lie after its append before the time of the append counts instead.
-const FUTURE_SLACK_MS: i64 = 24 * 3600 * 1000;
 /// Segments that one pass drops by time. A clock that is wrong must not cost all at once; the next
 /// pass goes on.
 const DROPPED_BY_TIME_MAX: usize = 256;
 
 impl PartitionLog {
     /// Drops segments that `retention.ms` and `retention.bytes` no longer keep, never at or above
-    /// the high watermark. Their files are removed after `file.delete.delay.ms`.
+    /// the high watermark. Their files are removed after `file.delete.delay.ms`. Nothing is dropped
+    /// while the log is being cleaned: call this again when the cleaning has ended.
     ///
     /// # Errors
     /// The disk failed.
@@ -26,7 +26,7 @@ impl PartitionLog {
         now: Now,
     ) -> Result<Retained, LogError> {
         let mut retained = Retained::default();
-        if self.segments.is_empty() {
+        if self.segments.is_empty() || self.is_being_cleaned() {
             return Ok(retained);
         }
         self.drop_expired(high_watermark, now, &mut retained)?;

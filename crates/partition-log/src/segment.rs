@@ -15,6 +15,9 @@ use crate::names::FileKind;
 /// interval.
 const UNSAVED_ENTRIES_MAX: usize = 4096;
 
+/// How far a record's time may lie after its append before the time of the append counts instead.
+pub(crate) const FUTURE_SLACK_MS: i64 = 24 * 3600 * 1000;
+
 /// The latest time up to some point, and the last offset of the first batch that has it.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) struct Largest {
@@ -282,6 +285,13 @@ impl Segment {
         Ok(())
     }
 
+    /// The time of the first batch, unless it is unknown, missing or far in the future.
+    pub(crate) fn plausible_first_time(&self) -> Option<Timestamp> {
+        let latest = self.appended.0.saturating_add(FUTURE_SLACK_MS);
+        self.first_timestamp
+            .filter(|first| (0..=latest).contains(&first.0))
+    }
+
     /// Whether `segment.ms` is over, by the times of records, or where they have none by the clock.
     pub(crate) fn is_over_time(
         &self,
@@ -290,9 +300,11 @@ impl Segment {
         config: &LogConfig,
         partition: &TopicPartition,
     ) -> bool {
-        let waited = match self.first_timestamp {
-            Some(first) if first.0 >= 0 => next.0.saturating_sub(first.0),
-            _ => now.0.saturating_sub(self.created.0),
+        let by_clock = now.0.saturating_sub(self.created.0);
+        let waited = match (self.first_timestamp, self.plausible_first_time()) {
+            (_, Some(first)) => next.0.saturating_sub(first.0),
+            (Some(future), None) if future.0 >= 0 => by_clock.max(next.0.saturating_sub(future.0)),
+            _ => by_clock,
         };
         let limit = config
             .segment_ms

@@ -258,7 +258,7 @@ impl PartitionLog {
     }
 
     /// Raises the log start offset, as `DeleteRecords` and followers do; whole segments below it
-    /// are dropped.
+    /// are dropped, after the cleaning if one is reading them.
     ///
     /// # Errors
     /// [`LogError::OutOfRange`] above the end; the disk failed.
@@ -270,11 +270,19 @@ impl PartitionLog {
             return Ok(());
         }
         self.log_start = offset;
-        let below = |log: &Self| log.segments.get(1).is_some_and(|next| next.base <= offset);
-        while below(self) {
-            self.drop_first(DeletionCause::LogStart(offset), now)?;
+        if !self.is_being_cleaned() {
+            self.drop_below_start(now)?;
         }
         self.after_start_moved()
+    }
+
+    /// Drops the segments that end at or below the log start offset.
+    pub(crate) fn drop_below_start(&mut self, now: Now) -> Result<(), LogError> {
+        let start = self.log_start;
+        while self.segments.get(1).is_some_and(|next| next.base <= start) {
+            self.drop_first(DeletionCause::LogStart(start), now)?;
+        }
+        Ok(())
     }
 
     /// Drops the first segment, which must not be the last.

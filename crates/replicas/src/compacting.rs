@@ -8,8 +8,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use environment::Output;
+use metadata::LOST_DIRECTORY;
 use metrics::{Exposition, metric};
 use partition_log::{Cleanable, Cleaned, Cleaning, CleaningProgress, CleaningTerms, LogError};
+use replica_core::Consequences;
 use settings::CleanerConfig;
 use types::{Instant, Now};
 
@@ -103,10 +105,37 @@ impl Replicas {
     pub fn compact_due(&self, cx: &mut Context<'_>) {
         let settings = self.shared.live_config(&self.shared.image.load()).cleaner;
         self.announce_first_cleanings();
+        self.roll_overdue_segments(cx);
         self.begin_cleanings(cx, &settings);
         let at = cx.now.instant + settings.backoff.max(Duration::from_millis(1));
         let due = Due::Task(Task::Compact);
         self.shared.deadlines.enter(at, due, cx.out);
+    }
+
+    /// Enforces `max.compaction.lag.ms` for active segments.
+    fn roll_overdue_segments(&self, cx: &mut Context<'_>) {
+        for hosted in self.partitions.all() {
+            if hosted.lock().log.config().max_compaction_lag_ms.is_none() {
+                continue;
+            }
+            let rolled = hosted.change(cx.now, &mut cx.effects, |state| {
+                (state.log.roll_if_overdue(cx.now), Consequences::default())
+            });
+            if let Err(error) = rolled {
+                self.give_up_cleaning(cx, &hosted, &error);
+            }
+        }
+    }
+
+    /// Whether every replica has all committed records. Until then tombstones and transaction
+    /// markers stay: a replica that missed one would keep a deleted key or an aborted record.
+    fn is_fully_replicated(&self, hosted: &HostedPartition) -> bool {
+        let image = self.shared.image.load();
+        let partition = image.partition(hosted.topic_id, hosted.name.partition);
+        partition.is_some_and(|it| {
+            it.replicas.iter().all(|id| it.in_sync.contains(id))
+                && !it.directories.contains(&LOST_DIRECTORY)
+        })
     }
 
     /// Names the topics whose records were all kept until now: versions before this one did not compact.
@@ -149,6 +178,7 @@ impl Replicas {
                 keys_bytes_max: settings.keys_bytes_max / cleanings_max as u64,
                 load_factor: settings.load_factor,
                 hash_key,
+                keeps_tombstones: !self.is_fully_replicated(&hosted),
             };
             let begun = hosted.lock().begin_cleaning(&terms, cx.now);
             match begun {
@@ -186,7 +216,10 @@ impl Replicas {
                 dirty_ratio_max = dirty_ratio_max.max(found.dirty_ratio());
             }
             match found {
-                Ok(Some(found)) if found.is_due(ratio_min) => {
+                Ok(Some(found))
+                    if found.is_due(ratio_min)
+                        || found.has_expired_tombstones && self.is_fully_replicated(&hosted) =>
+                {
                     let most = dirtiest.as_ref().map(|(_, most)| most.dirty_ratio());
                     if most.is_none_or(|most| found.dirty_ratio() > most) {
                         dirtiest = Some((hosted, found));
@@ -234,7 +267,10 @@ impl Replicas {
     pub(crate) fn on_cleaned(&self, cx: &mut Context<'_>, run: Run) {
         let settings = self.shared.live_config(&self.shared.image.load()).cleaner;
         let (hosted, cleaning) = run;
-        let progress = hosted.lock().log.continue_cleaning(&cleaning, cx.now);
+        let progress = hosted.change(cx.now, &mut cx.effects, |state| {
+            let progress = state.continue_cleaning(&cleaning, cx.now);
+            (progress, Consequences::default())
+        });
         match progress {
             Ok(CleaningProgress::Continue(bytes)) => {
                 let pause = bytes as f64 / settings.bytes_per_second_max.max(1.0);
@@ -336,6 +372,19 @@ impl PartitionState {
         cleanable
             .map(|cleanable| self.log.begin_cleaning(&cleanable, terms, now))
             .transpose()
+    }
+
+    /// Advances a cleaning. Retention, which waits for it, runs as soon as it has ended.
+    fn continue_cleaning(
+        &mut self,
+        cleaning: &Cleaning,
+        now: Now,
+    ) -> Result<CleaningProgress, LogError> {
+        let progress = self.log.continue_cleaning(cleaning, now)?;
+        if matches!(progress, CleaningProgress::Done(_)) {
+            self.enforce_retention(now)?;
+        }
+        Ok(progress)
     }
 }
 

@@ -32,6 +32,8 @@ type Key = (TopicId, PartitionIndex);
 pub(crate) enum LeadershipBlock {
     /// Some of its records are damaged.
     Damaged,
+    /// Its log is being copied from the leader again.
+    Incomplete,
     /// Its disk does not keep pace with what it is given.
     SlowDisk,
 }
@@ -96,7 +98,11 @@ impl Replicas {
         let Some(real) = self.directory_id(hosted.directory) else {
             return;
         };
+        let is_incomplete = hosted.lock().log.is_incomplete();
         let mut state = locked(&self.directory_assignments.state);
+        if is_incomplete {
+            state.block(key, LeadershipBlock::Incomplete);
+        }
         let real = match state.is_blocked(key) {
             true => LOST_DIRECTORY,
             false => real,
@@ -113,6 +119,22 @@ impl Replicas {
     pub(crate) fn block_leadership(&self, hosted: &HostedPartition, why: LeadershipBlock) -> bool {
         let key = (hosted.topic_id, hosted.name.partition);
         locked(&self.directory_assignments.state).block(key, why)
+    }
+
+    /// Reports a blocked replica once more, which removes it from the ISR.
+    pub(crate) fn report_blocked_again(&self, hosted: &HostedPartition) {
+        let key = (hosted.topic_id, hosted.name.partition);
+        let mut state = locked(&self.directory_assignments.state);
+        if state.is_blocked(key) {
+            state.queued.insert(key, LOST_DIRECTORY);
+        }
+    }
+
+    /// Whether the controller has confirmed every report of this replica's directory.
+    pub(crate) fn is_directory_reported(&self, hosted: &HostedPartition) -> bool {
+        let key = (hosted.topic_id, hosted.name.partition);
+        let state = locked(&self.directory_assignments.state);
+        !state.queued.contains_key(&key) && !state.sent.contains_key(&key)
     }
 
     /// Takes a replica back that was withdrawn.

@@ -20,6 +20,7 @@ pub mod full_disks;
 pub mod losses;
 pub mod partitions;
 mod quorum_voters;
+mod recopying;
 pub mod repairing;
 pub mod replica_assignments;
 pub mod replica_views;

@@ -27,13 +27,18 @@ use crate::deadlines::{Due, Task};
 use crate::directory_assignments::LeadershipBlock;
 use crate::disk_jobs::DiskJob;
 use crate::locked;
-use crate::partitions::HostedPartition;
+use crate::partitions::{Completeness, Difference, HostedPartition};
 use crate::sync::Mutex;
 
 /// Before the first try, which may have to wait for another leader.
 const PAUSE_MIN: Duration = Duration::from_millis(100);
 /// Between tries that found nobody who could help.
 const PAUSE_MAX: Duration = Duration::from_secs(60);
+/// A copy is checked as often as a repair that has failed this many times.
+const COPY_CHECK_TRIES: u32 = 1;
+/// Failed attempts after which a compacted log is copied again. The pause lets a corrupt leader
+/// repair itself from this replica first.
+const TRIES_BEFORE_COPY: u32 = 3;
 /// Bytes that are fetched at once; one batch may be larger.
 const FETCH_BYTES: i32 = 1 << 20;
 const PATIENCE: Duration = Duration::from_secs(30);
@@ -47,6 +52,8 @@ struct Wanted {
     serial: u64,
     from: Offset,
     asked: BrokerId,
+    /// Whether the log is copied again if the records do not fit.
+    may_copy: bool,
 }
 
 /// Replicas with damage. A leaf lock.
@@ -63,11 +70,18 @@ struct Case {
     under_way: bool,
 }
 
+impl HostedPartition {
+    /// Whether the log has corrupt records or must be copied again.
+    pub(crate) fn needs_repair(&self) -> bool {
+        let state = self.lock();
+        state.needs_copy() || !state.log.damaged().is_empty()
+    }
+}
+
 impl Replicas {
     /// A replica has damage, or a reader took something for it.
     pub fn on_damaged(&self, cx: &mut Context<'_>, hosted: &Arc<HostedPartition>) {
-        let is_damaged = !hosted.lock().log.damaged().is_empty();
-        if !is_damaged {
+        if !hosted.needs_repair() {
             return self.scrub_at_once(cx, hosted);
         }
         let key = (hosted.topic_id, hosted.name.partition);
@@ -134,6 +148,12 @@ impl Replicas {
         let Some(registration) = image.partition(key.0, key.1) else {
             return true;
         };
+        if self.advance_copy(cx, hosted, registration) {
+            if let Some(case) = locked(&self.repairs.state).get_mut(&key) {
+                case.tries = COPY_CHECK_TRIES;
+            }
+            return true;
+        }
         let (first, leads) = {
             let hosted = hosted.lock();
             let first = hosted.log.damaged().first().cloned();
@@ -168,6 +188,7 @@ impl Replicas {
             serial: hosted.serial,
             from: first.start,
             asked: source,
+            may_copy: source == registration.leader && tries >= TRIES_BEFORE_COPY,
         };
         if let Some(case) = locked(&self.repairs.state).get_mut(&key) {
             case.under_way = true;
@@ -236,7 +257,13 @@ impl Replicas {
         };
         let repaired = batches(answer).map(|batches| {
             let mut hosted = hosted.lock();
-            hosted.log.repair(wanted.from, &batches)
+            let repair = hosted.log.repair(wanted.from, &batches);
+            // Each replica compacts on its own, so the leader's batches may never fit.
+            let does_not_fit = matches!(repair, Err(LogError::InvalidBatch(_)));
+            if does_not_fit && wanted.may_copy && hosted.log.may_have_holes() {
+                hosted.completeness = Completeness::Differs(Difference::Unrepairable);
+            }
+            repair
         });
         let why = match repaired {
             Ok(Ok(repair)) => {

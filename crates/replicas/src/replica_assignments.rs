@@ -106,7 +106,7 @@ impl Replicas {
             },
         };
         self.check_directory(&hosted, after);
-        if !hosted.lock().log.damaged().is_empty() {
+        if hosted.needs_repair() {
             cx.effects.damaged.push(Arc::clone(&hosted));
         }
         let assignment = Assignment {

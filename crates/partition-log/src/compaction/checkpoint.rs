@@ -49,6 +49,13 @@ impl Environment {
         self.write_entry(CLEANER_OFFSETS, &mut offsets, partition, Some(offset))
     }
 
+    /// Gives a log an entry if it has none, without marking any record as clean.
+    pub(super) fn note_compacted(&self, partition: &TopicPartition) -> Result<(), LogError> {
+        let mut offsets = self.cleaned.lock();
+        let cleaned = offsets.get(partition).copied().unwrap_or(Offset::ZERO);
+        self.write_entry(CLEANER_OFFSETS, &mut offsets, partition, Some(cleaned))
+    }
+
     /// Notes that a log was truncated: what is written from `offset` on was not cleaned.
     pub(crate) fn lower_cleaned(
         &self,

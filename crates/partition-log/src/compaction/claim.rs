@@ -32,6 +32,11 @@ impl ClaimSlot {
         Some(claim)
     }
 
+    /// Whether a cleaning holds a claim that was not revoked.
+    pub(super) fn is_active(&self) -> bool {
+        self.0.upgrade().is_some_and(|claim| !claim.is_revoked())
+    }
+
     pub(super) fn is_held_by(&self, claim: &Arc<Claim>) -> bool {
         self.0.as_ptr() == Arc::as_ptr(claim)
     }

@@ -9,7 +9,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use environment::{File, Job};
 use log_state::AbortedTransaction;
 use records::{AppendLimits, Batch, BatchError};
-use types::{Offset, ProducerId};
+use types::{Offset, ProducerId, Timestamp};
 
 use super::claim::Claim;
 use super::copying::{Met, Output, Source, Walk, damaged, is_changed_log};
@@ -34,6 +34,8 @@ pub struct Cleaned {
     pub bytes_after: u64,
     /// Records that were deleted because they have no key.
     pub without_key: u64,
+    /// When the first of the remaining tombstones and markers expires.
+    pub next_delete_horizon: Option<Timestamp>,
 }
 
 /// What is to be done after a step.
@@ -58,7 +60,7 @@ pub struct Cleaning {
     pub(super) range: Range<Offset>,
     pub(super) rules: Rules,
     /// Tombstones of old formats stay in segments that were written since.
-    pub(super) old_tombstones_since: types::Timestamp,
+    pub(super) old_tombstones_since: Timestamp,
     /// How often the log had been truncated when it began.
     pub(super) truncations: u64,
     pub(super) file: Arc<dyn File>,
@@ -124,7 +126,7 @@ pub(super) struct Begun {
     pub(super) sources: Vec<Source>,
     pub(super) range: Range<Offset>,
     pub(super) rules: Rules,
-    pub(super) old_tombstones_since: types::Timestamp,
+    pub(super) old_tombstones_since: Timestamp,
     pub(super) truncations: u64,
     pub(super) file: Arc<dyn File>,
     pub(super) aborted: Vec<AbortedTransaction>,
@@ -304,6 +306,8 @@ impl Cleaning {
             .judge(&copying.group, map, &mut copying.transactions, &batch)
             .map_err(|error| malformed(&batch, &error))?;
         totals.without_key += judged.without_key;
+        let horizons = [totals.next_delete_horizon, judged.delete_horizon];
+        totals.next_delete_horizon = horizons.into_iter().flatten().min();
         if let Some(left) = judged.batch {
             *bytes += copying.output.push(&self.files, &left, &self.config)?;
         }

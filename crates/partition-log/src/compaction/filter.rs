@@ -32,6 +32,8 @@ impl LastBatch {
 pub(super) struct Rules {
     pub(super) now: Timestamp,
     pub(super) delete_retention: Duration,
+    /// Whether expired tombstones and markers stay.
+    pub(super) keeps_tombstones: bool,
     pub(super) inflated_bytes_max: u64,
     /// Where the cleaning ends.
     pub(super) below: Offset,
@@ -56,6 +58,8 @@ pub(super) struct Judged {
     pub(super) batch: Option<Batch>,
     /// Records without a key that were removed.
     pub(super) without_key: u64,
+    /// When the tombstones or the marker that it keeps expire.
+    pub(super) delete_horizon: Option<Timestamp>,
 }
 
 impl Rules {
@@ -74,7 +78,7 @@ impl Rules {
             false => transactions.on_batch(header),
         };
         let horizon = header.delete_horizon();
-        let has_expired = horizon.is_some_and(|horizon| horizon <= self.now);
+        let has_expired = !self.keeps_tombstones && horizon.is_some_and(|it| it <= self.now);
         let removes_all = is_over && (!is_control || has_expired);
         let mut without_key = 0;
         let terms = RetainTerms {
@@ -87,7 +91,7 @@ impl Rules {
             is_expiring: is_over && is_control,
         };
         let keeps_tombstones = match batch.is_old_format() {
-            true => group.keeps_old_tombstones,
+            true => group.keeps_old_tombstones || self.keeps_tombstones,
             false => !has_expired,
         };
         let left = match removes_all {
@@ -102,7 +106,12 @@ impl Rules {
             Retained::Nothing if self.must_stay(group, header) => Some(batch.emptied()?),
             Retained::Nothing => None,
         };
-        Ok(Judged { batch, without_key })
+        let pending = batch.as_ref().filter(|_| !has_expired);
+        Ok(Judged {
+            delete_horizon: pending.and_then(|batch| batch.header().delete_horizon()),
+            batch,
+            without_key,
+        })
     }
 
     /// Whether a batch stays without records: for what it says of its producer or its leader epoch, or because the log or a segment

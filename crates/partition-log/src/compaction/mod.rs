@@ -10,6 +10,7 @@ mod claim;
 mod cleaning;
 mod copying;
 mod filter;
+mod lag;
 mod offset_map;
 mod selection;
 mod swap;
@@ -17,7 +18,7 @@ mod transactions;
 
 use std::time::Duration;
 
-use types::{Now, Offset, Timestamp};
+use types::{Now, Offset};
 
 pub(crate) use checkpoint::CleanerOffsets;
 pub(crate) use claim::ClaimSlot;
@@ -26,8 +27,6 @@ pub use selection::Cleanable;
 
 use crate::error::{Doing as _, LogError};
 use crate::log::PartitionLog;
-use crate::names::FileKind;
-use crate::scan::HeaderScan;
 
 /// What a cleaning may use.
 #[derive(Clone, Copy, PartialEq, Debug)]
@@ -38,6 +37,9 @@ pub struct CleaningTerms {
     pub load_factor: f64,
     /// A secret, so that nobody can choose keys whose hashes are equal.
     pub hash_key: [u8; 16],
+    /// Whether tombstones and transaction markers stay beyond `delete.retention.ms`, because a
+    /// replica may not have them yet.
+    pub keeps_tombstones: bool,
 }
 
 impl PartitionLog {
@@ -54,63 +56,47 @@ impl PartitionLog {
         let wall = self.files.environment.bounded_wall(now);
         let active = self.active_segment_base();
         let from = self.first_dirty();
-        if !self.config.compacted || self.segments.len() < 2 || from >= active {
+        if !self.config.compacted || self.segments.len() < 2 {
             return Ok(None);
         }
         let mut end = stable_end.min(self.recovery_point).min(active);
-        let first = self.segment_of(from).unwrap_or(0);
-        let last = self.segments.len() - 1;
-        let lag = self.config.min_compaction_lag_ms;
-        if lag > Duration::ZERO {
-            let youngest = wall.0.saturating_sub(milliseconds(lag));
-            for index in first..last {
-                if self.largest_in(index)?.timestamp.0 > youngest {
-                    let base = self.segments.get(index).map_or(end, |segment| segment.base);
-                    end = end.min(base);
-                    break;
-                }
-            }
+        let dirty = self.segment_of(from).unwrap_or(0)..self.segments.len() - 1;
+        if let Some(young) = self.first_too_young(dirty.clone(), wall)? {
+            end = end.min(young);
         }
+        let is_overdue = self.is_overdue(dirty, wall)?;
+        let has_expired_tombstones = self.config.max_compaction_lag_ms.is_some()
+            && from > self.log_start
+            && self.next_delete_horizon.is_some_and(|at| at <= wall);
         let sizes = self.segments.iter().map(|it| (it.base, it.size));
-        let found = selection::cleanable(from, end, active, sizes);
-        let is_overdue = match self.config.max_compaction_lag_ms {
-            Some(lag) => self.is_overdue(first..last, wall, lag)?,
-            None => false,
-        };
+        let found = selection::cleanable(from, end, active, sizes.clone()).or_else(|| {
+            // Nothing is dirty, so the last clean segment is read again to find the tombstones.
+            let mut bases = self.segments.iter().rev().map(|segment| segment.base);
+            let again = bases.find(|base| has_expired_tombstones && *base < from)?;
+            let found = selection::cleanable(again, end, active, sizes)?;
+            Some(Cleanable {
+                clean_bytes: found.clean_bytes + found.dirty_bytes,
+                dirty_bytes: 0,
+                ..found
+            })
+        });
         Ok(found.map(|found| Cleanable {
             is_overdue,
+            has_expired_tombstones,
             ..found
         }))
     }
 
-    /// Whether a segment begins with a batch that should have been cleaned by now.
-    fn is_overdue(
-        &mut self,
-        segments: std::ops::Range<usize>,
-        wall: Timestamp,
-        lag: Duration,
-    ) -> Result<bool, LogError> {
-        let due = wall.0.saturating_sub(milliseconds(lag));
-        for index in segments {
-            let first = self.first_timestamp(index)?;
-            if first.is_some_and(|first| first.0 > 0 && first.0 < due) {
-                return Ok(true);
-            }
-        }
-        Ok(false)
+    /// Whether a cleaning is reading the segments, so that none may be dropped.
+    pub(crate) fn is_being_cleaned(&self) -> bool {
+        self.config.compacted && self.cleaning.is_active()
     }
 
-    /// The latest time of a segment's first batch, read where it is not known.
-    fn first_timestamp(&mut self, index: usize) -> Result<Option<Timestamp>, LogError> {
-        let Some(segment) = self.segments.get_mut(index) else {
-            return Ok(None);
-        };
-        if segment.first_timestamp.is_none() && segment.size > 0 {
-            let file = self.files.open(segment.base, FileKind::Log)?;
-            let first = HeaderScan::new(file, segment.size).at(0, segment.base, segment.base)?;
-            segment.first_timestamp = first.ok().map(|header| header.max_timestamp);
-        }
-        Ok(segment.first_timestamp)
+    /// Durably records that the log has gaps from compaction, before a follower appends after one.
+    /// Recovery and repair accept them from then on, whatever `cleanup.policy` is.
+    pub(crate) fn note_gap(&mut self) -> Result<(), LogError> {
+        self.ensure_directory()?;
+        self.files.environment.note_compacted(&self.files.partition)
     }
 
     /// Where the part begins that was not cleaned yet. A checkpoint outside of the log is of no use.
@@ -146,8 +132,9 @@ impl PartitionLog {
     }
 
     /// Whether offsets may be missing because they were compacted away: `cleanup.policy` has `compact`, or had it when the log was
-    /// cleaned.
-    pub(crate) fn may_have_holes(&self) -> bool {
+    /// cleaned here or on the replica that it was copied from.
+    #[must_use]
+    pub fn may_have_holes(&self) -> bool {
         self.config.compacted || self.was_cleaned()
     }
 

@@ -17,6 +17,8 @@ pub struct Cleanable {
     pub dirty_bytes: u64,
     /// Whether `max.compaction.lag.ms` asks for it at once.
     pub is_overdue: bool,
+    /// Whether the topic has a `max.compaction.lag.ms`, and a tombstone may have expired.
+    pub has_expired_tombstones: bool,
 }
 
 impl Cleanable {
@@ -61,6 +63,7 @@ pub(super) fn cleanable(
         clean_bytes: bytes(Offset(i64::MIN)..from),
         dirty_bytes: bytes(first..below),
         is_overdue: false,
+        has_expired_tombstones: false,
     })
 }
 

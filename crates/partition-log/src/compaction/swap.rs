@@ -66,6 +66,7 @@ impl PartitionLog {
             rules: Rules {
                 now: self.files.environment.bounded_wall(now),
                 delete_retention: self.config.delete_retention_ms,
+                keeps_tombstones: terms.keeps_tombstones,
                 inflated_bytes_max: INFLATED_BYTES_MAX,
                 below,
                 epoch_boundaries: self.epoch_boundaries()?,
@@ -135,11 +136,13 @@ impl PartitionLog {
             return progress;
         }
         self.cleaning.release();
-        if let Stage::Copying(copying) | Stage::Copied(copying) = std::mem::take(&mut work.stage)
-            && self.exists
-            && !self.files.is_closed()
-        {
-            Output::discard(&self.files, copying.output.segment.base)?;
+        let stage = std::mem::take(&mut work.stage);
+        let has_failed = progress.as_ref().is_err_and(LogError::is_disk_failure);
+        if self.exists && !self.files.is_closed() && !has_failed {
+            if let Stage::Copying(copying) | Stage::Copied(copying) = stage {
+                Output::discard(&self.files, copying.output.segment.base)?;
+            }
+            self.drop_below_start(now)?;
         }
         progress
     }
@@ -178,6 +181,7 @@ impl PartitionLog {
             }
             Stage::Closed => {
                 self.unflushed_swap = false;
+                self.next_delete_horizon = work.totals.next_delete_horizon;
                 return Ok(CleaningProgress::Done(work.totals));
             }
             under_way => work.stage = under_way,

@@ -1,7 +1,9 @@
 //! Logs that are cleaned, against a list of records and Kafka's rules for them.
 
 mod epochs;
+mod gaps;
 mod ownership;
+mod schedule;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -22,6 +24,7 @@ const TERMS: CleaningTerms = CleaningTerms {
     keys_bytes_max: 1 << 20,
     load_factor: 0.9,
     hash_key: [3; 16],
+    keeps_tombstones: false,
 };
 const DAY: i64 = 24 * 3600 * 1000;
 

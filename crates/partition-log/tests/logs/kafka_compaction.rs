@@ -157,6 +157,7 @@ fn clean(log: &mut PartitionLog, keys_bytes_max: u64, now: Now) -> (i64, i64) {
         keys_bytes_max,
         load_factor: 0.9,
         hash_key: [5; 16],
+        keeps_tombstones: false,
     };
     let cleanable = log.cleanable(Offset::MAX, now).unwrap().unwrap();
     let cleaning = log.begin_cleaning(&cleanable, &terms, now).unwrap();

@@ -155,6 +155,14 @@ impl Replicas {
         self.send_fetch(cx, SessionId { leader, flushed });
     }
 
+    /// Fetches from the new end of a log that was truncated outside of a fetch.
+    pub(crate) fn resume_following(&self, cx: &mut Context<'_>, hosted: &Arc<HostedPartition>) {
+        self.follow(hosted, &mut cx.effects);
+        for id in self.fetcher.ids() {
+            self.send_fetch(cx, id);
+        }
+    }
+
     /// Asks the leaders whose sessions have something to ask; those that registered again at once.
     pub(crate) fn send_fetches(&self, cx: &mut Context<'_>, delta: &Delta) {
         for id in self.fetcher.ids() {

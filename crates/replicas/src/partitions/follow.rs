@@ -103,11 +103,16 @@ impl HostedPartition {
         brokers: &dyn BrokerView,
         effects: &mut Effects,
     ) -> Outcome {
+        let mut needs_copy = false;
         let (outcome, cut) = self.change(now, effects, |hosted| {
             let mut consequences = Consequences::default();
             let taken = hosted.take_fetched(now, fetched, last_unclean, brokers, &mut consequences);
+            needs_copy = hosted.needs_copy();
             (hosted.concluded(taken, generations), consequences)
         });
+        if needs_copy {
+            effects.damaged.push(Arc::clone(self));
+        }
         effects.losses.extend(cut.map(|cut| self.loss(now, cut)));
         outcome
     }
@@ -193,7 +198,11 @@ impl PartitionState {
             leader_epoch: self.replica.leader_epoch(),
             offset: offsets.log_end,
             last_epoch: last.map_or(LeaderEpoch::NONE, |last| last.epoch),
-            log_start: offsets.log_start,
+            // A leader admits only followers to the ISR that report its own start or a later one.
+            log_start: self
+                .ignored_log_start
+                .unwrap_or_default()
+                .clamp(offsets.log_start, offsets.log_end),
             high_watermark: offsets.high_watermark,
             durability,
         };
@@ -244,14 +253,18 @@ impl PartitionState {
             }
             _ => return self.carry_out(now, step, last_unclean),
         }
+        if !self.may_append(now, fetched)? {
+            return Ok(Taken::Again);
+        }
         if !fetched.batches.is_empty() {
             self.log.append_as_follower(&fetched.batches, now)?;
             let end = self.log.log_end_offset();
             *consequences = self.replica.on_appended(now.instant, end, brokers);
         }
+        let log_start = self.compare_with_leader(fetched)?;
         consequences.high_watermark = self
             .replica
-            .on_leader_watermark(fetched.high_watermark, fetched.log_start);
+            .on_leader_watermark(fetched.high_watermark, log_start);
         let log_start = self.replica.offsets().log_start;
         self.log.advance_log_start(log_start, now)?;
         Ok(Taken::Done(None))

@@ -13,6 +13,7 @@ use replica_core::{
 };
 use types::{LeaderEpoch, Now, Offset, TopicId, TopicPartition};
 
+use super::Completeness;
 use crate::context::Effects;
 use crate::counters::TopicCounters;
 use crate::locked;
@@ -55,6 +56,10 @@ pub struct PartitionState {
     pub(super) verifications: Verifications,
     /// The hosting has ended. A thread that found the partition before sees this, and does not wait: nothing would wake it.
     pub(super) retired: bool,
+    /// Whether the log is known to differ from the leader's.
+    pub(crate) completeness: Completeness,
+    /// The leader's log start offset, where this replica has kept the records below it.
+    pub(super) ignored_log_start: Option<Offset>,
     waits: Vec<AckWait>,
     watchers: Vec<(Weak<FetchSession>, SessionKey)>,
 }
@@ -75,6 +80,8 @@ impl HostedPartition {
             settings,
             verifications: Verifications::default(),
             retired: false,
+            ignored_log_start: None,
+            completeness: Completeness::Unchecked,
             waits: Vec::new(),
             watchers: Vec::new(),
         };

@@ -380,6 +380,20 @@ fn report_recovery(name: &TopicPartition, recovery: &Recovery) {
     }
 }
 
+impl PartitionState {
+    /// Applies retention on a leader. Followers adopt its log start offset with their next fetch.
+    pub(crate) fn enforce_retention(&mut self, now: Now) -> Result<(), LogError> {
+        if matches!(self.replica.role(), Role::Leader(_)) {
+            let high_watermark = self.replica.offsets().high_watermark;
+            let retained = self.log.enforce_retention(high_watermark, now)?;
+            if retained.dropped_segments > 0 {
+                self.replica.on_log_start(self.log.log_start_offset());
+            }
+        }
+        Ok(())
+    }
+}
+
 impl HostedPartition {
     /// Retention, removal of dropped files, producers that are gone. Returns when the next removal is due.
     fn maintain(
@@ -388,17 +402,9 @@ impl HostedPartition {
         producer_expiration_ms: i64,
         effects: &mut Effects,
     ) -> Result<Option<types::Instant>, LogError> {
-        // Only what the leader has dropped goes from a follower; it learns of it with its next fetch.
         self.change(now, effects, |hosted| {
             let mut work = || {
-                let high_watermark = hosted.replica.offsets().high_watermark;
-                if matches!(hosted.replica.role(), Role::Leader(_)) {
-                    let retained = hosted.log.enforce_retention(high_watermark, now)?;
-                    if retained.dropped_segments > 0 {
-                        let start = hosted.log.log_start_offset();
-                        hosted.replica.on_log_start(start);
-                    }
-                }
+                hosted.enforce_retention(now)?;
                 hosted
                     .log
                     .expire_producers(now.wall, producer_expiration_ms);

@@ -1,6 +1,7 @@
 //! The partitions that this broker hosts: the log, the deciding replica, and who waits for them, each under one lock.
 
 mod append;
+mod completeness;
 mod follow;
 mod hosted;
 mod hosting;
@@ -10,6 +11,7 @@ mod table;
 mod transactions;
 
 pub use append::{AppendFailure, Appended, NewBatch};
+pub(crate) use completeness::{Completeness, Difference};
 pub(crate) use follow::{FetchGenerations, FetchPosition, Fetched, NextFetch, Outcome, Refused};
 pub use hosted::{HostedPartition, PartitionSettings, PartitionState};
 pub(crate) use proposals::Proposals;

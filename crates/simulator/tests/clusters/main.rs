@@ -2,6 +2,7 @@
 
 mod answers;
 mod asking;
+mod compacted;
 mod deleting;
 mod directories;
 mod duplicates;

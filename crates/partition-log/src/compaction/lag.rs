@@ -1,0 +1,92 @@
+//! The time limits of compaction: `min.compaction.lag.ms` and `max.compaction.lag.ms`.
+
+use std::ops::Range;
+
+use types::{Now, Offset, Timestamp};
+
+use super::milliseconds;
+use crate::error::LogError;
+use crate::log::PartitionLog;
+use crate::names::FileKind;
+use crate::scan::HeaderScan;
+use crate::segment::FUTURE_SLACK_MS;
+
+impl PartitionLog {
+    /// Rolls the active segment if its first record is older than `max.compaction.lag.ms`, so that
+    /// the limit also holds for a partition without new records.
+    ///
+    /// # Errors
+    /// The disk failed or is full.
+    pub fn roll_if_overdue(&mut self, now: Now) -> Result<(), LogError> {
+        let wall = self.files.environment.bounded_wall(now);
+        let count = self.segments.len();
+        let may_roll = self.config.compacted && !self.files.is_closed() && self.damaged.is_empty();
+        if may_roll && self.is_overdue(count.saturating_sub(1)..count, wall)? {
+            self.ensure_writer()?;
+            self.roll(self.log_end, now)?;
+        }
+        Ok(())
+    }
+
+    /// The time of the newest record in the last segment that has any.
+    ///
+    /// # Errors
+    /// The disk failed.
+    pub fn newest_timestamp(&mut self) -> Result<Option<Timestamp>, LogError> {
+        let last = self.segments.iter().rposition(|segment| segment.size > 0);
+        last.map(|index| Ok(self.largest_in(index)?.timestamp))
+            .transpose()
+    }
+
+    /// The base offset of the first of these segments that `min.compaction.lag.ms` protects.
+    pub(super) fn first_too_young(
+        &mut self,
+        segments: Range<usize>,
+        wall: Timestamp,
+    ) -> Result<Option<Offset>, LogError> {
+        let lag = milliseconds(self.config.min_compaction_lag_ms);
+        if lag == 0 {
+            return Ok(None);
+        }
+        for index in segments {
+            if self.segment_time(index, FUTURE_SLACK_MS)?.0 > wall.0.saturating_sub(lag) {
+                return Ok(self.segments.get(index).map(|segment| segment.base));
+            }
+        }
+        Ok(None)
+    }
+
+    /// Whether one of these segments begins with a batch older than `max.compaction.lag.ms`.
+    pub(super) fn is_overdue(
+        &mut self,
+        segments: Range<usize>,
+        wall: Timestamp,
+    ) -> Result<bool, LogError> {
+        let Some(lag) = self.config.max_compaction_lag_ms else {
+            return Ok(false);
+        };
+        let due = wall.0.saturating_sub(milliseconds(lag));
+        for index in segments {
+            if self.first_time(index)?.is_some_and(|first| first.0 < due) {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
+    /// The time of a segment's first batch, or the segment's creation if that time is missing or
+    /// far in the future. `None` for an empty segment.
+    fn first_time(&mut self, index: usize) -> Result<Option<Timestamp>, LogError> {
+        let Some(segment) = self.segments.get_mut(index).filter(|it| it.size > 0) else {
+            return Ok(None);
+        };
+        if segment.first_timestamp.is_none() {
+            let file = self.files.open(segment.base, FileKind::Log)?;
+            let first = HeaderScan::new(file, segment.size).at(0, segment.base, segment.base)?;
+            segment.first_timestamp = first.ok().map(|header| header.max_timestamp);
+        }
+        Ok(Some(
+            segment.plausible_first_time().unwrap_or(segment.created),
+        ))
+    }
+}

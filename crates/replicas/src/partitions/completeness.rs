@@ -1,0 +1,124 @@
+//! Detects that a follower of a compacted topic differs from its leader below its log end offset,
+//! where fetching cannot correct it.
+
+use partition_log::LogError;
+use records::Batch;
+use types::{Now, Offset};
+
+use super::{Fetched, PartitionState};
+
+/// What is known about the records that a replica had when it was opened.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Completeness {
+    /// Nothing has been fetched yet.
+    Unchecked,
+    /// The replica is catching up, and its last record is older than `delete.retention.ms`.
+    Stale,
+    /// No difference is known.
+    Complete,
+    /// The log must be copied from the leader again.
+    Differs(Difference),
+}
+
+/// Why a log must be copied again.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Difference {
+    MissedDeletions,
+    MissingStart,
+    Unrepairable,
+}
+
+impl Difference {
+    pub(crate) fn reason(self) -> &'static str {
+        match self {
+            Self::MissedDeletions => {
+                "it was offline for longer than delete.retention.ms and may have missed tombstones or transaction markers"
+            }
+            Self::MissingStart => "its oldest records are missing",
+            Self::Unrepairable => "its corrupt records were compacted differently on the leader",
+        }
+    }
+}
+
+impl PartitionState {
+    /// Whether the log is being copied again, or has to be.
+    pub(crate) fn needs_copy(&self) -> bool {
+        self.log.is_incomplete() || matches!(self.completeness, Completeness::Differs(_))
+    }
+
+    /// Whether fetched batches may be appended. They may not if compaction could have removed a
+    /// tombstone or marker from them: appending would destroy the evidence.
+    pub(super) fn may_append(&mut self, now: Now, fetched: &Fetched) -> Result<bool, LogError> {
+        // A log without records has nothing that a missed tombstone could have deleted.
+        if self.log.log_start_offset() == self.log.log_end_offset() {
+            self.completeness = Completeness::Complete;
+        }
+        if self.completeness == Completeness::Unchecked {
+            self.completeness = if self.is_stale(now)? {
+                Completeness::Stale
+            } else {
+                Completeness::Complete
+            };
+        }
+        if self.completeness == Completeness::Stale
+            && lacks_offsets(self.log.log_end_offset(), &fetched.batches)
+        {
+            self.completeness = Completeness::Differs(Difference::MissedDeletions);
+        }
+        Ok(self.completeness != Completeness::Differs(Difference::MissedDeletions))
+    }
+
+    fn is_stale(&mut self, now: Now) -> Result<bool, LogError> {
+        let topic = &self.settings.topic;
+        if !topic.cleanup_policy.compact {
+            return Ok(false);
+        }
+        let expired = now.wall.0.saturating_sub(topic.delete_retention_ms);
+        let newest = self.log.newest_timestamp()?;
+        Ok(newest.is_some_and(|newest| newest.0 < expired || newest > now.wall))
+    }
+
+    /// Compares the log with the leader's after an append, and returns the log start offset that
+    /// this replica adopts.
+    pub(super) fn compare_with_leader(&mut self, fetched: &Fetched) -> Result<Offset, LogError> {
+        if self.log.log_end_offset() >= fetched.high_watermark {
+            if self.log.is_incomplete() {
+                self.log.finish_copy()?;
+            }
+            if self.completeness == Completeness::Stale {
+                self.completeness = Completeness::Complete;
+            }
+        }
+        let ignored = self.ignored_log_start.take();
+        let policy = &self.settings.topic.cleanup_policy;
+        if policy.delete || !policy.compact {
+            return Ok(fetched.log_start);
+        }
+        // Nothing advances the start of such a log, so the replica that starts later lost records.
+        let own_start = self.log.log_start_offset();
+        if (Offset::ZERO..own_start).contains(&fetched.log_start) {
+            self.completeness = Completeness::Differs(Difference::MissingStart);
+        }
+        if fetched.log_start > own_start {
+            self.ignored_log_start = Some(fetched.log_start);
+            if ignored.is_none() {
+                tracing::warn!(
+                    name: "a leader lacks records", partition = %self.log.partition(), from = %own_start, below = %fetched.log_start,
+                    "the leader of a compacted partition lacks records that this replica has: restart the leader, which then copies them"
+                );
+            }
+        }
+        Ok(own_start)
+    }
+}
+
+/// Whether compaction has removed any record from batches that were fetched at `from`.
+fn lacks_offsets(from: Offset, batches: &[Batch]) -> bool {
+    let Some(last) = batches.last() else {
+        return false;
+    };
+    let records = batches
+        .iter()
+        .map(|batch| i64::from(batch.header().record_count));
+    records.sum::<i64>() < last.header().next_offset() - from
+}

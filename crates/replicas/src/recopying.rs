@@ -1,0 +1,86 @@
+//! Replaces the log of a follower with a new copy of the leader's.
+//!
+//! The log is emptied only after the controller has recorded that this replica must not lead, and
+//! while another replica leads. The replica stays blocked, also across restarts, until it has
+//! reached the leader's high watermark.
+
+use std::sync::Arc;
+
+use metadata::{LOST_DIRECTORY, PartitionRegistration};
+use replica_core::Consequences;
+
+use crate::Replicas;
+use crate::context::Context;
+use crate::directory_assignments::LeadershipBlock;
+use crate::partitions::{Completeness, Difference, HostedPartition};
+
+impl Replicas {
+    /// Takes the next step of a copy. Returns false if the log does not need one.
+    pub(crate) fn advance_copy(
+        &self,
+        cx: &mut Context<'_>,
+        hosted: &Arc<HostedPartition>,
+        registration: &PartitionRegistration,
+    ) -> bool {
+        let id = self.shared.id;
+        let directory = registration.directory(id);
+        let is_blocked = directory == Some(LOST_DIRECTORY);
+        // With an old `metadata.version` the controller does not track directories.
+        let can_block = is_blocked || directory.is_some_and(|it| !it.is_reserved());
+        let has_source = registration.has_leader() && registration.leader != id;
+        let mut state = hosted.lock();
+        let is_incomplete = state.log.is_incomplete();
+        match state.completeness {
+            Completeness::Differs(difference) if can_block && has_source => {
+                drop(state);
+                let is_new = self.block_leadership(hosted, LeadershipBlock::Incomplete);
+                if is_blocked && !is_new && self.is_directory_reported(hosted) {
+                    self.begin_copy(cx, hosted, difference);
+                }
+                return true;
+            }
+            Completeness::Differs(difference) if !can_block => {
+                state.completeness = Completeness::Complete;
+                tracing::warn!(
+                    partition = %hosted.name,
+                    "this replica differs from its leader, because {}: reassign the partition to replace it", difference.reason()
+                );
+            }
+            // Without another leader this may be the best copy. The next leader is checked anew.
+            Completeness::Differs(_) => state.completeness = Completeness::Unchecked,
+            _ => {}
+        }
+        drop(state);
+        if !is_incomplete {
+            self.unblock_leadership(hosted, LeadershipBlock::Incomplete);
+        } else if registration.in_sync.contains(&id) {
+            // The leader added the replica again before it saw the empty log. Writes would wait.
+            self.report_blocked_again(hosted);
+        }
+        is_incomplete
+    }
+
+    fn begin_copy(&self, cx: &mut Context<'_>, hosted: &Arc<HostedPartition>, why: Difference) {
+        let begun = hosted.change(cx.now, &mut cx.effects, |state| {
+            let begun = state.replica.follower().is_some().then(|| {
+                let emptied = state.log.begin_copy(cx.now);
+                let (start, end) = (state.log.log_start_offset(), state.log.log_end_offset());
+                state.replica.on_truncated(start, end);
+                emptied.map(|()| state.completeness = Completeness::Complete)
+            });
+            (begun, Consequences::default())
+        });
+        match begun {
+            None => return,
+            Some(Ok(())) => tracing::warn!(
+                name: "a replica is copied again", partition = %hosted.name,
+                "copying this replica from its leader again, because {}", why.reason()
+            ),
+            Some(Err(error)) if cx.effects.note_disk_failure(hosted, &error) => return,
+            Some(Err(error)) => {
+                tracing::warn!(partition = %hosted.name, %error, "cannot empty a replica: trying again");
+            }
+        }
+        self.resume_following(cx, hosted);
+    }
+}
