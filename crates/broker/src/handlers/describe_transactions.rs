@@ -87,10 +87,14 @@ fn describe(filter: Option<Access<'_>>, transaction: &Transaction) -> Transactio
             }),
         }
     }
+    let state_name = match filter {
+        Some(_) => transaction.state.name(),
+        None => unfiltered::state_name(transaction),
+    };
     TransactionState {
         error_code: ErrorCode::None.code(),
         transactional_id: Text::default(),
-        transaction_state: Text::from(transaction.state.name()),
+        transaction_state: Text::from(state_name),
         transaction_timeout_ms: transaction.timeout_ms,
         transaction_start_time_ms: transaction.started.0,
         producer_id: transaction.producer.id.0,

@@ -3,6 +3,8 @@
 use protocol::messages::describe_transactions::TransactionState;
 use types::{PartitionIndex, ProducerEpoch, ProducerId};
 
+use super::unfiltered::COMMITTED_WITH_EPOCH_BUMP;
+
 /// The state of one transactional id, as its coordinator reported it.
 pub(super) struct Description {
     pub(super) state: TransactionState,
@@ -59,15 +61,19 @@ impl Description {
             return ABORT;
         }
         match &*state.transaction_state {
+            // This is a later transaction, whose marker must not decide the fate of the older one.
+            "Ongoing" if state.producer_epoch > epoch.0 => ABORT,
             "Ongoing" => match state.topics.iter().find(|it| it.topic == topic) {
                 Some(topic) if topic.partitions.contains(&partition.0) => Verdict::Open,
                 // ACLs hide whole topics, never single partitions.
                 None if !self.is_unfiltered => Verdict::Inconclusive,
                 _ => ABORT,
             },
-            "Empty" | "CompleteAbort" | "Dead" => ABORT,
-            "CompleteCommit" => Verdict::Hanging {
-                committed: state.producer_epoch == epoch.0.saturating_add(1),
+            // Without an epoch bump, the last commit may be that of any later transaction: of the
+            // same producer at this epoch, or of a restarted one at the next.
+            "Empty" | "CompleteAbort" | "CompleteCommit" | "Dead" => ABORT,
+            COMMITTED_WITH_EPOCH_BUMP => Verdict::Hanging {
+                committed: epoch.0.checked_add(1) == Some(state.producer_epoch),
             },
             _ => Verdict::Open,
         }
@@ -121,7 +127,7 @@ mod tests {
         for (state, expected) in [
             (state("Ongoing", 4, &[0, 1]), Verdict::Open),
             (state("Ongoing", 4, &[0]), ABORT),
-            (state("Ongoing", 5, &[0]), ABORT),
+            (state("Ongoing", 5, &[1]), ABORT),
             (state("PrepareCommit", 5, &[]), Verdict::Open),
             (state("PrepareCommit", 3, &[1]), ABORT),
             (state("CompleteAbort", 5, &[]), ABORT),
@@ -132,6 +138,20 @@ mod tests {
                 let found = verdict(is_unfiltered, std::slice::from_ref(&state));
                 assert_eq!(found, expected, "{state:?}");
             }
+        }
+    }
+
+    #[test]
+    fn only_a_commit_that_bumped_this_epoch_proves_the_commit() {
+        for (name, epoch, committed) in [
+            (COMMITTED_WITH_EPOCH_BUMP, 5, true),
+            (COMMITTED_WITH_EPOCH_BUMP, 4, false),
+            (COMMITTED_WITH_EPOCH_BUMP, 6, false),
+            ("CompleteCommit", 4, false),
+            ("CompleteCommit", 5, false),
+        ] {
+            let found = verdict(true, &[state(name, epoch, &[])]);
+            assert_eq!(found, Verdict::Hanging { committed }, "{name} {epoch}");
         }
     }
 

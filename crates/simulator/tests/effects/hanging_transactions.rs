@@ -213,3 +213,35 @@ fn transaction_stays_open_if_the_producer_writes_during_the_lookup() {
     assert_eq!(lookups(&stage), 2);
     assert_eq!(current_outcome(&mut stage), Outcome::Open);
 }
+
+#[test]
+fn hanging_transaction_is_not_committed_because_a_restarted_producer_committed() {
+    let mut stage = cluster();
+    let producer = init(&mut stage, TIMEOUT_MS);
+    write_record(&mut stage, &producer);
+    let restarted = init(&mut stage, TIMEOUT_MS);
+    add_other_topic(&mut stage, &restarted);
+    commit(&mut stage, 3, &restarted);
+    assert_eq!(outcome(&mut stage), Outcome::Aborted);
+}
+
+#[test]
+fn hanging_transaction_is_aborted_before_the_marker_of_a_later_epoch_commits_it() {
+    let mut stage = cluster();
+    let producer = init(&mut stage, TIMEOUT_MS);
+    write_record(&mut stage, &producer);
+    let restarted = begin(&mut stage, TIMEOUT_MS);
+    stage.run(DETECTION_MS);
+    commit(&mut stage, 3, &restarted);
+    assert_eq!(outcome(&mut stage), Outcome::Aborted);
+}
+
+#[test]
+fn hanging_transaction_is_committed_if_its_commit_bumped_the_epoch() {
+    let mut stage = cluster();
+    let producer = init(&mut stage, TIMEOUT_MS);
+    write_record(&mut stage, &producer);
+    add_other_topic(&mut stage, &producer);
+    commit(&mut stage, 5, &producer);
+    assert_eq!(outcome(&mut stage), Outcome::Committed);
+}
