@@ -141,6 +141,10 @@ impl Transactions {
             return Err(TransactionError::ProducerFenced);
         }
         if known.state == State::Ongoing {
+            // A fenced producer must not abort the transaction of its successor.
+            if request.expected.is_some_and(|it| it != known.producer) {
+                return Err(TransactionError::ProducerFenced);
+            }
             return self.fence(&known, now);
         }
         let needs_id = known.needs_id_to_initialize(request.expected);
@@ -405,14 +409,15 @@ impl Transactions {
             Some((id.clone(), Arc::clone(known)))
         });
         let overdue: Vec<_> = overdue.collect();
-        let mut records = Vec::new();
         for (id, known) in overdue {
             // Without a producer id: at the next check.
             if let Ok(next) = self.fence(&known, now) {
-                records.push(self.record(&id, Some(next)));
+                // A parked request could otherwise resume before this record is written.
+                refuse(self.parked.take(&id).into_iter(), step);
+                // One batch each, because these records list all partitions and can be large.
+                step.append(vec![self.record(&id, Some(next))]);
             }
         }
-        step.append(records);
     }
 
     fn fence(
@@ -426,7 +431,7 @@ impl Transactions {
     }
 
     /// Forgets transactional ids that were not used for long.
-    fn expire(&self, step: &mut Step<'_, Self>) {
+    fn expire(&mut self, step: &mut Step<'_, Self>) {
         let expiration = i64::try_from(self.settings.expiration.as_millis()).unwrap_or(i64::MAX);
         let unused_since = step.now.wall.0.saturating_sub(expiration);
         let is_expired = |known: &Transaction| {
@@ -435,6 +440,9 @@ impl Transactions {
         };
         let expired = self.all.iter().filter(|(_, known)| is_expired(known));
         let expired: Vec<_> = expired.map(|(id, _)| self.record(id, None)).collect();
+        for record in &expired {
+            refuse(self.parked.take(&record.id).into_iter(), step);
+        }
         for records in expired.chunks(EXPIRED_AT_ONCE) {
             step.append(records.to_vec());
         }
@@ -523,6 +531,14 @@ impl Shard for Transactions {
         step: &mut Step<'_, Self>,
     ) {
         if why == NotCommitted::TimedOut {
+            return;
+        }
+        // The batch may exceed `max.message.bytes`. Its records belong to different transactional
+        // ids, so they need not be written atomically.
+        if why == NotCommitted::Refused && records.len() > 1 {
+            for half in records.chunks(records.len().div_ceil(2)) {
+                step.append(half.to_vec());
+            }
             return;
         }
         for record in records {

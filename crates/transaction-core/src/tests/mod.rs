@@ -1,5 +1,6 @@
 //! Scenarios: what clients are answered, and what the log keeps.
 
+mod batch_size;
 mod ending;
 mod failover;
 mod first_version;

@@ -92,3 +92,19 @@ fn a_transaction_may_not_take_longer_than_the_broker_allows() {
     }
     assert!(simulation.log.records.is_empty());
 }
+
+#[test]
+fn fenced_producer_cannot_abort_the_transaction_of_its_successor() {
+    for version in [TransactionVersion::FIRST, TransactionVersion::RISING_EPOCH] {
+        let mut simulation = Simulation::at(version);
+        let fenced = simulation.init(None).expect("initialized");
+        let successor = simulation.init(None).expect("initialized");
+        simulation.add(successor, 0).expect("added");
+        assert_eq!(simulation.init(Some(fenced)), Err(ProducerFenced));
+        assert_eq!(simulation.known().state, State::Ongoing);
+        // The current producer may still abort its own transaction this way.
+        let own = simulation.init(Some(successor));
+        assert_eq!(own, Err(ConcurrentTransactions));
+        assert_eq!(simulation.known().state, State::CompleteAbort);
+    }
+}

@@ -31,12 +31,20 @@ impl ProducerIds for Counted {
 pub(super) struct MemoryLog {
     pub(super) records: Vec<TransactionRecord>,
     pub(super) refuses: Option<NotCommitted>,
+    /// Stands in for `max.message.bytes`.
+    pub(super) batch_records_max: Option<usize>,
 }
 
 impl Log<Transactions> for MemoryLog {
     fn append(&mut self, records: &[TransactionRecord]) -> Result<Written, NotCommitted> {
         if let Some(why) = self.refuses {
             return Err(why);
+        }
+        if self
+            .batch_records_max
+            .is_some_and(|max| records.len() > max)
+        {
+            return Err(NotCommitted::Refused);
         }
         self.records.extend_from_slice(records);
         Ok(Written {
@@ -186,7 +194,7 @@ impl Simulation {
         self.settle();
     }
 
-    fn ask(
+    pub(super) fn ask(
         &mut self,
         act: impl FnOnce(&mut Transactions, Ticket, &mut Step<'_, Transactions>),
     ) -> Ticket {
