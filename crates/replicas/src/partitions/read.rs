@@ -199,7 +199,7 @@ impl PartitionState {
         let cut = !read.reached_end || records.len() >= request.max_bytes as u64;
         let mut aborted = Vec::new();
         if isolation == Isolation::ReadCommitted && !records.is_empty() {
-            let found = self.log.aborted_in(request.offset..end);
+            let found = self.log.aborted_in(request.offset..read.next_offset);
             aborted = found.map_err(ReadFailure::Log)?;
         }
         Ok((records, aborted, cut))

@@ -169,7 +169,10 @@ impl PartitionState {
     ) -> Result<SequenceOutcome, AppendFailure> {
         let producers = self.log.producers().map_err(AppendFailure::Log)?;
         let outcome = producers.check(append, origin);
-        if matches!(outcome, Ok(SequenceOutcome::Duplicate { .. })) {
+        // Fencing comes before verification: a client recovers from INVALID_PRODUCER_EPOCH, but
+        // treats INVALID_TXN_STATE as fatal (KAFKA-19690).
+        let is_fenced = matches!(outcome, Err(SequenceError::InvalidProducerEpoch { .. }));
+        if is_fenced || matches!(outcome, Ok(SequenceOutcome::Duplicate { .. })) {
             return outcome.map_err(AppendFailure::Sequence);
         }
         let id = append.producer_id;
@@ -177,8 +180,7 @@ impl PartitionState {
             let verified = self.verifications.check(id, verification);
             verified.map_err(AppendFailure::Sequence)?;
         }
-        let is_fenced = matches!(outcome, Err(SequenceError::InvalidProducerEpoch { .. }));
-        if origin == AppendOrigin::Client && !is_fenced {
+        if origin == AppendOrigin::Client {
             let is_new = producers.has_no_batch_of(id);
             let follows = self.verifications.check_sequence(append, is_new);
             follows.map_err(AppendFailure::Sequence)?;

@@ -11,9 +11,13 @@ use protocol::messages::end_txn::EndTxnRequest;
 use protocol::messages::find_coordinator::FindCoordinatorRequest;
 use protocol::messages::init_producer_id::{InitProducerIdRequest, InitProducerIdResponse};
 use protocol::messages::produce::{PartitionProduceData, ProduceRequest, TopicProduceData};
+use protocol::messages::write_txn_markers::{
+    WritableTxnMarker, WritableTxnMarkerTopic, WriteTxnMarkersRequest,
+};
 use records::BatchBuilder;
 use types::{Offset, ProducerEpoch, ProducerId, Timestamp};
 
+use crate::asking;
 use crate::stage::{Given, Layout, Stage, TOPIC, WALL_MS};
 
 pub(crate) const ID: &str = "payments";
@@ -266,5 +270,71 @@ fn a_transaction_whose_producer_is_silent_for_long_is_counted_as_late() {
         // The coordinator aborts it after its time-out.
         stage.run(60_000);
         assert_eq!(late(&stage).as_deref(), Some("0"));
+    }
+}
+
+/// The abort marker arrives while the leader waits for the coordinator to verify the batch.
+#[test]
+fn batch_overtaken_by_abort_marker_gets_invalid_producer_epoch() {
+    let mut stage = Stage::running(Layout::Separate(2), STATE);
+    stage.create("__transaction_state", 1, &[("cleanup.policy", "compact")]);
+    let coordinator = stage.cluster.process(stage.first);
+    stage.first += 1;
+    stage.create(TOPIC, 1, &[]);
+    stage.first -= 1;
+    stage.run(1000);
+    let mut stage = coordinating(stage);
+    let producer = begin(&mut stage, 60_000);
+    let (id, epoch) = (producer.producer_id, producer.producer_epoch);
+    stage.first += 1;
+    let pause = Duration::from_secs(1);
+    stage.cluster.simulation.pause(coordinator, pause);
+    let request = produce_request((id, epoch), WALL_MS);
+    let pending = asking::begin(&mut stage.cluster, (stage.first, 9092), 9, &request);
+    stage.run(100);
+    let markers = vec![WritableTxnMarker {
+        producer_id: id,
+        producer_epoch: epoch + 1,
+        topics: vec![WritableTxnMarkerTopic {
+            name: TOPIC.into(),
+            partition_indexes: vec![0],
+        }],
+        ..WritableTxnMarker::default()
+    }];
+    let written = stage.ask(1, &WriteTxnMarkersRequest { markers });
+    assert_eq!(written.markers[0].topics[0].partitions[0].error_code, 0);
+    let response = pending.answer::<ProduceRequest>(&mut stage.cluster);
+    assert_eq!(
+        response.responses[0].partition_responses[0].error_code,
+        ErrorCode::InvalidProducerEpoch.code()
+    );
+}
+
+#[test]
+fn fetch_lists_only_the_aborted_transactions_of_its_records() {
+    let mut stage = coordinator("");
+    for _ in 0..5 {
+        let producer = begin(&mut stage, 60_000);
+        let (id, epoch) = (producer.producer_id, producer.producer_epoch);
+        assert_eq!(write(&mut stage, 9, (id, epoch), WALL_MS), 0);
+        let abort = EndTxnRequest {
+            transactional_id: ID.into(),
+            producer_id: id,
+            producer_epoch: epoch,
+            committed: false,
+        };
+        assert_eq!(stage.ask(3, &abort).error_code, 0);
+        stage.run(100);
+    }
+    // Each transaction has one record and one marker. A fetch returns at least one batch.
+    for (offset, max_bytes, expected) in [(0, 1, &[0][..]), (4, 1, &[4]), (4, 10_000, &[4, 6, 8])] {
+        let mut request = asking::fetch_of(TOPIC, 0, offset);
+        request.isolation_level = 1;
+        request.max_bytes = max_bytes;
+        request.topics[0].partitions[0].partition_max_bytes = max_bytes;
+        let response = stage.ask(12, &request);
+        let aborted = &response.responses[0].partitions[0].aborted_transactions;
+        let first_offsets: Vec<_> = aborted.iter().flatten().map(|it| it.first_offset).collect();
+        assert_eq!(first_offsets, expected);
     }
 }
