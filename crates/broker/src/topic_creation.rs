@@ -96,11 +96,12 @@ pub(crate) fn create_and_park(
 
 fn ask_for_topics(broker: &Broker, cx: &mut Context<'_>, wanted: &[TopicName]) {
     let image = broker.shared.image.load();
-    let brokers = image.brokers().values();
-    let live = brokers.filter(|broker| broker.is_active()).count();
+    // Fenced brokers count: the controller assigns replicas to them, and a replication factor that
+    // was reduced during an outage would stay reduced.
+    let registered = image.brokers().len();
     let mut topics: Vec<_> = wanted
         .iter()
-        .map(|name| wanted::wanted(&broker.shared.config, name.as_str(), live))
+        .map(|name| wanted::wanted(&broker.shared.config, name.as_str(), registered))
         .collect();
     forwarding::add_own_minimum(broker, &mut topics);
     let timeout_ms = i32::try_from(PATIENCE.as_millis()).unwrap_or(i32::MAX);

@@ -13,13 +13,13 @@ struct Internal {
     configs: Vec<(&'static str, String)>,
 }
 
-/// The topic as the controller is asked for it, while `live` brokers can have replicas.
-pub(super) fn wanted(config: &BrokerConfig, name: &str, live: usize) -> CreatableTopic {
+/// Returns the topic to request from the controller in a cluster of `registered` brokers.
+pub(super) fn wanted(config: &BrokerConfig, name: &str, registered: usize) -> CreatableTopic {
     let topic = CreatableTopic {
         name: Text::from(name),
         ..CreatableTopic::default()
     };
-    let most = i16::try_from(live.max(1)).unwrap_or(i16::MAX);
+    let most = i16::try_from(registered.max(1)).unwrap_or(i16::MAX);
     let Some(internal) = internal(config, name, most) else {
         // The controller uses its own value where the file of this broker has none.
         let is_set = |key| config.set_value(key).is_some();
@@ -40,7 +40,7 @@ pub(super) fn wanted(config: &BrokerConfig, name: &str, live: usize) -> Creatabl
     if replication_factor < internal.replication_factor {
         tracing::warn!(
             "creating topic {name} with a replication factor of {replication_factor} instead of {}={}, because no more brokers are \
-             running: add replicas with `highwater topic reassign` when they are",
+             registered: add replicas with `highwater topic reassign` when more have joined",
             internal.factor_key,
             internal.replication_factor
         );

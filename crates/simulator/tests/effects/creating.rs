@@ -1,5 +1,7 @@
 //! What topics are like that are created without numbers of their own, or by a broker.
 
+use std::time::Duration;
+
 use codec::Text;
 use protocol::ErrorCode;
 use protocol::messages::create_topics::{CreatableTopic, CreateTopicsRequest};
@@ -131,4 +133,30 @@ fn topics_of_coordinators_are_created_as_the_file_says() {
             }
         }
     }
+}
+
+#[test]
+fn internal_topics_get_all_replicas_although_a_broker_is_down_at_first_use() {
+    let mut stage = Stage::running(Layout::Separate(3), "");
+    let names = ["__consumer_offsets", "__transaction_state"];
+    assert!(stage.cluster.stop(3, Duration::from_secs(30)));
+    stage.run(1000);
+    for name in names {
+        shape(&mut stage, name);
+    }
+    stage.cluster.start(3).expect("it restarts");
+    stage.run(5000);
+    for name in names {
+        assert_eq!(shape(&mut stage, name), (50, 3), "{name}");
+    }
+}
+
+#[test]
+fn internal_topics_are_created_in_a_one_broker_cluster() {
+    let mut stage = Stage::running(Layout::Combined(1), "");
+    for name in ["__consumer_offsets", "__transaction_state"] {
+        assert_eq!(shape(&mut stage, name), (50, 1), "{name}");
+    }
+    let minimum = value(&mut stage, "__transaction_state", "min.insync.replicas");
+    assert_eq!(minimum.as_deref(), Some("1"));
 }
