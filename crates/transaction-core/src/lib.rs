@@ -10,6 +10,7 @@
 mod answers;
 mod ending;
 mod ids;
+mod invariants;
 mod parked;
 mod requests;
 mod settings;

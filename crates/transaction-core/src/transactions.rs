@@ -7,6 +7,7 @@ use coordinator_core::{NotCommitted, Shard, Step, Ticket};
 use types::{Instant, ProducerId, Timestamp};
 
 use crate::ending::{Endings, LateEndings};
+use crate::invariants::assert_transition;
 use crate::parked::{Parked, Waiting};
 use crate::{
     AddPartitions, EndTransaction, Granted, InitProducer, Marker, MarkerResult, Producer,
@@ -377,6 +378,10 @@ impl Transactions {
     /// Goes on with the first request that waited. Leaders of several partitions may have asked for the same transaction: these are
     /// one decision, as two would not see each other before they are written. A producer that wants something else asks again.
     fn resume(&mut self, id: &TransactionalId, step: &mut Step<'_, Self>) {
+        // The next transaction may already be ending. Its completion resumes the requests.
+        if self.all.get(id).is_some_and(|it| it.state.is_ending()) {
+            return;
+        }
         let mut waiting = self.parked.take(id).into_iter();
         let mut add = match waiting.next() {
             None => return,
@@ -477,6 +482,13 @@ impl Shard for Transactions {
             self.ongoing.remove(&record.id);
         }
         self.all.insert(record.id.clone(), Arc::clone(value));
+    }
+
+    fn written(&mut self, records: &[TransactionRecord]) {
+        for record in records {
+            assert_transition(self.get(record.id.as_str()), record);
+            self.replay(record, None);
+        }
     }
 
     fn loaded(&mut self, step: &mut Step<'_, Self>) {

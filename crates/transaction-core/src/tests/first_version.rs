@@ -1,6 +1,6 @@
 //! Clients of the first version: the epoch stays, and a repeated end is recognized by the state alone.
 
-use super::simulation::{Simulation, producer};
+use super::simulation::{Simulation, partition, producer};
 use crate::TransactionError::{
     ConcurrentTransactions, InvalidProducerIdMapping, InvalidState, ProducerFenced,
 };
@@ -42,4 +42,23 @@ fn a_fenced_producer_with_rising_epochs_does_not_become_one_of_the_first_version
     assert_eq!(simulation.known().producer, current);
     simulation.version = TransactionVersion::RISING_EPOCH;
     assert_eq!(simulation.end(fenced, true), Err(ProducerFenced));
+}
+
+#[test]
+fn parked_request_does_not_reopen_the_next_transaction_while_it_commits() {
+    let mut simulation = Simulation::at(TransactionVersion::FIRST);
+    let producer = simulation.init(None).expect("initialized");
+    simulation.add(producer, 0).expect("added");
+    simulation.writes_markers = false;
+    simulation.end(producer, true).expect("committed");
+    simulation.ask_add(producer, &[partition("t", 1)]);
+    // The next transaction begins and ends before the completion of the first is replicated.
+    simulation.commits_at_once = false;
+    let marker = simulation.markers.pop().expect("sent");
+    simulation.write(&marker, MarkerOutcome::Written);
+    simulation.ask_add(producer, &[partition("t", 2)]);
+    simulation.ask_end(producer, true);
+    simulation.commits_at_once = true;
+    simulation.settle();
+    assert_eq!(simulation.known().state, State::PrepareCommit);
 }

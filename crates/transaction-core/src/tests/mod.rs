@@ -4,6 +4,7 @@ mod batch_size;
 mod ending;
 mod failover;
 mod first_version;
+mod invariants;
 mod producers;
 mod simulation;
 mod time;
