@@ -21,7 +21,7 @@ pub(crate) use user::{ScramMechanism, UserCommand};
 #[derive(Parser, Debug)]
 #[command(
     name = "highwater",
-    version,
+    version = env!("HIGHWATER_VERSION"),
     propagate_version = true,
     arg_required_else_help = true
 )]

@@ -31,7 +31,7 @@ pub(crate) fn run(command: &ServerCommand) -> Result<(), Failure> {
 
 /// Says which release starts, and where it reads its settings.
 pub(super) fn log_start(origin: &str) {
-    let version = env!("CARGO_PKG_VERSION");
+    let version = env!("HIGHWATER_VERSION");
     tracing::info!("Highwater {version} starts with {origin}");
 }
 

@@ -1,0 +1,60 @@
+//! Sets `HIGHWATER_VERSION` to the package version and, if it is known, the commit being built.
+//!
+//! The commit comes from `HIGHWATER_COMMIT`, or else from Git. Neither is required. Only this crate
+//! reads the variable, so a new commit does not rebuild any other crate.
+
+use std::env;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+/// The location of this crate in Highwater's repository.
+const CRATE_PATH: &str = "crates/highwater/";
+
+fn main() {
+    println!("cargo::rerun-if-env-changed=HIGHWATER_COMMIT");
+    let version = env!("CARGO_PKG_VERSION");
+    let given = env::var("HIGHWATER_COMMIT").ok();
+    match given.filter(|commit| !commit.is_empty()).or_else(head) {
+        Some(commit) => println!("cargo::rustc-env=HIGHWATER_VERSION={version} ({commit})"),
+        None => println!("cargo::rustc-env=HIGHWATER_VERSION={version}"),
+    }
+}
+
+/// Returns the abbreviated commit that is checked out.
+fn head() -> Option<String> {
+    // Sources unpacked somewhere inside another repository must not report that one's commit.
+    if git(&["rev-parse", "--show-prefix"])? != CRATE_PATH {
+        return None;
+    }
+    watch_head();
+    git(&["rev-parse", "--short=7", "HEAD"])
+}
+
+/// Makes Cargo rerun this script when `HEAD` moves.
+///
+/// Only existing paths are watched, because Cargo treats a missing path as always changed.
+fn watch_head() {
+    let watch = |path: &Path| println!("cargo::rerun-if-changed={}", path.display());
+    for path in ["HEAD", "reftable"].into_iter().filter_map(git_path) {
+        if path.exists() {
+            watch(&path);
+        }
+    }
+    // A packed branch has no file until its next commit, so its directory is watched instead.
+    if let Some(branch) = git(&["symbolic-ref", "HEAD"]).and_then(|name| git_path(&name))
+        && let Some(path) = branch.ancestors().find(|path| path.exists())
+    {
+        watch(path);
+    }
+}
+
+fn git_path(name: &str) -> Option<PathBuf> {
+    git(&["rev-parse", "--git-path", name]).map(PathBuf::from)
+}
+
+/// Returns the output of a Git command, or `None` if Git is missing or the command fails.
+fn git(arguments: &[&str]) -> Option<String> {
+    let output = Command::new("git").args(arguments).output().ok()?;
+    let text = String::from_utf8(output.stdout).ok()?;
+    output.status.success().then(|| text.trim().to_owned())
+}
