@@ -5,10 +5,11 @@ use std::path::Path;
 
 use serde_json::Value;
 
-use super::{read, write};
+use super::features::Features;
+use super::{RELEASES, read, write};
 use crate::Failure;
 use crate::brokers::Kind;
-use crate::cluster::{Cluster, Layout};
+use crate::cluster::{Cluster, Layout, Node};
 use crate::process::{Output, Run};
 use crate::report::Outcome;
 use crate::tools::zookeeper;
@@ -71,7 +72,7 @@ const QUESTIONS: [&[&str]; 10] = [
     &["explain", "long-0"],
     &["consume", LONG, "--offset", "100", "-n", "1"],
 ];
-const MAY_DIFFER: [&str; 10] = [
+const MAY_DIFFER: [&str; 11] = [
     "address",
     "connect",
     "store",
@@ -82,6 +83,7 @@ const MAY_DIFFER: [&str; 10] = [
     "high_watermark",
     "end_offset",
     "caught_up",
+    "open_seconds",
 ];
 
 fn layout(state: &State) -> Layout {
@@ -92,22 +94,45 @@ fn layout(state: &State) -> Layout {
     layout.with(KEEP_OFFSETS)
 }
 
-fn cli(cluster: &Cluster, arguments: &[&str], stdin: String) -> Result<Output, Failure> {
-    let Kind::Highwater(program) = cluster.kind() else {
-        return Err("only Highwater's own releases are recorded".to_owned());
-    };
+/// Returns the binary that the cluster runs.
+pub(super) fn program(cluster: &Cluster) -> Result<&Path, Failure> {
+    match cluster.kind() {
+        Kind::Highwater(program) => Ok(program),
+        Kind::Kafka(_) => Err("only Highwater's own releases are recorded".to_owned()),
+    }
+}
+
+/// Runs a command of the cluster's own binary against it.
+pub(super) fn cli(cluster: &Cluster, arguments: &[&str], stdin: String) -> Result<Output, Failure> {
+    let program = program(cluster)?;
     let bootstrap = cluster.bootstrap();
     let run = Run::new(program).args(["-b", &bootstrap]).args(arguments);
     run.stdin(stdin).output()?.success()
 }
 
+/// Creates a topic with one partition and the given `key=value` settings.
+pub(super) fn create_topic(
+    cluster: &Cluster,
+    topic: &str,
+    settings: &[&str],
+) -> Result<(), Failure> {
+    // In ZooKeeper mode, a release may report that the topic it just created already exists.
+    let mut create = vec!["topic", "create", topic, "-p", "1", "--if-not-exists"];
+    create.extend(settings.iter().flat_map(|setting| ["-c", setting]));
+    cli(cluster, &create, String::new()).map(drop)
+}
+
 /// Fills a cluster of the release, ends it, and keeps its directories and what it answered.
 pub(super) fn record(kind: &Kind, state: &State, folder: &Path) -> Result<(), Failure> {
-    let mut cluster = Cluster::start(kind, &layout(state))?;
+    let mut cluster = Cluster::prepare(kind, &layout(state))?;
+    let features = Features::enable(&mut cluster, state.in_zookeeper)?;
+    use_relative_log_dir(cluster.node(0)?)?;
+    cluster.launch()?;
     fill(&cluster)?;
+    features.fill(&cluster)?;
     write(
         &folder.join(format!("{}.txt", state.name)),
-        &answers(&cluster)?,
+        &(answers(&cluster)? + &features.snapshot(&cluster)?),
     )?;
     let node = cluster.node(0)?;
     match state.killed {
@@ -135,21 +160,23 @@ pub(super) fn record(kind: &Kind, state: &State, folder: &Path) -> Result<(), Fa
     .map(drop)
 }
 
+/// Keeps local paths out of the recording: a broker stores its log directory's path in ZooKeeper.
+fn use_relative_log_dir(node: &mut Node) -> Result<(), Failure> {
+    let chdir = format!("--chdir={}", node.folder().display());
+    node.run_within(vec!["env".to_owned(), chdir]);
+    node.set("log.dirs=data")
+}
+
 fn fill(cluster: &Cluster) -> Result<(), Failure> {
     for codec in CODECS {
         fill_codec(cluster, codec)?;
     }
-    let keep = "retention.ms=-1";
-    let create = ["topic", "create", LONG, "-p", "1", "--if-not-exists"];
     let settings = [
-        "-c",
-        keep,
-        "-c",
+        "retention.ms=-1",
         "segment.bytes=1048576",
-        "-c",
         "flush.messages=1000",
     ];
-    cli(cluster, &[&create[..], &settings].concat(), String::new())?;
+    create_topic(cluster, LONG, &settings)?;
     let long = (0..LONG_RECORDS).fold(String::new(), |mut text, number| {
         let _ = writeln!(text, "{number:0200}");
         text
@@ -204,31 +231,41 @@ fn fill_codec(cluster: &Cluster, codec: &str) -> Result<(), Failure> {
 fn answers(cluster: &Cluster) -> Result<String, Failure> {
     let mut text = String::new();
     for topic in CODECS.iter().chain([&LONG]) {
-        let consume = [
-            "consume",
-            topic,
-            "--from-beginning",
-            "--exit-at-end",
-            "-f",
-            "%p %o %T %K %k %S %s\\n",
-        ];
-        let printed = cli(cluster, &consume, String::new())?.text();
-        let mut records: Vec<&str> = printed.lines().collect();
-        records.sort_unstable();
-        let sum = records.iter().fold(0, |sum, record| {
-            crc32c::crc32c_append(sum, record.as_bytes())
-        });
-        let _ = writeln!(text, "{topic}: {} records, {sum:08x}", records.len());
+        text += &summarize_records(cluster, topic)?;
     }
-    for question in QUESTIONS {
-        let asked = [&["-o", "json"], question].concat();
-        let printed = cli(cluster, &asked, String::new())?.text();
-        let mut answer: Value =
-            serde_json::from_str(&printed).map_err(|error| format!("{question:?}: {error}"))?;
-        clear_what_may_differ(&mut answer);
-        let _ = writeln!(text, "{}: {answer}", question.join(" "));
+    for arguments in QUESTIONS {
+        text += &query(cluster, arguments)?;
     }
     Ok(text)
+}
+
+/// Returns a line with the number of records in a topic and their checksum.
+pub(super) fn summarize_records(cluster: &Cluster, topic: &str) -> Result<String, Failure> {
+    let consume = [
+        "consume",
+        topic,
+        "--from-beginning",
+        "--exit-at-end",
+        "-f",
+        "%p %o %T %K %k %S %s\\n",
+    ];
+    let printed = cli(cluster, &consume, String::new())?.text();
+    let mut records: Vec<&str> = printed.lines().collect();
+    records.sort_unstable();
+    let sum = records.iter().fold(0, |sum, record| {
+        crc32c::crc32c_append(sum, record.as_bytes())
+    });
+    Ok(format!("{topic}: {} records, {sum:08x}\n", records.len()))
+}
+
+/// Returns a line with a command and its JSON output, without the values that vary between runs.
+pub(super) fn query(cluster: &Cluster, arguments: &[&str]) -> Result<String, Failure> {
+    let as_json = [&["-o", "json"], arguments].concat();
+    let printed = cli(cluster, &as_json, String::new())?.text();
+    let mut output: Value =
+        serde_json::from_str(&printed).map_err(|error| format!("{arguments:?}: {error}"))?;
+    clear_what_may_differ(&mut output);
+    Ok(format!("{}: {output}\n", arguments.join(" ")))
 }
 
 fn clear_what_may_differ(answer: &mut Value) {
@@ -302,14 +339,25 @@ fn opens_whole(kind: &Kind, state: &State, release: &Path) -> Result<(), Failure
     if state.in_zookeeper {
         cluster.ensemble()?.start(0)?;
     }
+    // The recording of the first release has only plain topics, groups and settings.
+    let features = match release.ends_with(RELEASES[0]) {
+        true => None,
+        false => Some(Features::enable(&mut cluster, state.in_zookeeper)?),
+    };
     cluster.launch()?;
-    let found = answers(&cluster)?;
+    let mut found = answers(&cluster)?;
+    if let Some(features) = &features {
+        found += &features.snapshot(&cluster)?;
+    }
     if expected.lines().count() != found.lines().count() {
         return Err("the recorded answers are those to other questions".to_owned());
     }
     let mut answers = expected.lines().zip(found.lines());
     answers.try_for_each(|(before, now)| same_answer(before, now))?;
-    // It takes new records, and stops in order.
+    if features.is_some() {
+        Features::resume(&cluster)?;
+    }
+    // The node accepts new records and shuts down cleanly.
     cli(&cluster, &["produce", LONG], "one more\n".to_owned())?;
     cluster.node(0)?.stop()
 }

@@ -2,16 +2,29 @@
 //!
 //! `conformance/released/COMMIT` is written once, by the binary of that commit; it is never written again.
 
+mod compaction;
 mod data;
+mod features;
 mod offered;
+mod security;
+mod transactions;
 
 use std::path::{Path, PathBuf};
+
+use protocol::ErrorCode;
 
 use crate::brokers::Kind;
 use crate::report::Outcome;
 use crate::{Failure, root};
 
 pub use data::STATES;
+pub(crate) use transactions::CommittedView;
+
+/// The commits of all releases, oldest first. Each has a [`folder`].
+pub const RELEASES: [&str; 2] = ["fa2b89d", "edbad26"];
+
+/// A lifetime for recorded data that must not expire, in milliseconds.
+const CENTURY_MS: &str = "3155760000000";
 
 /// The folder of a release.
 #[must_use]
@@ -43,12 +56,8 @@ pub fn record(kind: &Kind, commit: &str) -> Result<(), Failure> {
 #[must_use]
 pub fn check(kind: &Kind) -> Vec<Outcome> {
     let mut outcomes = Vec::new();
-    let releases = match releases() {
-        Ok(releases) => releases,
-        Err(why) => return vec![Outcome::of::<()>("released", Err(why))],
-    };
-    for release in releases {
-        let name = release.file_name().unwrap_or_default().to_string_lossy();
+    for name in RELEASES {
+        let release = folder(name);
         let what = format!("released {name}: commands, flags, settings, metrics and requests");
         outcomes.push(Outcome::of(&what, offered::check(kind, &release)));
         for state in &STATES {
@@ -59,19 +68,11 @@ pub fn check(kind: &Kind) -> Vec<Outcome> {
     outcomes
 }
 
-fn releases() -> Result<Vec<PathBuf>, Failure> {
-    let folder = root().join("conformance/released");
-    let found =
-        std::fs::read_dir(&folder).map_err(|error| format!("{}: {error}", folder.display()))?;
-    let mut releases: Vec<PathBuf> = found
-        .flatten()
-        .map(|entry| entry.path())
-        .filter(|path| path.is_dir())
-        .collect();
-    releases.sort();
-    match releases.is_empty() {
-        true => Err(format!("{} has no release", folder.display())),
-        false => Ok(releases),
+fn check_error(request: &str, code: i16) -> Result<(), Failure> {
+    match ErrorCode::from_code(code) {
+        Some(ErrorCode::None) => Ok(()),
+        Some(error) => Err(format!("{request}: {error:?}")),
+        None => Err(format!("{request}: error {code}")),
     }
 }
 
@@ -81,4 +82,18 @@ fn read(path: &Path) -> Result<String, Failure> {
 
 fn write(path: &Path, text: &str) -> Result<(), Failure> {
     std::fs::write(path, text).map_err(|error| format!("{}: {error}", path.display()))
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeSet;
+
+    use super::*;
+
+    #[test]
+    fn every_recorded_release_is_listed() {
+        let entries = std::fs::read_dir(folder("")).unwrap();
+        let recorded: BTreeSet<PathBuf> = entries.map(|entry| entry.unwrap().path()).collect();
+        assert_eq!(recorded, BTreeSet::from(RELEASES.map(folder)));
+    }
 }

@@ -93,9 +93,13 @@ fn commands(kind: &Kind) -> Result<BTreeSet<String>, Failure> {
     Ok(found)
 }
 
-/// The keys of `docs config`, which are the first column of its tables.
+/// The keys of `docs config`: the first column of its tables, and the keys in its lists.
 fn settings(kind: &Kind) -> Result<BTreeSet<String>, Failure> {
-    Ok(first_column(&printed(kind, &["docs", "config"])?))
+    let page = printed(kind, &["docs", "config"])?;
+    let items = page.lines().filter(|line| line.starts_with("- "));
+    let mut keys = first_column(&page);
+    keys.extend(items.flat_map(quoted).filter(|name| name.contains('.')));
+    Ok(keys)
 }
 
 fn metrics(kind: &Kind) -> Result<BTreeSet<String>, Failure> {
