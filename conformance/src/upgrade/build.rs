@@ -22,7 +22,7 @@ pub fn binary_of(commit: &str) -> Result<Kind, Failure> {
         std::fs::create_dir_all(&source).map_err(|error| error.to_string())?;
         unpack(commit, &source)?;
         println!("building {commit}");
-        build(&source)?;
+        build(commit, &source)?;
         let built = source.join("target/debug/highwater");
         std::fs::copy(&built, &binary).map_err(|error| format!("{}: {error}", built.display()))?;
         std::fs::remove_dir_all(&source).map_err(|error| error.to_string())?;
@@ -58,10 +58,11 @@ fn unpack(commit: &str, source: &Path) -> Result<(), Failure> {
 }
 
 /// Builds into a folder of its own: in that of this workspace, Cargo would take today's crates for those of the commit.
-fn build(source: &Path) -> Result<(), Failure> {
+fn build(commit: &str, source: &Path) -> Result<(), Failure> {
     let built = Command::new(env!("CARGO"))
         .current_dir(source)
         .env("CARGO_TARGET_DIR", source.join("target"))
+        .env("HIGHWATER_COMMIT", commit)
         .env("CARGO_PROFILE_DEV_OPT_LEVEL", "0")
         .args(["build", "--quiet", "--locked", "--package", "highwater"])
         .status()

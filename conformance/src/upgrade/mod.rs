@@ -1,6 +1,7 @@
 //! A running cluster of an earlier release that is upgraded node by node, and goes back, while clients write and read.
 
 mod build;
+mod open_transactions;
 pub mod transactions;
 
 use std::time::Duration;

@@ -2,10 +2,11 @@
 
 use std::time::Duration;
 
-use super::restart_all;
+use super::{open_transactions, restart_all};
 use crate::Failure;
 use crate::brokers::Kind;
 use crate::cluster::{Cluster, Layout, NewTopic, until};
+use crate::process::Run;
 use crate::report::Outcome;
 use crate::transactor::{Transactor, coordinator};
 
@@ -51,9 +52,14 @@ const STEPS: [Step; 6] = [
 
 /// Upgrades a cluster of the earlier release, and goes back.
 ///
+/// If the earlier release supports transactions too, they stay open during the restarts instead.
+///
 /// # Errors
 /// The cluster of the earlier release does not come up.
 pub fn run(earlier: &Kind, today: &Kind) -> Result<Vec<Outcome>, Failure> {
+    if supports_transactions(earlier)? {
+        return open_transactions::run(earlier, today);
+    }
     let cluster = Cluster::start(earlier, &Layout::combined(3))?;
     cluster
         .admin()
@@ -74,6 +80,15 @@ pub fn run(earlier: &Kind, today: &Kind) -> Result<Vec<Outcome>, Failure> {
         }
     }
     Ok(outcomes)
+}
+
+/// Whether a release supports transactions, which were added together with their command.
+fn supports_transactions(release: &Kind) -> Result<bool, Failure> {
+    let Kind::Highwater(program) = release else {
+        return Ok(true);
+    };
+    let help = Run::new(program).args(["transaction", "--help"]);
+    Ok(help.output()?.is_success())
 }
 
 impl Stage<'_> {

@@ -5,12 +5,11 @@ use std::cell::LazyCell;
 use conformance::brokers::highwater;
 use conformance::checks::Clients;
 use conformance::cluster::Layout;
+use conformance::released::RELEASES;
 use conformance::upgrade;
 
 use crate::steps::Steps;
 
-/// The first release.
-const FIRST: &str = "fa2b89d";
 const USAGE: &str = "usage: cargo xtask conformance upgrade [--from COMMIT | --from BINARY] \
                      [combined | separate | zookeeper | transactions …]";
 
@@ -26,30 +25,33 @@ const LAYOUTS: [(&str, NewLayout); 3] = [
 /// The check of transactions, which needs one cluster.
 const TRANSACTIONS: &str = "transactions";
 
-/// Builds the earlier release, and upgrades a cluster of each layout.
+/// Builds each earlier release, and upgrades a cluster of each layout.
 pub(super) fn run(arguments: &[String]) -> Result<(), String> {
-    let (commit, names) = match arguments {
-        [option, commit, names @ ..] if option == "--from" => (commit.as_str(), names),
-        names => (FIRST, names),
+    let (releases, names) = match arguments {
+        [option, commit, names @ ..] if option == "--from" => (vec![commit.as_str()], names),
+        names => (RELEASES.to_vec(), names),
     };
     let is_known =
         |name: &String| name == TRANSACTIONS || LAYOUTS.iter().any(|(known, _)| known == name);
     if !names.iter().all(is_known) {
         return Err(USAGE.to_owned());
     }
-    let earlier = upgrade::binary_of(commit)?;
     let today = highwater()?;
     // The check of transactions needs none.
     let clients = LazyCell::new(Clients::find);
     let mut steps = Steps::new();
     let is_wanted = |name: &str| names.is_empty() || names.iter().any(|wanted| wanted == name);
-    if is_wanted(TRANSACTIONS) {
-        steps.extend(upgrade::transactions::run(&earlier, &today)?);
-    }
-    for (name, layout) in LAYOUTS {
-        if is_wanted(name) {
-            println!("{name}:");
-            steps.extend(upgrade::run(&earlier, &today, &layout(), &clients)?);
+    for release in releases {
+        let earlier = upgrade::binary_of(release)?;
+        if is_wanted(TRANSACTIONS) {
+            println!("from {release}, {TRANSACTIONS}:");
+            steps.extend(upgrade::transactions::run(&earlier, &today)?);
+        }
+        for (name, layout) in LAYOUTS {
+            if is_wanted(name) {
+                println!("from {release}, {name}:");
+                steps.extend(upgrade::run(&earlier, &today, &layout(), &clients)?);
+            }
         }
     }
     steps.result()
