@@ -30,6 +30,7 @@ pub mod report;
 pub mod ride;
 pub mod riders;
 pub mod smoke;
+pub mod soak;
 pub mod takeover;
 pub mod third_party;
 pub mod tools;

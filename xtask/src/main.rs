@@ -37,6 +37,8 @@ const USAGE: &str = "usage: cargo xtask COMMAND
                          clusters that are hurt while three clients write and read
   conformance transfers [--kafka] [--minutes N]
                          transfers in transactions of three clients while brokers are killed: the sum never changes
+  conformance soak [--minutes N] [--store quorum|zookeeper] [--seed S]
+                         all features at once on three nodes that are killed and paused; all replicas must agree
   conformance permissions
                          what a client may do by some hundred rules, against Kafka's answers
   conformance quotas     the rates that quotas leave to clients and new replicas, beside Kafka's

@@ -9,7 +9,7 @@ use conformance::smoke::manual::{self, Choice};
 use conformance::{budgets, build, root, smoke};
 
 use crate::steps::{Steps, cargo, cargo_with, git};
-use crate::{codegen, layers, mutants, structure, tidy};
+use crate::{codegen, conform, layers, mutants, structure, tidy};
 
 /// Something that can fail.
 type Step = fn() -> Result<(), String>;
@@ -78,6 +78,11 @@ fn simulate() -> Result<(), String> {
         .ok_or_else(|| output.all())
 }
 
+fn soak() -> Result<(), String> {
+    let seed = first_seed()?.to_string();
+    conform::soak::run(&["--minutes", "2", "--seed", &seed].map(str::to_owned))
+}
+
 /// Selects the whole workspace, as the tests do: one package alone would have other features, and be built again.
 fn decode_mutants() -> Result<(), String> {
     let arguments = ["test", "--workspace", "--locked", "--test", "hostile"];
@@ -140,6 +145,9 @@ pub(crate) fn run(only: &[String]) -> Result<(), String> {
     }
     if wanted("smoke") {
         gather(&mut steps, "smoke", smoke::run());
+    }
+    if wanted("soak") {
+        steps.step("soak", soak);
     }
     steps.result()
 }

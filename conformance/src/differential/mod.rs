@@ -15,7 +15,7 @@ mod joining;
 mod known;
 mod link;
 mod normal;
-mod random;
+pub(crate) mod random;
 mod replicas;
 mod requests;
 mod shrink;

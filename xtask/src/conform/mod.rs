@@ -11,6 +11,7 @@ mod permissions;
 mod programs;
 mod quotas;
 mod riders;
+pub(crate) mod soak;
 mod transfers;
 mod upgrade;
 mod zookeeper;
@@ -64,6 +65,7 @@ fn run_special(name: &str, rest: &[String]) -> Option<Result<(), String>> {
         "quotas" => quotas::run(rest),
         "released" => released(rest),
         "riders" => riders::run(rest),
+        "soak" => soak::run(rest),
         "takeover" => zookeeper::takeover(rest),
         "transfers" => transfers::run(rest),
         "upgrade" => upgrade::run(rest),

@@ -1,0 +1,200 @@
+//! Reads partitions as a `read_committed` consumer does.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use bytes::Bytes;
+use codec::Text;
+use protocol::ErrorCode;
+use protocol::messages::fetch::{FetchPartition, FetchRequest, FetchTopic, PartitionData};
+use protocol::messages::list_offsets::{
+    ListOffsetsPartition, ListOffsetsRequest, ListOffsetsTopic,
+};
+use records::{Batch, ControlRecordType};
+
+use super::client::{Client, Error, Route, check, single};
+use super::setup::CONSUMER;
+use super::topics::{Partition, TRACKED, select};
+use super::{Context, now_ms};
+
+const FETCH_BYTES_MAX: i32 = 1 << 20;
+const POLL_INTERVAL: Duration = Duration::from_millis(200);
+const READ_COMMITTED: i8 = 1;
+const EARLIEST: i64 = -2;
+
+/// A record that a consumer received.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(super) struct Record {
+    pub(super) offset: i64,
+    pub(super) key: Bytes,
+    pub(super) value: Option<Bytes>,
+    /// The index of its write in the history, from its header.
+    pub(super) write: Option<usize>,
+}
+
+/// The committed records of a partition, as one reader received them.
+#[derive(Clone, Debug)]
+pub(super) struct Log {
+    pub(super) partition: Partition,
+    /// Describes the reader in messages.
+    pub(super) source: String,
+    /// The highest log start offset that a broker reported.
+    pub(super) start: i64,
+    /// The offset of the next fetch.
+    pub(super) position: i64,
+    /// The high watermark in the last response.
+    pub(super) high_watermark: i64,
+    /// When the last response arrived.
+    pub(super) read_at_ms: i64,
+    pub(super) records: Vec<Record>,
+}
+
+impl Log {
+    pub(super) fn new(partition: Partition, source: String) -> Self {
+        Self {
+            partition,
+            source,
+            start: 0,
+            position: 0,
+            high_watermark: 0,
+            read_at_ms: 0,
+            records: Vec::new(),
+        }
+    }
+
+    /// Fetches until the position reaches the last stable offset.
+    pub(super) fn catch_up(&mut self, client: &mut Client<'_>, route: &Route) -> Result<(), Error> {
+        loop {
+            let before = self.position;
+            match self.fetch(client, route) {
+                Ok(last_stable_offset) if self.position >= last_stable_offset => return Ok(()),
+                Ok(_) => {}
+                Err(Error::Rejected(ErrorCode::OffsetOutOfRange)) => {
+                    self.start = self.start.max(earliest(client, route, self.partition)?);
+                    self.position = self.position.max(self.start);
+                    self.read_at_ms = now_ms();
+                }
+                Err(error) => return Err(error),
+            }
+            if self.position == before {
+                return Err(Error::NoResponse(format!(
+                    "a fetch at offset {before} makes no progress"
+                )));
+            }
+        }
+    }
+
+    /// Fetches once and returns the last stable offset.
+    fn fetch(&mut self, client: &mut Client<'_>, route: &Route) -> Result<i64, Error> {
+        let request = FetchRequest {
+            max_bytes: FETCH_BYTES_MAX,
+            isolation_level: READ_COMMITTED,
+            topics: vec![FetchTopic {
+                topic_id: self.partition.topic_id,
+                partitions: vec![FetchPartition {
+                    partition: self.partition.index,
+                    fetch_offset: self.position,
+                    partition_max_bytes: FETCH_BYTES_MAX,
+                    ..FetchPartition::default()
+                }],
+                ..FetchTopic::default()
+            }],
+            ..FetchRequest::default()
+        };
+        let (stable, next) = client.call(route, 13, &request, |response| {
+            check(response.error_code)?;
+            let data = single(single(response.responses)?.partitions)?;
+            check(data.error_code)?;
+            let mut next = Self::new(self.partition, String::new());
+            let stable = data.last_stable_offset;
+            (next.position, next.start, next.high_watermark) =
+                (self.position, data.log_start_offset, data.high_watermark);
+            next.decode(data)
+                .ok_or(Error::Rejected(ErrorCode::CorruptMessage))?;
+            Ok((stable, next))
+        })?;
+        self.records.extend(next.records);
+        self.start = self.start.max(next.start);
+        (self.position, self.high_watermark, self.read_at_ms) =
+            (next.position, next.high_watermark, now_ms());
+        Ok(stable)
+    }
+
+    /// Appends the committed records of a response. Returns `None` if a batch is corrupt.
+    fn decode(&mut self, data: PartitionData) -> Option<()> {
+        let mut pending = data.aborted_transactions.unwrap_or_default();
+        let mut aborting = BTreeSet::new();
+        let bytes = data.records.unwrap_or_default().into_bytes().ok()?;
+        for batch in Batch::split_lenient(bytes) {
+            let batch = batch.ok()?;
+            batch.verify_crc().ok()?;
+            let header = batch.header();
+            let begun =
+                pending.extract_if(.., |aborted| aborted.first_offset <= header.last_offset().0);
+            aborting.extend(begun.map(|aborted| aborted.producer_id));
+            let is_aborted = header.is_transactional() && aborting.contains(&header.producer_id.0);
+            for record in batch.records(1 << 24).ok()? {
+                let record = record.ok()?;
+                let key = record.key.unwrap_or_default();
+                if header.is_control() {
+                    if ControlRecordType::from_key(&key) == Some(ControlRecordType::Abort) {
+                        aborting.remove(&header.producer_id.0);
+                    }
+                } else if !is_aborted && record.offset.0 >= self.position {
+                    let number = record
+                        .headers
+                        .first()
+                        .and_then(|header| header.value.as_deref());
+                    let write = number.and_then(|number| str::from_utf8(number).ok()?.parse().ok());
+                    self.records.push(Record {
+                        offset: record.offset.0,
+                        key,
+                        value: record.value,
+                        write,
+                    });
+                }
+            }
+            self.position = self.position.max(header.next_offset().0);
+        }
+        Some(())
+    }
+}
+
+fn earliest(client: &mut Client<'_>, route: &Route, partition: Partition) -> Result<i64, Error> {
+    let request = ListOffsetsRequest {
+        replica_id: -1,
+        topics: vec![ListOffsetsTopic {
+            name: Text::from(partition.topic.name),
+            partitions: vec![ListOffsetsPartition {
+                partition_index: partition.index,
+                current_leader_epoch: -1,
+                timestamp: EARLIEST,
+            }],
+        }],
+        ..ListOffsetsRequest::default()
+    };
+    client.call(route, 7, &request, |response| {
+        let result = single(single(response.topics)?.partitions)?;
+        check(result.error_code).map(|()| result.offset)
+    })
+}
+
+/// Follows all tracked partitions until the run ends, and returns the records that it received.
+pub(super) fn follow(context: &Context) -> Vec<Log> {
+    let mut client = Client::new(context, Some(CONSUMER));
+    client.retry_limit = Duration::ZERO;
+    let partitions = select(&context.deployment.partitions, &TRACKED).into_iter();
+    let mut logs: Vec<_> = partitions
+        .map(|partition| Log::new(partition, "the live consumer".to_owned()))
+        .collect();
+    while context.continues_after(POLL_INTERVAL) {
+        for log in logs
+            .iter_mut()
+            .take_while(|_| context.continues_after(Duration::ZERO))
+        {
+            // The next round continues from the same position.
+            drop(log.catch_up(&mut client, &Route::Leader(log.partition)));
+        }
+    }
+    logs
+}
