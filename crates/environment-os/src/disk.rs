@@ -13,10 +13,10 @@ use std::sync::{Arc, OnceLock};
 
 use codec::External;
 use environment::{Disk, DiskUsage, Entry, File, OpenMode};
-use rustix::fs::{FallocateFlags, FlockOperation};
+use rustix::fs::FallocateFlags;
 use rustix::io::{Errno, ReadWriteFlags};
 
-use crate::locks::{held, holder};
+use crate::locks::FileLock;
 
 /// Slices in one `pwritev`; the system's own limit is 1024.
 const SLICES_MAX: usize = 64;
@@ -120,16 +120,7 @@ impl Disk for OsDisk {
     }
 
     fn lock(&self, path: &Path) -> io::Result<Box<dyn Send + Sync>> {
-        let file = fs::OpenOptions::new()
-            .write(true)
-            .create(true)
-            .truncate(false)
-            .open(path)?;
-        match rustix::fs::flock(&file, FlockOperation::NonBlockingLockExclusive) {
-            Ok(()) => Ok(Box::new(file)),
-            Err(Errno::AGAIN) => Err(held(holder(&file.metadata()?))),
-            Err(error) => Err(error.into()),
-        }
+        Ok(Box::new(FileLock::acquire(path)?))
     }
 }
 

@@ -1,10 +1,98 @@
-//! Which process holds a lock file.
+//! The lock file of a log directory, and the process that holds it.
+//!
+//! Kafka locks the file with `fcntl`, and earlier Highwater releases with `flock`. On a local file
+//! system the two kinds ignore each other, so both are taken.
 
-use std::fs::{self, Metadata};
+use std::collections::BTreeSet;
+use std::fs::{self, File, Metadata};
 use std::io;
 use std::os::unix::fs::MetadataExt as _;
+use std::path::Path;
+use std::sync::{Mutex, MutexGuard, PoisonError};
 
-use rustix::fs::{major, minor};
+use rustix::fs::FlockOperation::{NonBlockingLockExclusive, Unlock};
+use rustix::fs::{fcntl_lock, flock, major, minor};
+use rustix::io::Errno;
+
+/// The device and inode of a file.
+type FileId = (u64, u64);
+
+/// The files that this process has locked. They must not be opened again, because closing any
+/// descriptor of a file releases the process's `fcntl` lock on it.
+static LOCKED: Mutex<BTreeSet<FileId>> = Mutex::new(BTreeSet::new());
+
+fn locked_files() -> MutexGuard<'static, BTreeSet<FileId>> {
+    LOCKED.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+fn file_id(file: &Metadata) -> FileId {
+    (file.dev(), file.ino())
+}
+
+/// An exclusive lock on a file, released on drop.
+pub(crate) struct FileLock {
+    file: Option<File>,
+    id: FileId,
+}
+
+impl FileLock {
+    /// Creates the file if necessary and locks it. Fails with `WouldBlock` if it is already locked.
+    pub(crate) fn acquire(path: &Path) -> io::Result<Self> {
+        let mut locked = locked_files();
+        if fs::metadata(path).is_ok_and(|file| locked.contains(&file_id(&file))) {
+            return Err(held(Some(std::process::id())));
+        }
+        let file = fs::OpenOptions::new()
+            .write(true)
+            .create(true)
+            .truncate(false)
+            .open(path)?;
+        let metadata = file.metadata()?;
+        if !lock_both(&file)? {
+            drop(file);
+            return Err(held(holder(&metadata)));
+        }
+        let (file, id) = (Some(file), file_id(&metadata));
+        locked.insert(id);
+        Ok(Self { file, id })
+    }
+}
+
+impl Drop for FileLock {
+    fn drop(&mut self) {
+        // Close the file before another thread may lock it.
+        let mut locked = locked_files();
+        self.file = None;
+        locked.remove(&self.id);
+    }
+}
+
+/// Returns whether both kinds of lock are now excluded for other processes.
+fn lock_both(file: &File) -> io::Result<bool> {
+    if !is_granted(flock(file, NonBlockingLockExclusive))? {
+        return Ok(false);
+    }
+    if is_granted(fcntl_lock(file, NonBlockingLockExclusive))? {
+        return Ok(true);
+    }
+    // NFS and SMB implement `flock` as a byte-range lock, so the conflict may be with the lock
+    // just taken. There the `fcntl` lock alone excludes both kinds.
+    flock(file, Unlock)?;
+    if !is_granted(fcntl_lock(file, NonBlockingLockExclusive))? {
+        return Ok(false);
+    }
+    // On a local file system this point is reached if the holder has just exited.
+    is_granted(flock(file, NonBlockingLockExclusive))?;
+    Ok(true)
+}
+
+fn is_granted(result: Result<(), Errno>) -> io::Result<bool> {
+    match result {
+        Ok(()) => Ok(true),
+        Err(Errno::AGAIN | Errno::ACCESS) => Ok(false),
+        Err(error) => Err(error.into()),
+    }
+}
 
 /// The process that holds a lock on a file. None if no process does, or the system does not say which: it may run in another
 /// container.
@@ -15,7 +103,9 @@ pub(crate) fn holder(file: &Metadata) -> Option<u32> {
     locks.lines().find_map(|line| {
         let words: Vec<&str> = line.split_whitespace().collect();
         match words.as_slice() {
-            [_, "FLOCK", _, _, process, file, ..] if *file == wanted => process.parse().ok(),
+            [_, "FLOCK" | "POSIX", _, _, process, file, ..] if *file == wanted => {
+                process.parse().ok()
+            }
             _ => None,
         }
     })
