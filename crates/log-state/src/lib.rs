@@ -4,6 +4,7 @@
 //! Kafka's own state files, so that a directory can change hands.
 
 mod aborted;
+mod activity;
 mod leader_epochs;
 mod producer_entry;
 mod producers;

@@ -4,6 +4,7 @@ use std::collections::VecDeque;
 
 use types::{Offset, ProducerEpoch, ProducerId, Timestamp};
 
+use crate::activity::Activity;
 use crate::sequence::{AppendOrigin, ProducerAppend, SequenceError, SequenceOutcome};
 
 /// Batches remembered of each producer: as many as an idempotent producer may have in flight.
@@ -45,6 +46,7 @@ pub(crate) struct ProducerEntry {
     pub(crate) last_timestamp: Timestamp,
     pub(crate) transaction_first_offset: Option<Offset>,
     pub(crate) batches: VecDeque<BatchRange>,
+    pub(crate) activity: Activity,
 }
 
 impl ProducerEntry {
@@ -55,6 +57,7 @@ impl ProducerEntry {
             last_timestamp: Timestamp::NONE,
             transaction_first_offset: None,
             batches: VecDeque::new(),
+            activity: Activity::WRITTEN,
         }
     }
 
@@ -157,6 +160,7 @@ impl ProducerEntry {
             timestamp: append.max_timestamp,
         });
         self.last_timestamp = append.max_timestamp;
+        self.activity = Activity::WRITTEN;
     }
 
     pub(crate) fn view(&self, producer_id: ProducerId) -> ProducerView {

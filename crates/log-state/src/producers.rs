@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 
 use types::{Offset, ProducerEpoch, ProducerId, Timestamp};
 
+use crate::activity::Activity;
 use crate::producer_entry::{ProducerEntry, ProducerView};
 use crate::sequence::{AppendOrigin, ProducerAppend, SequenceError, SequenceOutcome};
 
@@ -175,6 +176,7 @@ impl Producers {
         entry.set_epoch(end.producer_epoch);
         entry.coordinator_epoch = end.coordinator_epoch;
         entry.last_timestamp = end.timestamp;
+        entry.activity = Activity::WRITTEN;
         let first_offset = entry.transaction_first_offset.take()?;
         let removed = self.ongoing.remove(&first_offset);
         assert_eq!(
@@ -240,10 +242,16 @@ impl Producers {
     }
 
     /// Forgets producers that have written nothing for `expiration_ms`, unless they have a transaction open; how many.
+    /// The idle time counts from the first call after a producer's last write.
     pub fn expire(&mut self, now: Timestamp, expiration_ms: i64) -> usize {
         let before = self.entries.len();
-        self.entries
-            .retain(|_, entry| !is_expired(entry, now, expiration_ms));
+        self.entries.retain(|_, entry| {
+            let last_record = entry.last_timestamp;
+            let is_expired = entry
+                .activity
+                .check_expired(now, last_record, expiration_ms);
+            !is_expired || entry.transaction_first_offset.is_some()
+        });
         before - self.entries.len()
     }
 
@@ -271,9 +279,4 @@ impl Producers {
         }
         self.entries.insert(producer_id, entry);
     }
-}
-
-pub(crate) fn is_expired(entry: &ProducerEntry, now: Timestamp, expiration_ms: i64) -> bool {
-    entry.transaction_first_offset.is_none()
-        && now.0.saturating_sub(entry.last_timestamp.0) >= expiration_ms
 }

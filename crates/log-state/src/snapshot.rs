@@ -5,6 +5,7 @@ use std::fmt;
 
 use types::{Offset, ProducerEpoch, ProducerId, Timestamp};
 
+use crate::activity::Activity;
 use crate::producer_entry::{BatchRange, ProducerEntry};
 use crate::producers::Producers;
 
@@ -185,6 +186,7 @@ impl Producers {
                     last_timestamp,
                     transaction_first_offset,
                     batches,
+                    activity: Activity::LOADED,
                 },
             );
         }

@@ -272,6 +272,7 @@ fn idle_producers_are_forgotten_unless_a_transaction_is_open() {
     let mut producers = Producers::new();
     producers.replay(&append(1, 0, 0, 1), Offset(0));
     producers.replay(&transactional(2, 0), Offset(1));
+    assert_eq!(producers.expire(Timestamp(100), 1000), 0);
     assert_eq!(producers.expire(Timestamp(1099), 1000), 0);
     assert_eq!(producers.expire(Timestamp(1100), 1000), 1);
     assert!(producers.get(ProducerId(1)).is_none() && producers.get(ProducerId(2)).is_some());
@@ -279,4 +280,39 @@ fn idle_producers_are_forgotten_unless_a_transaction_is_open() {
         check(&producers, &append(1, 0, 77, 1)),
         Ok(SequenceOutcome::New)
     );
+}
+
+const DAY_MS: i64 = 86_400_000;
+
+#[test]
+fn producer_with_old_timestamps_expires_by_the_time_of_its_last_append() {
+    let mut producers = Producers::new();
+    producers.replay(&append(1, 0, 0, 1), Offset(0));
+    assert_eq!(producers.expire(Timestamp(3 * DAY_MS), DAY_MS), 0);
+    assert_eq!(producers.expire(Timestamp(4 * DAY_MS - 1), DAY_MS), 0);
+    producers.replay(&append(1, 0, 1, 1), Offset(1));
+    assert_eq!(producers.expire(Timestamp(4 * DAY_MS), DAY_MS), 0);
+    assert_eq!(producers.expire(Timestamp(5 * DAY_MS - 1), DAY_MS), 0);
+    assert_eq!(producers.expire(Timestamp(5 * DAY_MS), DAY_MS), 1);
+}
+
+#[test]
+fn producer_with_future_timestamps_expires_when_idle() {
+    let mut producers = Producers::new();
+    let mut future = append(1, 0, 0, 1);
+    future.max_timestamp = Timestamp(100 * DAY_MS);
+    producers.replay(&future, Offset(0));
+    assert_eq!(producers.expire(Timestamp(0), DAY_MS), 0);
+    assert_eq!(producers.expire(Timestamp(DAY_MS), DAY_MS), 1);
+}
+
+#[test]
+fn producer_with_old_timestamps_is_kept_for_an_hour_after_a_restart() {
+    let mut producers = Producers::new();
+    producers.replay(&append(1, 0, 0, 1), Offset(0));
+    let mut loaded = Producers::decode_snapshot(&producers.encode_snapshot()).expect("valid");
+    let (start, hour) = (3 * DAY_MS, DAY_MS / 24);
+    assert_eq!(loaded.expire(Timestamp(start), DAY_MS), 0);
+    assert_eq!(loaded.expire(Timestamp(start + hour - 1), DAY_MS), 0);
+    assert_eq!(loaded.expire(Timestamp(start + hour), DAY_MS), 1);
 }

@@ -1,0 +1,54 @@
+//! How long a producer has been idle, by the broker's clock.
+//!
+//! Record timestamps cannot measure this: a mirror or a backfill writes records that are days old.
+//! Instead, the first expiration check after a write records the time.
+
+use types::Timestamp;
+
+/// How long a producer from a snapshot is kept at least, so that it can retry after a restart.
+const LOADED_GRACE_MS: i64 = 60 * 60 * 1000;
+
+/// The activity of one producer. It is kept in memory only.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Activity {
+    /// The time of the first expiration check since the last write or since loading.
+    idle_since: Option<Timestamp>,
+    is_loaded: bool,
+}
+
+impl Activity {
+    /// The producer has just written a batch or a marker.
+    pub(crate) const WRITTEN: Self = Self {
+        idle_since: None,
+        is_loaded: false,
+    };
+
+    /// The producer was loaded from a snapshot, which does not record when it last wrote.
+    pub(crate) const LOADED: Self = Self {
+        idle_since: None,
+        is_loaded: true,
+    };
+
+    /// Runs an expiration check, and returns whether the producer has expired.
+    pub(crate) fn check_expired(
+        &mut self,
+        now: Timestamp,
+        last_record: Timestamp,
+        expiration_ms: i64,
+    ) -> bool {
+        let age = |time: Timestamp| now.0.saturating_sub(time.0);
+        let idle_ms = age(*self.idle_since.get_or_insert(now));
+        // Without the second condition, a broker that restarts daily would never expire a producer.
+        idle_ms >= expiration_ms
+            || self.is_loaded && idle_ms >= LOADED_GRACE_MS && age(last_record) >= expiration_ms
+    }
+}
+
+/// Producer states are equal if they reflect the same batches, regardless of local observations.
+impl PartialEq for Activity {
+    fn eq(&self, _: &Self) -> bool {
+        true
+    }
+}
+
+impl Eq for Activity {}
