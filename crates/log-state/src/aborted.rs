@@ -53,6 +53,20 @@ impl AbortedTransaction {
     }
 }
 
+/// Decodes a whole index. Returns `None` if it is malformed: it has a partial entry, an entry of
+/// another version, or offsets that are out of order.
+#[must_use]
+pub fn decode_aborted(content: &[u8]) -> Option<Vec<AbortedTransaction>> {
+    let chunks = content.chunks(ABORTED_TRANSACTION_LEN);
+    let entries = chunks.map(|chunk| {
+        let entry = AbortedTransaction::decode(chunk.first_chunk()?).ok()?;
+        (entry.first_offset < entry.last_offset).then_some(entry)
+    });
+    let entries: Vec<_> = entries.collect::<Option<_>>()?;
+    let is_ascending = entries.is_sorted_by(|one, next| one.last_offset < next.last_offset);
+    is_ascending.then_some(entries)
+}
+
 /// What one index says about a range of offsets.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct AbortedSearch {

@@ -13,7 +13,9 @@ mod snapshot;
 mod verification;
 mod window;
 
-pub use aborted::{ABORTED_TRANSACTION_LEN, AbortedSearch, AbortedTransaction, search_aborted};
+pub use aborted::{
+    ABORTED_TRANSACTION_LEN, AbortedSearch, AbortedTransaction, decode_aborted, search_aborted,
+};
 pub use leader_epochs::{EpochEnd, EpochStart, LeaderEpochs};
 pub use producer_entry::ProducerView;
 pub use producers::{CompletedTransaction, Producers, TransactionEnd};

@@ -48,6 +48,7 @@ impl PartitionLog {
     pub(crate) fn trim_damage(&mut self) -> Result<(), LogError> {
         let (start, end) = (self.log_start, self.log_end);
         let before = self.damaged.clone();
+        self.open_at_damage.clear();
         self.damaged
             .retain(|damage| damage.offsets.end > start && damage.offsets.start < end);
         for damage in &mut self.damaged {

@@ -519,7 +519,8 @@ fn read_checkpoint(
     warnings: &mut Vec<String>,
 ) -> Result<Vec<(TopicPartition, Offset)>, LogError> {
     let path = path.join(name);
-    let Some(content) = read_if_present(disk, &path)? else {
+    // Kafka creates its checkpoint files empty.
+    let Some(content) = read_if_present(disk, &path)?.filter(|it| !it.is_empty()) else {
         return Ok(Vec::new());
     };
     Ok(text::read_offsets(&content).unwrap_or_else(|| {

@@ -33,6 +33,7 @@ mod open;
 mod read;
 mod recovery;
 mod repair;
+mod replay;
 mod reservation;
 mod retention;
 mod scan;
@@ -41,6 +42,7 @@ mod segment;
 mod state;
 mod text;
 mod times;
+mod transaction_index;
 mod truncation;
 
 pub use append::{Appended, LeaderBatch};

@@ -134,13 +134,15 @@ pub struct PartitionLog {
     pub(crate) found_snapshots: Option<Box<[Offset]>>,
     /// What is damaged, rising.
     pub(crate) damaged: Vec<Damage>,
+    /// Caches, by the start of a corrupt range, the first offset of the oldest transaction open there.
+    pub(crate) open_at_damage: Vec<(Offset, Option<Offset>)>,
     /// Segments whose files are to be removed, by when.
     pub(crate) dropped: VecDeque<(Instant, Offset)>,
     /// What was deleted, and not asked for yet.
     pub(crate) deletions: Vec<Deletion>,
     pub(crate) positions: PositionCache,
     pub(crate) flush: FlushState,
-    /// How often it was truncated: what was read before may not be there any more.
+    /// Counts truncations and rebuilt transaction indexes, which invalidate earlier reads.
     pub(crate) truncations: u64,
     /// How often compaction has replaced segments: batches may be elsewhere in their files.
     pub(crate) replacements: u64,
@@ -444,6 +446,7 @@ impl PartitionLog {
             producers: None,
             found_snapshots: None,
             damaged: Vec::new(),
+            open_at_damage: Vec::new(),
             dropped: VecDeque::new(),
             deletions: Vec::new(),
             positions: PositionCache::default(),

@@ -58,20 +58,30 @@ impl PartitionLog {
         // A log that was closed in this run is as clean as one that was closed before it.
         let clean = restart.is_clean() && known.state == LogState::Unopened
             || known.state == LogState::Closed;
-        let recovery = if clean {
-            log.open_clean(known.recovery_point)?;
-            Recovery {
-                damaged: log.damaged(),
-                ..Recovery::default()
-            }
+        let recovery_point = known.recovery_point.unwrap_or(Offset::ZERO);
+        // Recovery itself rebuilds the indexes of the segments that it scans.
+        let unscanned = match clean {
+            true => log.segments.len(),
+            false => log.segment_of(recovery_point).unwrap_or(0),
+        };
+        let has_lost_indexes = log.mark_lost_indexes(unscanned)?;
+        let mut recovery = if clean && log.open_clean(known.recovery_point)? {
+            Recovery::default()
         } else {
-            let warm = matches!(restart, Restart::Warm { .. });
-            let recovery_point = known.recovery_point.unwrap_or(Offset::ZERO);
+            let warm = !clean && matches!(restart, Restart::Warm { .. });
             Recovery {
                 flushed_end: (!warm).then_some(recovery_point),
                 ..log.recover(recovery_point, warm)?
             }
         };
+        if has_lost_indexes {
+            match log.rebuild_malformed_indexes() {
+                // The first read that needs an index tries again.
+                Err(LogError::DiskFull { .. } | LogError::Damaged { .. }) => {}
+                other => other?,
+            }
+        }
+        recovery.damaged = log.damaged();
         log.flush.found_end = log.log_end;
         log.start_at_least(now)?;
         log.note(LogState::Open);
@@ -205,25 +215,41 @@ impl PartitionLog {
         Ok(())
     }
 
-    /// A log that was closed in order ends at its recovery point. What is in it is looked at when
-    /// it is needed.
-    fn open_clean(&mut self, recovery_point: Option<Offset>) -> Result<(), LogError> {
-        let Some(last) = self.segments.last() else {
+    /// Opens a cleanly closed log, which ends at its recovery point. Returns `false` if the last
+    /// segment contradicts the checkpoint, as after restoring a backup: the log must be recovered.
+    fn open_clean(&mut self, recovery_point: Option<Offset>) -> Result<bool, LogError> {
+        let Some(base) = self.segments.last().map(|last| last.base) else {
             self.log_end = recovery_point.unwrap_or(Offset::ZERO).max(self.log_start);
             self.recovery_point = self.log_end;
-            return Ok(());
+            return Ok(true);
         };
         let damaged_end = self
             .damaged
             .last()
             .map_or(Offset::ZERO, |damage| damage.offsets.end);
-        self.log_end = match recovery_point {
-            Some(point) if last.size > 0 && point > last.base => point,
-            _ => self.find_end()?.max(damaged_end),
+        let point = recovery_point.filter(|point| *point > base);
+        let found = match point {
+            Some(point) if self.snapshots_confirm_end(point) => Ok(point),
+            _ => self.find_end().map(|end| end.max(damaged_end)),
+        };
+        self.log_end = match (found, point) {
+            (Ok(end), Some(point)) if end != point => return Ok(false),
+            (Err(LogError::Inconsistent(_)), Some(_)) => return Ok(false),
+            (found, _) => found?,
         };
         self.must_roll = damaged_end == self.log_end && !self.damaged.is_empty();
         self.recovery_point = self.log_end;
-        Ok(())
+        Ok(true)
+    }
+
+    /// Returns whether the file names alone show that the last segment ends at `end`, so that a
+    /// clean start need not read it. Every clean close leaves a snapshot at the end of the log. A
+    /// restored backup therefore has one at its own end, instead of or in addition to that at `end`.
+    fn snapshots_confirm_end(&self, end: Offset) -> bool {
+        let snapshots = self.found_snapshots.iter().flatten();
+        self.segments.last().is_some_and(|last| {
+            last.size > 0 && snapshots.filter(|offset| **offset > last.base).eq([&end])
+        })
     }
 
     /// Reads where the last segment ends.

@@ -514,7 +514,7 @@ impl PartitionLog {
     }
 
     /// The base of a segment; where the log ends, if there is none.
-    fn base_of(&self, index: usize) -> Offset {
+    pub(crate) fn base_of(&self, index: usize) -> Offset {
         let segment = self.segments.get(index);
         segment.map_or(self.log_end, |segment| segment.base)
     }

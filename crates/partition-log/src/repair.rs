@@ -1,6 +1,8 @@
 //! Putting back what damage took, from batches of another replica: the same offsets, epochs and length, and a checksum that
 //! holds, or nothing.
 
+mod derived;
+
 use std::ops::Range;
 use std::sync::Arc;
 
@@ -274,9 +276,10 @@ impl PartitionLog {
     }
 
     /// The repaired batches are flushed: they are read again, and no longer damaged. False if the log was truncated meanwhile.
+    /// The transaction indexes and the producer state are rebuilt to include them (blocking).
     ///
     /// # Errors
-    /// The disk failed.
+    /// The disk failed or is full. If the rebuild failed, the range remains corrupt.
     pub fn finish_repair(&mut self, repair: &Repair) -> Result<bool, LogError> {
         let Repair {
             file,
@@ -285,8 +288,9 @@ impl PartitionLog {
             bytes,
         } = repair;
         let mut scan = BatchScan::new(Arc::clone(file), bytes.start, bytes.end);
-        let mut end = offsets.start;
+        let (mut end, mut has_marker) = (offsets.start, false);
         while let Some(Ok(batch)) = scan.next(*segment, end)? {
+            has_marker |= batch.header().is_control();
             end = batch.header().next_offset();
         }
         let is_same = |damage: &Damage| {
@@ -302,21 +306,34 @@ impl PartitionLog {
         else {
             return Ok(false);
         };
-        if let Some(damage) = self.damaged.get_mut(place) {
-            damage.offsets.start = end;
-            damage.bytes.start = bytes.end;
-            damage.bytes.end = damage.bytes.end.max(bytes.end);
-            if damage.offsets.is_empty() {
-                self.damaged.remove(place);
-            }
+        let original = self.damaged.remove(place);
+        let mut rest = original.clone();
+        rest.offsets.start = end;
+        rest.bytes = bytes.end..rest.bytes.end.max(bytes.end);
+        let is_complete = rest.offsets.is_empty();
+        if !is_complete {
+            self.damaged.insert(place, rest.clone());
         }
         self.note_repaired(*segment, bytes.end);
+        // Batches without markers can wait for the replay that follows the last part of the range.
+        if (is_complete || has_marker)
+            && let Err(error) = self.past_damage(|log| log.rebuild_derived_state(offsets))
+        {
+            self.damaged.retain(|damage| *damage != rest);
+            self.damaged.push(Damage {
+                bytes: original.bytes.start..rest.bytes.end,
+                ..original
+            });
+            self.damaged.sort_by_key(|damage| damage.offsets.start);
+            return Err(error);
+        }
         self.save_damage()?;
         Ok(true)
     }
 
     fn note_repaired(&mut self, base: Offset, end: u64) {
         self.positions.clear();
+        self.open_at_damage.clear();
         let last = self.segments.last().map(|segment| segment.base);
         if let Some(segment) = self
             .segments

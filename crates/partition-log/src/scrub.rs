@@ -3,6 +3,8 @@
 //! A slice is chosen under the partition's lock, a job reads and checks it off the lock, and what was found is looked at again
 //! under the lock: the log may have been cut meanwhile.
 
+mod markers;
+
 use std::io;
 use std::ops::Range;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -17,6 +19,7 @@ use crate::error::{Doing, LogError};
 use crate::log::PartitionLog;
 use crate::names::FileKind;
 use crate::scan::BatchScan;
+use markers::Markers;
 
 /// Where the scrubbing of a log goes on.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -54,6 +57,7 @@ pub struct Scrub {
     epochs: LeaderEpochs,
     compacted: bool,
     outcome: Mutex<Option<Checked>>,
+    markers: Mutex<Markers>,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -68,6 +72,10 @@ impl Scrub {
         self.outcome.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
+    fn markers(&self) -> MutexGuard<'_, Markers> {
+        self.markers.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
     fn check(&self) -> Result<Checked, LogError> {
         // A file that lost its end is damage, not a disk that fails.
         let there = self.file.len().doing(|| "reading a segment".into())?;
@@ -76,6 +84,8 @@ impl Scrub {
         let mut at = self.from;
         let mut scan = BatchScan::new(Arc::clone(&self.file), at.position, end);
         let mut bytes = 0;
+        let mut markers = self.markers();
+        *markers = Markers::default();
         while bytes < self.bytes_max && at.position < self.end && at.expected < self.from.up_to {
             let known = self.damaged.iter();
             let known = known.filter(|(bytes, _)| bytes.contains(&at.position));
@@ -85,7 +95,10 @@ impl Scrub {
                 continue;
             }
             let next = match scan.next(base, at.expected)? {
-                Some(Ok(batch)) => Some(*batch.header()),
+                Some(Ok(batch)) => {
+                    markers.add(&batch);
+                    Some(*batch.header())
+                }
                 Some(Err(_)) | None => None,
             };
             let placed = match &next {
@@ -219,14 +232,37 @@ impl PartitionLog {
             epochs,
             compacted: self.may_have_holes(),
             outcome: Mutex::default(),
+            markers: Mutex::default(),
         }))
     }
 
     /// Takes in what a slice has shown. Damage is remembered: reads stop before it, and nothing of it is cut off.
+    /// A transaction index that contradicts the markers in the slice is rebuilt (blocking).
     ///
     /// # Errors
     /// The disk failed.
     pub fn finish_scrub(&mut self, scrub: &Scrub) -> Result<Scrubbed, LogError> {
+        let scrubbed = self.record_scrub(scrub)?;
+        let checked = scrub.outcome().filter(|checked| !checked.is_bad);
+        if let Some(checked) = checked
+            && scrub.from.replacements == self.replacements
+        {
+            let offsets = scrub.from.expected..checked.at.expected;
+            match self.verify_transaction_index(scrub.from.segment, &offsets, &scrub.markers()) {
+                // The next pass tries again.
+                Err(
+                    LogError::DiskFull { .. }
+                    | LogError::TooManyOpenFiles { .. }
+                    | LogError::Damaged { .. },
+                ) => {}
+                other => other?,
+            }
+        }
+        Ok(scrubbed)
+    }
+
+    /// Records the corrupt range that a slice has found, if any.
+    fn record_scrub(&mut self, scrub: &Scrub) -> Result<Scrubbed, LogError> {
         let checked = *scrub.outcome();
         if scrub.from.replacements != self.replacements {
             return Ok(Scrubbed {
@@ -305,7 +341,7 @@ impl PartitionLog {
         {
             let checked = slice.run();
             checked.doing(|| format!("reading {}", self.path().display()))?;
-            let scrubbed = self.finish_scrub(&slice)?;
+            let scrubbed = self.record_scrub(&slice)?;
             found |= scrubbed.found.is_some();
             let Some(next) = scrubbed.next else { break };
             place = next;

@@ -4,8 +4,7 @@
 use std::ops::{ControlFlow, Range};
 
 use log_state::{
-    ABORTED_TRANSACTION_LEN, AbortedTransaction, EpochEnd, LeaderEpochs, ProducerAppend, Producers,
-    TransactionEnd, search_aborted,
+    AbortedTransaction, EpochEnd, LeaderEpochs, ProducerAppend, Producers, TransactionEnd,
 };
 use records::{Batch, BatchHeader, EndTransactionMarker};
 use types::{LeaderEpoch, Offset, Timestamp};
@@ -275,14 +274,14 @@ impl PartitionLog {
     }
 
     /// The offsets of the snapshots in the directory, rising. Some may have been removed.
-    fn snapshots(&self) -> Result<Vec<Offset>, LogError> {
+    pub(crate) fn snapshots(&self) -> Result<Vec<Offset>, LogError> {
         match &self.found_snapshots {
             Some(found) => Ok(found.to_vec()),
             None => Ok(snapshots_among(self.files.names()?.iter())),
         }
     }
 
-    fn read_snapshot(&self, base: Offset) -> Result<Option<Producers>, LogError> {
+    pub(crate) fn read_snapshot(&self, base: Offset) -> Result<Option<Producers>, LogError> {
         let read =
             |kind| read_if_present(self.files.disk(), &self.files.path(&file_name(base, kind)));
         let Some(content) = read(FileKind::Snapshot)? else {
@@ -339,67 +338,6 @@ impl PartitionLog {
             self.files.remove(&file_name(base, FileKind::Window))?;
         }
         Ok(())
-    }
-
-    /// The aborted transactions that overlap with the range of offsets.
-    ///
-    /// # Errors
-    /// The disk failed.
-    pub fn aborted_in(
-        &mut self,
-        offsets: Range<Offset>,
-    ) -> Result<Vec<AbortedTransaction>, LogError> {
-        let mut found = Vec::new();
-        let first = self.segment_of(offsets.start).unwrap_or(0);
-        for segment in self.segments.get(first..).unwrap_or_default() {
-            if !segment.has_aborted {
-                continue;
-            }
-            let search =
-                search_aborted(self.read_aborted(segment.base)?, offsets.start, offsets.end);
-            found.extend(search.transactions);
-            if search.is_complete {
-                break;
-            }
-        }
-        Ok(found)
-    }
-
-    pub(crate) fn read_aborted(&self, base: Offset) -> Result<Vec<AbortedTransaction>, LogError> {
-        let path = self
-            .files
-            .path(&file_name(base, FileKind::TransactionIndex));
-        let content = read_if_present(self.files.disk(), &path)?.unwrap_or_default();
-        let entries = content
-            .chunks_exact(ABORTED_TRANSACTION_LEN)
-            .filter_map(|entry| entry.first_chunk());
-        Ok(entries
-            .filter_map(|entry| AbortedTransaction::decode(entry).ok())
-            .collect())
-    }
-
-    /// Adds an aborted transaction to the index of the segment that holds its marker.
-    pub(crate) fn write_aborted(&mut self, aborted: &AbortedTransaction) -> Result<(), LogError> {
-        let Some(index) = self.segment_of(aborted.last_offset) else {
-            return Ok(());
-        };
-        let Some(segment) = self.segments.get_mut(index) else {
-            return Ok(());
-        };
-        if !segment.has_aborted {
-            // The file is new.
-            self.flush.directory_changed = true;
-        }
-        segment.has_aborted = true;
-        segment.has_unflushed_aborted = true;
-        let file = self
-            .files
-            .create(segment.base, FileKind::TransactionIndex)?;
-        let len = file
-            .len()
-            .doing(|| "reading an index of transactions".into())?;
-        file.write_all_at(&[&aborted.encode()], len)
-            .doing(|| "writing an index of transactions".into())
     }
 
     /// Calls `visit` with the header of every batch that overlaps with the range, and a way to get

@@ -8,7 +8,7 @@ use types::{Now, Offset, Timestamp};
 use crate::damage::Damage;
 use crate::deletion::DeletionCause;
 use crate::environment::LogState;
-use crate::error::{Doing as _, LogError};
+use crate::error::LogError;
 use crate::log::{PartitionLog, Writer};
 use crate::names::FileKind;
 use crate::segment::Largest;
@@ -139,23 +139,10 @@ impl PartitionLog {
         let Some(segment) = self.segments.get_mut(index) else {
             return Ok(());
         };
-        let base = segment.base;
         segment.cut(&self.files, position, end)?;
         segment.largest = Some(cut.largest);
         self.writer = Some(Writer::default());
-        if segment.has_aborted {
-            let kept: Vec<_> = self
-                .read_aborted(base)?
-                .into_iter()
-                .filter(|aborted| aborted.last_offset < end)
-                .collect();
-            let index_file = self.files.open(base, FileKind::TransactionIndex)?;
-            let len = (kept.len() * log_state::ABORTED_TRANSACTION_LEN) as u64;
-            index_file
-                .set_len(len)
-                .doing(|| "truncating an index of transactions".into())?;
-        }
-        Ok(())
+        self.truncate_aborted(index, end)
     }
 
     /// The latest time in a segment of what is below `end`: from its time index, and the batches after the last entry of that

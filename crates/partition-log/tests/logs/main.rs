@@ -4,6 +4,7 @@
 
 mod compaction;
 mod cuts;
+mod derived_state;
 mod kafka;
 mod kafka_compaction;
 mod log;
@@ -15,6 +16,7 @@ mod old_formats;
 mod open_files;
 mod recovery;
 mod reservation;
+mod restored;
 mod scrub;
 mod support;
 mod times;

@@ -1,0 +1,138 @@
+//! Rebuilds the state that was derived without the batches that a repair has now restored:
+//! transaction indexes, producer snapshots and the producer state in memory.
+
+use std::ops::Range;
+
+use log_state::{ProducerView, Producers};
+use types::Offset;
+
+use crate::error::{Doing, LogError};
+use crate::log::PartitionLog;
+use crate::names::{FileKind, file_name};
+
+/// A producer snapshot that replaces a stale one.
+struct Snapshot {
+    offset: Offset,
+    files: [(FileKind, Vec<u8>); 2],
+}
+
+impl PartitionLog {
+    /// Replays the log from the segment of `repaired` (blocking). The replay ends at the first
+    /// snapshot that agrees with it, at the end of the log, or at the next corrupt range, whose own
+    /// repair continues from there.
+    ///
+    /// This must complete before the range is removed from `damaged-ranges`, so that a crash
+    /// repeats both the repair and the replay.
+    pub(super) fn rebuild_derived_state(
+        &mut self,
+        repaired: &Range<Offset>,
+    ) -> Result<(), LogError> {
+        let live = self.first_live_segment();
+        let Some(first) = self.segment_of(repaired.start).filter(|it| *it >= live) else {
+            return Ok(());
+        };
+        let starts = self.damaged.iter().map(|damage| damage.offsets.start);
+        let next_damage = starts.filter(|start| *start >= repaired.end).min();
+        let stop = next_damage.unwrap_or(Offset::MAX);
+        let changed = self.base_of(first)..repaired.end;
+        let mut producers = self.producers_before_repair(first)?;
+        let mut snapshots = Vec::new();
+        for index in first..self.segments.len() {
+            self.replay_into_index(index, stop, &mut producers)?;
+            let end = self.segment_end(index);
+            if stop < end {
+                return self.replace_snapshots(repaired.start..stop.next(), &snapshots);
+            }
+            if index + 1 == self.segments.len() {
+                break;
+            }
+            let stored = self.read_snapshot(end)?;
+            if stored.is_some_and(|stored| agrees(&stored, &producers, &changed)) {
+                return self.replace_snapshots(repaired.start..end, &snapshots);
+            }
+            snapshots.push(Snapshot {
+                offset: end,
+                files: [
+                    (FileKind::Window, producers.encode_windows()),
+                    (FileKind::Snapshot, producers.encode_snapshot()),
+                ],
+            });
+        }
+        producers.on_log_start(self.log_start);
+        self.producers = Some(Box::new(producers));
+        self.replace_snapshots(repaired.start..Offset::MAX, &snapshots)
+    }
+
+    fn producers_before_repair(&mut self, index: usize) -> Result<Producers, LogError> {
+        let (live, mut producers) = (self.first_live_segment(), Producers::new());
+        if !self.is_cleaned_to(self.base_of(index).next()) {
+            return self.producers_at_segment(index, (live, producers));
+        }
+        // A snapshot may list an open transaction whose marker compaction has removed since.
+        for earlier in live..index {
+            self.replay_segment(earlier, Offset::MAX, &mut producers)?;
+        }
+        Ok(producers)
+    }
+
+    /// Replays a segment up to `stop`, and replaces the entries of its index below that offset.
+    fn replay_into_index(
+        &mut self,
+        index: usize,
+        stop: Offset,
+        producers: &mut Producers,
+    ) -> Result<(), LogError> {
+        let mut entries = self.replay_segment(index, stop, producers)?;
+        if stop < self.segment_end(index) {
+            let Some(stored) = self.read_aborted(index)? else {
+                // A malformed index is rebuilt entirely before it is used.
+                return Ok(());
+            };
+            entries.extend(stored.into_iter().filter(|it| it.last_offset >= stop));
+        }
+        self.replace_aborted(index, &entries)
+    }
+
+    /// Removes the snapshots above `stale.start` and below `stale.end`, then writes `snapshots`.
+    /// In the other order, a replay after a crash would stop at a new snapshot and keep stale ones.
+    fn replace_snapshots(
+        &mut self,
+        stale: Range<Offset>,
+        snapshots: &[Snapshot],
+    ) -> Result<(), LogError> {
+        self.found_snapshots = None;
+        for offset in self.snapshots()? {
+            if offset > stale.start && offset < stale.end {
+                self.files.remove(&file_name(offset, FileKind::Snapshot))?;
+                self.files.remove(&file_name(offset, FileKind::Window))?;
+            }
+        }
+        let (disk, directory) = (self.files.disk(), self.files.directory());
+        disk.sync_dir(&directory)
+            .doing(|| format!("flushing {}", directory.display()))?;
+        for snapshot in snapshots {
+            for (kind, content) in &snapshot.files {
+                let path = self.files.path(&file_name(snapshot.offset, *kind));
+                disk.write_atomically(&path, content)
+                    .doing(|| format!("writing {}", path.display()))?;
+            }
+        }
+        Ok(())
+    }
+}
+
+/// Returns whether a stored snapshot already reflects the batches in `changed`. It may lack
+/// producers that have expired, and have idle ones whose batches were deleted.
+fn agrees(stored: &Producers, replayed: &Producers, changed: &Range<Offset>) -> bool {
+    let state = |it: ProducerView| {
+        let epochs = (it.producer_epoch, it.coordinator_epoch);
+        (epochs, it.last_sequence, it.transaction_first_offset)
+    };
+    let is_idle = |it: &ProducerView| it.transaction_first_offset.is_none();
+    let has_replayed = replayed.iter().all(|it| match stored.get(it.producer_id) {
+        Some(other) => state(other) == state(it),
+        None => is_idle(&it) && !it.last_offset.is_some_and(|last| changed.contains(&last)),
+    });
+    let mut others = stored.iter();
+    has_replayed && others.all(|it| is_idle(&it) || replayed.get(it.producer_id).is_some())
+}

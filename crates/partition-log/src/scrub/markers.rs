@@ -1,0 +1,95 @@
+//! Compares the transaction markers of a scrubbed slice with the transaction index, which has no
+//! checksum of its own.
+
+use std::collections::BTreeMap;
+use std::ops::Range;
+
+use log_state::AbortedTransaction;
+use records::Batch;
+use types::{Offset, ProducerId};
+
+use crate::error::LogError;
+use crate::log::PartitionLog;
+use crate::state::parse_marker;
+
+/// The part of a transaction that lies within the slice.
+#[derive(Clone, Copy, Debug, Default)]
+struct Seen {
+    /// The marker of the producer's previous transaction.
+    previous_marker: Option<Offset>,
+    first_record: Option<Offset>,
+}
+
+/// The transactions of one slice.
+#[derive(Debug, Default)]
+pub(super) struct Markers {
+    open: BTreeMap<ProducerId, Seen>,
+    /// Aborted transactions by the offset of their marker.
+    aborted: BTreeMap<Offset, (ProducerId, Seen)>,
+}
+
+impl Markers {
+    /// Records the next valid batch of the slice.
+    pub(super) fn add(&mut self, batch: &Batch) {
+        let header = batch.header();
+        if !header.has_producer() || !header.is_transactional() {
+            return;
+        }
+        let seen = self.open.entry(header.producer_id).or_default();
+        if !header.is_control() {
+            seen.first_record.get_or_insert(header.base_offset);
+        } else if let Some(marker) = parse_marker(batch) {
+            let offset = header.last_offset();
+            if !marker.committed {
+                self.aborted.insert(offset, (header.producer_id, *seen));
+            }
+            *seen = Seen {
+                previous_marker: Some(offset),
+                first_record: None,
+            };
+        }
+    }
+
+    /// Returns whether the index is consistent with the slice, which covers `offsets`.
+    fn matches(&self, offsets: &Range<Offset>, entries: &[AbortedTransaction]) -> bool {
+        let mut inside = entries.iter();
+        let are_entries_valid = inside.all(|entry| {
+            let marker = self.aborted.get(&entry.last_offset);
+            !offsets.contains(&entry.last_offset)
+                || marker.is_some_and(|(producer_id, seen)| {
+                    *producer_id == entry.producer_id
+                        && seen.previous_marker < Some(entry.first_offset)
+                        && seen.first_record.is_none_or(|it| entry.first_offset <= it)
+                })
+        });
+        // A transaction that wrote nothing to this partition has a marker but no entry.
+        let is_complete = self.aborted.iter().all(|(offset, (_, seen))| {
+            let entry = entries.binary_search_by_key(offset, |entry| entry.last_offset);
+            entry.is_ok() || seen.first_record.is_none()
+        });
+        are_entries_valid && is_complete
+    }
+}
+
+impl PartitionLog {
+    /// Rebuilds the transaction index of a segment if it contradicts the markers in `offsets`. A log
+    /// with corrupt ranges is skipped: a replay would miss their markers.
+    pub(super) fn verify_transaction_index(
+        &mut self,
+        segment: Offset,
+        offsets: &Range<Offset>,
+        markers: &Markers,
+    ) -> Result<(), LogError> {
+        let Some((index, _)) = self.segment_at(segment) else {
+            return Ok(());
+        };
+        if !self.damaged.is_empty() || index < self.first_live_segment() {
+            return Ok(());
+        }
+        let entries = self.read_aborted(index)?;
+        if entries.is_some_and(|entries| markers.matches(offsets, &entries)) {
+            return Ok(());
+        }
+        self.rebuild_indexes(&[index])
+    }
+}

@@ -1,0 +1,248 @@
+//! The transaction index (`.txnindex`) of each segment, which lists its aborted transactions.
+//!
+//! An index that is lost or malformed never means "nothing was aborted": it is rebuilt from the
+//! markers in the log before it is used.
+
+use std::ops::Range;
+
+use log_state::{
+    ABORTED_TRANSACTION_LEN, AbortedTransaction, Producers, decode_aborted, search_aborted,
+};
+use types::Offset;
+
+use crate::directory::read_if_present;
+use crate::error::{Doing, LogError};
+use crate::log::PartitionLog;
+use crate::names::{FileKind, file_name};
+use crate::scan::HeaderScan;
+use crate::segment::Segment;
+use crate::state::{parse_marker, read_batch};
+
+/// The content of an index that awaits its rebuild. It stays malformed when entries are appended.
+const PLACEHOLDER: &[u8] = &[0xff];
+
+impl PartitionLog {
+    /// Returns the aborted transactions that overlap with the range of offsets.
+    ///
+    /// # Errors
+    /// [`LogError::Damaged`] if the range overlaps with a transaction whose marker may be in a
+    /// corrupt range. The disk failed.
+    pub fn aborted_in(
+        &mut self,
+        offsets: Range<Offset>,
+    ) -> Result<Vec<AbortedTransaction>, LogError> {
+        let mut found = Vec::new();
+        let first = self.segment_of(offsets.start).unwrap_or(0);
+        for index in first..self.segments.len() {
+            let entries = match self.read_aborted(index)? {
+                Some(entries) => entries,
+                // All of its transactions ended below the log start offset.
+                None if index < self.first_live_segment() => continue,
+                None => {
+                    self.rebuild_malformed_indexes()?;
+                    self.read_aborted(index)?.ok_or_else(|| {
+                        let name = self.segment_name(index);
+                        LogError::Inconsistent(format!(
+                            "cannot rebuild the transaction index of {name}"
+                        ))
+                    })?
+                }
+            };
+            let search = search_aborted(entries, offsets.start, offsets.end);
+            found.extend(search.transactions);
+            if search.is_complete {
+                break;
+            }
+        }
+        self.check_markers_readable(&offsets)?;
+        Ok(found)
+    }
+
+    /// Fails if `offsets` may contain records of a transaction that is open where a corrupt range
+    /// begins. Its marker may be in that range, so its outcome is unknown until the repair.
+    fn check_markers_readable(&mut self, offsets: &Range<Offset>) -> Result<(), LogError> {
+        let later = self.damaged.iter();
+        let later = later.filter(|damage| damage.offsets.start > offsets.start);
+        for damage in later.cloned().collect::<Vec<_>>() {
+            let first_open = self.first_open_at(damage.offsets.start)?;
+            if first_open.is_some_and(|first| first < offsets.end) {
+                return Err(damage.error());
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns the first offset of the oldest transaction that is open at `offset`.
+    fn first_open_at(&mut self, offset: Offset) -> Result<Option<Offset>, LogError> {
+        if let Some((_, first)) = self.open_at_damage.iter().find(|(at, _)| *at == offset) {
+            return Ok(*first);
+        }
+        let producers = self.past_damage(|log| log.read_producers(offset))?;
+        let first = producers.oldest_transaction().map(|(first, _)| first);
+        self.open_at_damage.push((offset, first));
+        Ok(first)
+    }
+
+    /// Reads the index of a segment. Returns `None` if it is malformed or has disappeared.
+    pub(crate) fn read_aborted(
+        &self,
+        index: usize,
+    ) -> Result<Option<Vec<AbortedTransaction>>, LogError> {
+        let Some(segment) = self.segments.get(index).filter(|it| it.has_aborted) else {
+            return Ok(Some(Vec::new()));
+        };
+        let name = file_name(segment.base, FileKind::TransactionIndex);
+        let content = read_if_present(self.files.disk(), &self.files.path(&name))?;
+        let entries = content.and_then(|content| decode_aborted(&content));
+        Ok(entries.filter(|entries| !entries.is_empty()))
+    }
+
+    /// Adds an aborted transaction to the index of the segment that holds its marker.
+    pub(crate) fn write_aborted(&mut self, aborted: &AbortedTransaction) -> Result<(), LogError> {
+        let Some(index) = self.segment_of(aborted.last_offset) else {
+            return Ok(());
+        };
+        let Some(segment) = self.segments.get_mut(index) else {
+            return Ok(());
+        };
+        let had_entries = std::mem::replace(&mut segment.has_aborted, true);
+        segment.has_unflushed_aborted = true;
+        let file = self
+            .files
+            .create(segment.base, FileKind::TransactionIndex)?;
+        let len = file
+            .len()
+            .doing(|| "reading an index of transactions".into())?;
+        self.flush.directory_changed |= len == 0;
+        // The new entry must not make an index that lost its earlier entries look complete.
+        let prefix = match had_entries && len == 0 {
+            true => PLACEHOLDER,
+            false => &[],
+        };
+        file.write_all_at(&[prefix, &aborted.encode()], len)
+            .doing(|| "writing an index of transactions".into())
+    }
+
+    /// Removes the entries of markers at or above `end`. A malformed index is left for its rebuild.
+    pub(crate) fn truncate_aborted(&mut self, index: usize, end: Offset) -> Result<(), LogError> {
+        let entries = self.read_aborted(index)?.unwrap_or_default();
+        let Some(segment) = self.segments.get_mut(index).filter(|_| !entries.is_empty()) else {
+            return Ok(());
+        };
+        let kept = entries.partition_point(|aborted| aborted.last_offset < end);
+        let file = self.files.open(segment.base, FileKind::TransactionIndex)?;
+        file.set_len((kept * ABORTED_TRANSACTION_LEN) as u64)
+            .doing(|| "truncating an index of transactions".into())?;
+        segment.has_aborted = kept > 0;
+        Ok(())
+    }
+
+    /// Replaces the index of a segment durably (blocking), unless it has these entries already.
+    pub(crate) fn replace_aborted(
+        &mut self,
+        index: usize,
+        entries: &[AbortedTransaction],
+    ) -> Result<(), LogError> {
+        if self.read_aborted(index)?.as_deref() == Some(entries) {
+            return Ok(());
+        }
+        let base = self.base_of(index);
+        let name = file_name(base, FileKind::TransactionIndex);
+        let content: Vec<u8> = entries.iter().flat_map(|entry| entry.encode()).collect();
+        // A cleaning in progress has read the old entries, and must not replace any segment.
+        self.truncations += 1;
+        self.files.release(base, FileKind::TransactionIndex);
+        let path = self.files.path(&name);
+        let written = self.files.disk().write_atomically(&path, &content);
+        written.doing(|| format!("writing {}", path.display()))?;
+        if let Some(segment) = self.segments.get_mut(index) {
+            segment.has_aborted = !entries.is_empty();
+            segment.has_unflushed_aborted = false;
+        }
+        Ok(())
+    }
+
+    /// Schedules a rebuild for each of the first `count` segments that has aborts, but neither an
+    /// offset index nor a transaction index. Returns whether there was any.
+    ///
+    /// A segment without aborted transactions has no transaction index either, so the missing
+    /// offset index is the only sign of the loss. The placeholder preserves that sign if the
+    /// process dies after the offset index was rebuilt.
+    pub(crate) fn mark_lost_indexes(&mut self, count: usize) -> Result<bool, LogError> {
+        let mut is_any = false;
+        for index in self.first_live_segment()..count {
+            let is_suspect = |it: &&Segment| it.index_lost && !it.has_aborted;
+            let Some(segment) = self.segments.get(index).filter(is_suspect) else {
+                continue;
+            };
+            let base = segment.base;
+            if !self.may_have_aborts(base, segment.size)? {
+                continue;
+            }
+            let path = self
+                .files
+                .path(&file_name(base, FileKind::TransactionIndex));
+            let written = self.files.disk().write_atomically(&path, PLACEHOLDER);
+            match written.doing(|| format!("writing {}", path.display())) {
+                // A full disk must not prevent the start; `has_aborted` covers this run.
+                Err(LogError::DiskFull { .. }) => {}
+                other => other?,
+            }
+            if let Some(segment) = self.segments.get_mut(index) {
+                segment.has_aborted = true;
+            }
+            is_any = true;
+        }
+        Ok(is_any)
+    }
+
+    /// Returns whether a segment has an abort marker, or bytes that could hide one.
+    fn may_have_aborts(&self, base: Offset, size: u64) -> Result<bool, LogError> {
+        let file = self.files.open(base, FileKind::Log)?;
+        self.files.release(base, FileKind::Log);
+        let mut scan = HeaderScan::new(file.clone(), size);
+        let (mut position, mut expected) = (0, base);
+        while position < size {
+            let Ok(header) = scan.at(position, base, expected)? else {
+                return Ok(true);
+            };
+            if header.is_control() && header.has_producer() {
+                let batch = read_batch(&*file, position, header.size_in_bytes())?;
+                let marker = parse_marker(&batch);
+                if batch.verify_crc().is_err() || marker.is_some_and(|it| !it.committed) {
+                    return Ok(true);
+                }
+            }
+            position += header.size_in_bytes() as u64;
+            expected = header.next_offset();
+        }
+        Ok(false)
+    }
+
+    /// Rebuilds every malformed index of the log.
+    pub(crate) fn rebuild_malformed_indexes(&mut self) -> Result<(), LogError> {
+        let mut malformed = Vec::new();
+        for index in self.first_live_segment()..self.segments.len() {
+            if self.read_aborted(index)?.is_none() {
+                malformed.push(index);
+            }
+        }
+        self.rebuild_indexes(&malformed)
+    }
+
+    /// Rebuilds the indexes of the given segments, which are in ascending order.
+    pub(crate) fn rebuild_indexes(&mut self, segments: &[usize]) -> Result<(), LogError> {
+        let mut known = (self.first_live_segment(), Producers::new());
+        for &index in segments {
+            let (mut producers, entries) = self.past_damage(|log| {
+                let mut producers = log.producers_at_segment(index, known.clone())?;
+                let entries = log.replay_segment(index, Offset::MAX, &mut producers)?;
+                Ok((producers, entries))
+            })?;
+            self.replace_aborted(index, &entries)?;
+            producers.on_high_watermark(Offset::MAX);
+            known = (index + 1, producers);
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,228 @@
+//! Transaction indexes and producer state are rebuilt when their files are lost or corrupt, and
+//! when the batches they were derived from are repaired.
+
+use environment::Disk as _;
+use log_state::ProducerView;
+use partition_log::{LeaderBatch, LogError};
+use records::{Batch, BatchBuilder, EndTransactionMarker};
+use types::{LeaderEpoch, Offset, ProducerEpoch, ProducerId, Timestamp};
+
+use crate::support::scrubbing::{batches_of, logs, repair_all, scrub};
+use crate::support::{Stage, log_path, segment_path, small_config};
+
+const END: i64 = 120;
+
+fn append(stage: &mut Stage, batch: &bytes::Bytes) {
+    let (batch, now) = (Batch::first(batch).unwrap(), stage.now);
+    let batches = [LeaderBatch::trusted(&batch)];
+    let log = stage.log();
+    log.append_as_leader(&batches, LeaderEpoch(0), now).unwrap();
+}
+
+/// A flushed log of several segments, in which two producers interleave transactions. Each round
+/// has two data batches and then two markers, of which one aborts.
+fn transactional_log() -> Stage {
+    let mut stage = Stage::new(small_config());
+    for round in 0..30 {
+        for id in [5, 6] {
+            let mut builder = BatchBuilder::new(Offset(0))
+                .producer(ProducerId(id), ProducerEpoch(0), round)
+                .transactional();
+            builder.append(Timestamp(1000), None, Some(&[b'x'; 50]), &[]);
+            append(&mut stage, &builder.build());
+        }
+        for id in [5, 6] {
+            let marker = EndTransactionMarker {
+                committed: (i64::from(round) + id) % 2 == 0,
+                coordinator_epoch: 1,
+            };
+            let batch =
+                marker.to_batch(Offset(0), Timestamp(1000), ProducerId(id), ProducerEpoch(0));
+            append(&mut stage, &batch);
+        }
+    }
+    stage.flush();
+    assert!(stage.log().segment_count() > 3);
+    stage
+}
+
+fn aborted(stage: &mut Stage) -> Vec<(i64, i64, i64)> {
+    let found = stage.log().aborted_in(Offset(0)..Offset(END)).unwrap();
+    let found = found.iter();
+    found
+        .map(|it| (it.producer_id.0, it.first_offset.0, it.last_offset.0))
+        .collect()
+}
+
+fn producers(stage: &mut Stage) -> Vec<ProducerView> {
+    stage.log().producers().unwrap().iter().collect()
+}
+
+fn remove_files(stage: &Stage, is_lost: impl Fn(&str) -> bool) {
+    for name in stage.disk.names(&log_path()) {
+        if is_lost(&name) {
+            stage.disk.remove_file(&log_path().join(name)).unwrap();
+        }
+    }
+}
+
+/// Flips a bit in the last byte of the batch at `offset`.
+fn corrupt_batch(stage: &Stage, whole: &mut Stage, offset: i64) {
+    let base = logs(stage).into_iter().rfind(|it| *it <= offset).unwrap();
+    let batches = batches_of(whole, Offset(base), Offset(offset + 1));
+    let end: usize = batches.iter().map(|batch| batch.bytes().len()).sum();
+    let path = segment_path(base, "log");
+    let mut content = stage.disk.content(&path);
+    content[end - 1] ^= 1;
+    stage.disk.set_content(&path, content);
+}
+
+#[test]
+fn lost_transaction_indexes_are_rebuilt_at_startup() {
+    let losses: [fn(&str) -> bool; 2] = [
+        |name| name.ends_with("index"),
+        |name| !name.ends_with(".log") && name != "partition.metadata",
+    ];
+    for is_lost in losses {
+        for is_clean in [true, false] {
+            let mut stage = transactional_log();
+            let expected = aborted(&mut stage);
+            stage.directory().write_checkpoints().unwrap();
+            match is_clean {
+                true => stage.close_clean(),
+                false => stage.die(),
+            }
+            remove_files(&stage, is_lost);
+            stage.open();
+            assert_eq!(aborted(&mut stage), expected);
+            stage.restart_clean();
+            assert_eq!(aborted(&mut stage), expected);
+        }
+    }
+}
+
+#[test]
+fn malformed_transaction_index_is_rebuilt() {
+    let faults: [fn(&mut Vec<u8>); 4] = [
+        |content| content[34] = 9,
+        |content| content.truncate(40),
+        |content| content[34..68].fill(0),
+        Vec::clear,
+    ];
+    for fault in faults {
+        let mut stage = transactional_log();
+        let expected = aborted(&mut stage);
+        let path = segment_path(logs(&stage)[1], "txnindex");
+        let mut content = stage.disk.content(&path);
+        fault(&mut content);
+        stage.disk.set_content(&path, content);
+        assert_eq!(aborted(&mut stage), expected);
+    }
+}
+
+#[test]
+fn truncation_keeps_no_malformed_transaction_index() {
+    let mut stage = transactional_log();
+    let mut expected = aborted(&mut stage);
+    let path = segment_path(0, "txnindex");
+    let mut content = stage.disk.content(&path);
+    content[0] = 9;
+    stage.disk.set_content(&path, content);
+    let now = stage.now;
+    stage.log().truncate_to(Offset(12), now).unwrap();
+    expected.retain(|(_, _, marker)| *marker < 12);
+    assert_eq!(aborted(&mut stage), expected);
+}
+
+#[test]
+fn scrubbing_rebuilds_a_transaction_index_that_contradicts_the_markers() {
+    let faults: [fn(&mut Vec<u8>); 5] = [
+        Vec::clear,
+        |content| content.truncate(34),
+        // The producer id, and the first offset in both directions.
+        |content| content[34 + 9] ^= 8,
+        |content| content[34 + 17] = 0,
+        |content| content[34 + 17] += 1,
+    ];
+    for fault in faults {
+        let mut stage = transactional_log();
+        let expected = aborted(&mut stage);
+        stage.close_clean();
+        let path = segment_path(0, "txnindex");
+        let mut content = stage.disk.content(&path);
+        fault(&mut content);
+        stage.disk.set_content(&path, content);
+        stage.open();
+        assert!(scrub(&mut stage, 1 << 20).0.is_empty());
+        assert_eq!(aborted(&mut stage), expected);
+    }
+}
+
+#[test]
+fn repair_restores_transactions_and_producers() {
+    let mut whole = transactional_log();
+    let expected = (aborted(&mut whole), producers(&mut whole));
+    for offset in (0..END).step_by(7) {
+        // Recovery derives the state without the corrupt batches; scrubbing finds them afterwards.
+        for (is_recovered, count) in [(true, 1), (true, 3), (false, 3)] {
+            let case = format!("offset {offset}, {count} batches, recovered: {is_recovered}");
+            let mut stage = transactional_log();
+            stage.close_clean();
+            let corrupt = [offset, offset + 1, offset + 30].into_iter().take(count);
+            for offset in corrupt.filter(|offset| *offset < END) {
+                corrupt_batch(&stage, &mut whole, offset);
+            }
+            if is_recovered {
+                let marker = log_path().with_file_name(".kafka_cleanshutdown");
+                stage.disk.remove_file(&marker).unwrap();
+                remove_files(&stage, |name| name.ends_with(".snapshot"));
+            }
+            stage.open();
+            scrub(&mut stage, 1 << 20);
+            assert!(!stage.log().damaged().is_empty(), "{case}");
+            producers(&mut stage);
+            repair_all(&mut stage, &mut whole, 1);
+            for _ in 0..2 {
+                let found = (aborted(&mut stage), producers(&mut stage));
+                assert_eq!(found, expected, "{case}");
+                stage.restart_clean();
+            }
+        }
+    }
+}
+
+/// A log that was recovered after a process crash, with a corrupt marker in its first segment.
+fn recovered_without_marker(whole: &mut Stage, offset: i64) -> Stage {
+    let mut stage = transactional_log();
+    stage.die();
+    corrupt_batch(&stage, whole, offset);
+    stage.open();
+    assert_eq!(stage.log().damaged(), [Offset(offset)..Offset(offset + 1)]);
+    stage
+}
+
+#[test]
+fn repaired_commit_and_abort_markers_take_effect() {
+    let mut whole = transactional_log();
+    for offset in [6, 7, 18, 19] {
+        let mut stage = recovered_without_marker(&mut whole, offset);
+        repair_all(&mut stage, &mut whole, 1);
+        assert_eq!(aborted(&mut stage), aborted(&mut whole), "{offset}");
+        // Truncation loads the snapshot of the second segment.
+        let (base, now) = (Offset(logs(&stage)[1]), stage.now);
+        let mut truncated = transactional_log();
+        truncated.log().truncate_to(base, now).unwrap();
+        stage.log().truncate_to(base, now).unwrap();
+        assert_eq!(producers(&mut stage), producers(&mut truncated), "{offset}");
+    }
+}
+
+#[test]
+fn transaction_whose_marker_may_be_corrupt_is_not_readable_as_committed() {
+    let mut whole = transactional_log();
+    let mut stage = recovered_without_marker(&mut whole, 7);
+    let undecided = stage.log().aborted_in(Offset(0)..Offset(6));
+    assert!(matches!(undecided, Err(LogError::Damaged { .. })));
+    assert!(stage.log().aborted_in(Offset(0)..Offset(5)).is_ok());
+    assert!(stage.log().aborted_in(Offset(8)..Offset(END)).is_ok());
+}
