@@ -14,7 +14,7 @@ use protocol::messages::list_transactions::ListTransactionsRequest;
 
 use crate::asking::{ask, fetch_of};
 use crate::stage::{Layout, Stage, TOPIC, WALL_MS};
-use crate::transactions::{ID, STATE, begin, coordinating, init, state, write};
+use crate::transactions::{ID, STATE, begin, coordinating, init, produce_request, state, write};
 
 /// Verification is disabled, so that a test can open a transaction without its coordinator.
 const PROPERTIES: &str = "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\n\
@@ -188,30 +188,34 @@ fn unfiltered_lookup_requires_cluster_action() {
 
 #[test]
 fn transaction_stays_open_if_the_producer_writes_during_the_lookup() {
-    let mut stage = cluster();
-    let producer = init(&mut stage, TIMEOUT_MS);
-    write_record(&mut stage, &producer);
     let lookups = |stage: &Stage| {
         let seen = &stage.seen;
         seen.requests::<ListTransactionsRequest>(stage.first).len()
     };
-    while lookups(&stage) == 0 {
-        stage.run(100);
+    for (writes, expected) in [(false, Outcome::Aborted), (true, Outcome::Open)] {
+        let mut stage = cluster();
+        let producer = init(&mut stage, TIMEOUT_MS);
+        write_record(&mut stage, &producer);
+        while lookups(&stage) == 0 {
+            stage.run(50);
+        }
+        // Lookups are ten seconds apart. The second one decides, and finds the coordinator paused
+        // for less than its session timeout.
+        stage.run(9800);
+        let coordinator = stage.cluster.process(stage.first);
+        let pause = Duration::from_millis(500);
+        stage.cluster.simulation.pause(coordinator, pause);
+        stage.run(300);
+        if writes {
+            let producer = (producer.producer_id, producer.producer_epoch);
+            let request = produce_request(producer, 1, WALL_MS);
+            let response = ask(&mut stage.cluster, stage.first + 1, 9, &request);
+            assert_eq!(response.responses[0].partition_responses[0].base_offset, 1);
+        }
+        assert_eq!(lookups(&stage), 1);
+        stage.run(1000);
+        assert_eq!(current_outcome(&mut stage), expected);
     }
-    // Lookups are ten seconds apart. The second one, which decides, finds the coordinator paused.
-    stage.run(9000);
-    let coordinator = stage.cluster.process(stage.first);
-    let pause = Duration::from_secs(3);
-    stage.cluster.simulation.pause(coordinator, pause);
-    stage.run(2000);
-    let next_epoch = InitProducerIdResponse {
-        producer_epoch: producer.producer_epoch + 1,
-        ..producer
-    };
-    write_record(&mut stage, &next_epoch);
-    stage.run(3000);
-    assert_eq!(lookups(&stage), 2);
-    assert_eq!(current_outcome(&mut stage), Outcome::Open);
 }
 
 #[test]

@@ -79,13 +79,13 @@ pub(crate) fn begin(stage: &mut Stage, timeout_ms: i32) -> InitProducerIdRespons
 
 /// Writes the first record of a transaction, of this time.
 pub(crate) fn write(stage: &mut Stage, version: i16, (id, epoch): (i64, i16), time: i64) -> i16 {
-    let response = stage.ask(version, &produce_request((id, epoch), time));
+    let response = stage.ask(version, &produce_request((id, epoch), 0, time));
     response.responses[0].partition_responses[0].error_code
 }
 
-fn produce_request((id, epoch): (i64, i16), time: i64) -> ProduceRequest {
+pub(crate) fn produce_request((id, epoch): (i64, i16), sequence: i32, time: i64) -> ProduceRequest {
     let batch = BatchBuilder::new(Offset::ZERO);
-    let batch = batch.producer(ProducerId(id), ProducerEpoch(epoch), 0);
+    let batch = batch.producer(ProducerId(id), ProducerEpoch(epoch), sequence);
     let mut batch = batch.transactional();
     batch.append(Timestamp(time), None, Some(b"value"), &[]);
     let partition = PartitionProduceData {
@@ -289,7 +289,7 @@ fn batch_overtaken_by_abort_marker_gets_invalid_producer_epoch() {
     stage.first += 1;
     let pause = Duration::from_secs(1);
     stage.cluster.simulation.pause(coordinator, pause);
-    let request = produce_request((id, epoch), WALL_MS);
+    let request = produce_request((id, epoch), 0, WALL_MS);
     let pending = asking::begin(&mut stage.cluster, (stage.first, 9092), 9, &request);
     stage.run(100);
     let markers = vec![WritableTxnMarker {
