@@ -30,6 +30,7 @@ use history::History;
 use producer::Mode;
 use reader::Log;
 use setup::Deployment;
+use topics::{EVENTS, LEDGER, TABLE, WINDOW, select};
 
 const NODES: [i32; 3] = [0, 1, 2];
 /// The longest wait for any condition. It is generous, so that an overloaded machine passes.
@@ -190,12 +191,18 @@ fn run_workloads(cluster: &mut Cluster, context: &Context, options: Options) -> 
     let mut seeds = Random::new(options.seed);
     let fault_random = Random::new(seeds.next());
     std::thread::scope(|scope| {
+        // One producer per partition, so that an unavailable partition does not stall the others.
+        for partition in select(
+            &context.deployment.partitions,
+            &[LEDGER, TABLE, EVENTS, WINDOW],
+        ) {
+            let random = Random::new(seeds.next());
+            scope.spawn(move || writers::idempotent(context, partition, random));
+        }
         let mut spawn = |workload: fn(&Context, Random)| {
             let random = Random::new(seeds.next());
             scope.spawn(move || workload(context, random));
         };
-        spawn(writers::idempotent);
-        spawn(writers::idempotent);
         spawn(writers::long_transactions);
         spawn(|context, random| writers::short_transactions(context, Mode::TransactionsV1, random));
         spawn(|context, random| groups::member(context, 0, random));

@@ -12,7 +12,7 @@ use super::topics::{EVENTS, LEDGER, LONG, Partition, TABLE, WINDOW, select};
 use super::{Context, Random};
 
 /// The pauses between two operations, which limit the load.
-const BATCH_INTERVAL: Duration = Duration::from_millis(25);
+const BATCH_INTERVAL: Duration = Duration::from_millis(120);
 const TRANSACTION_INTERVAL: Duration = Duration::from_millis(200);
 /// Long enough for a leader to ask the coordinator whether the transaction is hanging.
 const LONG_TRANSACTION: Duration = Duration::from_secs(55);
@@ -38,12 +38,8 @@ fn send_random(
     producer.send(operation, partition, key.into(), value)
 }
 
-/// Writes records outside of transactions until the run ends.
-pub(super) fn idempotent(context: &Context, mut random: Random) {
-    let partitions = select(
-        &context.deployment.partitions,
-        &[LEDGER, TABLE, EVENTS, WINDOW],
-    );
+/// Writes records to one partition, outside of transactions, until the run ends.
+pub(super) fn idempotent(context: &Context, partition: Partition, mut random: Random) {
     let mut producer = Producer::new(context, "idempotent", Mode::Idempotent);
     let mut is_initialized = false;
     while context.continues_after(BATCH_INTERVAL) {
@@ -51,10 +47,7 @@ pub(super) fn idempotent(context: &Context, mut random: Random) {
             is_initialized = producer.init().is_ok();
             continue;
         }
-        let (operation, partition) = (
-            context.history().begin(Outcome::Unknown),
-            random.one(&partitions),
-        );
+        let operation = context.history().begin(Outcome::Unknown);
         match send_random(&mut producer, operation, partition, &mut random) {
             Ok(()) => {
                 context.history().outcomes[operation] = Outcome::Committed;
