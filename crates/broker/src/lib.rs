@@ -33,4 +33,4 @@ mod verification;
 mod versions;
 
 pub use broker::{Broker, BrokerParts, StartError};
-pub use replicas::{LANE_CONTROL, Loss, ReplicaView, Voter};
+pub use replicas::{Loss, ReplicaView, Voter};

@@ -32,4 +32,3 @@ mod tests;
 pub use asked::is_for_controller;
 pub use node::Controller;
 pub use settings::{ControllerError, ControllerSettings, ControllerStore};
-pub use state::LANES;

@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use environment::{Call, CallError, CallId, Endpoint, Output, Response};
+use environment::{Call, CallError, CallId, Endpoint, Lane, Output, Response};
 use protocol::encode_request;
 use protocol::messages::api_versions::ApiVersionsRequest;
 use types::{BrokerEpoch, BrokerId, Instant};
@@ -31,8 +31,6 @@ const CLOSED_AGAIN_AFTER: Duration = Duration::from_millis(5);
 const NEXT_ROUND_AFTER: Duration = Duration::from_millis(100);
 /// So many rounds, of which each may last as long as the patience.
 const ROUNDS_MAX: u32 = 10;
-/// Keeps these probes apart from all other calls.
-pub(crate) const LANE: u8 = 7;
 /// The store counts its calls from zero; these are far above.
 const FIRST_CALL: u64 = 1 << 62;
 
@@ -139,7 +137,7 @@ impl RefusalProbes {
                 peer: broker,
                 endpoint: probe.endpoint.clone(),
                 role: environment::Role::Broker,
-                lane: LANE,
+                lane: Lane::Probe,
                 question: Arc::new(frame),
                 deadline: now + PATIENCE,
             }));

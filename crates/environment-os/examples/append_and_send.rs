@@ -84,7 +84,6 @@ fn main() -> std::io::Result<()> {
         first: Vec::new(),
         listeners: vec![bound],
         control: false,
-        control_lanes: Vec::new(),
         tls: environment_os::NodeTls::default(),
         logins: Arc::new(environment_os::NodeLogins::default),
     };

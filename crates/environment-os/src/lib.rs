@@ -2,7 +2,7 @@
 //!
 //! [`Driver`] runs the nodes of one process: it accepts and dials, calls [`environment::Node`], and carries out what comes back.
 //! It decides nothing. The data path has no queue and no hand-off: the task of a connection reads, calls the node, and
-//! writes. Controllers, and the lanes that a node names, run on a thread of their own, so that no disk can hold them up.
+//! writes. Controllers, and calls on the control lanes, run on a thread of their own, so that no disk can hold them up.
 
 mod buffers;
 mod clock;

@@ -102,7 +102,6 @@ fn the_certificate_of_a_client_names_it_and_nobody_else_has_a_name() {
         first: Vec::new(),
         listeners: vec![plain, encrypted],
         control: false,
-        control_lanes: Vec::new(),
         tls: NodeTls::default(),
         logins: Arc::new(NodeLogins::default),
     };

@@ -65,7 +65,6 @@ fn a_throttled_client_is_served_again() {
         first: Vec::new(),
         listeners: vec![bound],
         control: false,
-        control_lanes: Vec::new(),
         tls: NodeTls::default(),
         logins: Arc::new(NodeLogins::default),
     };

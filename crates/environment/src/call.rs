@@ -7,6 +7,8 @@ use bytes::Bytes;
 use codec::{EncodeError, Frame, Piece};
 use types::{BrokerId, Instant};
 
+use crate::Lane;
+
 /// Where to dial.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct Endpoint {
@@ -122,7 +124,7 @@ pub struct Call {
     /// As what it is asked.
     pub role: Role,
     /// Keeps long polls apart from short requests.
-    pub lane: u8,
+    pub lane: Lane,
     /// What to ask.
     pub question: Arc<dyn Question>,
     /// When to give up and report [`CallError::TimedOut`].

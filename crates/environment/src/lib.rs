@@ -7,6 +7,7 @@
 mod call;
 mod disk;
 mod ensemble;
+mod lane;
 mod node;
 
 pub use call::{Call, CallError, CallId, Endpoint, Question, Response, Role, Versions};
@@ -15,6 +16,7 @@ pub use ensemble::{
     Access, Answer, Change, EnsembleError, EnsembleEvent, EnsembleRequest, EnsembleSettings,
     EnsembleTls, Grant, Login, Operation, OperationId, SessionNumber, SessionState, Stat, Write,
 };
+pub use lane::Lane;
 pub use node::{
     ConnectionId, ConnectionInfo, ConnectionRates, Event, JobId, LoginState, Node, Output, Reply,
     RequestId,

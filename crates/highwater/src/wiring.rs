@@ -309,14 +309,12 @@ fn host(
         &assembled.broker,
         &mut assembled.controller,
     ) {
-        let lanes = [broker::LANE_CONTROL].into_iter();
         let hosted = Hosted {
             name: "node",
             node: node::guard_broker(node, broker, &ports),
             first: std::mem::take(&mut controller.first),
             listeners: bound_listeners.broker,
             control: false,
-            control_lanes: lanes.chain(controller::LANES).collect(),
             tls: NodeTls::default(),
             logins: Arc::new(NodeLogins::default),
         };
@@ -330,8 +328,6 @@ fn host(
         first: Vec::new(),
         listeners: bound_listeners.broker,
         control: false,
-        // Nothing that a disk does may hold up heartbeats.
-        control_lanes: vec![broker::LANE_CONTROL],
         tls: NodeTls::default(),
         logins: Arc::new(NodeLogins::default),
     }));
@@ -341,7 +337,6 @@ fn host(
         first: controller.first,
         listeners: bound_listeners.controller,
         control: true,
-        control_lanes: Vec::new(),
         tls: NodeTls::default(),
         logins: Arc::new(NodeLogins::default),
     }));

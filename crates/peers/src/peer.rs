@@ -9,7 +9,7 @@ use bytes::buf::Limit;
 use bytes::{BufMut, Bytes, BytesMut};
 use codec::framing::{FrameReader, FrameWriter};
 use codec::{Frame, Piece};
-use environment::{Call, CallError, CallId, Endpoint, Question, Response, Role, Versions};
+use environment::{Call, CallError, CallId, Endpoint, Lane, Question, Response, Role, Versions};
 use types::{BrokerId, Instant};
 
 use crate::login::Login;
@@ -48,7 +48,7 @@ pub struct PeerKey {
     /// Where.
     pub endpoint: Endpoint,
     /// Keeps long polls apart from short requests.
-    pub lane: u8,
+    pub lane: Lane,
     /// As what it is asked.
     pub role: Role,
 }

@@ -5,7 +5,7 @@ use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 
-use environment::{Call, CallError, CallId, Endpoint, Output, Response, Role};
+use environment::{Call, CallError, CallId, Endpoint, Lane, Output, Response, Role};
 use protocol::Request;
 use types::BrokerId;
 
@@ -14,22 +14,22 @@ use crate::locked;
 use crate::shared::Shared;
 use crate::sync::{AtomicU64, Mutex, Ordering};
 
-/// The lane of short requests, such as heartbeats: no disk may delay it. Long polls have the next one.
-pub const LANE_CONTROL: u8 = 0;
-/// Metadata is fetched with a long poll.
-pub const LANE_METADATA: u8 = 1;
-/// Admin requests may take their time.
-pub const LANE_FORWARD: u8 = 2;
-/// Partitions are fetched with a long poll.
-pub(crate) const LANE_FETCH: u8 = 3;
-/// So are those whose records count only when they are flushed.
-pub(crate) const LANE_FETCH_FLUSHED: u8 = 4;
-/// Repairs of damaged records are not urgent.
-pub(crate) const LANE_REPAIR: u8 = 5;
-/// Leaders write the markers of transactions, which takes as long as their replicas need.
-pub const LANE_MARKERS: u8 = 6;
-/// Leaders ask coordinators about transactions.
-pub const LANE_TRANSACTIONS: u8 = 7;
+/// Shorthand for [`Lane::Control`].
+pub const LANE_CONTROL: Lane = Lane::Control;
+/// Shorthand for [`Lane::Metadata`].
+pub const LANE_METADATA: Lane = Lane::Metadata;
+/// Shorthand for [`Lane::Forward`].
+pub const LANE_FORWARD: Lane = Lane::Forward;
+/// Shorthand for [`Lane::Fetch`].
+pub(crate) const LANE_FETCH: Lane = Lane::Fetch;
+/// Shorthand for [`Lane::FetchFlushed`].
+pub(crate) const LANE_FETCH_FLUSHED: Lane = Lane::FetchFlushed;
+/// Shorthand for [`Lane::Repair`].
+pub(crate) const LANE_REPAIR: Lane = Lane::Repair;
+/// Shorthand for [`Lane::Markers`].
+pub const LANE_MARKERS: Lane = Lane::Markers;
+/// Shorthand for [`Lane::Transactions`].
+pub const LANE_TRANSACTIONS: Lane = Lane::Transactions;
 
 /// Where a request goes, and how long it may take.
 #[derive(Clone, Debug)]
@@ -41,7 +41,7 @@ pub struct Target {
     /// As what it is asked.
     pub role: Role,
     /// Calls of one lane share a connection.
-    pub lane: u8,
+    pub lane: Lane,
     /// How long the answer may take.
     pub patience: Duration,
 }

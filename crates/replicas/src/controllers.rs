@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use environment::{Endpoint, Role};
+use environment::{Endpoint, Lane, Role};
 use settings::BrokerConfig;
 use types::{BrokerEpoch, BrokerId};
 
@@ -65,7 +65,7 @@ impl Controllers {
     }
 
     /// The active controller, as where a request goes.
-    pub fn target(&self, lane: u8, patience: Duration) -> Target {
+    pub fn target(&self, lane: Lane, patience: Duration) -> Target {
         let (node, endpoint) = self.active();
         Target {
             node,

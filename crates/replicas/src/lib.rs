@@ -39,7 +39,6 @@ use std::sync::PoisonError;
 
 use crate::sync::{Mutex, MutexGuard};
 
-pub use calls::LANE_CONTROL;
 pub use controllers::Voter;
 pub use losses::Loss;
 pub use replica_views::ReplicaView;

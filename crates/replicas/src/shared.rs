@@ -4,7 +4,7 @@ use std::fmt;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-use environment::{Endpoint, Entropy, Role};
+use environment::{Endpoint, Entropy, Lane, Role};
 use metadata::Image;
 use replica_core::BrokerView;
 use settings::BrokerConfig;
@@ -60,7 +60,7 @@ impl Shared {
         &self,
         image: &Image,
         broker: BrokerId,
-        lane: u8,
+        lane: Lane,
         patience: Duration,
     ) -> Option<Target> {
         Some(Target {

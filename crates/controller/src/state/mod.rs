@@ -31,8 +31,6 @@ use crate::state::leading::REFUSE_AFTER;
 use crate::state::refusals::Refusals;
 use crate::state::registration::Registration;
 
-/// Lanes of a controller's own calls. A broker's are below.
-pub const LANES: [u8; 2] = [registration::LANE, crate::refusal_probes::LANE];
 /// Called so much later than asked, the controller was held up itself.
 const HELD_UP_AFTER: Duration = Duration::from_millis(300);
 /// What a session lasts at least after that: two heartbeats, as brokers send them by default.

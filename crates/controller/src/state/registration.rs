@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use coordination::Effects;
-use environment::{Call, CallError, CallId, Output, Response};
+use environment::{Call, CallError, CallId, Lane, Output, Response};
 use protocol::ErrorCode;
 use protocol::messages::controller_registration::ControllerRegistrationRequest;
 use protocol::messages::controller_registration::request::{Feature, Listener};
@@ -15,7 +15,6 @@ use controller_core::supported_features;
 const AGAIN_AFTER: Duration = Duration::from_millis(500);
 const PATIENCE: Duration = Duration::from_secs(1);
 /// Keeps these calls apart from those of the store and of a broker, which count from zero, and from dials, which are above.
-pub(super) const LANE: u8 = 6;
 pub(crate) const FIRST_CALL: u64 = 1 << 61;
 
 /// What is known of the own registration.
@@ -80,7 +79,7 @@ impl State {
             peer: leader,
             endpoint,
             role: environment::Role::Controller,
-            lane: LANE,
+            lane: Lane::ControllerRegistration,
             question,
             deadline,
         };

@@ -164,7 +164,7 @@ impl Stub {
             peer,
             endpoint: endpoint(peer),
             role: environment::Role::Controller,
-            lane: 0,
+            lane: environment::Lane::Client(0),
             question: Arc::new(
                 encode_request(version, correlation, None, request).expect("a request"),
             ),

@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 use std::fmt::Display;
 use std::sync::Arc;
 
-use environment::{Call, CallError, CallId, JobId, Output, Response};
+use environment::{Call, CallError, CallId, JobId, Lane, Output, Response};
 use metadata::{Level, METADATA_VERSION, Record};
 use partition_log::LogError;
 use quorum_core::{Action, Failure, LogPosition, Request, RequestTag};
@@ -12,10 +12,6 @@ use types::{BrokerId, ControllerEpoch, Now, Offset};
 
 use super::{Asked, Embedded, EmbeddedError, snapshot_event, wire};
 use crate::{Effects, StoreEvent};
-
-/// Calls and flushes of this store count from zero; those of its owner keep clear of them.
-const LANE_SHORT: u8 = 0;
-const LANE_FETCH: u8 = 1;
 
 impl Embedded {
     /// Carries out actions in order, and reports back to the quorum what they changed.
@@ -271,11 +267,13 @@ impl Embedded {
         self.next_call += 1;
         let what = wire::Api::of(request);
         let lane = match what {
-            wire::Api::Fetch | wire::Api::FetchSnapshot => LANE_FETCH,
-            wire::Api::Vote | wire::Api::BeginQuorumEpoch | wire::Api::EndQuorumEpoch => LANE_SHORT,
+            wire::Api::Fetch | wire::Api::FetchSnapshot => Lane::Metadata,
+            wire::Api::Vote | wire::Api::BeginQuorumEpoch | wire::Api::EndQuorumEpoch => {
+                Lane::Control
+            }
         };
         let wait = self.settings.fetch_timeout / 2;
-        let patience = if lane == LANE_FETCH {
+        let patience = if lane == Lane::Metadata {
             self.settings.fetch_timeout
         } else {
             wait

@@ -204,7 +204,6 @@ fn hosted(node: Arc<dyn Node>) -> Hosted {
         first: Vec::new(),
         listeners: Vec::new(),
         control: true,
-        control_lanes: Vec::new(),
         tls: environment_os::NodeTls::default(),
         logins: Arc::new(environment_os::NodeLogins::default),
     }

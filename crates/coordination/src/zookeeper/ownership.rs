@@ -11,7 +11,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use environment::{
-    Call, CallError, CallId, Disk, Endpoint, Operation, Output, Response, Stat, Write,
+    Call, CallError, CallId, Disk, Endpoint, Lane, Operation, Output, Response, Stat, Write,
 };
 use protocol::encode_request;
 use protocol::messages::api_versions::ApiVersionsRequest;
@@ -32,8 +32,6 @@ const PATIENCE: Duration = Duration::from_secs(1);
 const TIMEOUTS: u32 = 2;
 /// Above the calls of the controller that this store belongs to.
 const FIRST_CALL: u64 = 3 << 61;
-/// The lane on which controllers ask whether a broker is running.
-const LANE: u8 = 7;
 
 /// Another session has the id of this node.
 #[derive(Debug)]
@@ -164,7 +162,7 @@ impl Zookeeper {
                     peer: self.settings.node,
                     endpoint,
                     role: environment::Role::Broker,
-                    lane: LANE,
+                    lane: Lane::Probe,
                     question: Arc::new(frame),
                     deadline: now.instant + PATIENCE,
                 }));

@@ -106,8 +106,6 @@ pub struct Hosted {
     pub listeners: Vec<Bound>,
     /// Whether it runs on the control thread, as a controller does: nothing in it may block for long.
     pub control: bool,
-    /// Lanes of its calls that run on the control thread although the node does not: heartbeats.
-    pub control_lanes: Vec<u8>,
     /// How it connects to other nodes.
     pub tls: NodeTls,
     /// Tells with what it logs in at others. Asked for each connection.

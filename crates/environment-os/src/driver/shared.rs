@@ -10,7 +10,9 @@ use std::task::Waker;
 use std::time::Instant as StdInstant;
 
 use authentication::Attempt;
-use environment::{Clock, ConnectionId, Endpoint, Entropy as _, Event, Node, Output, Reply, Role};
+use environment::{
+    Clock, ConnectionId, Endpoint, Entropy as _, Event, Lane, Node, Output, Reply, Role,
+};
 use peers::PeerKey;
 use server::Budget;
 use tls::rustls::ClientConfig;
@@ -59,7 +61,6 @@ pub(super) struct HostedNode {
     pub(super) peers: Mutex<HashMap<PeerKey, Arc<PeerMailbox>>>,
     pub(super) ensemble: Mutex<super::ensemble::EnsembleHandle>,
     control: bool,
-    control_lanes: Vec<u8>,
     tls: NodeTls,
     logins: AskLogins,
 }
@@ -300,7 +301,6 @@ impl Shared {
                 peers: Mutex::default(),
                 ensemble: Mutex::default(),
                 control: hosted.control,
-                control_lanes: hosted.control_lanes,
                 tls: hosted.tls,
                 logins: hosted.logins,
             });
@@ -388,9 +388,8 @@ impl Shared {
     }
 
     /// Where a node's calls on a lane run.
-    pub(super) fn lane_runtime(&self, node: usize, lane: u8) -> &Handle {
-        let hosted = self.node(node);
-        if hosted.control || hosted.control_lanes.contains(&lane) {
+    pub(super) fn lane_runtime(&self, node: usize, lane: Lane) -> &Handle {
+        if self.node(node).control || lane.uses_control_thread() {
             &self.control
         } else {
             &self.data

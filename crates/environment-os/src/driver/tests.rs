@@ -10,7 +10,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use bytes::Bytes;
 use codec::{External, FileRange, Frame, Piece};
 use environment::{
-    Call, CallError, CallId, ConnectionId, ConnectionInfo, Disk, Endpoint, File, Job, JobId,
+    Call, CallError, CallId, ConnectionId, ConnectionInfo, Disk, Endpoint, File, Job, JobId, Lane,
     OpenMode, Reply, RequestId,
 };
 use types::BrokerId;
@@ -159,7 +159,6 @@ fn run(settings: DriverSettings) -> Running {
         first: Vec::new(),
         listeners: vec![bound],
         control: false,
-        control_lanes: vec![1],
         tls: NodeTls::default(),
         logins: Arc::new(NodeLogins::default),
     };
@@ -185,7 +184,7 @@ impl Running {
         self.seen.recv_timeout(WAIT).expect("it happens")
     }
 
-    fn call(&self, id: u64, lane: u8, host: &str, port: u16, request: Vec<u8>) {
+    fn call(&self, id: u64, lane: Lane, host: &str, port: u16, request: Vec<u8>) {
         self.call_within(WAIT, id, lane, host, port, request);
     }
 
@@ -193,7 +192,7 @@ impl Running {
         &self,
         patience: Duration,
         id: u64,
-        lane: u8,
+        lane: Lane,
         host: &str,
         port: u16,
         request: Vec<u8>,
@@ -448,10 +447,10 @@ fn calls_reach_other_processes_and_this_one_and_say_when_nobody_is_there() {
     let running = run(DriverSettings::default());
     let mut expected = Vec::new();
     for (id, lane, host, port) in [
-        (0, 0, "127.0.0.1", running.port),
-        (1, 0, "here", 1),
-        (2, 1, "here", 1),
-        (3, 0, "localhost", running.port),
+        (0, Lane::Fetch, "127.0.0.1", running.port),
+        (1, Lane::Fetch, "here", 1),
+        (2, Lane::Control, "here", 1),
+        (3, Lane::Fetch, "localhost", running.port),
     ] {
         let len = if id % 2 == 0 { 300_000 } else { 9 };
         // The answer begins with the request's second four bytes, as a response does.
@@ -470,12 +469,12 @@ fn calls_reach_other_processes_and_this_one_and_say_when_nobody_is_there() {
         .local_addr()
         .expect("known")
         .port();
-    running.call(9, 0, "127.0.0.1", free, request(b'e', 0, 9));
+    running.call(9, Lane::Fetch, "127.0.0.1", free, request(b'e', 0, 9));
     assert_eq!(
         running.next(),
         Seen::Called(CallId(9), Err(CallError::Refused))
     );
-    running.call(10, 3, "here", 1, request(b'?', 0, 9));
+    running.call(10, Lane::Forward, "here", 1, request(b'?', 0, 9));
     let mut seen = [running.next(), running.next()];
     seen.sort_by_key(|seen| matches!(seen, Seen::Disconnected(_)));
     assert_eq!(
@@ -499,8 +498,7 @@ fn calls_reach_other_processes_and_this_one_and_say_when_nobody_is_there() {
 fn a_call_that_is_not_answered_ends_at_its_deadline() {
     let near = run(DriverSettings::default());
     let far = run(DriverSettings::default());
-    for lane in [1, 2] {
-        let id = u64::from(lane) * 10;
+    for (id, lane) in [(10, Lane::Control), (20, Lane::Fetch)] {
         let mut answered = request(b'e', 1, 20);
         // An answer begins as the request's second four bytes.
         answered.copy_within(4..8, 0);

@@ -106,7 +106,7 @@ impl Client {
                 port: 9092,
             },
             role: environment::Role::Broker,
-            lane: 0,
+            lane: environment::Lane::Client(0),
             question: Arc::new(Frame::from(Bytes::from(request))),
             deadline: now.instant + Duration::from_secs(1),
         }));

@@ -134,7 +134,6 @@ impl Ensemble {
             first: Vec::new(),
             listeners: Vec::new(),
             control: true,
-            control_lanes: Vec::new(),
             tls: environment_os::NodeTls::default(),
             logins: Arc::new(environment_os::NodeLogins::default),
         };

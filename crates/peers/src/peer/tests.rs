@@ -28,7 +28,7 @@ fn asking(id: u64, question: Arc<dyn Question>, deadline: Instant) -> Call {
         peer: BrokerId(2),
         endpoint: there(),
         role: environment::Role::Broker,
-        lane: 0,
+        lane: environment::Lane::Client(0),
         question,
         deadline,
     }

@@ -432,7 +432,7 @@ impl Node for Clients {
                         peer: ask.to,
                         endpoint: endpoint_of(ask.to),
                         role: environment::Role::Broker,
-                        lane: u8::try_from(number % 250).unwrap_or(0),
+                        lane: environment::Lane::Client(u8::try_from(number % 250).unwrap_or(0)),
                         question: Arc::new(ask.frame),
                         deadline: now.instant + ask.patience,
                     }));

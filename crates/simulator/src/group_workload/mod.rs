@@ -299,7 +299,7 @@ impl GroupWorkload {
             peer,
             endpoint,
             role: Role::Broker,
-            lane,
+            lane: environment::Lane::Client(lane),
             question: Arc::new(frame),
             deadline: now.instant + PATIENCE,
         }));

@@ -305,7 +305,7 @@ impl Workload {
             peer,
             endpoint,
             role: environment::Role::Broker,
-            lane,
+            lane: environment::Lane::Client(lane),
             question: Arc::new(frame),
             deadline: now.instant + TIMEOUT,
         }));

@@ -199,7 +199,7 @@ impl Asker {
             peer: BrokerId(-1),
             endpoint: self.of.clone(),
             role: environment::Role::Broker,
-            lane: 0,
+            lane: environment::Lane::Client(0),
             question: Arc::new(frame.expect("a request")),
             deadline: now + Duration::from_secs(5),
         }));

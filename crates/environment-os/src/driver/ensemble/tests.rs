@@ -57,7 +57,6 @@ fn open(
         first: Vec::new(),
         listeners: Vec::new(),
         control: true,
-        control_lanes: Vec::new(),
         tls: crate::NodeTls::default(),
         logins: Arc::new(peers::NodeLogins::default),
     };

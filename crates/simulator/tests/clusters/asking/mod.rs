@@ -102,7 +102,7 @@ pub(crate) fn begin<R: Request>(
         peer: BrokerId(1),
         endpoint,
         role: environment::Role::Broker,
-        lane: 0,
+        lane: environment::Lane::Client(0),
         question: Arc::new(frame),
         deadline: types::Instant(0),
     };

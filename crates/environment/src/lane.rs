@@ -1,0 +1,51 @@
+//! The lanes of outgoing calls. Each lane has its own connection to a peer.
+
+/// Selects the connection that a [`Call`](crate::Call) uses and the thread that handles its response.
+///
+/// Calls on one lane to one peer share a connection and arrive in order. A slow response delays
+/// only its own lane. In ZooKeeper mode a broker and a controller share their connections, so the
+/// lanes of both are defined here.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+pub enum Lane {
+    /// Short requests, such as heartbeats, ISR changes and quorum votes.
+    Control,
+    /// Long polls of the metadata log.
+    Metadata,
+    /// Admin requests that a broker forwards to the controller.
+    Forward,
+    /// Long polls of a follower.
+    Fetch,
+    /// Long polls of a follower for partitions whose records count only once they are flushed.
+    FetchFlushed,
+    /// Fetches that replace corrupt records.
+    Repair,
+    /// WriteTxnMarkers requests, which wait for replication.
+    Markers,
+    /// Requests from a partition leader to a transaction coordinator.
+    Transactions,
+    /// A controller's registration with the active controller.
+    ControllerRegistration,
+    /// Probes that check whether a broker process is running.
+    Probe,
+    /// One of the connections of a client.
+    Client(u8),
+}
+
+impl Lane {
+    /// Returns whether responses are handled on the control thread, where a slow disk cannot delay
+    /// them. Their handlers must not append to a log.
+    #[must_use]
+    pub const fn uses_control_thread(self) -> bool {
+        match self {
+            Self::Control | Self::ControllerRegistration | Self::Probe => true,
+            Self::Metadata
+            | Self::Forward
+            | Self::Fetch
+            | Self::FetchFlushed
+            | Self::Repair
+            | Self::Markers
+            | Self::Transactions
+            | Self::Client(_) => false,
+        }
+    }
+}
