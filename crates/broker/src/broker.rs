@@ -1,17 +1,22 @@
 //! The broker as its driver sees it, and the one place where what follows from a change is carried out.
 
 use std::fmt;
+use std::io;
 use std::sync::{Arc, OnceLock};
 
 use bytes::Bytes;
-use environment::{Clock, ConnectionInfo, Entropy, Event, Node, Output, Reply, RequestId};
+use environment::{
+    CallError, CallId, Clock, ConnectionInfo, Entropy, Event, JobId, Lane, Node, Output, Reply,
+    RequestId, Response,
+};
 use metadata::{Endpoint, Image};
 use partition_log::{LogDirectory, OfflineDirectory};
 use protocol::ApiKey;
 use replica_core::AckOutcome;
 use settings::BrokerConfig;
-use types::{ControllerEpoch, IncarnationId, Now, Offset, Uuid};
+use types::{IncarnationId, Now, Offset, Uuid};
 
+use crate::background::{self, Background};
 use crate::coordinators::Coordinators;
 use crate::dispatch::dispatch;
 use crate::fetch_sessions::FetchSessions;
@@ -21,7 +26,6 @@ use crate::hanging_transactions::{self, HangingTransactions};
 use crate::leader_queries::{self, LeaderQueries};
 use crate::lifecycle::{self, Lifecycle, startup_deadline};
 use crate::markers;
-use crate::metadata_log::MetadataFetcher;
 use crate::producer_ids::{self, ProducerIds};
 use crate::quotas::ClientQuotas;
 use crate::topic_creation::{self, TopicCreation};
@@ -80,7 +84,7 @@ pub struct Broker {
     pub(crate) waits: Waits,
     pub(crate) coordinators: Coordinators,
     pub(crate) lifecycle: Lifecycle,
-    pub(crate) metadata_log: MetadataFetcher,
+    pub(crate) background: Background,
     pub(crate) forwarding: Forwarding,
     pub(crate) clients: Clients,
     pub(crate) calls: Calls<Self>,
@@ -144,8 +148,6 @@ impl Broker {
             directory.set_reserve(config.log.disk_reserve_bytes);
         }
         let lifecycle = Lifecycle::new(&config, incarnation, endpoints, &directories);
-        let written = directories.iter().map(LogDirectory::controller_epoch);
-        let controller_epoch = written.max().unwrap_or(ControllerEpoch::NONE);
         let slots = config.network.fetch_sessions_max as usize;
         let fetch_sessions = FetchSessions::new(slots, first_session_id(&*entropy));
         let counters = Counters::new(versions::served().map(|served| served.api));
@@ -176,7 +178,7 @@ impl Broker {
             },
             coordinators: Coordinators::new(&shared, &producer_ids),
             lifecycle,
-            metadata_log: MetadataFetcher::of(controller_epoch),
+            background: Background::default(),
             forwarding: Forwarding::default(),
             clients: Clients {
                 quotas: ClientQuotas::new(clock, shared.config.quotas.clients),
@@ -206,7 +208,9 @@ impl Broker {
                 self.replicas.begin_disk_job(cx, work, flush.files);
             }
             for partition in round.damaged {
-                self.replicas.on_damaged(cx, &partition);
+                background::run(self, cx, move |broker, cx| {
+                    broker.replicas.on_damaged(cx, &partition);
+                });
             }
             for loss in round.losses {
                 self.replicas.report_loss(loss);
@@ -251,7 +255,7 @@ impl Broker {
         }
     }
 
-    pub(crate) fn on_due(&self, cx: &mut Context<'_>, due: Due) {
+    fn on_due(&self, cx: &mut Context<'_>, due: Due) {
         match due {
             Due::Fetch(session, serial) => fetch::expire(self, cx, &session, serial),
             Due::WatermarkUpdate(session) => fetch::send_watermark_update(self, cx, &session),
@@ -273,8 +277,10 @@ impl Broker {
             Due::Task(Task::DirectoryAssignments) => self.replicas.send_directory_assignments(cx),
             Due::Task(Task::Lag) => {
                 self.replicas.review_in_sync_sets(cx);
-                self.replicas.review_disks(cx);
-                self.replicas.review_space(&mut cx.effects);
+                background::run(self, cx, |broker, cx| {
+                    broker.replicas.review_disks(cx);
+                    broker.replicas.review_space(&mut cx.effects);
+                });
             }
             Due::Task(Task::Scrub) => self.replicas.scrub_due(cx),
             Due::Task(Task::Compact) => self.replicas.compact_due(cx),
@@ -341,6 +347,56 @@ impl Broker {
     }
 }
 
+/// Handles an expired deadline.
+pub(crate) fn fire(broker: &Broker, cx: &mut Context<'_>, due: Due) {
+    route(due.is_background(), broker, cx, |broker, cx| {
+        broker.on_due(cx, due)
+    });
+}
+
+/// Handles the response to a call, or its failure.
+fn complete_call(
+    broker: &Broker,
+    cx: &mut Context<'_>,
+    call: CallId,
+    response: Result<Response, CallError>,
+) {
+    let is_background = |lane| matches!(lane, Lane::Metadata | Lane::Repair);
+    if let Some((lane, then)) = broker.calls.take(call) {
+        route(is_background(lane), broker, cx, |broker, cx| {
+            then(broker, cx, response)
+        });
+    } else if let Some((lane, then)) = broker.replicas.calls.take(call) {
+        route(is_background(lane), broker, cx, |broker, cx| {
+            then(&broker.replicas, cx, response)
+        });
+    }
+}
+
+/// Handles the result of a flush or another disk job.
+fn complete_job(broker: &Broker, cx: &mut Context<'_>, job: JobId, result: io::Result<()>) {
+    if let Some(work) = broker.replicas.take_disk_job(job) {
+        let is_background = work.completes_in_background(&result);
+        route(is_background, broker, cx, |broker, cx| {
+            broker.replicas.on_ran(cx, work, result)
+        });
+    }
+}
+
+/// Runs `task` under the background ownership if `is_background` is set, and directly otherwise.
+fn route(
+    is_background: bool,
+    broker: &Broker,
+    cx: &mut Context<'_>,
+    task: impl FnOnce(&Broker, &mut Context<'_>) + Send + 'static,
+) {
+    if is_background {
+        background::run(broker, cx, task);
+    } else {
+        task(broker, cx);
+    }
+}
+
 impl Node for Broker {
     fn handle(
         &self,
@@ -364,14 +420,9 @@ impl Node for Broker {
     fn on(&self, now: Now, event: Event, out: &mut Vec<Output>) {
         let mut cx = Context::new(now, out);
         match event {
-            Event::Called(call, answer) => {
-                if let Some(then) = self.calls.take(call) {
-                    then(self, &mut cx, answer);
-                } else if let Some(then) = self.replicas.calls.take(call) {
-                    then(&self.replicas, &mut cx, answer);
-                }
-            }
-            Event::Ran(job, result) => self.replicas.on_ran(&mut cx, job, result),
+            Event::Called(call, response) => complete_call(self, &mut cx, call, response),
+            Event::Ran(background::HANDOVER, _) => background::resume(self, &mut cx),
+            Event::Ran(job, result) => complete_job(self, &mut cx, job, result),
             Event::Disconnected(connection) => {
                 self.lifecycle.gate.forget(connection);
                 forwarding::forget(self, connection);
@@ -391,7 +442,7 @@ impl Node for Broker {
         let mut cx = Context::new(now, out);
         lifecycle::begin_once(self, &mut cx);
         for due in self.shared.deadlines.take_due(now.instant) {
-            self.on_due(&mut cx, due);
+            fire(self, &mut cx, due);
         }
         self.carry_out(&mut cx);
         self.shared.deadlines.announce(out);

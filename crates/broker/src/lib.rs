@@ -7,6 +7,7 @@
 //! replicas is in the crate `replicas`, which knows nothing of this one.
 
 mod access;
+mod background;
 mod broker;
 mod coordinators;
 mod dispatch;

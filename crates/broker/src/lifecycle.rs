@@ -16,14 +16,15 @@ use partition_log::{LogDirectory, Restart};
 use protocol::ErrorCode;
 use protocol::messages::broker_heartbeat::{BrokerHeartbeatRequest, BrokerHeartbeatResponse};
 use settings::BrokerConfig;
-use types::{BrokerEpoch, BrokerId, DirectoryId, IncarnationId, Instant, Now};
+use types::{BrokerEpoch, BrokerId, ControllerEpoch, DirectoryId, IncarnationId, Instant, Now};
 
 use self::obstacle::Obstacles;
 pub(crate) use self::obstacle::{Obstacle, note_obstacle};
 use self::registration::Run;
+use crate::background;
 use crate::broker::Broker;
 use crate::identity;
-use crate::metadata_log;
+use crate::metadata_log::{self, MetadataFetcher};
 use crate::startup_gate;
 use crate::startup_gate::StartupGate;
 use replicas::context::Context;
@@ -39,6 +40,7 @@ const HEARTBEAT_WHILE_STARTING: Duration = Duration::from_millis(10);
 #[derive(Debug)]
 pub(crate) struct Lifecycle {
     pub(crate) gate: StartupGate,
+    pub(crate) metadata_log: MetadataFetcher,
     run: Run,
     endpoints: Vec<Endpoint>,
     directories: Vec<DirectoryId>,
@@ -95,6 +97,8 @@ impl Lifecycle {
                 Restart::New | Restart::Unclean => BrokerEpoch::NONE,
             });
         let previous_epoch = epochs.min().unwrap_or(BrokerEpoch::NONE);
+        let written = directories.iter().map(LogDirectory::controller_epoch);
+        let controller_epoch = written.max().unwrap_or(ControllerEpoch::NONE);
         let state = State {
             begun: false,
             asked: false,
@@ -116,6 +120,7 @@ impl Lifecycle {
         };
         Self {
             gate: StartupGate::default(),
+            metadata_log: MetadataFetcher::of(controller_epoch),
             run: Run::of(fresh, config, &endpoints, directories),
             endpoints,
             directories: directories.iter().map(LogDirectory::id).collect(),
@@ -385,9 +390,12 @@ fn finish_stop(broker: &Broker, cx: &mut Context<'_>) {
         !std::mem::replace(&mut state.stopped, true)
     };
     if first {
-        broker.replicas.fetcher.stop();
-        broker.replicas.close_logs(cx);
-        cx.out.push(Output::Stopped);
+        // A metadata update that is in progress may still open logs and start fetches.
+        background::run(broker, cx, |broker, cx| {
+            broker.replicas.fetcher.stop();
+            broker.replicas.close_logs(cx);
+            cx.out.push(Output::Stopped);
+        });
     }
 }
 
@@ -395,7 +403,8 @@ impl Broker {
     /// This node's own controller has found out which one is active. This broker sends its requests there at once.
     pub fn note_active_controller(&self, now: Now, active: Voter, out: &mut Vec<Output>) {
         self.shared.controllers.turn_to(active);
-        self.metadata_log
+        self.lifecycle
+            .metadata_log
             .turn_to(self.shared.controllers.active().0);
         if locked(&self.lifecycle.state).begun {
             let mut cx = Context::new(now, out);

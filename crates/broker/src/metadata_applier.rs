@@ -23,6 +23,7 @@ impl Broker {
 
 /// Puts a new image in force and acts on what differs. Acting is idempotent: the same image again changes nothing.
 pub(crate) fn apply(broker: &Broker, cx: &mut Context<'_>, image: Image, delta: &Delta) {
+    assert!(cx.owns_background, "metadata updates are background work");
     broker
         .waits
         .leader_queries

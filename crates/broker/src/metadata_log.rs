@@ -1,4 +1,4 @@
-//! MetadataFetcher the metadata log: fetch the committed records, or a snapshot of them, and replay.
+//! Fetches the committed records of the metadata log, or a snapshot of them, and replays them.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -29,7 +29,6 @@ use replicas::deadlines::{Due, Task};
 use replicas::locked;
 use replicas::sync::Mutex;
 
-/// Id of the metadata topic, the same in every cluster (KIP-500).
 /// How long the controller may hold a fetch that has nothing to tell.
 const LONG_POLL: Duration = Duration::from_millis(500);
 /// How long a piece of a snapshot may take.
@@ -136,7 +135,7 @@ impl MetadataFetcher {
 pub(crate) fn fetch_if_idle(broker: &Broker, cx: &mut Context<'_>) {
     let (controller, endpoint) = broker.shared.controllers.active();
     let (number, position, snapshot) = {
-        let mut state = locked(&broker.metadata_log.state);
+        let mut state = locked(&broker.lifecycle.metadata_log.state);
         if state.under_way.is_some() || cx.now.instant < state.not_before {
             return;
         }
@@ -227,7 +226,7 @@ fn metadata_fetch(
 /// Asks the controller where its committed log ends, beside the long poll: for the answer to request `number`.
 pub(crate) fn ask_metadata_end(broker: &Broker, cx: &mut Context<'_>, number: u64) {
     let position = {
-        let state = locked(&broker.metadata_log.state);
+        let state = locked(&broker.lifecycle.metadata_log.state);
         (state.next, state.last_epoch, state.leader_epoch)
     };
     let request = metadata_fetch(broker, position, Duration::ZERO);
@@ -275,7 +274,7 @@ fn on_metadata_fetched(
     (controller, number): (BrokerId, u64),
     answer: Result<FetchResponse, CallError>,
 ) {
-    if !broker.metadata_log.takes_answer(number) {
+    if !broker.lifecycle.metadata_log.takes_answer(number) {
         return;
     }
     let partition = answer.ok().and_then(|response| {
@@ -293,7 +292,7 @@ fn on_metadata_fetched(
     if ErrorCode::from_code(partition.error_code) != Some(ErrorCode::None) {
         // With the epoch that was missing, the question can be asked again at once.
         return if learned {
-            broker.metadata_log.end_fetch();
+            broker.lifecycle.metadata_log.end_fetch();
             fetch_if_idle(broker, cx)
         } else {
             pause_metadata(broker, cx)
@@ -306,7 +305,7 @@ fn on_metadata_fetched(
             epoch: ControllerEpoch(partition.snapshot_id.epoch),
             received: BytesMut::new(),
         };
-        locked(&broker.metadata_log.state).snapshot = Some(snapshot);
+        locked(&broker.lifecycle.metadata_log.state).snapshot = Some(snapshot);
     } else if partition.diverging_epoch.epoch >= 0 {
         // What was applied was committed; only an empty log of a foreign quorum says otherwise.
         return refuse_metadata(
@@ -319,7 +318,7 @@ fn on_metadata_fetched(
     {
         return refuse_metadata(broker, &why, cx.out);
     }
-    broker.metadata_log.end_fetch();
+    broker.lifecycle.metadata_log.end_fetch();
     lifecycle::note_applied(broker, cx);
     lifecycle::advance(broker, cx);
 }
@@ -335,7 +334,7 @@ fn refuse_metadata(broker: &Broker, why: &str, out: &mut Vec<Output>) {
 fn pause_metadata(broker: &Broker, cx: &mut Context<'_>) {
     let at = cx.now.instant + broker.shared.controllers.pause();
     {
-        let mut state = locked(&broker.metadata_log.state);
+        let mut state = locked(&broker.lifecycle.metadata_log.state);
         state.not_before = at;
         state.under_way = None;
     }
@@ -350,7 +349,7 @@ fn note_controller(broker: &Broker, asked: BrokerId, partition: &PartitionData) 
     let leader = &partition.current_leader;
     let mut learned = false;
     if leader.leader_epoch >= 0 {
-        let mut state = locked(&broker.metadata_log.state);
+        let mut state = locked(&broker.lifecycle.metadata_log.state);
         learned = ControllerEpoch(leader.leader_epoch) > state.leader_epoch;
         state.leader_epoch = state.leader_epoch.max(ControllerEpoch(leader.leader_epoch));
     }
@@ -375,7 +374,7 @@ fn on_snapshot_fetched(
     number: u64,
     answer: Result<FetchSnapshotResponse, CallError>,
 ) {
-    if !broker.metadata_log.takes_answer(number) {
+    if !broker.lifecycle.metadata_log.takes_answer(number) {
         return;
     }
     let piece = answer.ok().and_then(|response| {
@@ -383,7 +382,7 @@ fn on_snapshot_fetched(
         topic.partitions.into_iter().next()
     });
     let whole = {
-        let mut state = locked(&broker.metadata_log.state);
+        let mut state = locked(&broker.lifecycle.metadata_log.state);
         match (piece, &mut state.snapshot) {
             (Some(piece), Some(snapshot))
                 if piece.error_code == 0
@@ -406,7 +405,7 @@ fn on_snapshot_fetched(
     {
         return refuse_metadata(broker, &why, cx.out);
     }
-    broker.metadata_log.end_fetch();
+    broker.lifecycle.metadata_log.end_fetch();
     lifecycle::note_applied(broker, cx);
     lifecycle::advance(broker, cx);
 }
@@ -436,7 +435,7 @@ fn load_snapshot(broker: &Broker, cx: &mut Context<'_>, snapshot: Snapshot) -> R
     let image = Image::from_snapshot(position, all).map_err(|error| error.to_string())?;
     let delta = Delta::between(&broker.shared.image.load(), &image);
     {
-        let mut state = locked(&broker.metadata_log.state);
+        let mut state = locked(&broker.lifecycle.metadata_log.state);
         (state.next, state.last_epoch) = (end_offset, epoch);
     }
     metadata_applier::apply(broker, cx, image, &delta);
@@ -467,7 +466,7 @@ fn apply_records(broker: &Broker, cx: &mut Context<'_>, records: Bytes) -> Resul
                 .image
                 .store(Arc::new(broker.shared.image.load().passed(position)));
         }
-        let mut state = locked(&broker.metadata_log.state);
+        let mut state = locked(&broker.lifecycle.metadata_log.state);
         (state.next, state.last_epoch) = (header.next_offset(), epoch);
     }
     Ok(())
@@ -475,7 +474,7 @@ fn apply_records(broker: &Broker, cx: &mut Context<'_>, records: Bytes) -> Resul
 
 /// Whether this broker acts on metadata yet: from its own registration on.
 pub(crate) fn begin_to_act(broker: &Broker, image: &Image, delta: &Delta) -> Acting {
-    let mut state = locked(&broker.metadata_log.state);
+    let mut state = locked(&broker.lifecycle.metadata_log.state);
     if state.acts {
         return Acting::Already;
     }

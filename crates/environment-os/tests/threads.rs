@@ -7,7 +7,8 @@ use std::time::Duration;
 use bytes::Bytes;
 use codec::Frame;
 use environment::{
-    Call, CallId, ConnectionInfo, Endpoint, Event, Lane, Node, Output, Reply, RequestId, Role,
+    Call, CallId, ConnectionInfo, Endpoint, Event, JobId, Lane, Node, Output, Reply, RequestId,
+    Role,
 };
 use environment_os::{Bound, Driver, DriverSettings, Hosted, NodeLogins, NodeTls, OsClock};
 use types::{BrokerId, Now};
@@ -93,5 +94,14 @@ fn only_control_lanes_use_the_control_thread() {
         let thread = threads.recv_timeout(TIMEOUT).expect("a completion");
         assert_eq!(thread, expected, "{lane:?}");
     }
+    assert!(driver.stop(TIMEOUT));
+}
+
+#[test]
+fn deferred_work_resumes_on_the_background_thread() {
+    let (driver, threads) = start();
+    driver.execute(0, vec![Output::Defer(JobId(0))]);
+    let thread = threads.recv_timeout(TIMEOUT).expect("a completion");
+    assert_eq!(thread, "background");
     assert!(driver.stop(TIMEOUT));
 }

@@ -450,6 +450,7 @@ impl Simulation {
                 Output::Run(id_of_job, job) => {
                     self.begin_disk_work(id, id_of_job, DiskWork::Job(job));
                 }
+                Output::Defer(job) => self.defer(id, job),
                 Output::Ensemble(request) => self.ask_ensemble(id, request),
                 // Nobody opens too many connections here, or waits for a start.
                 Output::LimitConnections { .. }

@@ -143,6 +143,9 @@ pub enum Output {
     Flush(JobId, Vec<Arc<dyn File>>),
     /// Run a job off the calling thread; no flush waits for it. Ends with exactly one [`Event::Ran`].
     Run(JobId, Arc<dyn Job>),
+    /// Continue on the node's background thread, which serves no connection, timer or flush. Ends
+    /// with exactly one successful [`Event::Ran`], which is delivered on that thread.
+    Defer(JobId),
     /// Ask the ZooKeeper ensemble that the cluster is kept in.
     Ensemble(EnsembleRequest),
     /// Accept no more connections than these, over all listeners of the node.

@@ -1,4 +1,4 @@
-//! Gives a node its simulation: clock, disk, entropy, listeners, and the driver that runs it.
+//! Connects a node to the operating system: clock, disk, entropy, listeners, and the driver that runs it.
 
 use std::fmt::Display;
 use std::io::ErrorKind;

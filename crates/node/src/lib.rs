@@ -1,4 +1,4 @@
-//! Puts a node together: log directories, controller and broker, from typed settings and the ports of its simulation.
+//! Puts a node together: log directories, controller and broker, from typed settings and the ports of its environment.
 //!
 //! Used by the binary and the simulator, so that a simulated start is the real one. The crate opens what is on the
 //! disk and hands each part what it stands on; it builds no port, listens nowhere and decides nothing about a cluster.

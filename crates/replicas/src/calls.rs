@@ -63,7 +63,7 @@ type Continuation<T> =
 pub struct Calls<T> {
     numbers: CallNumbers,
     shared: Arc<Shared>,
-    under_way: Mutex<BTreeMap<CallId, Continuation<T>>>,
+    under_way: Mutex<BTreeMap<CallId, (Lane, Continuation<T>)>>,
 }
 
 impl<T> fmt::Debug for Calls<T> {
@@ -99,7 +99,7 @@ impl<T> Calls<T> {
         let level = self.shared.image.load().finalized_level();
         let then: Continuation<T> =
             Box::new(move |asker, cx, answer| then(asker, cx, decoded::<R>(answer)));
-        locked(&self.under_way).insert(id, then);
+        locked(&self.under_way).insert(id, (to.lane, then));
         cx.out.push(Output::Call(Call {
             id,
             peer: to.node,
@@ -111,8 +111,8 @@ impl<T> Calls<T> {
         }));
     }
 
-    /// The end of a call: what is to be done with its answer, if this part made it.
-    pub fn take(&self, id: CallId) -> Option<Continuation<T>> {
+    /// Ends a call. Returns its lane and its response handler, or `None` if another part made it.
+    pub fn take(&self, id: CallId) -> Option<(Lane, Continuation<T>)> {
         locked(&self.under_way).remove(&id)
     }
 }

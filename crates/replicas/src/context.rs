@@ -19,6 +19,8 @@ pub struct Context<'a> {
     pub effects: Effects,
     /// What the driver is to do.
     pub out: &'a mut Vec<Output>,
+    /// Whether the calling thread currently owns the broker's background state.
+    pub owns_background: bool,
 }
 
 impl<'a> Context<'a> {
@@ -28,6 +30,7 @@ impl<'a> Context<'a> {
             now,
             effects: Effects::default(),
             out,
+            owns_background: false,
         }
     }
 }

@@ -40,6 +40,42 @@ pub enum Due {
 }
 
 impl Due {
+    /// Returns whether this is background work, which must not overlap with other background work.
+    /// The rest completes requests, replicates records or sends heartbeats, and must never wait.
+    pub fn is_background(&self) -> bool {
+        match self {
+            Self::Fetch(..)
+            | Self::WatermarkUpdate(_)
+            | Self::Produce(_)
+            | Self::Delete(_)
+            | Self::Markers(_)
+            | Self::Verification(_)
+            | Self::Following(_)
+            | Self::Metadata(_)
+            | Self::Task(
+                Task::Lifecycle
+                | Task::Flush
+                | Task::Proposals
+                | Task::Lag
+                | Task::Forward
+                | Task::Creation
+                | Task::LeaderQueries,
+            ) => false,
+            Self::DeletedLogs
+            | Self::Task(
+                Task::Retention
+                | Task::Checkpoint
+                | Task::DirectoryAssignments
+                | Task::Scrub
+                | Task::Repair
+                | Task::Compact
+                | Task::CompactStep
+                | Task::Transactions
+                | Task::Coordinators,
+            ) => true,
+        }
+    }
+
     /// Whether its request was answered in time, as nearly all are.
     fn is_obsolete(&self) -> bool {
         match self {

@@ -29,6 +29,18 @@ pub enum DiskJob {
     Clean(Arc<HostedPartition>, Arc<Cleaning>),
 }
 
+impl DiskJob {
+    /// Returns whether handling `result` is background work. A flush releases acknowledgements, and
+    /// a failed one must take its directory offline before a later flush can succeed.
+    pub fn completes_in_background(&self, result: &io::Result<()>) -> bool {
+        match self {
+            Self::Flush(..) => false,
+            Self::Repair(..) => result.is_ok(),
+            Self::Scrub(..) | Self::Clean(..) => true,
+        }
+    }
+}
+
 impl fmt::Debug for DiskJob {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let (what, hosted) = match self {
@@ -94,12 +106,14 @@ impl Replicas {
         cx.out.push(Output::Flush(job, files));
     }
 
-    /// A job is done, or its disk failed.
-    pub fn on_ran(&self, cx: &mut Context<'_>, job: JobId, result: io::Result<()>) {
+    /// Removes a finished job from the jobs in flight and returns its purpose.
+    pub fn take_disk_job(&self, job: JobId) -> Option<DiskJob> {
         let work = locked(&self.disk_jobs.state).under_way.remove(&job);
-        let Some((_, work)) = work else {
-            return;
-        };
+        work.map(|(_, work)| work)
+    }
+
+    /// A job is done, or its disk failed.
+    pub fn on_ran(&self, cx: &mut Context<'_>, work: DiskJob, result: io::Result<()>) {
         if let Err(error) = result {
             let (DiskJob::Flush(hosted, _)
             | DiskJob::Scrub(hosted, ..)

@@ -19,6 +19,7 @@ use settings::BrokerConfig;
 use types::{BrokerEpoch, BrokerId, IncarnationId, Instant};
 
 use super::{Obstacle, controller_features};
+use crate::background;
 use crate::broker::Broker;
 use crate::lifecycle;
 use crate::lifecycle::obstacle;
@@ -154,7 +155,7 @@ fn on_registered(
                 broker_epoch = epoch.0,
                 "registered with controller {controller}"
             );
-            lifecycle::note_applied(broker, cx);
+            background::run(broker, cx, lifecycle::note_applied);
             lifecycle::advance(broker, cx);
             // What leaders proposed while the broker had no epoch has waited for one.
             broker.replicas.send_proposals(cx);

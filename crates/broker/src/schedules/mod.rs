@@ -4,6 +4,9 @@
 //! memory. Whatever the order, every request must be answered once, by what woke it and not by its deadline, and from what the
 //! cluster says now. What is looked for are the gaps between two steps of a thread into which another fits.
 
+mod maintenance;
+mod ownership;
+mod partition;
 mod requests;
 mod stage;
 
@@ -34,14 +37,23 @@ fn in_many_orders(name: &str, scene: fn()) {
     ];
     let mut tried = 0;
     for scheduler in schedulers {
-        let mut config = Config::new();
-        config.stack_size = STACK_BYTES;
-        config.failure_persistence = FailurePersistence::Print;
-        config.max_steps = MaxSteps::FailAfter(1_000_000);
-        config.silence_warnings = true;
-        tried += Runner::new(scheduler, config).run(scene);
+        tried += Runner::new(scheduler, config()).run(scene);
     }
     println!("{tried} orders: {name}");
+}
+
+/// Runs a single-threaded test. The broker's locks work only under a scheduler.
+fn in_one_order(test: fn()) {
+    Runner::new(RandomScheduler::new_from_seed(17, 1), config()).run(test);
+}
+
+fn config() -> Config {
+    let mut config = Config::new();
+    config.stack_size = STACK_BYTES;
+    config.failure_persistence = FailurePersistence::Print;
+    config.max_steps = MaxSteps::FailAfter(1_000_000);
+    config.silence_warnings = true;
+    config
 }
 
 /// Starts a thread that makes these requests on a connection of its own, one after the other.

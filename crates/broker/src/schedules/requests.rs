@@ -4,16 +4,22 @@ use bytes::Bytes;
 use codec::{Frame, Records, Text};
 use protocol::messages::fetch::{FetchPartition, FetchRequest, FetchTopic, ReplicaState};
 use protocol::messages::metadata::{MetadataRequest, MetadataRequestTopic};
+use protocol::messages::offset_commit::{
+    OffsetCommitRequest, OffsetCommitRequestPartition, OffsetCommitRequestTopic,
+};
+use protocol::messages::offset_fetch::OffsetFetchRequest;
 use protocol::messages::produce::{PartitionProduceData, ProduceRequest, TopicProduceData};
 use protocol::{ErrorCode, Request, decode_response, encode_request};
-use records::BatchBuilder;
-use types::{Offset, Timestamp};
+use records::{Batch, BatchBuilder};
+use types::{Offset, Timestamp, Uuid};
 
 use super::stage::{FOLLOWER, FOLLOWER_EPOCH, TOPIC_ID};
 
 const PRODUCE_VERSION: i16 = 13;
 const FETCH_VERSION: i16 = 17;
 const METADATA_VERSION: i16 = 12;
+const OFFSETS_VERSION: i16 = 7;
+const GROUP: &str = "group";
 /// Longer than a scene without its deadline.
 const WAIT_MS: i32 = 1_000;
 /// Batches that are longer count for nothing here.
@@ -25,13 +31,20 @@ pub(super) enum Ask {
     Produce(ProduceRequest),
     Fetch(FetchRequest),
     Metadata(MetadataRequest),
+    OffsetCommit(OffsetCommitRequest),
+    OffsetFetch(OffsetFetchRequest),
 }
 
 impl Ask {
     /// One record with acks=all.
     pub(super) fn produce() -> Self {
+        Self::produce_key(TOPIC_ID, b'k')
+    }
+
+    /// One record with a one-byte key, with acks=all.
+    pub(super) fn produce_key(topic_id: Uuid, key: u8) -> Self {
         let mut batch = BatchBuilder::new(Offset::ZERO);
-        batch.append(Timestamp(1), None, Some(b"value"), &[]);
+        batch.append(Timestamp(1), Some(&[key]), Some(b"value"), &[]);
         let data = PartitionProduceData {
             index: 0,
             records: Some(Records::from(batch.build())),
@@ -40,7 +53,7 @@ impl Ask {
             acks: -1,
             timeout_ms: WAIT_MS,
             topic_data: vec![TopicProduceData {
-                topic_id: TOPIC_ID,
+                topic_id,
                 partition_data: vec![data],
                 ..TopicProduceData::default()
             }],
@@ -100,12 +113,40 @@ impl Ask {
         })
     }
 
+    /// Commits `offset` for the test partition, outside of any group generation.
+    pub(super) fn commit_offset(offset: i64) -> Self {
+        let partition = OffsetCommitRequestPartition {
+            committed_offset: offset,
+            ..Default::default()
+        };
+        Self::OffsetCommit(OffsetCommitRequest {
+            group_id: GROUP.into(),
+            topics: vec![OffsetCommitRequestTopic {
+                name: "topic".into(),
+                partitions: vec![partition],
+                ..Default::default()
+            }],
+            ..Default::default()
+        })
+    }
+
+    /// Fetches all committed offsets of the group.
+    pub(super) fn fetch_offsets() -> Self {
+        Self::OffsetFetch(OffsetFetchRequest {
+            group_id: GROUP.into(),
+            topics: None,
+            ..Default::default()
+        })
+    }
+
     /// The request as it comes over a connection.
     pub(super) fn bytes(&self) -> Bytes {
         let encoded = match self {
             Self::Produce(request) => encode(PRODUCE_VERSION, request),
             Self::Fetch(request) => encode(FETCH_VERSION, request),
             Self::Metadata(request) => encode(METADATA_VERSION, request),
+            Self::OffsetCommit(request) => encode(OFFSETS_VERSION, request),
+            Self::OffsetFetch(request) => encode(OFFSETS_VERSION, request),
         };
         encoded.into_bytes().expect("bytes in memory")
     }
@@ -120,6 +161,7 @@ impl Ask {
                 Reported {
                     error: partition.error_code,
                     leader: partition.current_leader.leader_id,
+                    offset: partition.base_offset,
                     ..Reported::default()
                 }
             }
@@ -130,8 +172,29 @@ impl Ask {
                 Reported {
                     error: response.error_code.max(partition.error_code),
                     leader: partition.current_leader.leader_id,
-                    records: partition.records.map_or(0, |records| records.len()),
+                    batches: partition
+                        .records
+                        .map(|it| it.into_bytes().expect("in memory"))
+                        .unwrap_or_default(),
+                    offset: partition.log_start_offset,
                     session: response.session_id,
+                }
+            }
+            Self::OffsetCommit(_) => {
+                let response = decode::<OffsetCommitRequest>(OFFSETS_VERSION, answer);
+                let mut partitions = response.topics.iter().flat_map(|it| &it.partitions);
+                Reported {
+                    error: partitions.next().expect("a partition").error_code,
+                    ..Reported::default()
+                }
+            }
+            Self::OffsetFetch(_) => {
+                let response = decode::<OffsetFetchRequest>(OFFSETS_VERSION, answer);
+                let mut partitions = response.topics.iter().flat_map(|it| &it.partitions);
+                Reported {
+                    error: response.error_code,
+                    offset: partitions.next().map_or(-1, |it| it.committed_offset),
+                    ..Reported::default()
                 }
             }
             Self::Metadata(_) => {
@@ -185,11 +248,12 @@ fn decode<R: Request>(version: i16, answer: Bytes) -> R::Response {
 }
 
 /// What one answer says of its first topic and partition.
-#[derive(Clone, Copy, Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Reported {
     error: i16,
     leader: i32,
-    records: u64,
+    batches: Bytes,
+    offset: i64,
     session: i32,
 }
 
@@ -204,8 +268,33 @@ impl Reported {
     }
 
     /// Bytes of records.
-    pub(super) fn records(&self) -> u64 {
-        self.records
+    pub(super) fn records(&self) -> usize {
+        self.batches.len()
+    }
+
+    /// The fetched batches as they were sent.
+    pub(super) fn batches(&self) -> Bytes {
+        self.batches.clone()
+    }
+
+    /// The offset and key of each fetched record. Panics if a batch is corrupt.
+    pub(super) fn keys(&self) -> Vec<(i64, u8)> {
+        let mut keys = Vec::new();
+        for batch in Batch::split_stored(self.batches()) {
+            let batch = batch.expect("a complete batch");
+            batch.verify_crc().expect("a valid checksum");
+            for record in batch.records(u64::MAX).expect("records") {
+                let record = record.expect("a valid record");
+                let key = record.key.and_then(|key| key.first().copied());
+                keys.push((record.offset.0, key.expect("a key")));
+            }
+        }
+        keys
+    }
+
+    /// The base offset of a produce, the log start offset of a fetch, or a committed offset.
+    pub(super) fn offset(&self) -> i64 {
+        self.offset
     }
 
     /// The session that was opened.

@@ -1,32 +1,36 @@
 //! The broker of a scene: it leads one partition, whose other replica is played by the scene.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, VecDeque};
 use std::path::PathBuf;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use bytes::Bytes;
+use codec::{Message, Records};
 use environment::{
-    Clock, ConnectionId, ConnectionInfo, Entropy, Event, Node, Output, Reply, RequestId, Response,
+    Call, Clock, ConnectionId, ConnectionInfo, Entropy, Event, File, Job, JobId, Lane, Node,
+    Output, Reply, RequestId, Response,
 };
 use environment_sim::SimDisk;
 use metadata::records::register_broker::BrokerEndpoint;
 use metadata::records::{
     PartitionChangeRecord, PartitionRecord, RegisterBrokerRecord, RemoveTopicRecord, TopicRecord,
 };
-use metadata::{Endpoint, Record, SecurityProtocol, replay};
+use metadata::{Endpoint, Record, SecurityProtocol};
 use partition_log::{ClusterIdentity, FileCache, OpenedDirectories};
 use protocol::messages::create_topics::{CreatableTopicResult, CreateTopicsResponse};
+use protocol::messages::fetch::{FetchResponse, FetchableTopicResponse, response::PartitionData};
 use protocol::{ApiKey, encode_response};
+use records::BatchBuilder;
 use settings::{BrokerConfig, Properties};
-use types::{BrokerId, ControllerEpoch, Instant, Now, Offset, Timestamp, Uuid};
+use types::{BrokerId, ControllerEpoch, Instant, LeaderEpoch, Now, Offset, Timestamp, Uuid};
 
 use super::requests::{Ask, Reported};
-use crate::metadata_applier;
+use crate::background;
 use crate::startup_gate;
 use crate::{Broker, BrokerParts, Voter};
-use replicas::calls::LANE_FORWARD;
 use replicas::context::Context;
+use replicas::deadlines::{Due, Task};
 
 /// The broker.
 pub(super) const LEADER: i32 = 1;
@@ -43,7 +47,9 @@ const CONTROLLER: i32 = 9;
 const EPOCH: ControllerEpoch = ControllerEpoch(1);
 const DIRECTORY: Uuid = Uuid::from_u128(0x1_0000_0000);
 const SETTINGS: &str = "node.id=1\nprocess.roles=broker\nlisteners=PLAINTEXT://localhost:9092\n\
-    controller.listener.names=CONTROLLER\ncontroller.quorum.voters=9@localhost:9093\nlog.dirs=/data\n";
+    controller.listener.names=CONTROLLER\ncontroller.quorum.voters=9@localhost:9093\nlog.dirs=/data\n\
+    controlled.shutdown.enable=false\noffsets.load.buffer.size=1\noffsets.topic.num.partitions=1\n\
+    log.segment.delete.delay.ms=0\n";
 /// Later than every deadline of a scene.
 const LATE: Duration = Duration::from_secs(10);
 
@@ -65,9 +71,20 @@ impl Clock for Counting {
     }
 }
 
+/// Outputs of the broker that a test completes or checks later.
+#[derive(Default)]
+pub(super) struct Pending {
+    pub(super) calls: Vec<Call>,
+    pub(super) flushes: VecDeque<(JobId, Vec<Arc<dyn File>>)>,
+    pub(super) jobs: VecDeque<(JobId, Arc<dyn Job>)>,
+    pub(super) has_stopped: bool,
+}
+
 /// The broker, and all answers that it has given.
 pub(super) struct Stage {
-    broker: Broker,
+    pub(super) broker: Broker,
+    pub(super) disk: Arc<SimDisk>,
+    pending: Mutex<Pending>,
     answers: Mutex<BTreeMap<RequestId, Vec<(Ask, Bytes)>>>,
     asked: Mutex<BTreeMap<RequestId, Ask>>,
 }
@@ -79,11 +96,11 @@ fn at(after: Duration) -> Now {
     }
 }
 
-fn broker() -> Broker {
+fn broker(disk: Arc<SimDisk>) -> Broker {
     let properties = Properties::parse(SETTINGS).expect("properties");
     let (config, _) = BrokerConfig::from_properties(&properties, "localhost").expect("settings");
     let entropy = Arc::new(Counting::default());
-    let files = Arc::new(FileCache::new(Arc::new(SimDisk::new()), 100));
+    let files = Arc::new(FileCache::new(disk, 100));
     let identity = ClusterIdentity {
         cluster_id: Some("scene".to_owned()),
         node_id: BrokerId(LEADER),
@@ -135,7 +152,7 @@ fn registered(id: i32, epoch: i64, incarnation_id: Uuid) -> Record {
     .into()
 }
 
-fn topic(name: &str, id: Uuid) -> [Record; 2] {
+pub(super) fn topic(name: &str, id: Uuid) -> [Record; 2] {
     let topic = TopicRecord {
         name: name.into(),
         topic_id: id,
@@ -157,8 +174,11 @@ fn topic(name: &str, id: Uuid) -> [Record; 2] {
 impl Stage {
     /// A broker that is in its cluster and leads the partition, whose log is empty.
     pub(super) fn new() -> Arc<Self> {
+        let disk = Arc::new(SimDisk::new());
         let stage = Self {
-            broker: broker(),
+            broker: broker(Arc::clone(&disk)),
+            disk,
+            pending: Mutex::default(),
             answers: Mutex::default(),
             asked: Mutex::default(),
         };
@@ -168,6 +188,7 @@ impl Stage {
             registered(FOLLOWER, FOLLOWER_EPOCH, Uuid::from_u128(2)),
         ];
         records.extend(topic("topic", TOPIC_ID));
+        stage.tick(Duration::ZERO);
         stage.commit(&records);
         let mut out = Vec::new();
         startup_gate::admit(
@@ -179,16 +200,15 @@ impl Stage {
     }
 
     /// These records are committed, and the broker has fetched them.
-    fn commit(&self, records: &[Record]) {
-        let now = at(Duration::ZERO);
-        let before = self.broker.shared.image.load_full();
-        let offset = Offset(before.position().offset.0 + 1);
-        let (image, delta) = replay(&before, offset, EPOCH, records).expect("records that fit");
-        let mut out = Vec::new();
-        let mut cx = Context::new(now, &mut out);
-        metadata_applier::apply(&self.broker, &mut cx, image, &delta);
-        self.broker.carry_out(&mut cx);
-        self.take(out);
+    pub(super) fn commit(&self, records: &[Record]) {
+        let call = self.take_call(Lane::Metadata).expect("a metadata fetch");
+        let offset = Offset(self.broker.image().position().offset.0 + 1);
+        let mut batch = BatchBuilder::new(offset).leader_epoch(LeaderEpoch(EPOCH.0));
+        for record in records {
+            let value = record.encode().expect("an encodable record");
+            batch.append(Timestamp(1), None, Some(&value), &[]);
+        }
+        self.respond_with_records(&call, batch.build());
     }
 
     /// Another replica leads from now on, at the next epoch.
@@ -219,8 +239,8 @@ impl Stage {
         let mut cx = Context::new(now, &mut out);
         for due in self.broker.shared.deadlines.take_due(now.instant) {
             // What comes round again and again asks a controller, and there is none.
-            if !matches!(due, replicas::deadlines::Due::Task(_)) {
-                self.broker.on_due(&mut cx, due);
+            if !matches!(due, Due::Task(_)) {
+                crate::broker::fire(&self.broker, &mut cx, due);
             }
         }
         self.broker.carry_out(&mut cx);
@@ -284,15 +304,20 @@ impl Stage {
         for output in out {
             match output {
                 Output::Reply(id, reply) => self.answered(id, reply),
-                Output::Call(call) if call.lane == LANE_FORWARD => self.is_there(call.id),
+                Output::Call(call) if call.lane == Lane::Forward => self.is_there(&call),
+                Output::Call(call) => self.pending().calls.push(call),
+                Output::Flush(id, files) => self.pending().flushes.push_back((id, files)),
+                Output::Run(id, job) => self.pending().jobs.push_back((id, job)),
+                Output::Defer(id) => self.deliver(Event::Ran(id, Ok(()))),
+                Output::Stopped => self.pending().has_stopped = true,
                 Output::Exit(why) => panic!("{why}"),
                 _ => {}
             }
         }
     }
 
-    /// The controller says of a topic that is to be made that it is there.
-    fn is_there(&self, call: environment::CallId) {
+    /// Responds to a CreateTopics call: the topic exists already.
+    fn is_there(&self, call: &Call) {
         let topic = CreatableTopicResult {
             name: "late".into(),
             error_code: protocol::ErrorCode::TopicAlreadyExists.code(),
@@ -302,17 +327,92 @@ impl Stage {
             topics: vec![topic],
             ..Default::default()
         };
-        let version = ApiKey::CreateTopics.versions().highest;
-        let correlation_id = i32::try_from(call.0).expect("few calls");
-        let frame = encode_response(ApiKey::CreateTopics, version, correlation_id, &response);
-        let answer = frame.expect("it fits").into_bytes().expect("in memory");
-        let mut out = Vec::new();
-        let response = Response {
-            version,
-            frame: answer,
+        self.respond(call, ApiKey::CreateTopics, &response);
+    }
+
+    /// Responds to a Fetch call with one partition's records.
+    pub(super) fn respond_with_records(&self, call: &Call, batches: Bytes) {
+        let partition = PartitionData {
+            records: Some(Records::from(batches)),
+            ..Default::default()
         };
-        let event = Event::Called(call, Ok(response));
+        let topic = FetchableTopicResponse {
+            partitions: vec![partition],
+            ..Default::default()
+        };
+        let response = FetchResponse {
+            responses: vec![topic],
+            ..Default::default()
+        };
+        self.respond(call, ApiKey::Fetch, &response);
+    }
+
+    /// Delivers the response to a call, in the highest version of its API.
+    pub(super) fn respond(&self, call: &Call, api: ApiKey, response: &impl Message) {
+        let version = api.versions().highest;
+        let correlation_id = i32::try_from(call.id.0).expect("few calls");
+        let frame = encode_response(api, version, correlation_id, response);
+        let frame = frame.expect("it fits").into_bytes().expect("in memory");
+        self.deliver(Event::Called(call.id, Ok(Response { version, frame })));
+    }
+
+    /// Delivers an event on the calling thread.
+    pub(super) fn deliver(&self, event: Event) {
+        let mut out = Vec::new();
         self.broker.on(at(Duration::ZERO), event, &mut out);
+        self.take(out);
+    }
+
+    /// Removes the oldest pending call on `lane`.
+    pub(super) fn take_call(&self, lane: Lane) -> Option<Call> {
+        let calls = &mut self.pending().calls;
+        let index = calls.iter().position(|call| call.lane == lane)?;
+        Some(calls.remove(index))
+    }
+
+    /// The outputs that await a completion. The guard must be dropped before the broker is called.
+    pub(super) fn pending(&self) -> MutexGuard<'_, Pending> {
+        self.pending.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Expires the timer of `task` and ticks the broker.
+    pub(super) fn fire(&self, task: Task) {
+        let mut out = Vec::new();
+        let deadlines = &self.broker.shared.deadlines;
+        deadlines.enter(at(Duration::ZERO).instant, Due::Task(task), &mut out);
+        self.tick(Duration::ZERO);
+    }
+
+    /// Ticks the broker at `elapsed` after the start of the test.
+    pub(super) fn tick(&self, elapsed: Duration) {
+        let mut out = Vec::new();
+        self.broker.tick(at(elapsed), &mut out);
+        self.take(out);
+    }
+
+    /// Completes all pending flushes.
+    pub(super) fn run_flushes(&self) {
+        let next = || self.pending().flushes.pop_front();
+        while let Some((id, files)) = next() {
+            let result = files.iter().try_for_each(|file| file.sync_data());
+            self.deliver(Event::Ran(id, result));
+        }
+    }
+
+    /// Runs the pending disk jobs and those that follow from them.
+    pub(super) fn run_jobs(&self) {
+        let next = || self.pending().jobs.pop_front();
+        while let Some((id, job)) = next() {
+            shuttle::thread::sleep(Duration::ZERO);
+            self.deliver(Event::Ran(id, job.run()));
+        }
+    }
+
+    /// Runs `body` as a background task, so that all other background work has to queue.
+    pub(super) fn while_background_is_busy(self: &Arc<Self>, body: fn(&Self)) {
+        let (stage, mut out) = (Arc::clone(self), Vec::new());
+        let mut cx = Context::new(at(Duration::ZERO), &mut out);
+        background::run(&self.broker, &mut cx, move |_, _| body(&stage));
         self.take(out);
     }
 

@@ -258,6 +258,8 @@ pub(super) struct Shared {
     flushers: Pools,
     workers: Pools,
     readers: Pools,
+    /// One thread per node, for [`Output::Defer`].
+    background: Pools,
     data: Handle,
     control: Handle,
     accepting_stopped: watch::Sender<bool>,
@@ -314,6 +316,7 @@ impl Shared {
             flushers: Pools::new("flush", settings.flush_parallelism),
             workers: Pools::new("disk", 1),
             readers: Pools::new("read", settings.read_parallelism),
+            background: Pools::new("background", 1),
             settings,
             stopped: Mutex::new(vec![false; nodes.len()]),
             nodes,
@@ -477,6 +480,11 @@ impl Shared {
                     self.run_on_disk(node, id, DiskWork::Flush(files.into()));
                 }
                 Output::Run(id, job) => self.run_on_disk(node, id, DiskWork::Job(job)),
+                Output::Defer(id) => {
+                    let shared = self.clone();
+                    let resume = move || shared.on(node, Event::Ran(id, Ok(())), None);
+                    self.background.run(node as u64, resume);
+                }
                 Output::Ensemble(request) => super::ensemble::ask(self, node, request),
                 Output::LimitConnections {
                     total,
@@ -567,6 +575,7 @@ impl Shared {
         self.flushers.stop();
         self.workers.stop();
         self.readers.stop();
+        self.background.stop();
         for hosted in &self.nodes {
             hosted.timer.stop();
         }

@@ -28,6 +28,12 @@ impl Simulation {
         self.begin_disk_work(id, job, DiskWork::Flush(flushing));
     }
 
+    /// Completes an [`environment::Output::Defer`] at the current time, like a flush of no files.
+    pub(super) fn defer(&mut self, id: NodeId, job: JobId) {
+        let no_files = DiskWork::Flush(Vec::new());
+        self.schedule(self.now, Happening::Ran(id, job, no_files));
+    }
+
     pub(super) fn begin_disk_work(&mut self, id: NodeId, job: JobId, work: DiskWork) {
         let (least, most) = self.settings.flush;
         let slower = self.process(id.process).disk.delay().flush;

@@ -1,0 +1,86 @@
+//! Serializes the broker's background work: maintenance timers, job completions and metadata
+//! updates.
+//!
+//! At most one thread owns the background state at a time, and no thread waits for it. A thread
+//! that finds the state free runs its own task at once. Otherwise it queues the task and returns.
+//! The owner does not run queued tasks, because it may be a thread that serves connections or sends
+//! heartbeats. It passes the ownership to the driver's background thread with [`Output::Defer`].
+
+use std::collections::VecDeque;
+
+use environment::{JobId, Output};
+
+use crate::broker::Broker;
+use replicas::context::Context;
+use replicas::locked;
+use replicas::sync::Mutex;
+
+/// The id of the [`Output::Defer`] that passes the ownership on. Disk jobs count from one.
+pub(crate) const HANDOVER: JobId = JobId(0);
+
+type Task = Box<dyn FnOnce(&Broker, &mut Context<'_>) + Send>;
+
+/// The ownership of the background state, and the tasks that wait for it. A leaf lock.
+#[derive(Default)]
+pub(crate) struct Background {
+    state: Mutex<State>,
+}
+
+#[derive(Default)]
+struct State {
+    /// Whether a task is running or a handover is in flight.
+    is_owned: bool,
+    /// In order of arrival. Empty unless the state is owned.
+    queued: VecDeque<Task>,
+}
+
+/// Runs `task` with exclusive access to the background state: now if the state is free or already
+/// owned by the caller, otherwise after the tasks that arrived earlier.
+pub(crate) fn run(
+    broker: &Broker,
+    cx: &mut Context<'_>,
+    task: impl FnOnce(&Broker, &mut Context<'_>) + Send + 'static,
+) {
+    if cx.owns_background {
+        return task(broker, cx);
+    }
+    {
+        let mut state = locked(&broker.background.state);
+        if state.is_owned {
+            return state.queued.push_back(Box::new(task));
+        }
+        assert!(state.queued.is_empty(), "queued tasks have no owner");
+        state.is_owned = true;
+    }
+    run_and_release(broker, cx, task);
+}
+
+/// Completes a handover by running the oldest queued task. One task runs per event, so that its
+/// outputs are not delayed by the next.
+pub(crate) fn resume(broker: &Broker, cx: &mut Context<'_>) {
+    let task = {
+        let mut state = locked(&broker.background.state);
+        assert!(state.is_owned, "a handover without ownership");
+        state.queued.pop_front()
+    };
+    let Some(task) = task else {
+        unreachable!("the ownership is passed on only while a task is queued");
+    };
+    run_and_release(broker, cx, task);
+}
+
+fn run_and_release(
+    broker: &Broker,
+    cx: &mut Context<'_>,
+    task: impl FnOnce(&Broker, &mut Context<'_>),
+) {
+    cx.owns_background = true;
+    task(broker, cx);
+    cx.owns_background = false;
+    let mut state = locked(&broker.background.state);
+    if state.queued.is_empty() {
+        state.is_owned = false;
+    } else {
+        cx.out.push(Output::Defer(HANDOVER));
+    }
+}
