@@ -260,6 +260,29 @@ fn follower_that_lost_its_first_segment_is_copied_again() {
 }
 
 #[test]
+fn emptied_replica_cannot_lead_until_it_has_caught_up_after_a_restart() {
+    let mut fixture = Fixture::new(&[]);
+    fixture.put("first", Some("1"));
+    fixture.churn();
+    fixture.lose_first_segment(FOLLOWER);
+    let (disk, marker) = (fixture.disk(FOLLOWER), directory().join("incomplete-copy"));
+    let limit = Duration::from_secs(60);
+    fixture.cluster.start(FOLLOWER).unwrap();
+    let simulation = &mut fixture.cluster.simulation;
+    assert!(simulation.run_until(limit, |_| disk.exists(&marker)));
+    fixture.kill(FOLLOWER);
+    assert_eq!(fixture.partition().directories[FOLLOWER], LOST_DIRECTORY);
+    fixture.cluster.start(FOLLOWER).unwrap();
+    while disk.exists(&marker) {
+        assert_eq!(fixture.partition().directories[FOLLOWER], LOST_DIRECTORY);
+        assert!(fixture.cluster.simulation.now() < types::Instant(0) + 3 * limit);
+        fixture.cluster.simulation.run_for(Duration::from_millis(1));
+    }
+    fixture.run(5);
+    fixture.assert_replicas_serve(&["busy", "first"]);
+}
+
+#[test]
 fn followers_keep_records_that_their_leader_lost() {
     let mut fixture = Fixture::new(&[]);
     fixture.put("first", Some("1"));
