@@ -1,10 +1,10 @@
-//! A log that was emptied in order to be copied from the leader again.
+//! Marker files that tell a log with missing records from a complete one.
 
 use types::{Now, Offset};
 
 use crate::error::{Doing as _, LogError};
 use crate::log::PartitionLog;
-use crate::names::INCOMPLETE;
+use crate::names::{INCOMPLETE, START_ADVANCED};
 
 impl PartitionLog {
     /// Deletes all records, and marks the log as incomplete until [`PartitionLog::finish_copy`].
@@ -14,9 +14,7 @@ impl PartitionLog {
     /// As [`PartitionLog::truncate_to`].
     pub fn begin_copy(&mut self, now: Now) -> Result<(), LogError> {
         self.ensure_directory()?;
-        let path = self.files.path(INCOMPLETE);
-        let written = self.files.disk().write_atomically(&path, b"0\n");
-        written.doing(|| format!("writing {}", path.display()))?;
+        self.write_marker(INCOMPLETE)?;
         self.is_incomplete = true;
         self.truncate_fully_and_start_at(Offset::ZERO, now)
     }
@@ -35,5 +33,30 @@ impl PartitionLog {
     #[must_use]
     pub fn is_incomplete(&self) -> bool {
         self.is_incomplete
+    }
+
+    /// Whether the start of this compacted log was ever advanced by retention, by `DeleteRecords`
+    /// or to follow a leader. A start above zero is then no sign of a loss.
+    #[must_use]
+    pub fn was_start_advanced(&self) -> bool {
+        self.was_start_advanced
+    }
+
+    /// Records that the start was advanced on purpose. Logs that were never compacted need no
+    /// marker, and a full disk must not prevent the deletion that frees it.
+    pub(crate) fn note_start_advanced(&mut self) -> Result<(), LogError> {
+        if self.exists && !self.was_start_advanced && self.may_have_holes() {
+            match self.write_marker(START_ADVANCED) {
+                Err(error) if error.is_disk_failure() => return Err(error),
+                written => self.was_start_advanced = written.is_ok(),
+            }
+        }
+        Ok(())
+    }
+
+    fn write_marker(&self, name: &str) -> Result<(), LogError> {
+        let path = self.files.path(name);
+        let written = self.files.disk().write_atomically(&path, b"0\n");
+        written.doing(|| format!("writing {}", path.display()))
     }
 }

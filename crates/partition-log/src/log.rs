@@ -157,6 +157,8 @@ pub struct PartitionLog {
     pub(crate) next_delete_horizon: Option<Timestamp>,
     /// Whether the log was emptied and is being copied again.
     pub(crate) is_incomplete: bool,
+    /// Whether the directory has the marker of a log start that was advanced on purpose.
+    pub(crate) was_start_advanced: bool,
 }
 
 /// What is needed to append to the last segment.
@@ -458,6 +460,7 @@ impl PartitionLog {
             cleaning: ClaimSlot::default(),
             next_delete_horizon: Some(Timestamp(0)),
             is_incomplete: false,
+            was_start_advanced: false,
         }
     }
 

@@ -64,6 +64,8 @@ pub(crate) const PARTITION_METADATA: &str = "partition.metadata";
 pub(crate) const DAMAGED_RANGES: &str = "damaged-ranges";
 /// Present while a log is copied from its leader again; ignored by Kafka.
 pub(crate) const INCOMPLETE: &str = "incomplete-copy";
+/// Present once records of a compacted log were deleted on purpose; ignored by Kafka.
+pub(crate) const START_ADVANCED: &str = "log-start-advanced";
 
 /// The name of a segment's file.
 pub(crate) fn file_name(base: Offset, kind: FileKind) -> String {

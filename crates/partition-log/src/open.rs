@@ -14,8 +14,8 @@ use crate::error::{Doing, LogError};
 use crate::files::{LogFiles, allow_missing};
 use crate::log::{PartitionLog, Recovery, Writer};
 use crate::names::{
-    CLEANED, DAMAGED_RANGES, DELETED, FileKind, INCOMPLETE, SWAP, TEMPORARY, file_name, file_path,
-    parse_file_name,
+    CLEANED, DAMAGED_RANGES, DELETED, FileKind, INCOMPLETE, START_ADVANCED, SWAP, TEMPORARY,
+    file_name, file_path, parse_file_name,
 };
 use crate::scan::{BatchScan, HeaderScan};
 use crate::segment::Segment;
@@ -43,6 +43,7 @@ impl PartitionLog {
         };
         log.exists = true;
         log.is_incomplete = entries.iter().any(|entry| entry.name == INCOMPLETE);
+        log.was_start_advanced = entries.iter().any(|entry| entry.name == START_ADVANCED);
         log.flush.id_written = log.is_named();
         log.find_segments(&entries, now.wall)?;
         log.found_snapshots = Some(snapshots_among(entries.iter().map(|it| &it.name)).into());

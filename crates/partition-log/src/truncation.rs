@@ -311,7 +311,7 @@ impl PartitionLog {
         }
         self.trim_damage()?;
         self.note(LogState::Open);
-        Ok(())
+        self.note_start_advanced()
     }
 
     /// For retention: the times of a segment as Kafka sees them, but never later than its last

@@ -8,7 +8,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use environment::Output;
-use metadata::LOST_DIRECTORY;
 use metrics::{Exposition, metric};
 use partition_log::{Cleanable, Cleaned, Cleaning, CleaningProgress, CleaningTerms, LogError};
 use replica_core::Consequences;
@@ -18,6 +17,7 @@ use types::{Instant, Now};
 use crate::Replicas;
 use crate::context::Context;
 use crate::deadlines::{Due, Task};
+use crate::directory_assignments::INCOMPLETE_DIRECTORY;
 use crate::disk_jobs::DiskJob;
 use crate::locked;
 use crate::partitions::{HostedPartition, PartitionState};
@@ -134,7 +134,7 @@ impl Replicas {
         let partition = image.partition(hosted.topic_id, hosted.name.partition);
         partition.is_some_and(|it| {
             it.replicas.iter().all(|id| it.in_sync.contains(id))
-                && !it.directories.contains(&LOST_DIRECTORY)
+                && !it.directories.contains(&INCOMPLETE_DIRECTORY)
         })
     }
 

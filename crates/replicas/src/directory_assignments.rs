@@ -25,6 +25,11 @@ use crate::sync::Mutex;
 /// Replicas in one request, as in Kafka.
 const BATCH_MAX: usize = 2250;
 
+/// Reported for a replica that is copied again. No broker has this directory, so the controller
+/// removes the replica from the ISR and the ELR, and never elects it.
+pub(crate) const INCOMPLETE_DIRECTORY: DirectoryId =
+    DirectoryId::from_u128(u128::from_be_bytes(*b"incomplete-copy."));
+
 type Key = (TopicId, PartitionIndex);
 
 /// Why a replica shall not lead for now.
@@ -53,16 +58,27 @@ struct State {
 }
 
 impl State {
-    fn is_blocked(&self, key: Key) -> bool {
+    /// The directory to report instead of the real one, if the replica is blocked.
+    fn blocked_directory(&self, key: Key) -> Option<DirectoryId> {
+        if self.blocked.contains(&(key, LeadershipBlock::Incomplete)) {
+            return Some(INCOMPLETE_DIRECTORY);
+        }
         let reasons = (key, LeadershipBlock::Damaged)..=(key, LeadershipBlock::SlowDisk);
-        self.blocked.range(reasons).next().is_some()
+        self.blocked.range(reasons).next().map(|_| LOST_DIRECTORY)
+    }
+
+    /// Queues a report of a blocked replica.
+    fn report_blocked(&mut self, key: Key) {
+        if let Some(directory) = self.blocked_directory(key) {
+            self.queued.insert(key, directory);
+        }
     }
 
     /// Whether that is a new reason.
     fn block(&mut self, key: Key, why: LeadershipBlock) -> bool {
         let is_new = self.blocked.insert((key, why));
         if is_new {
-            self.queued.insert(key, LOST_DIRECTORY);
+            self.report_blocked(key);
         }
         is_new
     }
@@ -70,10 +86,9 @@ impl State {
     /// Drops a reason. With the last one the replica is reported where it is.
     fn unblock_leadership(&mut self, key: Key, why: LeadershipBlock, real: Option<DirectoryId>) {
         if self.blocked.remove(&(key, why))
-            && !self.is_blocked(key)
-            && let Some(real) = real
+            && let Some(directory) = self.blocked_directory(key).or(real)
         {
-            self.queued.insert(key, real);
+            self.queued.insert(key, directory);
         }
     }
 }
@@ -103,10 +118,7 @@ impl Replicas {
         if is_incomplete {
             state.block(key, LeadershipBlock::Incomplete);
         }
-        let real = match state.is_blocked(key) {
-            true => LOST_DIRECTORY,
-            false => real,
-        };
+        let real = state.blocked_directory(key).unwrap_or(real);
         if registration.directory(self.shared.id) == Some(real) {
             state.queued.remove(&key);
         } else if state.sent.get(&key) != Some(&real) {
@@ -121,13 +133,10 @@ impl Replicas {
         locked(&self.directory_assignments.state).block(key, why)
     }
 
-    /// Reports a blocked replica once more, which removes it from the ISR.
+    /// Reports a blocked replica once more, which removes it from the ISR and the ELR.
     pub(crate) fn report_blocked_again(&self, hosted: &HostedPartition) {
         let key = (hosted.topic_id, hosted.name.partition);
-        let mut state = locked(&self.directory_assignments.state);
-        if state.is_blocked(key) {
-            state.queued.insert(key, LOST_DIRECTORY);
-        }
+        locked(&self.directory_assignments.state).report_blocked(key);
     }
 
     /// Whether the controller has confirmed every report of this replica's directory.

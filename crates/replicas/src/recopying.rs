@@ -11,7 +11,7 @@ use replica_core::Consequences;
 
 use crate::Replicas;
 use crate::context::Context;
-use crate::directory_assignments::LeadershipBlock;
+use crate::directory_assignments::{INCOMPLETE_DIRECTORY, LeadershipBlock};
 use crate::partitions::{Completeness, Difference, HostedPartition};
 
 impl Replicas {
@@ -24,13 +24,31 @@ impl Replicas {
     ) -> bool {
         let id = self.shared.id;
         let directory = registration.directory(id);
-        let is_blocked = directory == Some(LOST_DIRECTORY);
+        let is_blocked = directory == Some(INCOMPLETE_DIRECTORY);
         // With an old `metadata.version` the controller does not track directories.
-        let can_block = is_blocked || directory.is_some_and(|it| !it.is_reserved());
+        let image = self.shared.image.load();
+        let can_block = directory.is_some_and(|it| it == LOST_DIRECTORY || !it.is_reserved())
+            && image
+                .broker(id)
+                .is_some_and(|it| !it.has_online_directory(INCOMPLETE_DIRECTORY));
         let has_source = registration.has_leader() && registration.leader != id;
         let mut state = hosted.lock();
         let is_incomplete = state.log.is_incomplete();
+        let copies = registration.in_sync.iter().filter(|it| **it != id).count();
         match state.completeness {
+            // A new replica has old records because it began with the oldest.
+            Completeness::Differs(Difference::MissedDeletions)
+                if registration.adding_replicas.contains(&id) =>
+            {
+                state.completeness = Completeness::Complete;
+            }
+            // This log may be intact, and needed to repair the only other one.
+            Completeness::Differs(difference @ Difference::MissedDeletions)
+                if has_source && copies < 2 =>
+            {
+                state.completeness = Completeness::Complete;
+                warn_not_copied(hosted, difference);
+            }
             Completeness::Differs(difference) if can_block && has_source => {
                 drop(state);
                 let is_new = self.block_leadership(hosted, LeadershipBlock::Incomplete);
@@ -41,10 +59,7 @@ impl Replicas {
             }
             Completeness::Differs(difference) if !can_block => {
                 state.completeness = Completeness::Complete;
-                tracing::warn!(
-                    partition = %hosted.name,
-                    "this replica differs from its leader, because {}: reassign the partition to replace it", difference.reason()
-                );
+                warn_not_copied(hosted, difference);
             }
             // Without another leader this may be the best copy. The next leader is checked anew.
             Completeness::Differs(_) => state.completeness = Completeness::Unchecked,
@@ -53,8 +68,9 @@ impl Replicas {
         drop(state);
         if !is_incomplete {
             self.unblock_leadership(hosted, LeadershipBlock::Incomplete);
-        } else if registration.in_sync.contains(&id) {
-            // The leader added the replica again before it saw the empty log. Writes would wait.
+        } else if registration.in_sync.contains(&id) || registration.eligible_leaders.contains(&id)
+        {
+            // The leader added the replica again before it saw the empty log.
             self.report_blocked_again(hosted);
         }
         is_incomplete
@@ -83,4 +99,11 @@ impl Replicas {
         }
         self.resume_following(cx, hosted);
     }
+}
+
+fn warn_not_copied(hosted: &HostedPartition, difference: Difference) {
+    tracing::warn!(
+        partition = %hosted.name,
+        "this replica may differ from its leader, because {}. To replace it, reassign the partition", difference.reason()
+    );
 }

@@ -87,6 +87,10 @@ pub fn decide_assign_replicas_to_directories(
         });
         if !registration.has_online_directory(directory) {
             leave(&mut change, broker);
+            // A replica in the lost directory is only withdrawn for a while, and keeps its log.
+            if directory != metadata::LOST_DIRECTORY {
+                lose(&mut change, broker);
+            }
         } else if is_gone && before != Some(directory) {
             // The log that it had is not there: this one was begun again.
             lose(&mut change, broker);

@@ -32,7 +32,7 @@ impl Difference {
     pub(crate) fn reason(self) -> &'static str {
         match self {
             Self::MissedDeletions => {
-                "it was offline for longer than delete.retention.ms and may have missed tombstones or transaction markers"
+                "its last record is older than delete.retention.ms and it may have missed tombstones or transaction markers"
             }
             Self::MissingStart => "its oldest records are missing",
             Self::Unrepairable => "its corrupt records were compacted differently on the leader",
@@ -70,7 +70,8 @@ impl PartitionState {
 
     fn is_stale(&mut self, now: Now) -> Result<bool, LogError> {
         let topic = &self.settings.topic;
-        if !topic.cleanup_policy.compact {
+        // The records of an interrupted copy are old, but were fetched recently.
+        if !topic.cleanup_policy.compact || self.log.is_incomplete() {
             return Ok(false);
         }
         let expired = now.wall.0.saturating_sub(topic.delete_retention_ms);
@@ -91,20 +92,24 @@ impl PartitionState {
         }
         let ignored = self.ignored_log_start.take();
         let policy = &self.settings.topic.cleanup_policy;
-        if policy.delete || !policy.compact {
+        if policy.delete || !policy.compact || self.log.was_start_advanced() {
             return Ok(fetched.log_start);
         }
-        // Nothing advances the start of such a log, so the replica that starts later lost records.
+        // Only a loss, or the `delete` policy at an earlier time, moves the start of such a log.
         let own_start = self.log.log_start_offset();
         if (Offset::ZERO..own_start).contains(&fetched.log_start) {
             self.completeness = Completeness::Differs(Difference::MissingStart);
+        }
+        // A log that was never compacted probably had that policy when this replica last saw it.
+        if !self.log.was_cleaned() {
+            return Ok(fetched.log_start);
         }
         if fetched.log_start > own_start {
             self.ignored_log_start = Some(fetched.log_start);
             if ignored.is_none() {
                 tracing::warn!(
                     name: "a leader lacks records", partition = %self.log.partition(), from = %own_start, below = %fetched.log_start,
-                    "the leader of a compacted partition lacks records that this replica has: restart the leader, which then copies them"
+                    "the leader of a compacted partition starts later than this replica: keeping the records below its start"
                 );
             }
         }

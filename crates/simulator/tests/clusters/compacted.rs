@@ -8,9 +8,15 @@ use bytes::Bytes;
 use codec::{Piece, Records};
 use environment::{Disk, OpenMode};
 use environment_sim::{Crash, SimDisk, SimulationSettings};
-use metadata::{LOST_DIRECTORY, PartitionRegistration};
+use metadata::{Image, PartitionRegistration};
 use protocol::messages::create_topics::{
     CreatableReplicaAssignment, CreatableTopic, CreatableTopicConfig, CreateTopicsRequest,
+};
+use protocol::messages::delete_records::{
+    DeleteRecordsPartition, DeleteRecordsRequest, DeleteRecordsTopic,
+};
+use protocol::messages::incremental_alter_configs::{
+    AlterConfigsResource, AlterableConfig, IncrementalAlterConfigsRequest,
 };
 use protocol::messages::produce::{PartitionProduceData, ProduceRequest, TopicProduceData};
 use records::{Batch, BatchBuilder};
@@ -22,6 +28,7 @@ use crate::story::member;
 
 const TOPIC: &str = "users";
 const WALL_START_MS: i64 = 1_767_225_600_000;
+const LIMIT: Duration = Duration::from_secs(60);
 const FOLLOWER: usize = 2;
 const PROPERTIES: &str = "log.cleaner.backoff.ms=100\nlog.initial.task.delay.ms=100\n";
 const EAGER: [(&str, &str); 4] = [
@@ -41,8 +48,16 @@ fn directory() -> PathBuf {
     Path::new("/data").join(format!("{TOPIC}-0"))
 }
 
+fn marker() -> PathBuf {
+    directory().join("incomplete-copy")
+}
+
 impl Fixture {
     fn new(configs: &[(&str, &str)]) -> Self {
+        Self::with_replicas(&[1, 2, 3], configs)
+    }
+
+    fn with_replicas(replicas: &[i32], configs: &[(&str, &str)]) -> Self {
         let simulation = SimulationSettings::default();
         let mut cluster = Cluster::new(&ClusterSettings {
             nodes: 3,
@@ -64,7 +79,7 @@ impl Fixture {
                 replication_factor: -1,
                 assignments: vec![CreatableReplicaAssignment {
                     partition_index: 0,
-                    broker_ids: vec![1, 2, 3],
+                    broker_ids: replicas.to_vec(),
                 }],
                 configs: EAGER.iter().chain(configs).map(config).collect(),
             }],
@@ -81,9 +96,63 @@ impl Fixture {
         self.cluster.simulation.run_for(duration);
     }
 
-    fn partition(&self) -> PartitionRegistration {
+    fn image(&self) -> Image {
         let mut controllers = (0..3).filter_map(|member| self.cluster.controller(member));
-        let image = controllers.find(|it| it.is_active()).unwrap().image();
+        controllers.find(|it| it.is_active()).unwrap().image()
+    }
+
+    /// Whether the controller has the replica in a directory from which it cannot lead.
+    fn is_blocked(&self, member: usize) -> bool {
+        let (image, id) = (self.image(), BrokerId(member as i32 + 1));
+        let directory = self.partition().directory(id).unwrap();
+        !image.broker(id).unwrap().has_online_directory(directory)
+    }
+
+    fn set_policy(&mut self, policy: &str) {
+        let request = IncrementalAlterConfigsRequest {
+            resources: vec![AlterConfigsResource {
+                resource_type: 2,
+                resource_name: TOPIC.into(),
+                configs: vec![AlterableConfig {
+                    name: "cleanup.policy".into(),
+                    config_operation: 0,
+                    value: Some(policy.into()),
+                }],
+            }],
+            validate_only: false,
+        };
+        let response = ask(&mut self.cluster, 0, 1, &request);
+        assert_eq!(response.responses[0].error_code, 0);
+        self.run(1);
+    }
+
+    fn delete_records(&mut self, offset: i64) {
+        let request = DeleteRecordsRequest {
+            topics: vec![DeleteRecordsTopic {
+                name: TOPIC.into(),
+                partitions: vec![DeleteRecordsPartition {
+                    partition_index: 0,
+                    offset,
+                }],
+            }],
+            timeout_ms: 5000,
+        };
+        let response = ask(&mut self.cluster, 0, 2, &request);
+        assert_eq!(response.topics[0].partitions[0].error_code, 0);
+    }
+
+    /// Starts the follower without its first segment, and runs until it has emptied its log.
+    fn begin_copy(&mut self) {
+        self.put("first", Some("1"));
+        self.churn();
+        self.lose_first_segment(FOLLOWER);
+        self.cluster.start(FOLLOWER).unwrap();
+        let (disk, simulation) = (self.disk(FOLLOWER), &mut self.cluster.simulation);
+        assert!(simulation.run_until(LIMIT, |_| disk.exists(&marker())));
+    }
+
+    fn partition(&self) -> PartitionRegistration {
+        let image = self.image();
         let topic = image.topic(TOPIC).unwrap();
         (**topic.partition(PartitionIndex(0)).unwrap()).clone()
     }
@@ -178,9 +247,10 @@ impl Fixture {
 
     fn assert_replicas_serve(&self, keys: &[&str]) {
         let partition = self.partition();
-        assert_eq!(partition.in_sync.len(), 3, "{partition:?}");
-        assert!(!partition.directories.contains(&LOST_DIRECTORY));
-        for member in 0..3 {
+        let replicas = &partition.replicas;
+        assert_eq!(partition.in_sync.len(), replicas.len(), "{partition:?}");
+        for member in replicas.iter().copied().map(member) {
+            assert!(!self.is_blocked(member), "node {member}");
             assert_eq!(self.live_keys(member), keys, "node {member}");
         }
     }
@@ -262,24 +332,72 @@ fn follower_that_lost_its_first_segment_is_copied_again() {
 #[test]
 fn emptied_replica_cannot_lead_until_it_has_caught_up_after_a_restart() {
     let mut fixture = Fixture::new(&[]);
-    fixture.put("first", Some("1"));
-    fixture.churn();
-    fixture.lose_first_segment(FOLLOWER);
-    let (disk, marker) = (fixture.disk(FOLLOWER), directory().join("incomplete-copy"));
-    let limit = Duration::from_secs(60);
-    fixture.cluster.start(FOLLOWER).unwrap();
-    let simulation = &mut fixture.cluster.simulation;
-    assert!(simulation.run_until(limit, |_| disk.exists(&marker)));
+    fixture.begin_copy();
     fixture.kill(FOLLOWER);
-    assert_eq!(fixture.partition().directories[FOLLOWER], LOST_DIRECTORY);
     fixture.cluster.start(FOLLOWER).unwrap();
-    while disk.exists(&marker) {
-        assert_eq!(fixture.partition().directories[FOLLOWER], LOST_DIRECTORY);
-        assert!(fixture.cluster.simulation.now() < types::Instant(0) + 3 * limit);
+    let deadline = fixture.cluster.simulation.now() + LIMIT;
+    while fixture.disk(FOLLOWER).exists(&marker()) {
+        assert!(fixture.is_blocked(FOLLOWER));
+        assert!(fixture.cluster.simulation.now() < deadline);
         fixture.cluster.simulation.run_for(Duration::from_millis(1));
     }
     fixture.run(5);
     fixture.assert_replicas_serve(&["busy", "first"]);
+}
+
+#[test]
+fn leader_that_crashes_during_a_copy_leads_again() {
+    let mut fixture = Fixture::with_replicas(&[1, 3], &[("min.insync.replicas", "2")]);
+    fixture.begin_copy();
+    fixture.cluster.crash(0, Crash::Machine);
+    fixture.run(15);
+    fixture.start(0);
+    fixture.assert_replicas_serve(&["busy", "first"]);
+}
+
+#[test]
+fn returning_follower_keeps_its_log_if_only_the_leader_has_another() {
+    let mut fixture = Fixture::with_replicas(
+        &[1, 3],
+        &[("delete.retention.ms", "500"), ("min.insync.replicas", "1")],
+    );
+    fixture.put("first", Some("1"));
+    fixture.kill(FOLLOWER);
+    fixture.churn();
+    fixture.cluster.start(FOLLOWER).unwrap();
+    let (disk, simulation) = (fixture.disk(FOLLOWER), &mut fixture.cluster.simulation);
+    assert!(!simulation.run_until(LIMIT / 3, |_| disk.exists(&marker())));
+    fixture.assert_replicas_serve(&["busy", "first"]);
+}
+
+#[test]
+fn records_deleted_before_the_policy_became_compact_stay_deleted() {
+    let mut fixture = Fixture::new(&[("min.compaction.lag.ms", "600000")]);
+    fixture.set_policy("delete");
+    for key in ["a", "b", "c"] {
+        fixture.put(key, Some("1"));
+    }
+    fixture.kill(FOLLOWER);
+    fixture.delete_records(2);
+    fixture.set_policy("compact");
+    fixture.start(FOLLOWER);
+    fixture.assert_replicas_serve(&["c"]);
+}
+
+#[test]
+fn records_purged_from_a_compacted_topic_are_not_copied_back() {
+    let mut fixture = Fixture::with_replicas(&[1, 3], &[("min.insync.replicas", "1")]);
+    fixture.put("purged", Some("1"));
+    fixture.churn();
+    fixture.kill(FOLLOWER);
+    fixture.set_policy("delete");
+    fixture.delete_records(10);
+    fixture.set_policy("compact");
+    fixture.start(FOLLOWER);
+    fixture.kill(0);
+    fixture.start(0);
+    let replicas = fixture.cluster.broker(0).unwrap().replica_views();
+    assert_eq!(replicas[0].log_start, Offset(10));
 }
 
 #[test]
