@@ -4,7 +4,7 @@ use codec::Text;
 use protocol::messages::api_versions::ApiVersionsRequest;
 use protocol::messages::create_acls::{AclCreation, CreateAclsRequest};
 
-use super::topics::{EVENTS, INTERNAL, LEDGER, OFFSETS, Partition, TRACKED, TRANSACTIONS, WINDOW};
+use super::topics::{INTERNAL, LEDGER, OFFSETS, Partition, TRACKED, TRANSACTIONS};
 use super::{LIMIT, NODES, Store};
 use crate::Failure;
 use crate::brokers::{Kind, free_address};
@@ -56,16 +56,12 @@ const LITERAL: i8 = 3;
 const PREFIXED: i8 = 4;
 const READ: i8 = 3;
 const WRITE: i8 = 4;
-const DESCRIBE: i8 = 8;
 const CLUSTER_ACTION: i8 = 9;
 const ALLOW: i8 = 3;
 
 /// All ACLs. Brokers are not super users, and have only the permissions that they need.
-const ACLS: [(&str, i8, i8, i8, &str); 9] = [
+const ACLS: [(&str, i8, i8, i8, &str); 7] = [
     ("node", CLUSTER_ACTION, CLUSTER, LITERAL, "kafka-cluster"),
-    // A follower sends ListOffsets when retention has deleted its fetch offset on the leader.
-    ("node", DESCRIBE, TOPIC, LITERAL, EVENTS.name),
-    ("node", DESCRIBE, TOPIC, LITERAL, WINDOW.name),
     (PRODUCER, WRITE, TOPIC, PREFIXED, "soak-"),
     (PRODUCER, WRITE, TRANSACTIONAL_ID, PREFIXED, "soak-"),
     // Committing offsets in a transaction requires these two.

@@ -13,7 +13,7 @@ use protocol::messages::list_offsets::{
 use replica_core::{Isolation, Role};
 use types::{LeaderEpoch, Offset, PartitionIndex, Timestamp};
 
-use crate::access::{Operation, Topics};
+use crate::access::{Operation, Resource, Topics};
 use crate::broker::Broker;
 use crate::error_map;
 use crate::request::Request;
@@ -92,6 +92,15 @@ pub(crate) fn list_offsets(
     } else {
         Isolation::ReadUncommitted
     };
+    // A follower that is below the log start sends this request, and may have only ClusterAction.
+    let access = request.access(&image);
+    let is_follower =
+        body.replica_id >= 0 && access.may(Operation::ClusterAction, Resource::CLUSTER);
+    let visible = if is_follower {
+        Topics::new(&image)
+    } else {
+        access.topics()
+    };
     let repeated = repeated(&body);
     let topics = body.topics.iter().map(|topic| {
         let partitions = topic.partitions.iter().map(|asked| {
@@ -101,7 +110,7 @@ pub(crate) fn list_offsets(
             let reader = (isolation, any_replica);
             list_offset(
                 broker,
-                request.topics(&image),
+                visible,
                 request.version(),
                 &topic.name,
                 asked,
