@@ -100,6 +100,11 @@ const ALLOWED: &[(&str, &str, &str)] = &[
     ),
     ("replica-core/src/offsets.rs", "{self:?}", "an assertion"),
     (
+        "transaction-core/src/invariants.rs",
+        "{previous:?}",
+        "an assertion",
+    ),
+    (
         "settings/src/setting.rs",
         "{number:?}",
         "a fraction with its point, as Java writes it",
