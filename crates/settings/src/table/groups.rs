@@ -44,7 +44,7 @@ pub(super) const SETTINGS: &[Setting] = &[
         .at_least(1)
         .high()
         .doc(
-            "Replicas of the offsets topic; capped at the live brokers when it is first \
+            "Replicas of the offsets topic; capped at the registered brokers when it is first \
              created.",
         ),
     Setting::broker("offsets.topic.segment.bytes", Kind::Int, Some("104857600"))

@@ -90,7 +90,7 @@ pub(super) const SETTINGS: &[Setting] = &[
     )
     .at_least(1)
     .high()
-    .doc("Replicas of __transaction_state; capped at the live brokers when it is created."),
+    .doc("Replicas of __transaction_state; capped at the registered brokers when it is created."),
     Setting::broker(
         "transaction.state.log.segment.bytes",
         Kind::Int,
@@ -197,7 +197,7 @@ pub(super) const SETTINGS: &[Setting] = &[
     )
     .at_least(1)
     .high()
-    .doc("Replicas of __share_group_state; capped at the live brokers when it is created."),
+    .doc("Replicas of __share_group_state; capped at the registered brokers when it is created."),
     Setting::broker(
         "share.coordinator.state.topic.segment.bytes",
         Kind::Int,
