@@ -306,6 +306,6 @@ mod tests {
         let assignments = DirectoryAssignments::default();
         locked(&assignments.state).block(KEY, LeadershipBlock::Damaged);
         assignments.forget(KEY);
-        assert!(!locked(&assignments.state).is_blocked(KEY));
+        assert_eq!(locked(&assignments.state).blocked_directory(KEY), None);
     }
 }

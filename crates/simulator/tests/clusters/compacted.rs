@@ -65,7 +65,7 @@ impl Fixture {
             simulation,
         });
         for member in 0..3 {
-            cluster.start(member).unwrap();
+            cluster.start(member).expect("the node starts");
         }
         cluster.simulation.run_for(Duration::from_secs(10));
         let config = |(name, value): &(&str, &str)| CreatableTopicConfig {
@@ -98,14 +98,20 @@ impl Fixture {
 
     fn image(&self) -> Image {
         let mut controllers = (0..3).filter_map(|member| self.cluster.controller(member));
-        controllers.find(|it| it.is_active()).unwrap().image()
+        controllers
+            .find(|it| it.is_active())
+            .expect("an active controller")
+            .image()
     }
 
     /// Whether the controller has the replica in a directory from which it cannot lead.
     fn is_blocked(&self, member: usize) -> bool {
         let (image, id) = (self.image(), BrokerId(member as i32 + 1));
-        let directory = self.partition().directory(id).unwrap();
-        !image.broker(id).unwrap().has_online_directory(directory)
+        let directory = self.partition().directory(id).expect("a replica");
+        !image
+            .broker(id)
+            .expect("a registered broker")
+            .has_online_directory(directory)
     }
 
     fn set_policy(&mut self, policy: &str) {
@@ -146,15 +152,18 @@ impl Fixture {
         self.put("first", Some("1"));
         self.churn();
         self.lose_first_segment(FOLLOWER);
-        self.cluster.start(FOLLOWER).unwrap();
+        self.cluster.start(FOLLOWER).expect("the node starts");
         let (disk, simulation) = (self.disk(FOLLOWER), &mut self.cluster.simulation);
         assert!(simulation.run_until(LIMIT, |_| disk.exists(&marker())));
     }
 
     fn partition(&self) -> PartitionRegistration {
         let image = self.image();
-        let topic = image.topic(TOPIC).unwrap();
-        (**topic.partition(PartitionIndex(0)).unwrap()).clone()
+        let topic = image.topic(TOPIC).expect("the topic exists");
+        (**topic
+            .partition(PartitionIndex(0))
+            .expect("the partition exists"))
+        .clone()
     }
 
     /// Writes one record, and lets enough time pass that the next one begins a segment.
@@ -197,17 +206,24 @@ impl Fixture {
 
     fn files(&self, member: usize) -> BTreeMap<PathBuf, Vec<u8>> {
         let disk = self.disk(member);
-        let entries = disk.list(&directory()).unwrap().into_iter();
+        let entries = disk
+            .list(&directory())
+            .expect("the directory exists")
+            .into_iter();
         let paths = entries.map(|entry| directory().join(entry.name));
         paths
-            .map(|path| (path.clone(), disk.read(&path).unwrap()))
+            .map(|path| (path.clone(), disk.read(&path).expect("a readable file")))
             .collect()
     }
 
     fn write_file(&self, member: usize, path: &Path, content: &[u8]) {
-        let file = self.disk(member).open(path, OpenMode::Truncate).unwrap();
-        file.write_all_at(&[content], 0).unwrap();
-        file.sync_data().unwrap();
+        let file = self
+            .disk(member)
+            .open(path, OpenMode::Truncate)
+            .expect("the file opens");
+        file.write_all_at(&[content], 0)
+            .expect("the write succeeds");
+        file.sync_data().expect("the flush succeeds");
     }
 
     /// The newest stored record of each key, including tombstones.
@@ -217,11 +233,11 @@ impl Fixture {
         for (_, content) in files.filter(|(path, _)| path.extension().unwrap_or_default() == "log")
         {
             for batch in Batch::split_lenient(content.into()) {
-                let batch = batch.unwrap();
-                batch.verify_crc().unwrap();
-                for record in batch.records(1 << 20).unwrap() {
-                    let record = record.unwrap();
-                    table.insert(record.key.unwrap(), record.value);
+                let batch = batch.expect("a valid batch");
+                batch.verify_crc().expect("a valid checksum");
+                for record in batch.records(1 << 20).expect("valid records") {
+                    let record = record.expect("a valid record");
+                    table.insert(record.key.expect("a key"), record.value);
                 }
             }
         }
@@ -241,7 +257,7 @@ impl Fixture {
     }
 
     fn start(&mut self, member: usize) {
-        self.cluster.start(member).unwrap();
+        self.cluster.start(member).expect("the node starts");
         self.run(20);
     }
 
@@ -259,7 +275,9 @@ impl Fixture {
     fn lose_first_segment(&mut self, member: usize) {
         self.cluster.crash(member, Crash::Process);
         let first = directory().join("00000000000000000000.log");
-        self.disk(member).remove_file(&first).unwrap();
+        self.disk(member)
+            .remove_file(&first)
+            .expect("the segment exists");
     }
 }
 
