@@ -60,7 +60,7 @@ impl Case {
 fn settings_of_compacted_topics_have_their_effect_from_every_level() {
     let cases = [
         case("delete.retention.ms", "100", forgets_tombstones),
-        case("max.compaction.lag.ms", "3600000", cleans)
+        case("max.compaction.lag.ms", "3600000", cleans_active_segment)
             .with("log.cleaner.min.cleanable.ratio=1\n"),
         case("min.cleanable.dirty.ratio", "1", |stage| !cleans(stage)),
         case("min.compaction.lag.ms", "2592000000", |stage| {
@@ -123,11 +123,20 @@ fn keys(stage: &Stage) -> Vec<(String, bool)> {
 /// Writes four versions of a record into as many segments; whether only the newest two are left within some seconds: the
 /// segment that is appended to has one of them.
 fn cleans(stage: &mut Stage) -> bool {
+    versions_left(stage) == 2
+}
+
+/// Like [`cleans`], but the overdue active segment is rolled and cleaned too.
+fn cleans_active_segment(stage: &mut Stage) -> bool {
+    versions_left(stage) == 1
+}
+
+fn versions_left(stage: &mut Stage) -> usize {
     for days in -4..0 {
         write(stage, TOPIC, days, "key", Some(&[b'.'; 1000]));
     }
     stage.run(5000);
-    keys(stage).len() == 2
+    keys(stage).len()
 }
 
 fn forgets_tombstones(stage: &mut Stage) -> bool {
