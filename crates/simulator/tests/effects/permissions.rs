@@ -521,3 +521,34 @@ fn a_super_user_needs_no_acl() {
     close(&mut stage);
     assert!(stage.write(0, 10));
 }
+
+#[test]
+fn follower_lists_offsets_with_cluster_action_alone() {
+    let mut stage = Stage::running(Layout::Combined(1), &format!("{AUTHORIZER}{OPEN}"));
+    stage.create(TOPIC, 1, &[]);
+    // The cluster has no ACL, so ClusterAction stays allowed while the topic is restricted.
+    let creations = vec![create_acls::AclCreation {
+        resource_type: TOPICS,
+        resource_name: TOPIC.into(),
+        resource_pattern_type: 3,
+        principal: "User:other".into(),
+        host: "*".into(),
+        operation: 2,
+        permission_type: 3,
+    }];
+    stage.ask(3, &create_acls::CreateAclsRequest { creations });
+    stage.run(1000);
+    let mut error_of = |replica_id| {
+        let request = list_offsets::ListOffsetsRequest {
+            replica_id,
+            topics: vec![list_offsets::ListOffsetsTopic {
+                name: TOPIC.into(),
+                partitions: vec![list_offsets::ListOffsetsPartition::default()],
+            }],
+            ..Default::default()
+        };
+        stage.ask(5, &request).topics[0].partitions[0].error_code
+    };
+    assert_eq!(error_of(-1), NO_TOPIC.code());
+    assert_eq!(error_of(2), 0);
+}
