@@ -52,9 +52,7 @@ impl LogReports {
     /// grow while there is no leader, so it is read only here.
     pub(crate) fn update(&self, hosted: &HostedPartition, partition: &PartitionRegistration) {
         let key = (hosted.topic_id, hosted.name.partition);
-        let needs_recovery = !partition.has_leader()
-            && partition.in_sync.is_empty()
-            && partition.eligible_leaders.is_empty();
+        let needs_recovery = partition.has_no_complete_replica();
         let last_leader = partition.last_known_eligible_leaders.first().copied();
         let last_leader = last_leader.and_then(|id| Some((id, partition.directory(id)?)));
         let Some((last_leader, last_leader_directory)) = last_leader.filter(|_| needs_recovery)

@@ -189,7 +189,6 @@ impl<'a> PartitionChange<'a> {
             eligible_leaders: &self.eligible_leaders,
             last_known_eligible_leaders: &self.before.last_known_eligible_leaders,
             leader: self.before.leader,
-            eligible_leader_replicas_enabled: self.cluster.image.eligible_leader_replicas_enabled(),
             is_up: &is_up,
         };
         let elected = candidates.elect(self.election);

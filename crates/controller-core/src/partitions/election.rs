@@ -24,8 +24,6 @@ pub(crate) struct Candidates<'a> {
     pub(crate) last_known_eligible_leaders: &'a [BrokerId],
     /// Who leads now.
     pub(crate) leader: BrokerId,
-    /// Whether eligible leader replicas are kept.
-    pub(crate) eligible_leader_replicas_enabled: bool,
     /// Whether a replica's broker and directory are up.
     pub(crate) is_up: &'a dyn Fn(BrokerId) -> bool,
 }
@@ -88,9 +86,7 @@ impl Candidates<'_> {
     fn last_known_leader(&self) -> Option<BrokerId> {
         let nobody_else = self.in_sync.is_empty() && self.eligible_leaders.is_empty();
         match self.last_known_eligible_leaders {
-            [last]
-                if self.eligible_leader_replicas_enabled && nobody_else && (self.is_up)(*last) =>
-            {
+            [last] if nobody_else && (self.is_up)(*last) => {
                 // It may have been reassigned away since.
                 self.replicas.contains(last).then_some(*last)
             }

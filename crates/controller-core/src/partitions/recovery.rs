@@ -56,7 +56,7 @@ impl Recoveries {
     pub fn are_affected_by(record: &Record, image: &Image) -> bool {
         let is_leaderless = |topic, index| {
             let partition = image.partition(topic, PartitionIndex(index));
-            partition.is_some_and(|partition| has_no_complete_replica(partition))
+            partition.is_some_and(|partition| partition.has_no_complete_replica())
         };
         match record {
             Record::Partition(it) => is_leaderless(it.topic_id, it.partition_id),
@@ -226,11 +226,8 @@ fn most_complete(
     best.map(|(replica, _)| *replica)
 }
 
-fn has_no_complete_replica(partition: &PartitionRegistration) -> bool {
-    !partition.has_leader() && partition.in_sync.is_empty() && partition.eligible_leaders.is_empty()
-}
-
-/// The last known leader of a partition that needs a recovery, if that replica is up.
+/// The last known leader of a partition that needs a recovery, if that replica is up. A recovery
+/// continues if the ELR feature is disabled, because nothing else could fill the empty ISR.
 fn available_last_leader(
     cluster: Cluster<'_>,
     partition: &PartitionRegistration,
@@ -238,8 +235,7 @@ fn available_last_leader(
     let &[last] = partition.last_known_eligible_leaders.as_slice() else {
         return None;
     };
-    let is_available = has_no_complete_replica(partition)
-        && cluster.image.eligible_leader_replicas_enabled()
+    let is_available = partition.has_no_complete_replica()
         && cluster.may_host_leader(last, Some(partition.directory(last)?), None);
     is_available.then_some(last)
 }

@@ -1,8 +1,8 @@
 //! Unclean recovery: elections for a partition whose ISR and ELR are both empty.
 
 use controller_core::{
-    DirectoryAssignment, LogReport, RECOVERY_TIMEOUT, Recoveries,
-    decide_assign_replicas_to_directories, decide_recoveries,
+    DirectoryAssignment, FeatureUpdate, LogReport, RECOVERY_TIMEOUT, Recoveries, UpgradeType,
+    decide_assign_replicas_to_directories, decide_recoveries, decide_update_features,
 };
 use metadata::LeaderRecoveryState;
 use types::{Instant, LeaderEpoch, Offset, PartitionIndex, TopicId};
@@ -174,4 +174,20 @@ fn single_replicas_and_topics_with_unclean_elections_do_not_wait() {
         assert_eq!(fixture.simulation.partition("t").leader, id(1));
         assert!(fixture.recoveries.is_empty());
     }
+}
+
+#[test]
+fn recovery_ends_after_the_elr_feature_was_disabled() {
+    let mut fixture = Fixture::new();
+    let disable = FeatureUpdate {
+        feature: "eligible.leader.replicas.version".into(),
+        level: 0,
+        upgrade_type: UpgradeType::SafeDowngrade,
+    };
+    let decision = decide_update_features(fixture.simulation.cluster(), &[disable], false);
+    fixture.simulation.apply(decision.expect("allowed"));
+    for (broker, end) in [(1, 100), (2, 300), (3, 200)] {
+        fixture.report(broker, (0, end));
+    }
+    assert_eq!(fixture.leader_at(START), 2);
 }

@@ -56,6 +56,12 @@ impl PartitionRegistration {
         self.leader != BrokerId::NONE
     }
 
+    /// Whether there is no leader, and no replica is known to have all committed records.
+    #[must_use]
+    pub fn has_no_complete_replica(&self) -> bool {
+        !self.has_leader() && self.in_sync.is_empty() && self.eligible_leaders.is_empty()
+    }
+
     /// The replica that should lead when it can: the first. [`BrokerId::NONE`] if there are no
     /// replicas.
     #[must_use]
