@@ -100,6 +100,13 @@ impl LogFiles {
             .doing(|| format!("renaming {}", path.display()))
     }
 
+    /// Makes the names of the files durable (blocking).
+    pub(crate) fn sync_directory(&self) -> Result<(), LogError> {
+        let directory = self.directory();
+        let flushed = self.disk().sync_dir(&directory);
+        flushed.doing(|| format!("flushing {}", directory.display()))
+    }
+
     /// Whether the log may not be written to any more, because the log directory was closed.
     pub(crate) fn is_closed(&self) -> bool {
         self.environment.is_closed_for(&self.partition)

@@ -10,7 +10,7 @@ use environment::Entry;
 use types::Offset;
 
 use crate::damage::Damage;
-use crate::error::{Doing as _, LogError};
+use crate::error::LogError;
 use crate::log::PartitionLog;
 use crate::names::{DELETED, FileKind, parse_file_name};
 use crate::segment::Segment;
@@ -100,9 +100,7 @@ impl PartitionLog {
         }
         if next != base {
             self.files.create(base, FileKind::Log)?;
-            let directory = self.files.directory();
-            let flushed = self.files.disk().sync_dir(&directory);
-            flushed.doing(|| format!("flushing {}", directory.display()))?;
+            self.files.sync_directory()?;
             self.segments.insert(index + 1, Segment::new(base, created));
             self.truncations += 1;
             self.positions.clear();

@@ -573,9 +573,7 @@ impl PartitionLog {
             }
         }
         if is_any {
-            let directory = self.files.directory();
-            let flushed = self.files.disk().sync_dir(&directory);
-            flushed.doing(|| format!("flushing {}", directory.display()))?;
+            self.files.sync_directory()?;
         }
         Ok(())
     }

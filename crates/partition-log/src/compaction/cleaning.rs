@@ -18,7 +18,7 @@ use super::offset_map::OffsetMap;
 use super::selection::{Footprint, group};
 use super::transactions::Transactions;
 use crate::config::LogConfig;
-use crate::error::{Doing, LogError};
+use crate::error::LogError;
 use crate::files::LogFiles;
 
 /// What a finished cleaning did.
@@ -336,9 +336,7 @@ impl Cleaning {
 
     /// Has the new names outlive a crash, and writes down below which offset the log is clean.
     fn close(&self, below: Offset) -> Result<(), LogError> {
-        let directory = self.files.directory();
-        let flushed = self.files.disk().sync_dir(&directory);
-        flushed.doing(|| format!("flushing {}", directory.display()))?;
+        self.files.sync_directory()?;
         let environment = &self.files.environment;
         environment.set_cleaned(&self.files.partition, below, &self.claim)
     }

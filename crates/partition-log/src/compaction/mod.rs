@@ -24,7 +24,7 @@ pub(crate) use claim::ClaimSlot;
 pub use cleaning::{Cleaned, Cleaning, CleaningProgress};
 pub use selection::Cleanable;
 
-use crate::error::{Doing as _, LogError};
+use crate::error::LogError;
 use crate::log::PartitionLog;
 
 /// What a cleaning may use.
@@ -116,9 +116,7 @@ impl PartitionLog {
     /// Has replaced segments outlive a crash, before one of them is truncated.
     pub(crate) fn flush_swap(&mut self) -> Result<(), LogError> {
         if std::mem::take(&mut self.unflushed_swap) {
-            let directory = self.files.directory();
-            let flushed = self.files.disk().sync_dir(&directory);
-            flushed.doing(|| format!("flushing {}", directory.display()))?;
+            self.files.sync_directory()?;
         }
         Ok(())
     }

@@ -107,9 +107,8 @@ impl PartitionLog {
                 self.files.remove(&file_name(offset, FileKind::Window))?;
             }
         }
-        let (disk, directory) = (self.files.disk(), self.files.directory());
-        disk.sync_dir(&directory)
-            .doing(|| format!("flushing {}", directory.display()))?;
+        self.files.sync_directory()?;
+        let disk = self.files.disk();
         for snapshot in snapshots {
             for (kind, content) in &snapshot.files {
                 let path = self.files.path(&file_name(snapshot.offset, *kind));
