@@ -107,3 +107,15 @@ fn truncation_into_a_gap_between_segments_ends_before_it() {
     stage.restart_clean();
     assert_eq!(stage.values().len() as i64, gap + 1);
 }
+
+#[test]
+fn checkpoints_are_not_held_against_a_log_that_is_assigned_after_startup() {
+    let mut stage = filled(40);
+    stage.close_clean();
+    stage.disk.remove_dir_all(&log_path()).unwrap();
+    let directory = stage.open_directory();
+    directory.forget_expected_ends();
+    let (config, id) = (stage.config.clone(), types::TopicId::from_u128(1));
+    let opened = directory.open_log(&partition(), Some(id), config, stage.now);
+    assert_eq!(opened.unwrap().1.missing, None);
+}
