@@ -356,6 +356,7 @@ mod tests {
             requester: authorizer_core::Requester::Trusted,
             consumer: None,
             replica: None,
+            is_repair: false,
             isolation: Isolation::ReadUncommitted,
             rack: None,
             min_bytes: 1,

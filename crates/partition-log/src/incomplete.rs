@@ -9,15 +9,16 @@ use crate::names::{INCOMPLETE, LOST_FILES, START_ADVANCED};
 
 impl PartitionLog {
     /// Notes which markers are among the files of the log.
-    pub(crate) fn load_markers(&mut self, entries: &[Entry]) {
+    pub(crate) fn load_markers(&mut self, entries: &[Entry]) -> Result<(), LogError> {
         let exists = |name: &str| entries.iter().any(|entry| entry.name == name);
         self.is_incomplete = exists(INCOMPLETE);
         self.has_lost_files = exists(LOST_FILES);
         self.was_start_advanced = exists(START_ADVANCED);
+        self.load_previous_segments(entries)
     }
 
-    /// Deletes all records, and marks the log as incomplete until [`PartitionLog::finish_copy`].
-    /// The mark is durable before the first record is deleted.
+    /// Empties the log, and marks it as incomplete until [`PartitionLog::finish_copy`]. The mark is
+    /// durable first. The old records remain available to [`PartitionLog::read_previous`].
     ///
     /// # Errors
     /// As [`PartitionLog::truncate_to`].
@@ -25,14 +26,17 @@ impl PartitionLog {
         self.ensure_directory()?;
         self.write_marker(INCOMPLETE)?;
         self.is_incomplete = true;
-        self.truncate_fully_and_start_at(Offset::ZERO, now)
+        // If a copy starts over, the segments from before it cover the higher offsets.
+        let kept = self.previous_segments.first().copied();
+        self.start_over(Offset::ZERO, kept.unwrap_or(Offset::MAX), now)
     }
 
     /// Records that the log has all committed records again.
     ///
     /// # Errors
     /// The disk failed.
-    pub fn finish_copy(&mut self) -> Result<(), LogError> {
+    pub fn finish_copy(&mut self, now: Now) -> Result<(), LogError> {
+        self.drop_previous_segments(self.previous_segments.len(), now)?;
         self.files.remove(INCOMPLETE)?;
         self.is_incomplete = false;
         Ok(())

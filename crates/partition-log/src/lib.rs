@@ -32,6 +32,7 @@ mod log;
 mod lost_segments;
 mod names;
 mod open;
+mod previous_segments;
 mod read;
 mod recovery;
 mod repair;

@@ -159,6 +159,8 @@ pub struct PartitionLog {
     pub(crate) next_delete_horizon: Option<Timestamp>,
     /// Whether the log was emptied and is being copied again.
     pub(crate) is_incomplete: bool,
+    /// The base offsets of the segments that are kept from before that copy, in ascending order.
+    pub(crate) previous_segments: Vec<Offset>,
     /// Whether files have disappeared whose records another replica may still have.
     pub(crate) has_lost_files: bool,
     /// Whether the directory has the marker of a log start that was advanced on purpose.
@@ -464,6 +466,7 @@ impl PartitionLog {
             cleaning: ClaimSlot::default(),
             next_delete_horizon: Some(Timestamp(0)),
             is_incomplete: false,
+            previous_segments: Vec::new(),
             has_lost_files: false,
             was_start_advanced: false,
         }

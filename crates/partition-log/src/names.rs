@@ -54,6 +54,8 @@ pub(crate) const DELETED: &str = ".deleted";
 pub(crate) const CLEANED: &str = ".cleaned";
 /// Appended to a file that is about to replace others.
 pub(crate) const SWAP: &str = ".swap";
+/// Appended to a segment that is kept while its log is copied again; ignored by Kafka.
+pub(crate) const PREVIOUS: &str = ".previous";
 /// Of a file that was being replaced.
 pub(crate) const TEMPORARY: &str = ".tmp";
 /// Epochs of leaders and their first offsets, per partition.

@@ -46,7 +46,7 @@ impl PartitionLog {
             return Ok((log, Recovery::default()));
         };
         log.exists = true;
-        log.load_markers(&entries);
+        log.load_markers(&entries)?;
         log.flush.id_written = log.is_named();
         let orphans = log.find_segments(&entries, now.wall);
         log.found_snapshots = Some(snapshots_among(entries.iter().map(|it| &it.name)).into());

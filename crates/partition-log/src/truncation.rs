@@ -212,6 +212,17 @@ impl PartitionLog {
         offset: Offset,
         now: Now,
     ) -> Result<(), LogError> {
+        self.start_over(offset, Offset::ZERO, now)
+    }
+
+    /// As [`PartitionLog::truncate_fully_and_start_at`], but segments that begin below `keep_below`
+    /// are kept as previous segments.
+    pub(crate) fn start_over(
+        &mut self,
+        offset: Offset,
+        keep_below: Offset,
+        now: Now,
+    ) -> Result<(), LogError> {
         self.flush_swap()?;
         self.truncations += 1;
         self.cleaning.revoke();
@@ -229,6 +240,9 @@ impl PartitionLog {
             self.forget_written_epochs()?;
         }
         while let Some(segment) = self.segments.pop() {
+            if segment.base < keep_below && segment.size > 0 {
+                self.keep_as_previous(segment.base)?;
+            }
             self.drop_later(segment.base, &FileKind::ALL, now)?;
         }
         self.positions.clear();

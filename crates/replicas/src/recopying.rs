@@ -2,7 +2,8 @@
 //!
 //! The log is emptied only after the controller has recorded that this replica must not lead, and
 //! while another replica leads. The replica stays blocked, also across restarts, until it has
-//! reached the leader's high watermark.
+//! reached the leader's high watermark. Its old segments are kept meanwhile, so that a corrupt
+//! leader can repair itself from them.
 
 use std::sync::Arc;
 

@@ -64,6 +64,7 @@ impl<S: Stored> Loading<S> {
             reader: Reader::Consumer(Consumer {
                 isolation: Isolation::ReadUncommitted,
                 from_follower: false,
+                is_repair: false,
             }),
             offset,
             // The thread does other things between two steps.

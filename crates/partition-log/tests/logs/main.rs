@@ -16,6 +16,7 @@ mod model;
 mod new_logs;
 mod old_formats;
 mod open_files;
+mod previous_segments;
 mod recovery;
 mod reservation;
 mod restored;

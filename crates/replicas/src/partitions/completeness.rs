@@ -93,7 +93,12 @@ impl PartitionState {
 
     /// Compares the log with the leader's after an append, and returns the log start offset that
     /// this replica adopts.
-    pub(super) fn compare_with_leader(&mut self, fetched: &Fetched) -> Result<Offset, LogError> {
+    pub(super) fn compare_with_leader(
+        &mut self,
+        now: Now,
+        fetched: &Fetched,
+    ) -> Result<Offset, LogError> {
+        self.log.drop_passed_segments(now)?;
         let own_start = self.log.log_start_offset();
         let starts_later = (Offset::ZERO..own_start).contains(&fetched.log_start);
         if self.log.has_lost_files() && starts_later {
@@ -101,7 +106,7 @@ impl PartitionState {
         } else if self.log.log_end_offset() >= fetched.high_watermark {
             self.log.forget_lost_files()?;
             if self.log.is_incomplete() {
-                self.log.finish_copy()?;
+                self.log.finish_copy(now)?;
             }
             if self.completeness == Completeness::Stale {
                 self.completeness = Completeness::Complete;

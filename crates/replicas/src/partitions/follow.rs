@@ -261,7 +261,7 @@ impl PartitionState {
             let end = self.log.log_end_offset();
             *consequences = self.replica.on_appended(now.instant, end, brokers);
         }
-        let log_start = self.compare_with_leader(fetched)?;
+        let log_start = self.compare_with_leader(now, fetched)?;
         consequences.high_watermark = self
             .replica
             .on_leader_watermark(fetched.high_watermark, log_start);

@@ -31,6 +31,8 @@ pub struct Consumer {
     pub isolation: Isolation,
     /// Whether a follower may serve it (KIP-392).
     pub from_follower: bool,
+    /// Whether it is a broker that repairs its own log, and verifies what it gets.
+    pub is_repair: bool,
 }
 
 /// What is asked of one partition.
@@ -139,6 +141,13 @@ impl PartitionState {
             return Err(ReadFailure::NotLeader);
         }
         let offsets = self.replica.offsets();
+        let is_repair = matches!(request.reader, Reader::Consumer(c) if c.is_repair);
+        if is_repair && self.log.is_incomplete() && request.offset >= offsets.log_end {
+            let records = self
+                .log
+                .read_previous(request.offset, request.max_bytes as u64);
+            return Ok(self.outcome(records.map_err(ReadFailure::Log)?, None, Vec::new()));
+        }
         if let Some(diverging) = self.diverging(request)? {
             return Ok(self.outcome(Records::default(), Some(diverging), Vec::new()));
         }

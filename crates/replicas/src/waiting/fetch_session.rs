@@ -82,6 +82,8 @@ pub struct ParkedFetch {
     pub consumer: Option<Consumer>,
     /// The follower and its registration; none for a consumer.
     pub replica: Option<(BrokerId, BrokerEpoch)>,
+    /// Whether a broker fetches records to repair its log.
+    pub is_repair: bool,
     /// Up to which offset it may read.
     pub isolation: Isolation,
     /// The rack of a consumer that is to be sent to a replica next to it (KIP-392).

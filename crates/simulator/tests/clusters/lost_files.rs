@@ -3,10 +3,11 @@
 use environment::Disk;
 use environment_sim::Crash;
 use protocol::messages::elect_leaders::ElectLeadersRequest;
+use protocol::messages::update_features::{FeatureUpdateKey, UpdateFeaturesRequest};
 use types::BrokerId;
 
 use crate::asking::ask;
-use crate::one_partition::{Fixture, LIMIT, directory};
+use crate::one_partition::{Fixture, LIMIT, directory, marker};
 
 const KEYS: [&str; 5] = ["a", "b", "c", "d", "e"];
 
@@ -139,4 +140,59 @@ fn intact_log_wins_the_recovery_against_one_without_its_first_segment() {
     fixture.start(2);
     fixture.start(0);
     fixture.assert_replicas_serve(&KEYS);
+}
+
+#[test]
+fn corrupt_leader_is_repaired_from_followers_that_are_being_copied() {
+    for policy in ["delete", "compact"] {
+        let configs = [
+            ("cleanup.policy", policy),
+            ("min.insync.replicas", "1"),
+            ("min.compaction.lag.ms", "600000"),
+        ];
+        let mut fixture = filled(&[1, 2, 3], &configs);
+        fixture
+            .cluster
+            .configure(0, "highwater.scrub.interval.ms=200000\n");
+        stop_all(&mut fixture);
+        remove_segment(&fixture, 1, 0);
+        remove_segment(&fixture, 2, 0);
+        fixture.cluster.start(0).unwrap();
+        fixture.run(5);
+        fixture.corrupt_segment(0, 2);
+        for follower in [1, 2] {
+            fixture.start(follower);
+        }
+        for follower in [1, 2] {
+            assert!(fixture.disk(follower).exists(&marker()), "{policy}");
+            fixture.cluster.crash(follower, Crash::Process);
+            fixture.start(follower);
+        }
+        fixture.run(150);
+        fixture.assert_replicas_serve(&KEYS);
+    }
+}
+
+#[test]
+fn last_replica_in_the_isr_leads_with_lost_files_without_the_elr_feature() {
+    let configs = [("cleanup.policy", "delete"), ("min.insync.replicas", "1")];
+    let mut fixture = filled(&[1, 3], &configs);
+    let request = UpdateFeaturesRequest {
+        timeout_ms: 5000,
+        feature_updates: vec![FeatureUpdateKey {
+            feature: "eligible.leader.replicas.version".into(),
+            max_version_level: 0,
+            upgrade_type: 2,
+            ..FeatureUpdateKey::default()
+        }],
+        ..UpdateFeaturesRequest::default()
+    };
+    assert_eq!(ask(&mut fixture.cluster, 0, 1, &request).error_code, 0);
+    assert!(fixture.cluster.stop(2, LIMIT));
+    fixture.run(5);
+    fixture.cluster.crash(0, Crash::Process);
+    remove_segment(&fixture, 0, 0);
+    fixture.start(0);
+    assert_eq!(fixture.partition().leader, BrokerId(1));
+    fixture.put("f", Some("1"));
 }

@@ -168,12 +168,17 @@ fn asked(
     };
     let (consumer, limit) = throttle::consumer(broker, request, limit);
     let max_bytes = u64::try_from(body.max_bytes).unwrap_or(0).min(limit);
+    let is_repair = wire::is_repair(broker, request, body);
     ParkedFetch {
         to: request.to,
         listener: Arc::clone(&request.from.listener),
-        requester: wire::requester(broker, request, body),
+        requester: match is_repair {
+            true => Requester::Trusted,
+            false => request.requester.clone(),
+        },
         consumer,
         replica,
+        is_repair,
         isolation: match (replica, body.isolation_level) {
             (Some(_), _) => Isolation::Replica,
             (None, 1) => Isolation::ReadCommitted,

@@ -1,6 +1,5 @@
 //! From a request to a session and a reader, and the plain parts of an answer.
 
-use authorizer_core::Requester;
 use codec::Text;
 use protocol::messages::fetch::{
     FetchPartition, FetchRequest, FetchResponse, FetchableTopicResponse,
@@ -34,19 +33,15 @@ pub(super) fn replica(version: i16, body: &FetchRequest) -> Option<(BrokerId, Br
     (id >= 0).then_some((BrokerId(id), BrokerEpoch(epoch)))
 }
 
-/// Returns who is authorized for the fetch. A broker that repairs its log reads like a consumer,
-/// but needs only `ClusterAction`, like a follower. It does not wait, so the permission cannot be
-/// revoked before the response.
-pub(super) fn requester(broker: &Broker, request: &Request<'_>, body: &FetchRequest) -> Requester {
+/// Returns whether a broker fetches to repair its log. It reads like a consumer, but needs only
+/// `ClusterAction`, like a follower. It does not wait, so the permission cannot be revoked before
+/// the response.
+pub(super) fn is_repair(broker: &Broker, request: &Request<'_>, body: &FetchRequest) -> bool {
     let ids = [body.replica_id, body.replica_state.replica_id];
-    let is_repair = ids.contains(&BrokerId::DEBUGGING.0)
+    ids.contains(&BrokerId::DEBUGGING.0)
         && body.max_wait_ms == 0
         && (request.access(&broker.shared.image.load()))
-            .may(Operation::ClusterAction, Resource::CLUSTER);
-    match is_repair {
-        true => Requester::Trusted,
-        false => request.requester.clone(),
-    }
+            .may(Operation::ClusterAction, Resource::CLUSTER)
 }
 
 /// What is read of one partition, of which `left` bytes fit into the answer. The `first` one may give a batch that does not fit.
@@ -78,6 +73,7 @@ fn reader(fetch: &ParkedFetch, asked: &SessionPartition) -> Reader {
         None => Reader::Consumer(Consumer {
             isolation: fetch.isolation,
             from_follower: fetch.to.version >= 11,
+            is_repair: fetch.is_repair,
         }),
     }
 }
