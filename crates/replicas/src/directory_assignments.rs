@@ -54,17 +54,17 @@ struct State {
     queued: BTreeMap<Key, DirectoryId>,
     sent: BTreeMap<Key, DirectoryId>,
     /// Replicas that shall not lead for now: reported in a directory that is lost, whatever theirs is.
-    blocked: BTreeSet<(Key, LeadershipBlock)>,
+    blocked: BTreeMap<Key, BTreeSet<LeadershipBlock>>,
 }
 
 impl State {
     /// The directory to report instead of the real one, if the replica is blocked.
     fn blocked_directory(&self, key: Key) -> Option<DirectoryId> {
-        if self.blocked.contains(&(key, LeadershipBlock::Incomplete)) {
+        let reasons = self.blocked.get(&key)?;
+        if reasons.contains(&LeadershipBlock::Incomplete) {
             return Some(INCOMPLETE_DIRECTORY);
         }
-        let reasons = (key, LeadershipBlock::Damaged)..=(key, LeadershipBlock::SlowDisk);
-        self.blocked.range(reasons).next().map(|_| LOST_DIRECTORY)
+        (!reasons.is_empty()).then_some(LOST_DIRECTORY)
     }
 
     /// Queues a report of a blocked replica.
@@ -76,7 +76,7 @@ impl State {
 
     /// Whether that is a new reason.
     fn block(&mut self, key: Key, why: LeadershipBlock) -> bool {
-        let is_new = self.blocked.insert((key, why));
+        let is_new = self.blocked.entry(key).or_default().insert(why);
         if is_new {
             self.report_blocked(key);
         }
@@ -85,7 +85,8 @@ impl State {
 
     /// Drops a reason. With the last one the replica is reported where it is.
     fn unblock_leadership(&mut self, key: Key, why: LeadershipBlock, real: Option<DirectoryId>) {
-        if self.blocked.remove(&(key, why))
+        let reasons = self.blocked.get_mut(&key);
+        if reasons.is_some_and(|reasons| reasons.remove(&why))
             && let Some(directory) = self.blocked_directory(key).or(real)
         {
             self.queued.insert(key, directory);
@@ -96,9 +97,7 @@ impl State {
 impl DirectoryAssignments {
     /// Forgets a replica that is hosted no longer: one that comes again begins without reasons against it.
     pub(crate) fn forget(&self, key: Key) {
-        locked(&self.state)
-            .blocked
-            .retain(|(blocked, _)| *blocked != key);
+        locked(&self.state).blocked.remove(&key);
     }
 }
 
