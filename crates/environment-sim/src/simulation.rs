@@ -446,6 +446,7 @@ impl Simulation {
                     }
                 }
                 Output::Call(call) => self.call(id, call),
+                Output::Disconnect(connections) => self.disconnect(id, connections),
                 Output::Flush(job, files) => self.begin_flush(id, job, files),
                 Output::Run(id_of_job, job) => {
                     self.begin_disk_work(id, id_of_job, DiskWork::Job(job));

@@ -18,8 +18,8 @@ pub use ensemble::{
 };
 pub use lane::Lane;
 pub use node::{
-    ConnectionId, ConnectionInfo, ConnectionRates, Event, JobId, LoginState, Node, Output, Reply,
-    RequestId,
+    ConnectionId, ConnectionInfo, ConnectionRates, Connections, Event, JobId, LoginState, Node,
+    Output, Reply, RequestId,
 };
 
 use types::Now;

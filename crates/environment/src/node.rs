@@ -8,9 +8,11 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use codec::Frame;
-use types::{Instant, Now, Principal};
+use types::{BrokerId, Instant, Now, Principal};
 
-use crate::{Call, CallError, CallId, EnsembleEvent, EnsembleRequest, File, Job, Response};
+use crate::{
+    Call, CallError, CallId, EnsembleEvent, EnsembleRequest, File, Job, Lane, Response, Role,
+};
 
 /// One accepted connection, never used again in the life of the process.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
@@ -103,6 +105,12 @@ pub enum Reply {
     Refused(Frame, String),
     /// The answer follows as [`Output::Reply`].
     Later,
+    /// Like [`Reply::Later`], but the node has dropped the request's buffer. It may also be sent as
+    /// an [`Output::Reply`] ahead of the response.
+    Parked {
+        /// The memory that the waiting request still uses.
+        held_bytes: usize,
+    },
     /// There will be none, as for `acks=0`.
     Never,
     /// The answer, if there is one, to a client that is above a quota: nothing more is taken from it for this time.
@@ -132,6 +140,25 @@ pub struct ConnectionRates {
     pub per_address: Option<f64>,
 }
 
+/// Selects outgoing connections to one peer, at any of its endpoints.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct Connections {
+    /// The peer's node id.
+    pub peer: BrokerId,
+    /// The role in which the peer is called.
+    pub role: Role,
+    /// The lane, or `None` for all lanes.
+    pub lane: Option<Lane>,
+}
+
+impl Connections {
+    /// Returns whether the given connection is selected.
+    #[must_use]
+    pub fn contains(self, peer: BrokerId, role: Role, lane: Lane) -> bool {
+        self.peer == peer && self.role == role && self.lane.is_none_or(|only| only == lane)
+    }
+}
+
 /// What a node wants done.
 #[derive(Debug)]
 pub enum Output {
@@ -139,6 +166,9 @@ pub enum Output {
     Reply(RequestId, Reply),
     /// Ask another node. Ends with exactly one [`Event::Called`].
     Call(Call),
+    /// Close outgoing connections. Their calls end with [`CallError::Disconnected`], and later calls
+    /// open new connections.
+    Disconnect(Connections),
     /// Flush these files off the calling thread. Ends with exactly one [`Event::Ran`].
     Flush(JobId, Vec<Arc<dyn File>>),
     /// Run a job off the calling thread; no flush waits for it. Ends with exactly one [`Event::Ran`].

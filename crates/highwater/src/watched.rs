@@ -71,7 +71,7 @@ impl Node for Watched {
             | Reply::Identified(..)
             | Reply::Refused(..)
             | Reply::Never => self.watch.answered(kind, took, Duration::ZERO),
-            Reply::Later => self.watch.waits(id, kind, begun, took),
+            Reply::Later | Reply::Parked { .. } => self.watch.waits(id, kind, begun, took),
             Reply::Close(_) => {}
         }
         self.watch

@@ -184,7 +184,9 @@ impl Bench {
             }
             Reply::Refused(frame, why) => Outcome::Refused(bytes(frame), why),
             Reply::Close(why) => Outcome::Closed(why),
-            Reply::Later | Reply::Never | Reply::Throttled(..) => panic!("no answer"),
+            Reply::Later | Reply::Parked { .. } | Reply::Never | Reply::Throttled(..) => {
+                panic!("no answer")
+            }
         }
     }
 

@@ -363,7 +363,7 @@ impl Connection {
             .and_then(|place| usize::try_from(place).ok())
             .and_then(|place| self.slots.get_mut(place));
         let Some(slot) = slot else { return };
-        if matches!(reply, Reply::Later) || slot.reply.is_some() {
+        if matches!(reply, Reply::Later | Reply::Parked { .. }) || slot.reply.is_some() {
             return;
         }
         // What follows is asked by whom the answer names, even if it still waits for its turn to leave.
@@ -404,7 +404,10 @@ impl Connection {
                         self.write(frame);
                     }
                 }
-                Some(Reply::Never | Reply::Later | Reply::Identified(..)) | None => {}
+                Some(
+                    Reply::Never | Reply::Later | Reply::Parked { .. } | Reply::Identified(..),
+                )
+                | None => {}
             }
         }
     }

@@ -266,7 +266,7 @@ impl Stage {
         let mut out = Vec::new();
         let now = at(Duration::ZERO);
         match self.broker.handle(now, &from, id, ask.bytes(), &mut out) {
-            Reply::Later => {}
+            Reply::Later | Reply::Parked { .. } => {}
             reply => self.answered(id, reply),
         }
         self.take(out);

@@ -7,7 +7,7 @@ use std::sync::{Arc, Mutex};
 use std::task::{Context, Poll, Waker};
 use std::time::Duration;
 
-use environment::{Call, CallError, Event, Output};
+use environment::{Call, CallError, Connections, Event, Output};
 use peers::{Peer, PeerKey, Want};
 use tokio::time::Sleep;
 use tracing::debug;
@@ -29,6 +29,8 @@ pub(super) struct PeerMailbox {
 #[derive(Debug, Default)]
 struct MailboxState {
     calls: Vec<Call>,
+    /// The connection must be closed before `calls` are sent.
+    must_disconnect: bool,
     /// Set while the task sleeps.
     waker: Option<Waker>,
 }
@@ -51,7 +53,7 @@ pub(super) fn call(shared: &Arc<Shared>, node: usize, call: Call) {
     }
     let state = MailboxState {
         calls: vec![call],
-        waker: None,
+        ..MailboxState::default()
     };
     let mailbox = Arc::new(PeerMailbox {
         state: Mutex::new(state),
@@ -81,6 +83,19 @@ pub(super) fn call(shared: &Arc<Shared>, node: usize, call: Call) {
     });
 }
 
+/// Closes the selected connections and fails their calls.
+pub(super) fn disconnect(shared: &Shared, node: usize, connections: Connections) {
+    for (key, mailbox) in lock(&shared.node(node).peers).iter() {
+        if connections.contains(key.peer, key.role, key.lane) {
+            let mut state = lock(&mailbox.state);
+            state.must_disconnect = true;
+            if let Some(waker) = state.waker.take() {
+                waker.wake();
+            }
+        }
+    }
+}
+
 type Dialling = Pin<Box<dyn Future<Output = Result<Stream, CallError>> + Send>>;
 
 struct Calling {
@@ -105,9 +120,15 @@ impl Calling {
         } else {
             None
         };
+        let must_disconnect = std::mem::take(&mut state.must_disconnect);
         drop(state);
+        if must_disconnect {
+            (self.stream, self.dialling) = (None, None);
+            self.machine.on_disconnected();
+            self.machine.on_dial_failed(&CallError::Disconnected);
+        }
         let now = self.shared.now().instant;
-        let any = !self.calls.is_empty();
+        let any = must_disconnect || !self.calls.is_empty();
         for call in self.calls.drain(..) {
             self.machine.call(now, call);
         }

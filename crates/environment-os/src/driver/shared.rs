@@ -476,6 +476,7 @@ impl Shared {
                     _ => self.connections.reply(id.connection, id.sequence, reply),
                 },
                 Output::Call(call) => peer::call(self, node, call),
+                Output::Disconnect(connections) => peer::disconnect(self, node, connections),
                 Output::Flush(id, files) => {
                     self.run_on_disk(node, id, DiskWork::Flush(files.into()));
                 }

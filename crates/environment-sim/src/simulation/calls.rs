@@ -5,7 +5,7 @@ use std::io::IoSlice;
 use authentication::Attempt;
 use bytes::Bytes;
 use codec::framing::{FrameWriter, Outgoing as Next};
-use environment::{Call, CallError, Event, Response};
+use environment::{Call, CallError, Connections, Event, Response};
 use peers::{NodeLogins, Peer, PeerKey, Want};
 use types::Instant;
 
@@ -58,6 +58,26 @@ impl Simulation {
             });
         peer.machine.call(now, call);
         self.stirred.push_back(Stirred::Peer(id, key));
+    }
+
+    /// Closes the selected connections and fails their calls.
+    pub(super) fn disconnect(&mut self, id: NodeId, connections: Connections) {
+        let Some(running) = self.node(id) else { return };
+        let mut closed = Vec::new();
+        for (key, peer) in &mut running.peers {
+            if connections.contains(key.peer, key.role, key.lane) {
+                peer.dial += 1;
+                peer.machine.on_disconnected();
+                peer.machine.on_dial_failed(&CallError::Disconnected);
+                closed.push((key.clone(), peer.link.take()));
+            }
+        }
+        for (key, link) in closed {
+            if let Some(link) = link {
+                self.send(link, true, None);
+            }
+            self.stirred.push_back(Stirred::Peer(id, key));
+        }
     }
 
     fn peer(&mut self, id: NodeId, key: &PeerKey) -> Option<&mut Outgoing> {
