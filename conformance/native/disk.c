@@ -1,7 +1,8 @@
 /* Makes the flushes of one process fail or take long, as long as a file says so: preloaded by the chaos runs.
  *
  * HIGHWATER_DISK_FAULT names the file. "fail PART": flushes of files whose path has PART in it end with EIO.
- * "slow MS PART": they take MS milliseconds longer. An empty or missing file: nothing. */
+ * "slow MS PART": they take MS milliseconds longer. "hang PART": they wait until the file changes.
+ * An empty or missing file: nothing. */
 #define _GNU_SOURCE
 #include <dlfcn.h>
 #include <errno.h>
@@ -11,7 +12,7 @@
 #include <string.h>
 #include <unistd.h>
 
-/* What is to happen to a flush of this file: 0 or an error number. Waits where it is to be slow. */
+/* What is to happen to a flush of this file: 0, an error number, or EAGAIN while it hangs. Waits where it is to be slow. */
 static int fault(int fd) {
   const char *path = getenv("HIGHWATER_DISK_FAULT");
   if (!path) return 0;
@@ -24,16 +25,19 @@ static int fault(int fd) {
   char part[256] = {0}, link[64], name[512] = {0};
   unsigned wait_ms = 0;
   int fails = sscanf(text, "fail %255s", part) == 1;
-  if (!fails && sscanf(text, "slow %u %255s", &wait_ms, part) != 2) return 0;
+  int hangs = sscanf(text, "hang %255s", part) == 1;
+  if (!fails && !hangs && sscanf(text, "slow %u %255s", &wait_ms, part) != 2) return 0;
   snprintf(link, sizeof link, "/proc/self/fd/%d", fd);
   if (readlink(link, name, sizeof name - 1) < 0 || !strstr(name, part)) return 0;
   if (fails) return EIO;
-  usleep(wait_ms * 1000);
-  return 0;
+  usleep(hangs ? 50000 : wait_ms * 1000);
+  return hangs ? EAGAIN : 0;
 }
 
 static int flush(const char *call, int fd) {
-  int error = fault(fd);
+  int error;
+  do error = fault(fd);
+  while (error == EAGAIN);
   if (error) {
     errno = error;
     return -1;

@@ -1,6 +1,6 @@
 //! A client that writes at a steady pace while things break, and what became of its records.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::process::ChildStdin;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
@@ -77,6 +77,14 @@ impl Ridden {
             .max()
     }
 
+    /// Returns the acknowledged records that are not among those that were read.
+    #[must_use]
+    pub fn missing(&self, read: &[u64]) -> Vec<u64> {
+        let read: BTreeSet<&u64> = read.iter().collect();
+        let acknowledged = self.acks.iter().map(|ack| ack.sequence);
+        acknowledged.filter(|it| !read.contains(it)).collect()
+    }
+
     /// Holds what was read, in order, against what was acknowledged.
     ///
     /// # Errors
@@ -86,11 +94,7 @@ impl Ridden {
         for sequence in read {
             *times.entry(*sequence).or_default() += 1;
         }
-        let missing = self
-            .acks
-            .iter()
-            .filter(|ack| !times.contains_key(&ack.sequence));
-        let missing: Vec<u64> = missing.map(|ack| ack.sequence).collect();
+        let missing = self.missing(read);
         if let Some(first) = missing.first() {
             let count = missing.len();
             return Err(format!(

@@ -5,6 +5,7 @@ mod codegen;
 mod conform;
 mod evidence;
 mod failover;
+mod fault_table;
 mod fuzz;
 mod layers;
 mod mutants;
@@ -59,6 +60,8 @@ const USAGE: &str = "usage: cargo xtask COMMAND
                          our znodes beside those of a Kafka 3.9, and a Kafka 3.9 that is taken over
   failover [--store quorum|zookeeper] [--secure] [--with-kafka | --only-kafka] [--times N] [ROW …]
                          how long a producer waits when something breaks
+  failover --all [--store quorum|zookeeper] [--without-kafka] [FAULT …]
+                         write gaps and lost records under partial failures, beside Kafka (needs root)
   mutants [NUMBER | WORD …]
                          bugs planted in a copy of the tree, and what of the simulation finds each
   fuzz [--seconds N | --inputs N | --for-ever] [--from N] [TARGET …]
@@ -83,6 +86,7 @@ fn main() -> ExitCode {
         "sim" => simulate::run(rest),
         "mutants" => mutants::run(rest),
         "bench" => bench::run(rest),
+        "failover" if rest.iter().any(|word| word == "--all") => fault_table::run(rest),
         "failover" => failover::run(rest),
         "fuzz" => fuzz::run(rest),
         "evidence" => evidence::run(rest),

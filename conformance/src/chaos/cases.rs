@@ -40,6 +40,18 @@ pub(super) enum Hurt {
     FailFlushes,
     /// Every flush takes so many milliseconds longer.
     SlowFlushes(u32),
+    /// Flushes do not return.
+    HangFlushes,
+    /// The other one cannot fetch from it; controllers still reach each other.
+    BlockFetchesOf(Who),
+    /// It receives at most so many kilobits per second.
+    SlowLink(u32),
+    /// Every name lookup of all nodes takes five seconds.
+    SilenceNameServer,
+    /// Its host vanishes, and it starts again under its name at another address.
+    ReplaceHost,
+    /// Leadership returns to the first leader.
+    ElectPreferred,
     /// Its wall clock is set, as libfaketime writes it; the monotonic one is not.
     Clock(&'static str),
     /// A byte in the middle of the oldest segment of each of its partitions changes.
@@ -76,17 +88,19 @@ pub(super) enum Setup {
     SmallSegments,
     /// A retention of an hour and segments of 1 MiB, on clocks of their own.
     OwnClocks,
+    /// Controllers and ZooKeeper are reached by name.
+    Named,
 }
 
-const fn step(tenths: u64, who: Who, hurt: Hurt) -> Step {
+pub(super) const fn step(tenths: u64, who: Who, hurt: Hurt) -> Step {
     Step { tenths, who, hurt }
 }
 
-const fn now(who: Who, hurt: Hurt) -> Step {
+pub(super) const fn now(who: Who, hurt: Hurt) -> Step {
     step(0, who, hurt)
 }
 
-const fn case(name: &'static str, controller: Who, steps: &'static [Step]) -> Case {
+pub(super) const fn case(name: &'static str, controller: Who, steps: &'static [Step]) -> Case {
     Case {
         name,
         controller,
@@ -106,7 +120,7 @@ impl Case {
         }
     }
 
-    const fn on(self, setup: Setup) -> Self {
+    pub(super) const fn on(self, setup: Setup) -> Self {
         Self { setup, ..self }
     }
 

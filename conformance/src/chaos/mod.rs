@@ -1,5 +1,6 @@
 //! Chaos: real processes that are hurt while three client libraries write and read, and the judgement of the answers that they got.
 
+pub mod availability;
 mod cases;
 pub(crate) mod judge;
 pub(crate) mod load;
@@ -249,13 +250,7 @@ fn hurt(scene: &mut Scene, case: &Case) -> Result<(Vec<Shadow>, Result<(), Failu
     let begun = Instant::now();
     let first = judge::monotonic();
     let mut times = Vec::new();
-    for step in case.steps {
-        let due = Duration::from_millis(step.tenths * 100);
-        std::thread::sleep(due.saturating_sub(begun.elapsed()));
-        times.push(judge::monotonic());
-        scene.hurt(*step)?;
-        times.push(judge::monotonic());
-    }
+    scene.inject(case, || times.push(judge::monotonic()))?;
     std::thread::sleep(FAULT.saturating_sub(begun.elapsed()));
     let meanwhile = meanwhile(scene, case);
     times.push(judge::monotonic());

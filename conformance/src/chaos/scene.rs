@@ -4,7 +4,7 @@ use std::fs::{self, File};
 use std::io::{ErrorKind, Write};
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use super::Case;
 use super::cases::{Hurt, Setup, Step, Who};
@@ -41,16 +41,24 @@ pub(super) struct Scene {
 impl Scene {
     /// Starts the cluster, gives out the parts and makes the topic.
     pub(super) fn set(case: &Case, kind: &Kind) -> Result<Self, Failure> {
+        Self::with_layout(case, kind, &layout(case))
+    }
+
+    /// As [`Scene::set`], on a networked cluster of three brokers.
+    pub(super) fn with_layout(case: &Case, kind: &Kind, layout: &Layout) -> Result<Self, Failure> {
         let mut scene = Self {
-            cluster: Cluster::prepare(kind, &layout(case))?,
+            cluster: Cluster::prepare(kind, layout)?,
             parts: [0, 1, 2],
             mounts: Vec::new(),
         };
         for id in scene.cluster.brokers() {
             scene.prepare(case.setup, id)?;
         }
+        if case.setup == Setup::Named {
+            scene.cluster.use_names()?;
+        }
         scene.cluster.launch()?;
-        let active = scene.cluster.admin().controller()?;
+        let active = scene.cluster.active_controller()?;
         let others: Vec<i32> = scene
             .cluster
             .brokers()
@@ -82,7 +90,7 @@ impl Scene {
         let control = node.folder().join("disk-fault").display().to_string();
         node.set_variable("HIGHWATER_DISK_FAULT", &control);
         match setup {
-            Setup::Plain | Setup::Flushed | Setup::SmallSegments => {}
+            Setup::Plain | Setup::Flushed | Setup::SmallSegments | Setup::Named => {}
             Setup::TwoDisks => {
                 if !ours {
                     return Err("skipped: Kafka's directories are formatted before".to_owned());
@@ -123,7 +131,7 @@ impl Scene {
         let placed = vec![self.parts.as_slice(); usize::try_from(PARTITIONS).unwrap_or(1)];
         let topic = NewTopic::placed(TOPIC, &placed).with("min.insync.replicas", "2");
         let topic = match setup {
-            Setup::Plain | Setup::SmallDisks => topic,
+            Setup::Plain | Setup::SmallDisks | Setup::Named => topic,
             Setup::Flushed | Setup::TwoDisks => topic.with("flush.messages", "1"),
             Setup::SmallSegments => topic.with("segment.bytes", "1048576"),
             Setup::OwnClocks => topic
@@ -143,8 +151,20 @@ impl Scene {
         }]
     }
 
-    /// Makes a fault.
-    pub(super) fn hurt(&mut self, step: Step) -> Result<(), Failure> {
+    /// Injects the faults of a case at their times. Calls `mark` before and after each.
+    pub(super) fn inject(&mut self, case: &Case, mut mark: impl FnMut()) -> Result<(), Failure> {
+        let begun = Instant::now();
+        for step in case.steps {
+            let due = Duration::from_millis(step.tenths * 100);
+            std::thread::sleep(due.saturating_sub(begun.elapsed()));
+            mark();
+            self.hurt(*step)?;
+            mark();
+        }
+        Ok(())
+    }
+
+    fn hurt(&mut self, step: Step) -> Result<(), Failure> {
         let id = self.id(step.who);
         match step.hurt {
             Hurt::Kill => self.cluster.node(id)?.kill(),
@@ -163,6 +183,14 @@ impl Scene {
             Hurt::FillDisk => fill(&self.cluster.node(id)?.data())?,
             Hurt::FailFlushes => self.disk_fault(id, &format!("fail {PART}"))?,
             Hurt::SlowFlushes(ms) => self.disk_fault(id, &format!("slow {ms} /"))?,
+            Hurt::HangFlushes => self.disk_fault(id, "hang /")?,
+            Hurt::BlockFetchesOf(other) => self.cluster.block_fetches(self.id(other), id)?,
+            Hurt::SlowLink(rate) => self.cluster.limit_bandwidth(id, rate)?,
+            Hurt::SilenceNameServer => self.cluster.silence_name_server()?,
+            Hurt::ReplaceHost => self.cluster.replace_host(id)?,
+            Hurt::ElectPreferred => until(WHOLE_LIMIT, "the preferred leader is elected", || {
+                self.cluster.admin().elect_preferred(TOPIC, &[0]).map(Some)
+            })?,
             Hurt::Clock(offset) => self.set_clock(id, offset)?,
             Hurt::Damage => self.damage(id)?,
             Hurt::KillEnsembleLeader => {
@@ -188,7 +216,10 @@ impl Scene {
                     let ballast = self.cluster.node(id)?.data().join(BALLAST);
                     drop(fs::remove_file(ballast));
                 }
-                Hurt::FailFlushes | Hurt::SlowFlushes(_) => self.disk_fault(id, "")?,
+                Hurt::FailFlushes | Hurt::SlowFlushes(_) | Hurt::HangFlushes => {
+                    self.disk_fault(id, "")?;
+                }
+                Hurt::SilenceNameServer => self.cluster.restore_name_server()?,
                 Hurt::Clock(_) => self.set_clock(id, "+0")?,
                 Hurt::KillEnsembleLeader | Hurt::KillEnsemble => self.heal_ensemble()?,
                 _ => {}
@@ -216,8 +247,8 @@ impl Scene {
         Ok(())
     }
 
-    /// Waits until every node serves, every replica is in sync, and all copies are the same bytes: how many.
-    pub(super) fn heal(&mut self) -> Result<u64, Failure> {
+    /// Waits until every node serves and every replica is in sync.
+    pub(super) fn wait_until_in_sync(&mut self) -> Result<(), Failure> {
         self.cluster.wait_until_formed()?;
         until(WHOLE_LIMIT, "all replicas are in sync", || {
             let view = self.cluster.admin().topic(TOPIC)?;
@@ -229,7 +260,12 @@ impl Scene {
                 None => Ok(Some(())),
                 Some(view) => Err(format!("{view:?}")),
             }
-        })?;
+        })
+    }
+
+    /// Waits until all replicas are in sync and have the same bytes, and returns how many.
+    pub(super) fn heal(&mut self) -> Result<u64, Failure> {
+        self.wait_until_in_sync()?;
         until(WHOLE_LIMIT, "replicas are the same bytes", || {
             self.equal().map(Some)
         })

@@ -158,7 +158,7 @@ fn part(who: Who) -> &'static str {
 }
 
 /// What a case does, in words.
-fn says(case: &Case) -> String {
+pub(super) fn says(case: &Case) -> String {
     let mut text = String::new();
     for step in case.steps {
         let who = part(step.who);
@@ -177,6 +177,12 @@ fn says(case: &Case) -> String {
             Hurt::FillDisk => format!("the disk of {who} is full"),
             Hurt::FailFlushes => format!("flushes of {who}'s partitions fail with EIO"),
             Hurt::SlowFlushes(ms) => format!("flushes of {who} take {ms} ms longer"),
+            Hurt::HangFlushes => format!("flushes of {who} hang"),
+            Hurt::BlockFetchesOf(other) => format!("{} cannot fetch from {who}", part(other)),
+            Hurt::SlowLink(rate) => format!("{who} receives {rate} kbit/s"),
+            Hurt::SilenceNameServer => "the name server is silent".to_owned(),
+            Hurt::ReplaceHost => format!("{who} is replaced at a new address"),
+            Hurt::ElectPreferred => "leadership is moved back to it".to_owned(),
             Hurt::Clock(offset) => format!("the clock of {who} jumps by {offset}"),
             Hurt::Damage => {
                 format!("a byte of the oldest segment of each partition of {who} changes")
@@ -196,7 +202,7 @@ fn says(case: &Case) -> String {
         Setup::Flushed | Setup::TwoDisks => text.push_str("; `flush.messages=1`"),
         Setup::SmallSegments => text.push_str("; segments of 1 MiB"),
         Setup::OwnClocks => text.push_str("; segments of 1 MiB, a retention of an hour"),
-        Setup::Plain | Setup::SmallDisks => {}
+        Setup::Plain | Setup::SmallDisks | Setup::Named => {}
     }
     if case.setup == Setup::TwoDisks {
         text.push_str(", metadata on another disk");

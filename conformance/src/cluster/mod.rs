@@ -2,6 +2,7 @@
 
 mod admin;
 mod layout;
+mod names;
 mod network;
 mod node;
 mod patience;
@@ -31,6 +32,8 @@ pub use views::{NewTopic, PartitionView, QuorumView, TopicView};
 const FORM_LIMIT: Duration = Duration::from_secs(300);
 /// Node ids of controllers that are no brokers begin here.
 pub const FIRST_CONTROLLER: i32 = 100;
+/// Where clients and followers connect in a networked cluster.
+const CLIENT_PORT: u16 = 9092;
 /// The id that Kafka's directories are formatted with.
 const CLUSTER_ID: &str = "aGlnaHdhdGVyLXRlc3RzMw";
 
@@ -84,7 +87,8 @@ impl Cluster {
             Controllers::Combined | Controllers::First(_) => 0,
         };
         let network = match layout.networked {
-            true => Some(Network::make(layout.brokers + separate)?),
+            // One spare address lets a host be replaced.
+            true => Some(Network::make(layout.brokers + separate + 1)?),
             false => None,
         };
         let mut cluster = Self {
@@ -161,7 +165,7 @@ impl Cluster {
         Ok(Seat {
             id,
             place,
-            client: is_broker.then(|| address(9092)).transpose()?,
+            client: is_broker.then(|| address(CLIENT_PORT)).transpose()?,
             secure: is_secure.then(|| address(9094)).transpose()?,
             controller: is_controller.then(|| address(9093)).transpose()?,
             shares: self.ensemble.is_some(),
@@ -432,7 +436,25 @@ impl Cluster {
         self.network()?.lose(None, Some(place))
     }
 
-    /// Ends all cuts.
+    /// Drops what one node sends to the client port of another, which followers fetch from.
+    ///
+    /// # Errors
+    /// The cluster is not networked.
+    pub fn block_fetches(&mut self, from: i32, to: i32) -> Result<(), Failure> {
+        let (from, to) = (self.place(from)?, self.place(to)?);
+        self.network()?.block_port(from, to, CLIENT_PORT)
+    }
+
+    /// Limits the bandwidth towards a node until [`Cluster::heal`].
+    ///
+    /// # Errors
+    /// The cluster is not networked.
+    pub fn limit_bandwidth(&mut self, id: i32, kilobits_per_second: u32) -> Result<(), Failure> {
+        let place = self.place(id)?;
+        self.network()?.limit_bandwidth(place, kilobits_per_second)
+    }
+
+    /// Ends all cuts and limits.
     ///
     /// # Errors
     /// The cluster is not networked.

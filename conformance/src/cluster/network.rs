@@ -6,7 +6,7 @@
 use std::net::{IpAddr, Ipv4Addr};
 
 use crate::Failure;
-use crate::process::{Output, Run};
+use crate::process::Run;
 
 /// The namespaces and cables; taken away when this is dropped.
 #[derive(Debug)]
@@ -15,7 +15,8 @@ pub struct Network {
     /// The first three bytes of all addresses.
     prefix: [u8; 3],
     nodes: usize,
-    cuts: Vec<(Option<usize>, Option<usize>)>,
+    /// The commands that end the present faults.
+    repairs: Vec<String>,
 }
 
 impl Network {
@@ -37,7 +38,7 @@ impl Network {
                     name,
                     prefix: [10, 50 + byte(id / 200 + attempt) % 200, byte(id)],
                     nodes,
-                    cuts: Vec::new(),
+                    repairs: Vec::new(),
                 };
                 network.lay()?;
                 return Ok(network);
@@ -53,11 +54,7 @@ impl Network {
 
     fn lay(&self) -> Result<(), Failure> {
         let router = self.router();
-        Run::new("ip")
-            .args(["netns", "exec", &router, "sysctl", "-q", "-w"])
-            .args(["net.ipv4.ip_forward=1"])
-            .output()
-            .and_then(Output::success)?;
+        self.on_router("sysctl -q -w net.ipv4.ip_forward=1")?;
         for cable in 0..=self.nodes {
             let (inner, outer) = (self.cable(cable, 'r'), self.cable(cable, 'n'));
             ip(&[
@@ -142,41 +139,61 @@ impl Network {
     /// # Errors
     /// The router does not take the rule.
     pub fn lose(&mut self, from: Option<usize>, to: Option<usize>) -> Result<(), Failure> {
-        self.rule("add", from, to)?;
-        self.cuts.push((from, to));
-        Ok(())
+        let all = |place: Option<usize>| {
+            place.map_or("all".to_owned(), |place| self.address(place).to_string())
+        };
+        self.drop_packets(&format!("from {} to {}", all(from), all(to)))
     }
 
-    /// Loses nothing any more.
+    /// Loses the packets from one node to a TCP port of another.
+    ///
+    /// # Errors
+    /// The router does not take the rule.
+    pub fn block_port(&mut self, from: usize, to: usize, port: u16) -> Result<(), Failure> {
+        let (from, to) = (self.address(from), self.address(to));
+        self.drop_packets(&format!("from {from} to {to} ipproto tcp dport {port}"))
+    }
+
+    /// Limits the bandwidth from the router to a node.
+    ///
+    /// # Errors
+    /// There is no `tc`, or the kernel has no token bucket filter.
+    pub fn limit_bandwidth(
+        &mut self,
+        place: usize,
+        kilobits_per_second: u32,
+    ) -> Result<(), Failure> {
+        let cable = self.cable(place + 1, 'r');
+        let limit = format!("rate {kilobits_per_second}kbit burst 4kb latency 200ms");
+        self.add_fault("tc qdisc", &format!("dev {cable} root tbf {limit}"))
+    }
+
+    /// Ends all faults.
     ///
     /// # Errors
     /// The router does not take a rule away.
     pub fn heal(&mut self) -> Result<(), Failure> {
-        for (from, to) in std::mem::take(&mut self.cuts) {
-            self.rule("del", from, to)?;
+        for command in std::mem::take(&mut self.repairs) {
+            self.on_router(&command)?;
         }
         Ok(())
     }
 
-    fn rule(&self, change: &str, from: Option<usize>, to: Option<usize>) -> Result<(), Failure> {
+    fn drop_packets(&mut self, selector: &str) -> Result<(), Failure> {
+        self.add_fault("ip rule", &format!("{selector} priority 100 blackhole"))
+    }
+
+    fn add_fault(&mut self, command: &str, arguments: &str) -> Result<(), Failure> {
+        self.on_router(&format!("{command} add {arguments}"))?;
+        self.repairs.push(format!("{command} del {arguments}"));
+        Ok(())
+    }
+
+    fn on_router(&self, command: &str) -> Result<(), Failure> {
         let router = self.router();
-        let all = |place: Option<usize>| {
-            place.map_or("all".to_owned(), |place| self.address(place).to_string())
-        };
-        let (from, to) = (all(from), all(to));
-        ip(&[
-            "-n",
-            &router,
-            "rule",
-            change,
-            "from",
-            &from,
-            "to",
-            &to,
-            "priority",
-            "100",
-            "blackhole",
-        ])
+        let mut words = vec!["netns", "exec", &router];
+        words.extend(command.split(' '));
+        ip(&words)
     }
 }
 

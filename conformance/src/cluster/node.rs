@@ -1,5 +1,6 @@
 //! One node of a cluster: a process with a folder.
 
+use std::net::IpAddr;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
@@ -165,6 +166,24 @@ impl Node {
         let path = self.properties();
         let text = std::fs::read_to_string(&path).map_err(|error| error.to_string())?;
         self.configure(&format!("{text}{line}\n"))
+    }
+
+    /// Replaces text in its settings, which it reads when it starts.
+    pub(super) fn replace_in_settings(&self, old: &str, new: &str) -> Result<(), Failure> {
+        let text = std::fs::read_to_string(self.properties()).map_err(|error| error.to_string())?;
+        self.configure(&text.replace(old, new))
+    }
+
+    /// Moves it from one network namespace to another, from its next start on.
+    pub(super) fn relocate(&mut self, place: usize, ip: IpAddr, (from, to): &(String, String)) {
+        let seat = &mut self.seat;
+        seat.place = place;
+        for address in [&mut seat.client, &mut seat.secure, &mut seat.controller] {
+            address.iter_mut().for_each(|address| address.set_ip(ip));
+        }
+        for word in self.within.iter_mut().filter(|word| *word == from) {
+            word.clone_from(to);
+        }
     }
 
     /// Sets a variable of its environment, from its next start on.

@@ -1,0 +1,110 @@
+//! Host names in a networked cluster: a name server that goes silent, and a host that is replaced.
+//!
+//! Each node has its own mount namespace, in which the resolver's files are those of the cluster.
+//! The resolver asks the name server first and reads the hosts file afterwards, so a silent server
+//! delays every lookup by five seconds, as the first of two servers does.
+
+use std::fmt::Write as _;
+use std::fs;
+use std::net::{IpAddr, Ipv4Addr};
+
+use super::{Cluster, Node, Seat};
+use crate::Failure;
+
+/// Mounts the files in the folder `$0` over the resolver's, and runs the remaining arguments.
+const WITH_RESOLVER_FILES: &str = r#"for f in hosts resolv.conf nsswitch.conf; do mount --bind "$0/$f" "/etc/$f" || exit; done; exec "$@""#;
+
+impl Cluster {
+    /// Makes the nodes reach their controllers or ZooKeeper by name. Call it before they start.
+    ///
+    /// # Errors
+    /// The cluster is not networked, or a file cannot be written.
+    pub fn use_names(&mut self) -> Result<(), Failure> {
+        self.write_hosts()?;
+        self.write_resolver_file("nsswitch.conf", "hosts: dns files\n")?;
+        self.restore_name_server()?;
+        let seats: Vec<&Seat> = self.nodes.iter().map(Node::seat).collect();
+        let by_address = self.store(&seats);
+        let mut by_name = by_address.clone();
+        for (address, name) in self.names()? {
+            by_name = by_name.replace(&format!("{address}:"), &format!("{name}:"));
+        }
+        let folder = self.folder.display().to_string();
+        for node in &mut self.nodes {
+            node.replace_in_settings(&by_address, &by_name)?;
+            let words = ["sh", "-c", WITH_RESOLVER_FILES, &folder];
+            node.run_within(words.map(str::to_owned).into());
+        }
+        Ok(())
+    }
+
+    /// Sends all name lookups to an address whose packets the router drops.
+    ///
+    /// # Errors
+    /// The cluster is not networked, or a file cannot be written.
+    pub fn silence_name_server(&mut self) -> Result<(), Failure> {
+        let unused = self.nodes.len() + 1;
+        let network = self.network()?;
+        network.lose(None, Some(unused))?;
+        let address = network.address(unused);
+        self.set_name_server(address)
+    }
+
+    /// Sends all name lookups to a port that refuses them at once.
+    ///
+    /// # Errors
+    /// A file cannot be written.
+    pub fn restore_name_server(&self) -> Result<(), Failure> {
+        self.set_name_server(Ipv4Addr::LOCALHOST.into())
+    }
+
+    /// Lets the host of a node vanish, and starts the node with the same name and data at the spare
+    /// address. That works once for a cluster.
+    ///
+    /// # Errors
+    /// The cluster is not networked, or the node does not start.
+    pub fn replace_host(&mut self, id: i32) -> Result<(), Failure> {
+        self.isolate(id)?;
+        let (old, spare) = (self.place(id)?, self.nodes.len());
+        let network = self.network()?;
+        let (from, to) = (network.address(old), network.address(spare));
+        let namespaces = (network.namespace(old), network.namespace(spare));
+        let node = self.node(id)?;
+        node.kill();
+        node.replace_in_settings(&format!("//{from}:"), &format!("//{to}:"))?;
+        node.relocate(spare, to, &namespaces);
+        self.write_hosts()?;
+        self.node(id)?.spawn()
+    }
+
+    fn names(&mut self) -> Result<Vec<(IpAddr, String)>, Failure> {
+        let places = self.nodes.iter().map(|node| (node.seat().place, node.id()));
+        let places: Vec<(usize, i32)> = places.collect();
+        let network = self.network()?;
+        let nodes = places
+            .into_iter()
+            .map(|(place, id)| (network.address(place), format!("node-{id}.test")));
+        let ensemble = (network.outside(), "zookeeper.test".to_owned());
+        Ok(nodes.chain([ensemble]).collect())
+    }
+
+    fn write_hosts(&mut self) -> Result<(), Failure> {
+        // Java looks up the name of the machine.
+        let mut hosts = fs::read_to_string("/etc/hosts").unwrap_or_default();
+        for (address, name) in self.names()? {
+            let _ = write!(hosts, "\n{address} {name}\n");
+        }
+        self.write_resolver_file("hosts", &hosts)
+    }
+
+    fn set_name_server(&self, address: IpAddr) -> Result<(), Failure> {
+        let text = format!("nameserver {address}\nsearch .\noptions timeout:5 attempts:1\n");
+        self.write_resolver_file("resolv.conf", &text)
+    }
+
+    /// Writes in place, because a bind mount does not follow a rename.
+    fn write_resolver_file(&self, name: &str, text: &str) -> Result<(), Failure> {
+        let path = self.folder.join(name);
+        fs::write(&path, text).map_err(|error| format!("{}: {error}", path.display()))
+    }
+}
