@@ -31,7 +31,7 @@ use replicas::sync::Mutex;
 
 /// How long the controller may hold a fetch that has nothing to tell.
 const LONG_POLL: Duration = Duration::from_millis(500);
-/// How long a piece of a snapshot may take.
+/// How long a snapshot request may go without progress.
 const SNAPSHOT_PATIENCE: Duration = Duration::from_secs(4);
 /// What one record of metadata may inflate to; records are small and never compressed by our controllers.
 const INFLATED_BYTES_MAX: u64 = 64 << 20;
@@ -169,7 +169,8 @@ pub(crate) fn fetch_if_idle(broker: &Broker, cx: &mut Context<'_>) {
                 on_snapshot_fetched(broker, cx, number, answer);
             });
     }
-    let request = metadata_fetch(broker, position, LONG_POLL);
+    let max_bytes = broker.shared.config.quorum.fetch_bytes_max;
+    let request = metadata_fetch(broker, position, LONG_POLL, max_bytes);
     let to = to(LONG_POLL + broker.shared.controllers.patience());
     broker
         .calls
@@ -194,6 +195,7 @@ fn metadata_fetch(
     broker: &Broker,
     (next, last_epoch, leader_epoch): (Offset, ControllerEpoch, ControllerEpoch),
     wait: Duration,
+    max_bytes: i32,
 ) -> FetchRequest {
     let partition = FetchPartition {
         partition: 0,
@@ -201,7 +203,7 @@ fn metadata_fetch(
         fetch_offset: next.0,
         last_fetched_epoch: last_epoch.0.max(0),
         log_start_offset: 0,
-        partition_max_bytes: 8 << 20,
+        partition_max_bytes: max_bytes,
         ..FetchPartition::default()
     };
     let topic = FetchTopic {
@@ -217,7 +219,7 @@ fn metadata_fetch(
         },
         max_wait_ms: i32::try_from(wait.as_millis()).unwrap_or(i32::MAX),
         min_bytes: i32::from(!wait.is_zero()),
-        max_bytes: 8 << 20,
+        max_bytes,
         topics: vec![topic],
         ..FetchRequest::default()
     }
@@ -229,7 +231,8 @@ pub(crate) fn ask_metadata_end(broker: &Broker, cx: &mut Context<'_>, number: u6
         let state = locked(&broker.lifecycle.metadata_log.state);
         (state.next, state.last_epoch, state.leader_epoch)
     };
-    let request = metadata_fetch(broker, position, Duration::ZERO);
+    // Only the high watermark is needed, and a large response would delay the heartbeats on this connection.
+    let request = metadata_fetch(broker, position, Duration::ZERO, 1);
     let to = broker.shared.controllers.short_request();
     broker
         .calls
@@ -259,7 +262,7 @@ fn snapshot_request(
     FetchSnapshotRequest {
         cluster_id: broker.shared.cluster_id().map(Text::from),
         replica_id: metadata_replica_id(broker),
-        max_bytes: 8 << 20,
+        max_bytes: broker.shared.config.quorum.fetch_snapshot_bytes_max,
         topics: vec![TopicSnapshot {
             name,
             partitions: vec![partition],

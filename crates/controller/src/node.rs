@@ -44,6 +44,8 @@ impl Controller {
             election_timeout: settings.quorum_election_timeout,
             election_backoff_max: settings.quorum_election_backoff_max,
             fetch_timeout: settings.quorum_fetch_timeout,
+            fetch_bytes_max: settings.quorum_fetch_bytes_max,
+            fetch_snapshot_bytes_max: settings.quorum_fetch_snapshot_bytes_max,
             retry_backoff: settings.quorum_retry_backoff,
             directory: settings.metadata_log_directory.clone(),
             partition: settings.partition_directory.clone(),

@@ -43,6 +43,10 @@ pub struct ControllerSettings {
     pub quorum_election_backoff_max: Duration,
     /// `controller.quorum.fetch.timeout.ms`.
     pub quorum_fetch_timeout: Duration,
+    /// `controller.quorum.fetch.max.bytes`.
+    pub quorum_fetch_bytes_max: i32,
+    /// `controller.quorum.fetch.snapshot.max.bytes`.
+    pub quorum_fetch_snapshot_bytes_max: i32,
     /// `controller.quorum.retry.backoff.ms`; not zero.
     pub quorum_retry_backoff: Duration,
     /// `metadata.log.max.record.bytes.between.snapshots`.
@@ -97,6 +101,8 @@ impl ControllerSettings {
             quorum_election_timeout: Duration::from_millis(500),
             quorum_election_backoff_max: Duration::from_secs(1),
             quorum_fetch_timeout: Duration::from_secs(1),
+            quorum_fetch_bytes_max: 1 << 20,
+            quorum_fetch_snapshot_bytes_max: 1 << 20,
             quorum_retry_backoff: Duration::from_millis(20),
             snapshot_after_bytes: 20 << 20,
             snapshot_after: Duration::from_secs(3600),

@@ -18,6 +18,18 @@ pub struct Endpoint {
     pub port: u16,
 }
 
+impl fmt::Display for Endpoint {
+    /// Formats the endpoint as `host:port`, with an IPv6 address in brackets.
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self { host, port } = self;
+        if host.contains(':') {
+            write!(f, "[{host}]:{port}")
+        } else {
+            write!(f, "{host}:{port}")
+        }
+    }
+}
+
 /// As what another node is asked. Brokers and controllers have listeners of their own, with their own encryption.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum Role {
@@ -127,7 +139,10 @@ pub struct Call {
     pub lane: Lane,
     /// What to ask.
     pub question: Arc<dyn Question>,
-    /// When to give up and report [`CallError::TimedOut`].
+    /// When to report [`CallError::TimedOut`] if the call makes no progress.
+    ///
+    /// The time until the deadline is granted again when the connection is established, when the request is sent and, except on
+    /// control lanes, while a large request or response is being transferred. A request that times out closes its connection.
     pub deadline: Instant,
 }
 

@@ -190,6 +190,8 @@ pub fn controller_settings(
         quorum_election_timeout: quorum.election_timeout,
         quorum_election_backoff_max: quorum.election_backoff_max,
         quorum_fetch_timeout: quorum.fetch_timeout,
+        quorum_fetch_bytes_max: quorum.fetch_bytes_max,
+        quorum_fetch_snapshot_bytes_max: quorum.fetch_snapshot_bytes_max,
         quorum_retry_backoff: quorum.retry_backoff.max(RETRY_BACKOFF_MIN),
         snapshot_after_bytes: quorum.record_bytes_between_snapshots_max,
         snapshot_after: quorum.snapshot_interval_max.unwrap_or(Duration::MAX),

@@ -94,6 +94,10 @@ enum State {
 struct Waiting {
     id: CallId,
     question: Arc<dyn Question>,
+    lane: Lane,
+    /// How long the call may go without progress.
+    timeout: Duration,
+    /// When the call times out if it is still queued.
     deadline: Instant,
 }
 
@@ -170,6 +174,8 @@ pub struct Peer {
     outcomes: VecDeque<(CallId, Result<Response, CallError>)>,
     dial_not_before: Instant,
     last_used: Instant,
+    /// Bytes transferred since the last progress.
+    transferred: u64,
 }
 
 impl Peer {
@@ -199,6 +205,7 @@ impl Peer {
             outcomes: VecDeque::new(),
             dial_not_before: now,
             last_used: now,
+            transferred: 0,
         }
     }
 
@@ -208,19 +215,21 @@ impl Peer {
         self.queued.push_back(Waiting {
             id: call.id,
             question: call.question,
+            lane: call.lane,
+            timeout: call.deadline.since(now),
             deadline: call.deadline,
         });
-        self.send_queued();
+        self.send_queued(now);
     }
 
     /// Sends the calls that wait, in their order, up to the first whose version is not known yet.
-    fn send_queued(&mut self) {
+    fn send_queued(&mut self, now: Instant) {
         while self.state == State::Up
             && self.login.is_none()
             && let Some(call) = self.queued.pop_front()
         {
             match self.choose(&call) {
-                Choice::In(version) => self.send(call, version),
+                Choice::In(version) => self.send(now, call, version),
                 Choice::Later => return self.queued.push_front(call),
                 Choice::Never => self.end(call.id, Err(CallError::Unsupported)),
             }
@@ -273,7 +282,7 @@ impl Peer {
         self.next_correlation_id
     }
 
-    fn send(&mut self, call: Waiting, version: i16) {
+    fn send(&mut self, now: Instant, call: Waiting, version: i16) {
         let own = self.correlation_id();
         let Ok(frame) = call.question.encode(version, own) else {
             return self.end(call.id, Err(CallError::Unsupported));
@@ -283,7 +292,7 @@ impl Peer {
             Some(correlation_id) => self.in_flight.push_back(InFlight {
                 version,
                 correlation_id,
-                deadline: call.deadline,
+                deadline: now + call.timeout,
                 asked: Asked::Call(call),
             }),
             None => self.end(call.id, Err(CallError::Disconnected)),
@@ -296,7 +305,7 @@ impl Peer {
 
     /// The other node has said which versions it has. What it cannot read was sent in a version that an earlier release of it
     /// had: it closes the connection there, so those calls are sent again on the next one.
-    fn take_versions(&mut self, answer: Bytes) {
+    fn take_versions(&mut self, now: Instant, answer: Bytes) {
         let offered = self.known.remember(&self.endpoint, Offered::read(answer));
         let is_refused = |sent: &InFlight| {
             let call = sent.asked.call();
@@ -316,7 +325,7 @@ impl Peer {
             self.state = State::Broken;
         }
         self.offered = Some(offered);
-        self.send_queued();
+        self.send_queued(now);
     }
 
     /// What the driver has to do now. [`Want::Dial`] and [`Want::Hang`] are said once.
@@ -348,9 +357,12 @@ impl Peer {
         self.asked = false;
         self.offered = self.known.of(&self.endpoint);
         (self.login, self.login_again_at) = (None, Instant::NEVER);
+        for call in &mut self.queued {
+            call.deadline = now + call.timeout;
+        }
         match login {
             Some(attempt) => self.log_in(now, attempt),
-            None => self.send_queued(),
+            None => self.send_queued(now),
         }
     }
 
@@ -391,9 +403,10 @@ impl Peer {
         self.reader.read_buffer(None)
     }
 
-    /// Notes that bytes were read into [`Peer::read_buffer`], and takes the responses in them.
-    pub fn on_read(&mut self, now: Instant) {
+    /// Notes that `bytes` were read into [`Peer::read_buffer`], and takes the responses in them.
+    pub fn on_read(&mut self, now: Instant, bytes: usize) {
         self.last_used = now;
+        self.record_transfer(now, bytes as u64);
         loop {
             match self.reader.next_frame() {
                 Ok(None) => return,
@@ -412,7 +425,7 @@ impl Peer {
                             let frame = response;
                             self.end(call.id, Ok(Response { version, frame }));
                         }
-                        Asked::Versions => self.take_versions(response),
+                        Asked::Versions => self.take_versions(now, response),
                         Asked::Login => self.take_login(now, response),
                     }
                     if self.state == State::Broken {
@@ -441,69 +454,10 @@ impl Peer {
     pub fn on_written(&mut self, now: Instant, bytes: u64) {
         self.last_used = now;
         self.writer.advance(bytes);
-    }
-
-    /// When [`Peer::on_deadline`] and [`Peer::want`] are to be looked at next.
-    #[must_use]
-    pub fn deadline(&self) -> Instant {
-        let queued = self.queued.iter().map(|call| call.deadline);
-        let in_flight = self.in_flight.iter().map(|call| call.deadline);
-        let idle = self.last_used + self.limits.idle_max;
-        let own = match self.state {
-            State::Dialling { until } => until,
-            State::Down if !self.queued.is_empty() => self.dial_not_before,
-            State::Broken => Instant(0),
-            State::Up if self.in_flight.is_empty() => idle.min(self.login_again_at),
-            State::Up => self.login_again_at,
-            State::Down => idle,
-        };
-        queued.chain(in_flight).fold(own, Instant::min)
-    }
-
-    /// Ends what is due: calls, a dial, or the connection when it was not used.
-    pub fn on_deadline(&mut self, now: Instant) {
-        let outcomes = &mut self.outcomes;
-        self.queued.retain(|call| {
-            let due = call.deadline <= now;
-            if due {
-                outcomes.push_back((call.id, Err(CallError::TimedOut)));
-            }
-            !due
-        });
-        let in_flight = self.in_flight.len();
-        self.in_flight.retain(|sent| {
-            let due = sent.deadline <= now;
-            if let Some(call) = sent.asked.call().filter(|_| due) {
-                outcomes.push_back((call.id, Err(CallError::TimedOut)));
-            }
-            !due
-        });
-        if self.in_flight.len() < in_flight {
-            // Its response would still come first: the others would only wait behind it.
-            self.fail();
-            self.state = State::Broken;
-            return;
+        // The socket buffer accepts further requests even if the peer is dead, so they must not extend an earlier call.
+        if self.in_flight.len() == 1 {
+            self.record_transfer(now, bytes);
         }
-        match self.state {
-            State::Dialling { until } if until <= now || self.queued.is_empty() => {
-                self.on_dial_failed(&CallError::Disconnected);
-                self.state = State::Broken;
-            }
-            State::Up if self.is_idle(now) => self.state = State::Broken,
-            State::Dialling { .. } | State::Up | State::Down | State::Broken => {}
-        }
-    }
-
-    fn is_idle(&self, now: Instant) -> bool {
-        self.queued.is_empty()
-            && self.in_flight.is_empty()
-            && now >= self.last_used + self.limits.idle_max
-    }
-
-    /// Whether it was not used for so long that it may be forgotten.
-    #[must_use]
-    pub fn is_forgettable(&self, now: Instant) -> bool {
-        self.state == State::Down && self.outcomes.is_empty() && self.is_idle(now)
     }
 
     /// The capacity that a reading buffer should have; `None` when one is held.
@@ -529,7 +483,7 @@ impl Peer {
             let (some, rest) = bytes.split_at(bytes.len().min(space.remaining_mut()));
             space.put_slice(some);
             bytes = rest;
-            self.on_read(now);
+            self.on_read(now, some.len());
         }
     }
 }
@@ -552,6 +506,7 @@ fn correlation_id(frame: &Frame) -> Option<i32> {
 }
 
 mod logging_in;
+mod timeouts;
 
 #[cfg(test)]
 mod tests;

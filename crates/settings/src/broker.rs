@@ -111,6 +111,10 @@ pub struct QuorumConfig {
     pub election_backoff_max: Duration,
     /// `controller.quorum.fetch.timeout.ms`.
     pub fetch_timeout: Duration,
+    /// `controller.quorum.fetch.max.bytes`.
+    pub fetch_bytes_max: i32,
+    /// `controller.quorum.fetch.snapshot.max.bytes`.
+    pub fetch_snapshot_bytes_max: i32,
     /// `controller.quorum.retry.backoff.ms`.
     pub retry_backoff: Duration,
     /// `metadata.log.segment.bytes`.

@@ -17,6 +17,8 @@ pub(crate) fn quorum_config(read: &Read<'_, '_>, voters: Vec<Voter>) -> QuorumCo
         election_timeout: read.duration("controller.quorum.election.timeout.ms"),
         election_backoff_max: read.duration("controller.quorum.election.backoff.max.ms"),
         fetch_timeout: read.duration("controller.quorum.fetch.timeout.ms"),
+        fetch_bytes_max: read.number("controller.quorum.fetch.max.bytes"),
+        fetch_snapshot_bytes_max: read.number("controller.quorum.fetch.snapshot.max.bytes"),
         retry_backoff: read.duration("controller.quorum.retry.backoff.ms"),
         segment_bytes: read.number("metadata.log.segment.bytes"),
         segment_ms: read.number("metadata.log.segment.ms"),

@@ -278,7 +278,7 @@ impl Embedded {
         } else {
             wait
         };
-        let question = wire::question(request, to, wait, &self.settings.voters, self.level);
+        let question = wire::question(request, to, wait, &self.settings, self.level);
         self.calls.insert(id, Asked { tag, what });
         let deadline = now.instant + patience;
         effects.outputs.push(Output::Call(Call {

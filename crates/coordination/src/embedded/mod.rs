@@ -58,6 +58,10 @@ pub struct EmbeddedSettings {
     pub election_backoff_max: Duration,
     /// `controller.quorum.fetch.timeout.ms`.
     pub fetch_timeout: Duration,
+    /// `controller.quorum.fetch.max.bytes`.
+    pub fetch_bytes_max: i32,
+    /// `controller.quorum.fetch.snapshot.max.bytes`.
+    pub fetch_snapshot_bytes_max: i32,
     /// `controller.quorum.retry.backoff.ms`; not zero.
     pub retry_backoff: Duration,
     /// The directory of the log, where its state is kept too.

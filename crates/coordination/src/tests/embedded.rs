@@ -115,6 +115,8 @@ fn open(
         election_timeout: Duration::from_millis(500),
         election_backoff_max: Duration::from_secs(1),
         fetch_timeout: Duration::from_secs(1),
+        fetch_bytes_max: 1 << 20,
+        fetch_snapshot_bytes_max: 1 << 20,
         retry_backoff: Duration::from_millis(20),
         directory: directory(),
         partition: None,

@@ -217,8 +217,8 @@ impl Calling {
         }
         match stream.poll_read(cx, &mut self.machine.read_buffer()) {
             Poll::Ready(Ok(0)) => Err(io::ErrorKind::UnexpectedEof.into()),
-            Poll::Ready(Ok(_)) => {
-                self.machine.on_read(self.shared.now().instant);
+            Poll::Ready(Ok(bytes)) => {
+                self.machine.on_read(self.shared.now().instant, bytes);
                 Ok(true)
             }
             Poll::Ready(Err(error)) => Err(error),

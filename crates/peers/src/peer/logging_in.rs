@@ -39,7 +39,7 @@ impl Peer {
                     let early = Duration::from_millis(lifetime_ms).mul_f64(0.85);
                     self.login_again_at = now + early;
                 }
-                self.send_queued();
+                self.send_queued(now);
             }
             Answered::Refused(why) => {
                 self.refused = Some(why);

@@ -361,3 +361,80 @@ fn a_refused_login_ends_the_calls_and_says_why() {
     assert_eq!(peer.take_refusal().as_deref(), Some("it says \"wrong\""));
     assert_eq!(peer.want(NOW), Want::Hang);
 }
+
+const SECOND: Duration = Duration::from_secs(1);
+const LARGE_BYTES: usize = 80 << 10;
+
+/// Sends a call with a timeout of one second, and delivers a large response at `bytes_per_step` every 500 ms.
+fn receive_slowly(lane: Lane, bytes_per_step: usize) -> (Peer, Instant) {
+    let call = Call {
+        lane,
+        ..call(1, 11, NOW + SECOND)
+    };
+    let mut peer = connected(&KnownVersions::default(), call);
+    let length = u32::try_from(LARGE_BYTES).expect("small");
+    let mut response = [length.to_be_bytes(), 11_u32.to_be_bytes()].concat();
+    response.resize(4 + LARGE_BYTES, 0);
+    let mut now = NOW;
+    for part in response.chunks(bytes_per_step) {
+        now = now + SECOND / 2;
+        peer.on_deadline(now);
+        if peer.state != State::Up {
+            break;
+        }
+        peer.feed(now, part);
+    }
+    (peer, now)
+}
+
+#[test]
+fn large_response_that_keeps_arriving_does_not_time_out() {
+    for lane in [Lane::Fetch, Lane::Metadata] {
+        let (mut peer, _) = receive_slowly(lane, 10 << 10);
+        assert_eq!(outcomes(&mut peer), [(1, Ok(LARGE_BYTES))]);
+    }
+}
+
+#[test]
+fn trickling_response_times_out_and_the_next_call_dials_again() {
+    let (mut peer, now) = receive_slowly(Lane::Fetch, 100);
+    assert_eq!(now, NOW + SECOND);
+    assert_eq!(outcomes(&mut peer), [(1, Err(CallError::TimedOut))]);
+    assert_eq!(peer.want(now), Want::Hang);
+    peer.call(now, call(2, 12, now + SECOND));
+    assert_eq!(peer.want(now), Want::Dial);
+}
+
+#[test]
+fn transfers_do_not_extend_a_control_call() {
+    let (mut peer, now) = receive_slowly(Lane::Control, 10 << 10);
+    assert_eq!(now, NOW + SECOND);
+    assert_eq!(outcomes(&mut peer), [(1, Err(CallError::TimedOut))]);
+}
+
+#[test]
+fn sending_a_large_request_extends_only_its_own_timeout() {
+    let large = |id| {
+        let frame = Frame::from(Bytes::from(vec![0; LARGE_BYTES]));
+        asking(id, Arc::new(frame), NOW + SECOND * 5)
+    };
+    let mut peer = connected(&KnownVersions::default(), large(1));
+    peer.on_written(NOW + SECOND, peer.writer().len());
+    assert_eq!(peer.deadline(), NOW + SECOND * 6);
+
+    let mut peer = connected(&KnownVersions::default(), call(1, 11, NOW + SECOND * 2));
+    peer.call(NOW, large(2));
+    peer.on_written(NOW + SECOND, peer.writer().len());
+    assert_eq!(peer.deadline(), NOW + SECOND * 2);
+}
+
+#[test]
+fn connection_setup_does_not_use_up_the_timeout_of_a_request() {
+    let mut peer = peer(Limits::default(), &KnownVersions::default());
+    peer.call(NOW, heartbeat(1, None));
+    assert_eq!(peer.want(NOW), Want::Dial);
+    peer.on_connected(NOW + SECOND * 4, None);
+    assert_eq!(peer.deadline(), NOW + SECOND * 9);
+    peer.feed(NOW + SECOND * 8, &versions(1, 1));
+    assert_eq!(peer.deadline(), NOW + SECOND * 13);
+}

@@ -123,7 +123,6 @@ pub(super) const SETTINGS: &[Setting] = &[
     )
     .at_least(1)
     .low()
-    .ignored(why::PIECES)
     .doc("Most bytes of metadata records that one fetch asks for."),
     Setting::broker(
         "controller.quorum.fetch.snapshot.max.bytes",
@@ -132,7 +131,6 @@ pub(super) const SETTINGS: &[Setting] = &[
     )
     .at_least(1)
     .low()
-    .ignored(why::PIECES)
     .doc("Most bytes of a metadata snapshot that one request asks for."),
     Setting::broker(
         "controller.quorum.auto.join.enable",

@@ -29,7 +29,6 @@ pub(super) const MEMBERSHIP: &str =
     "the members of the quorum are fixed by controller.quorum.voters";
 pub(super) const PATIENCE: &str =
     "requests between controllers have the timeout controller.quorum.fetch.timeout.ms";
-pub(super) const PIECES: &str = "metadata is fetched in pieces of 8 MiB";
 pub(super) const DIRECTORIES: &str = "replicas cannot be moved between directories of a broker yet";
 pub(super) const SASL: &str =
     "it is for Kerberos, or for ways to get and renew tokens that are not supported";

@@ -274,6 +274,18 @@ pub(super) const PROOFS: &[Proof] = &[
     ),
     in_file(
         &[
+            "crates/simulator/tests/effects/metadata_fetches.rs::brokers_and_controllers_fetch_metadata_in_the_configured_size",
+        ],
+        &["controller.quorum.fetch.max.bytes"],
+    ),
+    in_file(
+        &[
+            "crates/simulator/tests/effects/metadata_fetches.rs::brokers_and_controllers_fetch_snapshots_in_the_configured_size",
+        ],
+        &["controller.quorum.fetch.snapshot.max.bytes"],
+    ),
+    in_file(
+        &[
             "crates/simulator/tests/effects/controllers.rs::a_candidate_that_nobody_answers_asks_again_after_the_election_timeout",
         ],
         &["controller.quorum.election.timeout.ms"],

@@ -11,6 +11,7 @@ mod groups;
 mod hanging_transactions;
 mod identity;
 mod limits;
+mod metadata_fetches;
 mod permissions;
 mod quotas;
 mod replication;

@@ -14,20 +14,26 @@ use quorum_core::{
 use types::{BrokerId, ControllerEpoch, LeaderEpoch, Offset, Uuid};
 
 use super::{
-    BYTES_MAX, Voters, id, is_top_level, leader_endpoint, node, read_refusal, refusal_code, string,
-    text,
+    Voters, id, is_top_level, leader_endpoint, node, read_refusal, refusal_code, string, text,
 };
 use crate::embedded::SnapshotPart;
 use crate::{FetchedLog, LogFetch};
 
-pub(super) fn fetch_request(request: &FetchRequest, wait: Duration) -> fetch::FetchRequest {
+/// Maximum size of the records in a fetch response, whatever the request allows. A single batch may exceed it.
+const RESPONSE_BYTES_MAX: i32 = 8 << 20;
+
+pub(super) fn fetch_request(
+    request: &FetchRequest,
+    wait: Duration,
+    max_bytes: i32,
+) -> fetch::FetchRequest {
     let partition = fetch::request::FetchPartition {
         partition: 0,
         current_leader_epoch: request.leader_epoch.0,
         fetch_offset: request.log_end.offset.0,
         last_fetched_epoch: request.log_end.epoch.0,
         log_start_offset: 0,
-        partition_max_bytes: BYTES_MAX,
+        partition_max_bytes: max_bytes,
         ..fetch::request::FetchPartition::default()
     };
     let topic = fetch::request::FetchTopic {
@@ -43,7 +49,7 @@ pub(super) fn fetch_request(request: &FetchRequest, wait: Duration) -> fetch::Fe
         },
         max_wait_ms: i32::try_from(wait.as_millis()).unwrap_or(i32::MAX),
         min_bytes: 0,
-        max_bytes: BYTES_MAX,
+        max_bytes,
         topics: vec![topic],
         ..fetch::FetchRequest::default()
     }
@@ -97,7 +103,10 @@ pub(super) fn read_fetch_response(
     (response, Some(records))
 }
 
-pub(super) fn snapshot_request(request: &SnapshotRequest) -> fetch_snapshot::FetchSnapshotRequest {
+pub(super) fn snapshot_request(
+    request: &SnapshotRequest,
+    max_bytes: i32,
+) -> fetch_snapshot::FetchSnapshotRequest {
     use fetch_snapshot::request::{PartitionSnapshot, SnapshotId, TopicSnapshot};
     let partition = PartitionSnapshot {
         partition: 0,
@@ -112,7 +121,7 @@ pub(super) fn snapshot_request(request: &SnapshotRequest) -> fetch_snapshot::Fet
     fetch_snapshot::FetchSnapshotRequest {
         cluster_id: text(&request.cluster_id),
         replica_id: request.replica.0,
-        max_bytes: BYTES_MAX,
+        max_bytes,
         topics: vec![TopicSnapshot {
             name: CLUSTER_METADATA.into(),
             partitions: vec![partition],
@@ -215,7 +224,7 @@ pub fn read_fetch_request(request: &fetch::FetchRequest, version: i16) -> Option
     let bytes = request
         .max_bytes
         .min(partition.partition_max_bytes)
-        .clamp(1, BYTES_MAX);
+        .clamp(1, RESPONSE_BYTES_MAX);
     let asked = FetchRequest {
         cluster_id: string(&request.cluster_id),
         replica: node(replica),

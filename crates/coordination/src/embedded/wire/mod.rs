@@ -16,6 +16,8 @@ use protocol::messages::{
 use quorum_core::{EpochRefusal, Request, Response};
 use types::BrokerId;
 
+use super::EmbeddedSettings;
+
 mod epoch;
 mod log;
 mod vote;
@@ -28,9 +30,6 @@ pub use log::{
     snapshot_response,
 };
 pub(crate) use vote::{read_vote, vote_invalid, vote_response};
-
-/// Most bytes of a fetch or of a part of a snapshot between voters.
-const BYTES_MAX: i32 = 8 << 20;
 
 type Voters = BTreeMap<BrokerId, Endpoint>;
 
@@ -82,10 +81,10 @@ pub(crate) fn question(
     request: &Request,
     to: BrokerId,
     wait: Duration,
-    voters: &Voters,
+    settings: &EmbeddedSettings,
     level: Option<Level>,
 ) -> Arc<dyn Question> {
-    let client = "raft-client";
+    let (client, voters) = ("raft-client", &settings.voters);
     match request {
         Request::Vote(request) => peers::question(vote::vote_request(request, to), client, level),
         Request::BeginQuorumEpoch(request) => {
@@ -95,10 +94,12 @@ pub(crate) fn question(
             peers::question(epoch::end_request(request, voters), client, level)
         }
         Request::Fetch(request) => {
-            peers::question(log::fetch_request(request, wait), client, level)
+            let request = log::fetch_request(request, wait, settings.fetch_bytes_max);
+            peers::question(request, client, level)
         }
         Request::FetchSnapshot(request) => {
-            peers::question(log::snapshot_request(request), client, level)
+            let request = log::snapshot_request(request, settings.fetch_snapshot_bytes_max);
+            peers::question(request, client, level)
         }
     }
 }

@@ -1,0 +1,95 @@
+//! Timeouts of calls, connection attempts and idle connections.
+//!
+//! A call's timeout measures lack of progress. It restarts when the connection is established, when the request is sent, and
+//! whenever another [`PROGRESS_BYTES`] have been transferred.
+
+use environment::CallError;
+use types::Instant;
+
+use super::{Peer, State};
+
+/// Number of transferred bytes that count as progress. A peer that transfers fewer within a call's timeout is considered stalled.
+const PROGRESS_BYTES: u64 = 8 << 10;
+
+impl Peer {
+    /// Records transferred bytes, and restarts the timeouts of the calls in flight if they amount to progress.
+    ///
+    /// Transfers never extend a call on a control lane, so a slow peer cannot delay an election or a heartbeat.
+    pub(super) fn record_transfer(&mut self, now: Instant, bytes: u64) {
+        self.transferred += bytes;
+        if self.transferred < PROGRESS_BYTES {
+            return;
+        }
+        self.transferred = 0;
+        for sent in &mut self.in_flight {
+            if let Some(call) = sent.asked.call()
+                && !call.lane.uses_control_thread()
+            {
+                sent.deadline = now + call.timeout;
+            }
+        }
+    }
+
+    /// When [`Peer::on_deadline`] and [`Peer::want`] are to be looked at next.
+    #[must_use]
+    pub fn deadline(&self) -> Instant {
+        let queued = self.queued.iter().map(|call| call.deadline);
+        let in_flight = self.in_flight.iter().map(|call| call.deadline);
+        let idle = self.last_used + self.limits.idle_max;
+        let own = match self.state {
+            State::Dialling { until } => until,
+            State::Down if !self.queued.is_empty() => self.dial_not_before,
+            State::Broken => Instant(0),
+            State::Up if self.in_flight.is_empty() => idle.min(self.login_again_at),
+            State::Up => self.login_again_at,
+            State::Down => idle,
+        };
+        queued.chain(in_flight).fold(own, Instant::min)
+    }
+
+    /// Ends what is due: calls, a dial, or the connection when it was not used.
+    pub fn on_deadline(&mut self, now: Instant) {
+        let outcomes = &mut self.outcomes;
+        self.queued.retain(|call| {
+            let due = call.deadline <= now;
+            if due {
+                outcomes.push_back((call.id, Err(CallError::TimedOut)));
+            }
+            !due
+        });
+        let in_flight = self.in_flight.len();
+        self.in_flight.retain(|sent| {
+            let due = sent.deadline <= now;
+            if let Some(call) = sent.asked.call().filter(|_| due) {
+                outcomes.push_back((call.id, Err(CallError::TimedOut)));
+            }
+            !due
+        });
+        if self.in_flight.len() < in_flight {
+            // Its response would still come first: the others would only wait behind it.
+            self.fail();
+            self.state = State::Broken;
+            return;
+        }
+        match self.state {
+            State::Dialling { until } if until <= now || self.queued.is_empty() => {
+                self.on_dial_failed(&CallError::Disconnected);
+                self.state = State::Broken;
+            }
+            State::Up if self.is_idle(now) => self.state = State::Broken,
+            State::Dialling { .. } | State::Up | State::Down | State::Broken => {}
+        }
+    }
+
+    fn is_idle(&self, now: Instant) -> bool {
+        self.queued.is_empty()
+            && self.in_flight.is_empty()
+            && now >= self.last_used + self.limits.idle_max
+    }
+
+    /// Whether it was not used for so long that it may be forgotten.
+    #[must_use]
+    pub fn is_forgettable(&self, now: Instant) -> bool {
+        self.state == State::Down && self.outcomes.is_empty() && self.is_idle(now)
+    }
+}

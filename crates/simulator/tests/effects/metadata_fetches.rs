@@ -1,0 +1,51 @@
+//! The size limits of metadata fetches.
+
+use std::collections::BTreeSet;
+
+use environment_sim::Crash;
+use protocol::messages::fetch::FetchRequest;
+use protocol::messages::fetch_snapshot::FetchSnapshotRequest;
+
+use crate::stage::{Layout, Stage};
+
+#[test]
+fn brokers_and_controllers_fetch_metadata_in_the_configured_size() {
+    for (line, expected) in [
+        ("", 1 << 20),
+        ("controller.quorum.fetch.max.bytes=300\n", 300),
+    ] {
+        let stage = Stage::running(Layout::Combined(3), line);
+        let active = stage.active().expect("an active controller");
+        let fetches = stage.seen.requests::<FetchRequest>(active);
+        // The broker of a combined node fetches without a replica id.
+        let sizes: BTreeSet<_> = fetches
+            .iter()
+            .filter(|(_, fetch)| fetch.max_wait_ms > 0)
+            .map(|(_, fetch)| (fetch.replica_state.replica_id >= 0, fetch.max_bytes))
+            .collect();
+        assert_eq!(sizes, [(false, expected), (true, expected)].into());
+    }
+}
+
+#[test]
+fn brokers_and_controllers_fetch_snapshots_in_the_configured_size() {
+    let properties = "controller.quorum.fetch.snapshot.max.bytes=400\n\
+                      metadata.log.max.record.bytes.between.snapshots=1000\n\
+                      metadata.log.segment.ms=500\n";
+    let mut stage = Stage::running(Layout::Combined(3), properties);
+    let late = if stage.active() == Some(2) { 1 } else { 2 };
+    stage.cluster.crash(late, Crash::Process);
+    for number in 0..20 {
+        stage.create(&format!("topic-{number}"), 1, &[]);
+        stage.run(300);
+    }
+    stage.cluster.start(late).expect("the node restarts");
+    stage.run(3000);
+    let active = stage.active().expect("an active controller");
+    let fetches = stage.seen.requests::<FetchSnapshotRequest>(active);
+    let sizes: BTreeSet<_> = fetches
+        .iter()
+        .map(|(_, fetch)| (fetch.replica_id >= 0, fetch.max_bytes))
+        .collect();
+    assert_eq!(sizes, [(false, 400), (true, 400)].into());
+}
