@@ -118,7 +118,8 @@ impl Embedded {
         request: &vote::VoteRequest,
         effects: &mut Effects,
     ) -> vote::VoteResponse {
-        let Some(asked) = wire::read_vote(request).filter(|_| !self.failed) else {
+        let Some(asked) = wire::read_vote(request, self.settings.node).filter(|_| !self.failed)
+        else {
             return wire::vote_invalid();
         };
         let mut actions = Vec::new();

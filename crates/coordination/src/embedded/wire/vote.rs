@@ -29,7 +29,13 @@ pub(super) fn vote_request(request: &VoteRequest, to: BrokerId) -> vote::VoteReq
     }
 }
 
-pub(crate) fn read_vote(request: &vote::VoteRequest) -> Option<VoteRequest> {
+/// Returns `None` for a malformed request, and for one that is addressed to another voter than `local`.
+///
+/// A candidate that has an outdated address for another voter would otherwise count this node's vote twice.
+pub(crate) fn read_vote(request: &vote::VoteRequest, local: BrokerId) -> Option<VoteRequest> {
+    if node(request.voter_id).is_some_and(|voter| voter != local) {
+        return None;
+    }
     let [topic] = request.topics.as_slice() else {
         return None;
     };
@@ -108,5 +114,28 @@ pub(super) fn read_vote_response(response: &vote::VoteResponse) -> VoteResponse 
             granted: false,
             refusal: Some(top.unwrap_or(EpochRefusal::Invalid)),
         },
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn vote_request_for_another_voter_is_rejected() {
+        let request = VoteRequest {
+            cluster_id: None,
+            candidate: BrokerId(1),
+            epoch: LeaderEpoch(4),
+            log_end: LogPosition {
+                epoch: LeaderEpoch(3),
+                offset: Offset(10),
+            },
+            pre_vote: false,
+        };
+        let is_accepted = |to| read_vote(&vote_request(&request, to), BrokerId(2)).is_some();
+        assert!(is_accepted(BrokerId(2)));
+        assert!(is_accepted(BrokerId::NONE), "version 0 has no voter id");
+        assert!(!is_accepted(BrokerId(3)));
     }
 }
