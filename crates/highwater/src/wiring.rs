@@ -224,6 +224,8 @@ pub(crate) fn unbound(key: &str, address: &str, error: &std::io::Error) -> Strin
 fn driver_settings(config: &BrokerConfig) -> DriverSettings {
     let size = |bytes: u32| usize::try_from(bytes).unwrap_or(usize::MAX);
     let network = &config.network;
+    let voters = config.quorum.voters.iter();
+    let other_voters = voters.filter(|voter| voter.id != config.node_id);
     DriverSettings {
         connection_limits: ConnectionLimits {
             request_bytes_max: size(network.request_bytes_max),
@@ -242,6 +244,7 @@ fn driver_settings(config: &BrokerConfig) -> DriverSettings {
             dial_max: network.connect_timeout,
             ..PeerLimits::default()
         },
+        prefetched_hosts: other_voters.map(|voter| voter.host.clone()).collect(),
         flush_parallelism: size(config.log.flush_parallelism),
         catch_signals: true,
         ..DriverSettings::default()

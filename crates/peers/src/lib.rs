@@ -13,6 +13,6 @@ mod request;
 mod versions;
 
 pub use credentials::NodeLogins;
-pub use peer::{Limits, Peer, PeerKey, Want};
+pub use peer::{CONNECT_RETRY_INTERVAL, Limits, Peer, PeerKey, Want};
 pub use request::{question, read_answer};
 pub use versions::KnownVersions;

@@ -15,12 +15,15 @@ use types::{BrokerId, Instant};
 use crate::login::Login;
 use crate::versions::{KnownVersions, Offered, question};
 
+/// How often a driver repeats a connection attempt that gets no response, until [`Limits::dial_max`] has passed.
+pub const CONNECT_RETRY_INTERVAL: Duration = Duration::from_millis(500);
+
 /// What a connection to another node may do.
 #[derive(Clone, Debug)]
 pub struct Limits {
     /// Largest response, in bytes.
     pub response_bytes_max: usize,
-    /// How long dialling may take.
+    /// How long a dial may take. It continues after the calls that wait for it have timed out.
     pub dial_max: Duration,
     /// From one dial to the next, at least.
     pub redial_after: Duration,

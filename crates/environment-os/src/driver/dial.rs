@@ -1,15 +1,18 @@
-//! Making a connection to another node, or to one of this process.
+//! Sets up a connection to another node or to a node of this process, and logs why that failed.
 
 use std::collections::BTreeMap;
+use std::fmt;
+use std::future::pending;
 use std::io;
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
 use environment::{CallError, Endpoint};
 use tls::rustls::ClientConfig;
-use tokio::net::TcpStream;
-use tracing::warn;
+use tokio::runtime::Handle;
+use tracing::{debug, warn};
 
+use super::dialer::{AddressChange, Dialer};
 use super::serve;
 use super::shared::{Shared, lock};
 use super::stream::Stream;
@@ -18,57 +21,77 @@ use crate::TlsRules;
 /// Bytes that a connection within the process holds in each direction.
 const MEMORY_STREAM_BYTES: usize = 64 << 10;
 
-/// How often a node that does not let this one in is named in the log.
+/// Minimum time between two warnings about the same phase and endpoint.
 const WARN_AGAIN_AFTER: Duration = Duration::from_secs(60);
 
-/// When the log named nodes that did not let this one in.
-#[derive(Default)]
-pub(super) struct FailedHandshakes(Mutex<BTreeMap<Endpoint, Instant>>);
+/// The phase of connection setup that failed.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Phase {
+    Connect,
+    Tls,
+    Login,
+}
 
-impl FailedHandshakes {
+/// The dialer of a process and the rate limits of its connection warnings.
+pub(super) struct Connector {
+    pub(super) dialer: Dialer,
+    last_warnings: Mutex<BTreeMap<(Endpoint, Phase), Instant>>,
+}
+
+impl Connector {
+    pub(super) fn new(runtime: &Handle) -> Self {
+        Self {
+            dialer: Dialer::new(runtime),
+            last_warnings: Mutex::default(),
+        }
+    }
+
     /// A connection ended. With TLS 1.3 the other node checks the certificate of this one after the handshake.
     pub(super) fn on_ended(&self, endpoint: &Endpoint, error: &io::Error) {
         if tls::is_refusal(error) {
-            self.report(endpoint, &tls::why_server_failed(error));
+            self.warn(endpoint, Phase::Tls, &tls::why_server_failed(error));
         }
     }
 
     /// A login failed.
     pub(super) fn on_refused_login(&self, endpoint: &Endpoint, why: &str) {
-        self.name(
-            endpoint,
-            &format!(
-                "cannot log in at node {}:{}: {why}",
-                endpoint.host, endpoint.port
-            ),
-        );
+        self.warn(endpoint, Phase::Login, &why);
     }
 
-    fn report(&self, endpoint: &Endpoint, why: &str) {
-        let Endpoint { host, port } = endpoint;
-        self.name(
-            endpoint,
-            &format!("cannot connect to node {host}:{port} over TLS: {why}"),
-        );
+    /// A dial was cancelled after `timeout`.
+    pub(super) fn on_timeout(&self, endpoint: &Endpoint, timeout: Duration) {
+        let cause = self.dialer.describe_timeout(&endpoint.host, timeout);
+        self.warn(endpoint, Phase::Connect, &cause);
     }
 
-    /// Says what is wrong with a node, unless something was just said of it.
-    fn name(&self, endpoint: &Endpoint, message: &str) {
-        let mut named = lock(&self.0);
-        let last = named.get(endpoint);
-        if last.is_some_and(|at| at.elapsed() < WARN_AGAIN_AFTER) {
-            return;
+    fn warn(&self, endpoint: &Endpoint, phase: Phase, cause: &dyn fmt::Display) {
+        {
+            let key = (endpoint.clone(), phase);
+            let mut last_warnings = lock(&self.last_warnings);
+            let last = last_warnings.get(&key);
+            if last.is_some_and(|at| at.elapsed() < WARN_AGAIN_AFTER) {
+                return;
+            }
+            last_warnings.insert(key, Instant::now());
         }
-        named.insert(endpoint.clone(), Instant::now());
-        warn!("{message}");
+        match phase {
+            Phase::Connect => warn!(
+                "cannot connect to node {endpoint}: {cause}. If that node is running, check its address in advertised.listeners or \
+                 controller.quorum.voters, the name servers and the firewall"
+            ),
+            Phase::Tls => warn!("cannot connect to node {endpoint} over TLS: {cause}"),
+            Phase::Login => warn!("cannot log in at node {endpoint}: {cause}"),
+        }
     }
 }
 
+/// Connects to `endpoint`. See [`Dialer::dial`] for `failed_dials`.
 pub(super) async fn dial(
     shared: Arc<Shared>,
     endpoint: Endpoint,
     tls: Option<TlsRules<ClientConfig>>,
-) -> Result<Stream, CallError> {
+    failed_dials: usize,
+) -> Result<(Stream, AddressChange), CallError> {
     if let Some((node, listener)) = shared.local(&endpoint) {
         if *shared.accepting_stopped().borrow() {
             return Err(CallError::Refused);
@@ -81,50 +104,29 @@ pub(super) async fn dial(
             "127.0.0.1".into(),
             Stream::Memory(far),
         );
-        return Ok(Stream::Memory(near));
+        return Ok((Stream::Memory(near), Box::pin(pending())));
     }
-    let addresses: Vec<_> = tokio::net::lookup_host((endpoint.host.as_str(), endpoint.port))
-        .await
-        .map_err(|_| CallError::Disconnected)?
-        .collect();
-    let mut all_refused = !addresses.is_empty();
-    for address in addresses {
-        match connect(address).await {
-            Ok(stream) => return encrypted(&shared, stream, &endpoint, tls).await,
-            Err(error) => all_refused &= error.kind() == io::ErrorKind::ConnectionRefused,
+    let connector = shared.connector();
+    let dialed = match connector.dialer.dial(&endpoint, failed_dials).await {
+        Ok(dialed) => dialed,
+        Err(error) if error.is_refused() => {
+            // Refusals are normal during a restart, and the caller can report them.
+            debug!(%endpoint, %error, "cannot connect");
+            return Err(CallError::Refused);
         }
-    }
-    Err(if all_refused {
-        CallError::Refused
-    } else {
-        CallError::Disconnected
-    })
-}
-
-async fn encrypted(
-    shared: &Shared,
-    stream: TcpStream,
-    endpoint: &Endpoint,
-    tls: Option<TlsRules<ClientConfig>>,
-) -> Result<Stream, CallError> {
-    let Some(tls) = tls else {
-        return Ok(Stream::from(stream));
+        Err(error) => {
+            connector.warn(&endpoint, Phase::Connect, &error);
+            return Err(CallError::Disconnected);
+        }
     };
-    match tls.connect(&endpoint.host, stream).await {
-        Ok(stream) => Ok(Stream::Tls(Box::new(stream))),
+    let Some(tls) = tls else {
+        return Ok((Stream::from(dialed.stream), dialed.address_change));
+    };
+    match tls.connect(&endpoint.host, dialed.stream).await {
+        Ok(stream) => Ok((Stream::Tls(Box::new(stream)), dialed.address_change)),
         Err(why) => {
-            shared.failed_handshakes().report(endpoint, &why);
+            connector.warn(&endpoint, Phase::Tls, &why);
             Err(CallError::Disconnected)
         }
     }
-}
-
-async fn connect(address: std::net::SocketAddr) -> io::Result<TcpStream> {
-    let stream = TcpStream::connect(address).await?;
-    // A free port on this machine may be given to the dialling socket itself, which then meets itself.
-    if stream.local_addr()? == stream.peer_addr()? {
-        return Err(io::ErrorKind::ConnectionRefused.into());
-    }
-    stream.set_nodelay(true)?;
-    Ok(stream)
 }

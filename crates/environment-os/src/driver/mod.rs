@@ -2,6 +2,7 @@
 
 mod certificate_logins;
 mod dial;
+mod dialer;
 mod ensemble;
 mod jobs;
 mod listen;
@@ -53,6 +54,8 @@ pub struct DriverSettings {
     pub listen_backlog: u32,
     /// What a connection to another node may do.
     pub peer_limits: peers::Limits,
+    /// Host names to resolve at startup, so that a failover to one of them does not wait for a name server.
+    pub prefetched_hosts: Vec<String>,
     /// `highwater.flush.parallelism`: flushes at a time for each disk.
     pub flush_parallelism: usize,
     /// Reads of what is not in memory, at a time for each disk.
@@ -75,6 +78,7 @@ impl Default for DriverSettings {
             receive_buffer_bytes: None,
             listen_backlog: 1024,
             peer_limits: peers::Limits::default(),
+            prefetched_hosts: Vec::new(),
             flush_parallelism: 8,
             read_parallelism: 4,
             catch_signals: false,
@@ -166,6 +170,9 @@ impl Driver {
             control_handle,
         );
 
+        for host in &shared.settings().prefetched_hosts {
+            shared.connector().dialer.prefetch(host);
+        }
         for (hosted, out) in shared.nodes().iter().zip(&mut firsts) {
             let now = shared.now();
             hosted.enter("the first tick", |node| node.tick(now, out));

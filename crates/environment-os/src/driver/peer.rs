@@ -13,6 +13,7 @@ use tokio::time::Sleep;
 use tracing::debug;
 
 use super::dial::dial;
+use super::dialer::AddressChange;
 use super::shared::{Shared, lock};
 use super::stream::Stream;
 use crate::buffers;
@@ -76,6 +77,7 @@ pub(super) fn call(shared: &Arc<Shared>, node: usize, call: Call) {
             sleep,
             stream: None,
             dialling: None,
+            failed_dials: 0,
             out: Vec::new(),
             calls: Vec::new(),
         }
@@ -96,7 +98,7 @@ pub(super) fn disconnect(shared: &Shared, node: usize, connections: Connections)
     }
 }
 
-type Dialling = Pin<Box<dyn Future<Output = Result<Stream, CallError>> + Send>>;
+type Dialling = Pin<Box<dyn Future<Output = Result<(Stream, AddressChange), CallError>> + Send>>;
 
 struct Calling {
     shared: Arc<Shared>,
@@ -105,8 +107,10 @@ struct Calling {
     machine: Peer,
     mailbox: Arc<PeerMailbox>,
     sleep: Pin<Box<Sleep>>,
-    stream: Option<Stream>,
+    stream: Option<(Stream, AddressChange)>,
     dialling: Option<Dialling>,
+    /// Number of dials since the peer last sent anything.
+    failed_dials: usize,
     out: Vec<Output>,
     calls: Vec<Call>,
 }
@@ -140,7 +144,15 @@ impl Calling {
         loop {
             match self.machine.want(self.shared.now().instant) {
                 Want::Wait => break,
-                Want::Hang => (self.stream, self.dialling) = (None, None),
+                Want::Hang => {
+                    self.stream = None;
+                    if self.dialling.take().is_some() {
+                        let timeout = self.shared.peer_limits().dial_max;
+                        self.shared
+                            .connector()
+                            .on_timeout(&self.key.endpoint, timeout);
+                    }
+                }
                 Want::LogIn => {
                     if let Some(login) = self.shared.login_to(self.node, self.key.role) {
                         self.machine.log_in(self.shared.now().instant, login);
@@ -151,7 +163,9 @@ impl Calling {
                         self.shared.clone(),
                         self.key.endpoint.clone(),
                         self.shared.tls_to(self.node, self.key.role),
+                        self.failed_dials,
                     )));
+                    self.failed_dials = self.failed_dials.wrapping_add(1);
                 }
             }
             any = true;
@@ -162,12 +176,12 @@ impl Calling {
             any = true;
             self.dialling = None;
             match outcome {
-                Ok(stream) => {
+                Ok((stream, address_change)) => {
                     let login = match &stream {
                         Stream::Memory(_) => None,
                         _ => self.shared.login_to(self.node, self.key.role),
                     };
-                    self.stream = Some(stream);
+                    self.stream = Some((stream, address_change));
                     let now = self.shared.now().instant;
                     self.machine.on_connected(now, login);
                 }
@@ -180,8 +194,8 @@ impl Calling {
     fn report(&mut self) -> bool {
         let mut any = false;
         if let Some(why) = self.machine.take_refusal() {
-            let nodes = self.shared.failed_handshakes();
-            nodes.on_refused_login(&self.key.endpoint, &why);
+            let connector = self.shared.connector();
+            connector.on_refused_login(&self.key.endpoint, &why);
         }
         while let Some((id, outcome)) = self.machine.next_outcome() {
             any = true;
@@ -196,9 +210,12 @@ impl Calling {
     }
 
     fn exchange(&mut self, cx: &mut Context<'_>) -> io::Result<bool> {
-        let Some(stream) = &mut self.stream else {
+        let Some((stream, address_change)) = &mut self.stream else {
             return Ok(false);
         };
+        if let Poll::Ready(error) = address_change.as_mut().poll(cx) {
+            return Err(error);
+        }
         let mut any = false;
         while !self.machine.writer().is_empty() {
             match stream.poll_send(cx, self.machine.writer()) {
@@ -218,6 +235,7 @@ impl Calling {
         match stream.poll_read(cx, &mut self.machine.read_buffer()) {
             Poll::Ready(Ok(0)) => Err(io::ErrorKind::UnexpectedEof.into()),
             Poll::Ready(Ok(bytes)) => {
+                self.failed_dials = 0;
                 self.machine.on_read(self.shared.now().instant, bytes);
                 Ok(true)
             }
@@ -267,9 +285,7 @@ impl Future for Calling {
             progress |= match this.exchange(cx) {
                 Ok(progress) => progress,
                 Err(error) => {
-                    this.shared
-                        .failed_handshakes()
-                        .on_ended(&this.key.endpoint, &error);
+                    this.shared.connector().on_ended(&this.key.endpoint, &error);
                     debug!(peer = %this.key.peer, host = %this.key.endpoint.host, %error, "connection ended");
                     this.stream = None;
                     this.machine.on_disconnected();

@@ -21,7 +21,7 @@ use tokio::sync::watch;
 use tracing::error;
 use types::{Instant, Now};
 
-use super::dial::FailedHandshakes;
+use super::dial::Connector;
 use super::jobs::DiskWork;
 use super::listen::{Bound, ListenerInfo, NodeListener};
 use super::peer::{self, PeerMailbox};
@@ -270,7 +270,7 @@ pub(super) struct Shared {
     /// Sessions with an ensemble that have not ended.
     sessions: AtomicUsize,
     changed: Changed,
-    failed_handshakes: FailedHandshakes,
+    connector: Connector,
 }
 
 impl Shared {
@@ -309,6 +309,7 @@ impl Shared {
         }
         let shared = Self {
             clock,
+            connector: Connector::new(&control),
             connection_limits: Arc::new(settings.connection_limits.clone()),
             peer_limits: Arc::new(settings.peer_limits.clone()),
             versions: peers::KnownVersions::default(),
@@ -329,7 +330,6 @@ impl Shared {
             ended: Mutex::default(),
             sessions: AtomicUsize::new(0),
             changed: Changed::default(),
-            failed_handshakes: FailedHandshakes::default(),
         };
         (Arc::new(shared), listeners)
     }
@@ -399,9 +399,9 @@ impl Shared {
         }
     }
 
-    /// The nodes to which TLS connections failed.
-    pub(super) fn failed_handshakes(&self) -> &FailedHandshakes {
-        &self.failed_handshakes
+    /// The state that all outgoing connections share.
+    pub(super) fn connector(&self) -> &Connector {
+        &self.connector
     }
 
     /// TLS of a node's connections to others in this role; none for plain ones.

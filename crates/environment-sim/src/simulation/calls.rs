@@ -6,7 +6,7 @@ use authentication::Attempt;
 use bytes::Bytes;
 use codec::framing::{FrameWriter, Outgoing as Next};
 use environment::{Call, CallError, Connections, Event, Response};
-use peers::{NodeLogins, Peer, PeerKey, Want};
+use peers::{CONNECT_RETRY_INTERVAL, NodeLogins, Peer, PeerKey, Want};
 use types::Instant;
 
 use super::{Happening, Simulation, Stirred};
@@ -182,7 +182,7 @@ impl Simulation {
         if let Some(host) = host {
             let is_cut = self.cuts.is_cut(id.process, host) || self.cuts.is_cut(host, id.process);
             if is_cut || !self.process(host).machine_is_up {
-                return;
+                return self.retry_dial(id, key, dial);
             }
         }
         let network = &self.settings.network;
@@ -191,7 +191,7 @@ impl Simulation {
             let name = self.name(id);
             self.trace
                 .line(self.now, &format_args!("{name} dials in vain"));
-            return;
+            return self.retry_dial(id, key, dial);
         }
         let is_refused = !is_local && self.random.chance(network.refuse_per_million);
         let there = there.filter(|_| !is_refused);
@@ -201,6 +201,12 @@ impl Simulation {
         self.trace.line(self.now, &line);
         let at = self.now + self.settings.network.delay(&mut self.random);
         self.schedule(at, Happening::DialEnded(id, key, dial, link));
+    }
+
+    /// Repeats a connection attempt that got no response, as the real driver does.
+    fn retry_dial(&mut self, id: NodeId, key: PeerKey, dial: u64) {
+        let at = self.now + CONNECT_RETRY_INTERVAL;
+        self.schedule(at, Happening::Dialled(id, key, dial));
     }
 
     /// The running node that listens where a peer is dialled.

@@ -426,6 +426,20 @@ fn silent_connections_and_unanswered_dials_end_by_their_deadlines_alone() {
 }
 
 #[test]
+fn dial_succeeds_within_a_second_after_a_partition_heals() {
+    let seen = scene(
+        NetworkSettings::default(),
+        |simulation, register, client| {
+            simulation.cut(client, register);
+            simulation.run_for(Duration::from_secs(4));
+            simulation.heal();
+            simulation.run_for(Duration::from_secs(1));
+        },
+    );
+    assert!(seen["acknowledged"] > 0, "{seen:?}");
+}
+
+#[test]
 fn a_cut_of_one_way_lets_the_other_through() {
     let seen = scene(
         NetworkSettings::default(),

@@ -438,3 +438,18 @@ fn connection_setup_does_not_use_up_the_timeout_of_a_request() {
     peer.feed(NOW + SECOND * 8, &versions(1, 1));
     assert_eq!(peer.deadline(), NOW + SECOND * 13);
 }
+
+#[test]
+fn dial_outlives_its_call_and_serves_the_next_one() {
+    let mut peer = peer(Limits::default(), &KnownVersions::default());
+    peer.call(NOW, call(1, 11, NOW + SECOND));
+    assert_eq!(peer.want(NOW), Want::Dial);
+    peer.on_deadline(NOW + SECOND);
+    assert_eq!(outcomes(&mut peer), [(1, Err(CallError::TimedOut))]);
+    assert_eq!(peer.want(NOW + SECOND), Want::Wait);
+    let later = NOW + SECOND * 5;
+    peer.on_connected(later, None);
+    peer.call(later, call(2, 12, later + SECOND));
+    peer.feed(later, &response(12));
+    assert_eq!(outcomes(&mut peer), [(2, Ok(6))]);
+}

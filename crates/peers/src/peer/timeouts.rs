@@ -72,7 +72,7 @@ impl Peer {
             return;
         }
         match self.state {
-            State::Dialling { until } if until <= now || self.queued.is_empty() => {
+            State::Dialling { until } if until <= now => {
                 self.on_dial_failed(&CallError::Disconnected);
                 self.state = State::Broken;
             }

@@ -44,7 +44,7 @@ pub(super) const SETTINGS: &[Setting] = &[
         Kind::Long,
         Some("10000"),
     )
-    .doc("How long a first attempt to connect to another node may take."),
+    .doc("How long an attempt to connect to another node may take, including the name lookup and the TLS handshake."),
     Setting::broker(
         "socket.connection.setup.timeout.max.ms",
         Kind::Long,

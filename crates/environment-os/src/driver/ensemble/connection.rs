@@ -1,18 +1,17 @@
 //! One connection to a server of the ensemble: frames, and who the session is.
 
 use std::io;
-use std::net::SocketAddr;
 
 use bytes::{Buf, Bytes, BytesMut};
 use environment::{Entropy as _, Login};
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
-use tokio::net::TcpStream;
 use tokio_rustls::TlsConnector;
 
 use super::login::{Challenge, LoginError};
 use super::tls::encrypt;
 use super::wire::{self, Received};
 use crate::OsEntropy;
+use crate::driver::dialer::{AddressChange, Dialed};
 
 /// A server takes frames of 1 MiB by default and answers with no more; lists of many children are longer.
 const FRAME_BYTES_MAX: usize = 64 << 20;
@@ -35,26 +34,29 @@ pub(super) struct Connection {
     reader: Box<dyn AsyncRead + Send + Unpin>,
     writer: Box<dyn AsyncWrite + Send + Unpin>,
     received: BytesMut,
+    address_change: AddressChange,
 }
 
 impl Connection {
     /// Plain without a connector. `host` is the name that the server's certificate must have.
     pub(super) async fn open(
         host: &str,
-        address: SocketAddr,
+        dialed: Dialed,
         tls: Option<&TlsConnector>,
     ) -> Result<Self, NoConnection> {
-        let stream = TcpStream::connect(address).await?;
-        stream.set_nodelay(true)?;
+        let Dialed {
+            stream,
+            address_change,
+        } = dialed;
         Ok(match tls {
             Some(connector) => {
                 let stream = encrypt(connector, host, stream).await?;
                 let (reader, writer) = tokio::io::split(stream);
-                Self::over(reader, writer)
+                Self::over(reader, writer, address_change)
             }
             None => {
                 let (reader, writer) = stream.into_split();
-                Self::over(reader, writer)
+                Self::over(reader, writer, address_change)
             }
         })
     }
@@ -62,11 +64,13 @@ impl Connection {
     fn over(
         reader: impl AsyncRead + Send + Unpin + 'static,
         writer: impl AsyncWrite + Send + Unpin + 'static,
+        address_change: AddressChange,
     ) -> Self {
         Self {
             reader: Box::new(reader),
             writer: Box::new(writer),
             received: BytesMut::new(),
+            address_change,
         }
     }
 
@@ -88,7 +92,11 @@ impl Connection {
     }
 
     pub(super) async fn read(&mut self) -> io::Result<()> {
-        match self.reader.read_buf(&mut self.received).await? {
+        let read = tokio::select! {
+            read = self.reader.read_buf(&mut self.received) => read?,
+            error = &mut self.address_change => return Err(error),
+        };
+        match read {
             0 => Err(io::ErrorKind::UnexpectedEof.into()),
             _ => Ok(()),
         }

@@ -2,7 +2,6 @@
 
 use std::collections::VecDeque;
 use std::io;
-use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -11,7 +10,6 @@ use environment::{
     Endpoint, EnsembleError, EnsembleEvent, EnsembleSettings, Event, Operation, OperationId,
     SessionNumber, SessionState,
 };
-use tokio::net::lookup_host;
 use tokio::sync::mpsc;
 use tokio::time::{Instant as Moment, sleep, sleep_until, timeout, timeout_at};
 use tokio_rustls::TlsConnector;
@@ -51,6 +49,8 @@ pub(super) struct Session {
     last_heard: Instant,
     /// The server to try next.
     place: usize,
+    /// Number of consecutive rounds in which every server failed.
+    failed_rounds: usize,
     /// When the first connection of a process must have been made.
     connect_by: Option<Moment>,
     /// Whether a server has taken this node for who it is: one that does not is an exception then.
@@ -83,6 +83,7 @@ impl Session {
             next_xid: 1,
             waiting: VecDeque::new(),
             place,
+            failed_rounds: 0,
             was_let_in: false,
             tls: None,
         }
@@ -103,6 +104,9 @@ impl Session {
                 self.report_state(SessionState::Failed(why));
                 return self.shared.session_ended();
             }
+        }
+        for server in &self.settings.servers {
+            self.shared.connector().dialer.prefetch(&server.host);
         }
         let mut said = None;
         loop {
@@ -202,50 +206,39 @@ impl Session {
                 Err(error) => error,
             };
         }
+        self.failed_rounds = self.failed_rounds.wrapping_add(1);
         Err(last)
     }
 
-    /// Tries every address of a server: one that is silent leaves time for the others.
+    /// Tries to resume the session on one server within `share`. Returns `None` if the session has expired.
     async fn try_server(
         &mut self,
         server: &Endpoint,
         share: Duration,
     ) -> Result<Option<Connection>, NoConnection> {
-        let at = format!("{}:{}", server.host, server.port);
-        let silent = || {
-            let why = format!("{at}: no answer within {} ms", share.as_millis());
-            NoConnection::Lost(io::Error::new(io::ErrorKind::TimedOut, why))
-        };
-        let lost = |error: io::Error| {
-            NoConnection::Lost(io::Error::new(error.kind(), format!("{at}: {error}")))
-        };
-        let end = Moment::now() + share;
-        let found = lookup_host((server.host.as_str(), server.port));
-        let found = timeout_at(end, found).await.map_err(|_| silent())?;
-        let addresses: Vec<SocketAddr> = found.map_err(lost)?.collect();
-        let mut last = lost(io::Error::other("the name has no address"));
-        for (address, left) in addresses.iter().zip((1..=addresses.len()).rev()) {
-            let rest = end.saturating_duration_since(Moment::now());
-            let patience = rest / u32::try_from(left).unwrap_or(u32::MAX);
-            let attempt = timeout(patience, self.shake_hands(&server.host, *address));
-            last = match attempt.await {
-                Ok(Ok(connected)) => return Ok(connected),
-                Ok(Err(NoConnection::Lost(error))) => lost(error),
-                Ok(Err(NoConnection::Refused(why))) => {
-                    NoConnection::Refused(format!("{at}: {why}"))
-                }
-                Err(_) => silent(),
-            };
-        }
-        Err(last)
+        let result = timeout(share, self.shake_hands(server)).await;
+        let result = result.unwrap_or_else(|_| {
+            let dialer = &self.shared.connector().dialer;
+            let cause = dialer.describe_timeout(&server.host, share);
+            Err(io::Error::new(io::ErrorKind::TimedOut, cause).into())
+        });
+        result.map_err(|error| match error {
+            NoConnection::Lost(error) => {
+                NoConnection::Lost(io::Error::new(error.kind(), format!("{server}: {error}")))
+            }
+            NoConnection::Refused(why) => NoConnection::Refused(format!("{server}: {why}")),
+        })
     }
 
-    async fn shake_hands(
-        &mut self,
-        host: &str,
-        address: SocketAddr,
-    ) -> Result<Option<Connection>, NoConnection> {
-        let mut connection = Connection::open(host, address, self.tls.as_ref()).await?;
+    async fn open_connection(&self, server: &Endpoint) -> Result<Connection, NoConnection> {
+        let dialer = &self.shared.connector().dialer;
+        let dialed = dialer.dial(server, self.failed_rounds).await;
+        let dialed = dialed.map_err(|error| io::Error::other(error.to_string()))?;
+        Connection::open(&server.host, dialed, self.tls.as_ref()).await
+    }
+
+    async fn shake_hands(&mut self, server: &Endpoint) -> Result<Option<Connection>, NoConnection> {
+        let mut connection = self.open_connection(server).await?;
         let wished = i32::try_from(self.settings.session_timeout.as_millis()).unwrap_or(i32::MAX);
         let hello = wire::connect(&self.credentials, wished, self.zxid);
         connection.send(&hello).await?;
@@ -263,6 +256,7 @@ impl Session {
             self.last_heard = self.shared.now().instant;
         }
         self.was_let_in = true;
+        self.failed_rounds = 0;
         self.connect_by = None;
         self.report_state(SessionState::Connected {
             id,
