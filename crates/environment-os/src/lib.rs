@@ -4,6 +4,7 @@
 //! It decides nothing. The data path has no queue and no hand-off: the task of a connection reads, calls the node, and
 //! writes. Controllers, and calls on the control lanes, run on a thread of their own, so that no disk can hold them up.
 
+mod bind;
 mod buffers;
 mod clock;
 mod descriptors;
@@ -15,6 +16,7 @@ mod read_ahead;
 mod text_file;
 mod tls_rules;
 
+pub use bind::bind_listener;
 pub use clock::{OsClock, OsEntropy};
 pub use descriptors::raise_open_files_limit;
 pub use disk::{OsDisk, OsFile};

@@ -21,8 +21,7 @@ pub(crate) fn on_start(config: &BrokerConfig) {
 /// A listener is bound; it accepts connections when the node runs.
 pub(crate) fn on_bound(listener: &Listener, advertised: &[Listener], bound: &Bound) {
     let advertised = advertised.iter().find(|it| it.name == listener.name);
-    let advertised =
-        advertised.map_or_else(String::new, |it| format!(", advertised as {}", address(it)));
+    let advertised = advertised.map_or_else(String::new, |it| format!(", advertised as {it}"));
     info!(
         "Listener {} is bound to {}{advertised}",
         listener.name,
@@ -47,7 +46,7 @@ pub(crate) fn on_directories(found: &[FoundDirectory]) {
 pub(crate) fn describe_ready(config: &BrokerConfig) -> String {
     let id = config.node_id.0;
     let addresses = |listeners: &[Listener]| {
-        let addresses: Vec<String> = listeners.iter().map(address).collect();
+        let addresses: Vec<String> = listeners.iter().map(Listener::to_string).collect();
         addresses.join(", ")
     };
     match config.roles.broker {
@@ -90,15 +89,5 @@ fn roles(config: &BrokerConfig) -> &'static str {
         (true, true) => "broker and controller",
         (true, false) => "broker",
         (false, _) => "controller",
-    }
-}
-
-fn address(listener: &Listener) -> String {
-    let Listener {
-        name, host, port, ..
-    } = listener;
-    match host.contains(':') {
-        true => format!("{name}://[{host}]:{port}"),
-        false => format!("{name}://{host}:{port}"),
     }
 }

@@ -1,8 +1,9 @@
 //! Tells Prometheus what the node has counted: the smallest HTTP/1.1 that does, on a thread of its own.
 //!
-//! A connection is answered once and closed. Who says nothing, too much or something else costs no more than its head and a
-//! few seconds of one of a few places.
+//! A connection is served once and closed. When the connection limit is reached, the oldest connection is closed, so idle
+//! connections cannot block a scrape.
 
+use std::collections::VecDeque;
 use std::fmt::Write as _;
 use std::io;
 use std::net::{SocketAddr, TcpListener};
@@ -12,10 +13,12 @@ use std::time::Duration;
 
 use broker::Broker;
 use controller::Controller;
+use environment_os::bind_listener;
 use metrics::{Exposition, metric};
+use settings::format_address;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpStream;
-use tokio::sync::Semaphore;
+use tokio::task::JoinHandle;
 
 use crate::certificates::Expiries;
 use crate::process::Process;
@@ -26,8 +29,8 @@ use crate::wiring::unbound;
 const HEAD_BYTES_MAX: usize = 8 << 10;
 /// How long one connection may take.
 const PATIENCE: Duration = Duration::from_secs(5);
-/// Connections that are answered at a time; others wait.
-const CONNECTIONS_MAX: usize = 8;
+/// Maximum number of open connections.
+const CONNECTIONS_MAX: usize = 32;
 const PATH: &str = "/metrics";
 
 /// Who tells.
@@ -57,17 +60,13 @@ impl Sources {
 
 /// Opens the address of `highwater.metrics.listener`.
 pub(crate) fn bind(host: &str, port: u16) -> Result<TcpListener, String> {
-    let host = if host.is_empty() { "0.0.0.0" } else { host };
-    let refused = |error| {
+    bind_listener(host, port).map_err(|error| {
         unbound(
             "highwater.metrics.listener",
-            &format!("{host}:{port}"),
+            &format_address(host, port),
             &error,
         )
-    };
-    let listener = TcpListener::bind((host, port)).map_err(refused)?;
-    listener.set_nonblocking(true).map_err(refused)?;
-    Ok(listener)
+    })
 }
 
 /// Answers until the process ends.
@@ -92,12 +91,8 @@ async fn accept(listener: TcpListener, reported: Arc<(Sources, Process)>) {
             return tracing::error!("metrics are not available until the next start: {error}");
         }
     };
-    let places = Arc::new(Semaphore::new(CONNECTIONS_MAX));
+    let mut connections: VecDeque<JoinHandle<()>> = VecDeque::new();
     loop {
-        // The semaphore is never closed.
-        let Ok(place) = Arc::clone(&places).acquire_owned().await else {
-            return;
-        };
         let stream = match listener.accept().await {
             Ok((stream, _)) => stream,
             Err(error) => {
@@ -107,12 +102,19 @@ async fn accept(listener: TcpListener, reported: Arc<(Sources, Process)>) {
                 continue;
             }
         };
+        connections.retain(|connection| !connection.is_finished());
+        if connections.len() >= CONNECTIONS_MAX
+            && let Some(oldest) = connections.pop_front()
+        {
+            oldest.abort();
+        }
         let reported = Arc::clone(&reported);
-        tokio::spawn(async move {
+        connections.push_back(tokio::spawn(async move {
             // Who does not take the answer has gone; there is nobody to tell.
             let _ = tokio::time::timeout(PATIENCE, answer(stream, &reported)).await;
-            drop(place);
-        });
+        }));
+        // Lets the connection start before a burst of later ones can evict it.
+        tokio::task::yield_now().await;
     }
 }
 
@@ -212,8 +214,7 @@ mod tests {
         assert!(answered(&endless).starts_with("HTTP/1.1 431 "));
     }
 
-    #[test]
-    fn a_node_without_roles_still_tells_of_its_process() {
+    fn serve_without_roles() -> SocketAddr {
         let listener = bind("127.0.0.1", 0).expect("a free port");
         let sources = Sources {
             broker: None,
@@ -221,8 +222,14 @@ mod tests {
             watch: Arc::new(Watch::new(Vec::new(), 1)),
             certificates: Expiries::default(),
         };
-        let address = serve(listener, sources).expect("a thread");
-        let mut stream = std::net::TcpStream::connect(address).expect("it listens");
+        serve(listener, sources).expect("a thread")
+    }
+
+    fn connect(address: SocketAddr) -> std::net::TcpStream {
+        std::net::TcpStream::connect(address).expect("it listens")
+    }
+
+    fn scrape(mut stream: std::net::TcpStream) -> String {
         stream
             .write_all(b"GET /metrics HTTP/1.1\r\n\r\n")
             .expect("it reads");
@@ -230,6 +237,22 @@ mod tests {
         stream
             .read_to_string(&mut reported)
             .expect("it answers and closes");
+        reported
+    }
+
+    #[test]
+    fn scrape_does_not_wait_for_idle_connections_to_time_out() {
+        let address = serve_without_roles();
+        let mut idle: Vec<_> = (0..CONNECTIONS_MAX * 2).map(|_| connect(address)).collect();
+        assert!(scrape(connect(address)).starts_with("HTTP/1.1 200 OK"));
+        let newest = idle.pop().expect("a connection");
+        assert!(scrape(newest).starts_with("HTTP/1.1 200 OK"));
+    }
+
+    #[test]
+    fn a_node_without_roles_still_tells_of_its_process() {
+        let address = serve_without_roles();
+        let reported = scrape(connect(address));
         assert!(
             reported.contains("highwater_build_info{version="),
             "{reported}"

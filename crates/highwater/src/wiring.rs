@@ -142,7 +142,10 @@ fn bind(config: &mut BrokerConfig, certificates: &Certificates) -> Result<BoundL
         broker: Vec::new(),
         controller: Vec::new(),
     };
-    for listener in config.listeners.clone() {
+    // An IPv6 listener may share its port with one at 0.0.0.0, which then has to fall back to IPv4.
+    let mut listeners = config.listeners.clone();
+    listeners.sort_by_key(|listener| listener.host == "0.0.0.0");
+    for listener in listeners {
         let controllers = config.controller_listener_names.contains(&listener.name);
         let tls = config.tls.get(&listener.name);
         let privileged = controllers || listener.name == config.inter_broker_listener_name;
@@ -155,7 +158,7 @@ fn bind(config: &mut BrokerConfig, certificates: &Certificates) -> Result<BoundL
             has_sasl: listener.protocol.has_sasl(),
             names: tls.map(|tls| tls.names.clone()).unwrap_or_default().into(),
         };
-        let shown = format!("{}://{}:{}", listener.name, listener.host, listener.port);
+        let shown = listener.to_string();
         let mut bound = Bound::bind(spec).map_err(|error| unbound("listeners", &shown, &error))?;
         config.note_bound_port(&listener.name, bound.address().port());
         let reported = match controllers {

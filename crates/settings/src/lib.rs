@@ -53,7 +53,7 @@ pub use describe::{
 pub use differences::{Difference, from_defaults, from_kafka};
 pub use error::{ConfigError, Warning};
 pub use jaas::LoginModule;
-pub use listeners::{Listener, SecurityProtocol};
+pub use listeners::{Listener, SecurityProtocol, format_address};
 pub use markdown::markdown;
 pub use properties::{Properties, PropertiesError};
 pub use providers::{Elsewhere, resolve};

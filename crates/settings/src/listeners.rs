@@ -53,6 +53,18 @@ pub struct Listener {
     pub protocol: SecurityProtocol,
 }
 
+impl std::fmt::Display for Listener {
+    /// Formats the listener as in `listeners`.
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(
+            f,
+            "{}://{}",
+            self.name,
+            format_address(&self.host, self.port)
+        )
+    }
+}
+
 /// Reads `NAME://host:port,…`; `map` is the value of `listener.security.protocol.map`.
 pub(crate) fn parse(key: &str, value: &str, map: &str) -> Result<Vec<Listener>, ConfigError> {
     let mut listeners: Vec<Listener> = Vec::new();
@@ -80,6 +92,16 @@ pub(crate) fn parse(key: &str, value: &str, map: &str) -> Result<Vec<Listener>, 
         });
     }
     Ok(listeners)
+}
+
+/// Formats `host:port`, with an IPv6 address in brackets.
+#[must_use]
+pub fn format_address(host: &str, port: u16) -> String {
+    if host.contains(':') {
+        format!("[{host}]:{port}")
+    } else {
+        format!("{host}:{port}")
+    }
 }
 
 /// Splits `host:port`, with or without brackets around an IPv6 address.
@@ -114,7 +136,7 @@ pub(crate) fn protocol_of(name: &str, map: &str) -> Result<Option<SecurityProtoc
 /// Refuses what two listeners cannot share.
 pub(crate) fn check(key: &str, listeners: &[Listener], errors: &mut Vec<ConfigError>) {
     for (index, listener) in listeners.iter().enumerate() {
-        let shown = format!("{}://{}:{}", listener.name, listener.host, listener.port);
+        let shown = listener.to_string();
         let same_port = |other: &Listener| other.port == listener.port && other.port != 0;
         let same_host = |other: &Listener| {
             other.host == listener.host || other.host.is_empty() || listener.host.is_empty()

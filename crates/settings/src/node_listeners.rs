@@ -213,7 +213,7 @@ fn advertised(
     };
     for listener in &mut reported {
         listener.host = host_or(listener, host_name);
-        let shown = format!("{}://{}:{}", listener.name, listener.host, listener.port);
+        let shown = listener.to_string();
         if listener.host == "0.0.0.0" || listener.host == "::" {
             let reason = "Clients cannot connect to 0.0.0.0 or ::";
             let example = format!("{}://{host_name}:{}", listener.name, listener.port);

@@ -3,7 +3,7 @@
 use types::BrokerId;
 
 use crate::error::ConfigError;
-use crate::listeners::split_address;
+use crate::listeners::{format_address, split_address};
 use crate::node_listeners::NodeListeners;
 use crate::setting::list;
 
@@ -82,8 +82,8 @@ fn own_address(
     let own = listeners.and_then(NodeListeners::of_controller);
     let own = own.map_or_else(String::new, |own| {
         format!(
-            ", or set this key to its own address {}:{} to begin a new one",
-            own.host, own.port
+            ", or set this key to its own address {} to begin a new one",
+            format_address(&own.host, own.port)
         )
     });
     Err(

@@ -122,10 +122,7 @@ fn describe_missing_controller(broker: &Broker) -> String {
         .controllers
         .voters()
         .iter()
-        .map(|voter| {
-            let (host, port) = (&voter.endpoint.host, voter.endpoint.port);
-            format!("{} at {host}:{port}", voter.id)
-        })
+        .map(|voter| format!("{} at {}", voter.id, voter.endpoint))
         .collect();
     let asked = asked.join(", ");
     let needed = match (&broker.shared.config.zookeeper, broker.shared.cluster_id()) {
@@ -151,7 +148,7 @@ fn describe_rejection(broker: &Broker, error: ErrorCode) -> String {
                 let registered = image.broker(broker.shared.id);
                 let endpoint = registered.and_then(|registered| registered.endpoints.first());
                 let place = endpoint.map_or_else(String::new, |endpoint| {
-                    format!(" at {}:{}", endpoint.host, endpoint.port)
+                    format!(" at {}", settings::format_address(&endpoint.host, endpoint.port))
                 });
                 format!(
                     "another process is registered with node.id={}{place}. If it was an earlier process of this broker, its session \

@@ -48,14 +48,14 @@ impl MissingVoters {
             .failures
             .iter()
             .filter_map(|(voter, failure)| {
-                let Endpoint { host, port } = voters.get(voter)?;
+                let endpoint = voters.get(voter)?;
                 let why = match failure {
                     CallError::Refused => "refuses connections",
                     CallError::Disconnected => "cannot be reached",
                     CallError::TimedOut => "does not answer in time",
                     CallError::Unsupported => "has no version of a request in common with this one",
                 };
-                Some(format!("controller {voter} at {host}:{port} {why}"))
+                Some(format!("controller {voter} at {endpoint} {why}"))
             })
             .collect();
         let needed = match is_new {
@@ -85,7 +85,11 @@ mod tests {
     fn voters_that_do_not_answer_are_named_until_somebody_leads() {
         let voters: BTreeMap<_, _> = (1..=3)
             .map(|id| {
-                let host = format!("host-{id}");
+                let host = if id == 2 {
+                    "::1".to_owned()
+                } else {
+                    format!("host-{id}")
+                };
                 (BrokerId(id), Endpoint { host, port: 9093 })
             })
             .collect();
@@ -98,7 +102,7 @@ mod tests {
         for after in 0..40 {
             let now = begin + Duration::from_secs(after);
             if let Some(line) = missing.look(now, false, true, &voters) {
-                assert!(line.contains("controller 2 at host-2:9093"), "{line}");
+                assert!(line.contains("controller 2 at [::1]:9093"), "{line}");
                 assert!(
                     !line.contains("host-1") && !line.contains("host-3"),
                     "{line}"

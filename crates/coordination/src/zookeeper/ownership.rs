@@ -200,7 +200,7 @@ impl Zookeeper {
             return true;
         };
         if result.is_ok() {
-            let at = format!("at {}:{}", endpoint.host, endpoint.port);
+            let at = format!("at {endpoint}");
             self.fail_as_second(&at, effects);
         } else {
             owner.refuses &= *result == Err(CallError::Refused);

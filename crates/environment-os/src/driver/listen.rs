@@ -2,7 +2,7 @@
 
 use std::fmt;
 use std::io;
-use std::net::{IpAddr, SocketAddr, TcpListener, ToSocketAddrs};
+use std::net::{IpAddr, SocketAddr, TcpListener};
 use std::os::fd::AsFd as _;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -18,7 +18,7 @@ use super::DriverSettings;
 use super::serve;
 use super::shared::Shared;
 use super::stream::Stream;
-use crate::{TlsRules, descriptors};
+use crate::{TlsRules, bind_listener, descriptors};
 
 /// How long accepting pauses when the process has no file descriptor left for connections.
 const ACCEPT_AGAIN_AFTER: Duration = Duration::from_millis(100);
@@ -30,7 +30,7 @@ const WARN_AGAIN_AFTER: Duration = Duration::from_secs(60);
 pub struct ListenerSpec {
     /// Name of the listener, such as `PLAINTEXT`.
     pub name: Arc<str>,
-    /// Host name or address to bind; empty for all.
+    /// Host name or address to bind; empty or `0.0.0.0` for all IPv4 and IPv6 addresses.
     pub host: String,
     /// Port; zero for any.
     pub port: u16,
@@ -60,15 +60,7 @@ impl Bound {
     /// # Errors
     /// When the host is not known or the port is taken.
     pub fn bind(spec: ListenerSpec) -> io::Result<Self> {
-        let listener = if spec.host.is_empty() {
-            TcpListener::bind(("::", spec.port))
-                .or_else(|_| TcpListener::bind(("0.0.0.0", spec.port)))?
-        } else {
-            let addresses: Vec<SocketAddr> =
-                (spec.host.as_str(), spec.port).to_socket_addrs()?.collect();
-            TcpListener::bind(addresses.as_slice())?
-        };
-        listener.set_nonblocking(true)?;
+        let listener = bind_listener(&spec.host, spec.port)?;
         let address = listener.local_addr()?;
         Ok(Self {
             spec,

@@ -35,11 +35,8 @@ pub(super) fn add_stored(properties: &mut Properties) {
     };
     let voters = stored.voters.iter().filter_map(|voter| {
         let endpoint = voter.endpoints.first()?;
-        let (id, host, port) = (voter.voter_id, &endpoint.host, endpoint.port);
-        Some(match host.contains(':') {
-            true => format!("{id}@[{host}]:{port}"),
-            false => format!("{id}@{host}:{port}"),
-        })
+        let address = settings::format_address(&endpoint.host, endpoint.port);
+        Some(format!("{}@{address}", voter.voter_id))
     });
     let voters: Vec<String> = voters.collect();
     if voters.len() > 1 {

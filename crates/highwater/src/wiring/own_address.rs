@@ -35,8 +35,9 @@ pub(super) fn check_listeners(config: &BrokerConfig) -> Vec<String> {
         metrics.map(|(host, port)| ("highwater.metrics.listener", String::new(), host, *port));
     let refused = |(key, name, host, port): (&str, String, &String, u16)| {
         let problem = problem_of_listener(host)?;
+        let address = settings::format_address(host, port);
         Some(format!(
-            "{key}={name}{host}:{port}: {host} {problem}. Set {key} to an address of this machine, or to {name}0.0.0.0:{port} for \
+            "{key}={name}{address}: {host} {problem}. Set {key} to an address of this machine, or to {name}0.0.0.0:{port} for \
              all of them"
         ))
     };
