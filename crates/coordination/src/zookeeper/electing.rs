@@ -52,6 +52,10 @@ impl Zookeeper {
                 // Not sooner: in another cluster this node has no place, not even for the time of a session.
                 self.register(now, effects);
             }
+            // A running broker keeps serving. Restoring the ensemble ends this session, and the next one checks again.
+            (Err(why), _) if self.cluster_id.is_some() && !self.is_registered => tracing::error!(
+                "/cluster/id in ZooKeeper cannot be used: {why}. No controller can be elected. Restore ZooKeeper from a backup"
+            ),
             (Err(why), expected) => {
                 let belongs = expected.as_deref().unwrap_or("(none yet)");
                 let why = format!(

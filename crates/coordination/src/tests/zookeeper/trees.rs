@@ -352,3 +352,22 @@ fn a_block_of_producer_ids_that_was_removed_by_hand_is_not_given_out_again() {
     holder(&mut instances, epoch);
     assert_eq!(next(&instances.reported[0]), Some(2_000));
 }
+
+#[test]
+fn running_node_survives_an_ensemble_that_has_lost_the_cluster_id() {
+    let mut instances = Instances::quiet(1, 6);
+    instances.contest(0);
+    holder(&mut instances, ControllerEpoch(0));
+    let (now, client) = (instances.now.instant, instances.client(0));
+    let delete = Write::Delete {
+        path: "/a/chroot/cluster/id".to_owned(),
+        version: None,
+    };
+    let deleted = instances.ensemble.write_by_hand(now, &[delete]);
+    deleted.expect("the znode exists");
+    instances.ensemble.expire(now, client);
+    instances.pass(Duration::from_secs(10));
+    assert_eq!(instances.exits[0], None);
+    assert!(!instances.instances[0].is_registered());
+    assert_eq!(instances.data("/controller"), None);
+}

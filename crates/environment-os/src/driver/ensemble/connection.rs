@@ -1,6 +1,7 @@
 //! One connection to a server of the ensemble: frames, and who the session is.
 
 use std::io;
+use std::time::Duration;
 
 use bytes::{Buf, Bytes, BytesMut};
 use environment::{Entropy as _, Login};
@@ -9,7 +10,7 @@ use tokio_rustls::TlsConnector;
 
 use super::login::{Challenge, LoginError};
 use super::tls::encrypt;
-use super::wire::{self, Received};
+use super::wire::{self, Credentials, Received};
 use crate::OsEntropy;
 use crate::driver::dialer::{AddressChange, Dialed};
 
@@ -115,6 +116,29 @@ impl Connection {
                 return Ok(frame);
             }
             self.read().await?;
+        }
+    }
+
+    /// Starts or resumes a session. Returns its credentials and timeout in milliseconds, or `None` if it has expired.
+    pub(super) async fn request_session(
+        &mut self,
+        credentials: &Credentials,
+        timeout: Duration,
+        last_zxid: i64,
+    ) -> io::Result<Option<(Credentials, i32)>> {
+        let timeout_ms = i32::try_from(timeout.as_millis()).unwrap_or(i32::MAX);
+        self.send(&wire::connect(credentials, timeout_ms, last_zxid))
+            .await?;
+        wire::read_connect(self.next().await?).map_err(|error| invalid(&error))
+    }
+
+    /// Closes the session, which deletes its ephemeral znodes. Returns the id of that transaction.
+    pub(super) async fn close_session(&mut self) -> io::Result<i64> {
+        self.send(&wire::close()).await?;
+        loop {
+            if let Ok(Received::Reply { xid: 0, zxid, .. }) = wire::receive(self.next().await?) {
+                return Ok(zxid);
+            }
         }
     }
 

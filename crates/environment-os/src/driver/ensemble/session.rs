@@ -239,11 +239,14 @@ impl Session {
 
     async fn shake_hands(&mut self, server: &Endpoint) -> Result<Option<Connection>, NoConnection> {
         let mut connection = self.open_connection(server).await?;
-        let wished = i32::try_from(self.settings.session_timeout.as_millis()).unwrap_or(i32::MAX);
-        let hello = wire::connect(&self.credentials, wished, self.zxid);
-        connection.send(&hello).await?;
-        let answer = connection.next().await?;
-        let connected = wire::read_connect(answer).map_err(|error| invalid(&error))?;
+        let requested = self.settings.session_timeout;
+        let response = connection
+            .request_session(&self.credentials, requested, self.zxid)
+            .await;
+        if response.is_err() && self.was_restored(server).await {
+            return Ok(None);
+        }
+        let connected = response?;
         let Some((credentials, timeout_ms)) = connected else {
             return Ok(None);
         };
@@ -263,6 +266,39 @@ impl Session {
             timeout: self.timeout,
         });
         Ok(Some(connection))
+    }
+
+    /// Returns whether the session is overdue and `server` has lost transactions that the session has seen.
+    ///
+    /// Such a server closes the connection without a response, as does one that has no quorum. Only in the latter case can the
+    /// session be resumed later, so a temporary session reads the server's last transaction id to tell the two apart.
+    async fn was_restored(&mut self, server: &Endpoint) -> bool {
+        if self.zxid == 0 || self.shared.now().instant < self.last_heard + self.timeout {
+            return false;
+        }
+        let seen = self.zxid;
+        let Ok(last) = self.read_last_zxid(server).await else {
+            return false;
+        };
+        if last < seen {
+            tracing::warn!(
+                "ZooKeeper server {server} is at transaction {last:#x}, but this node has seen {seen:#x}: the ensemble was restored \
+                 from an older backup or has lost its data. Abandoning the session"
+            );
+        }
+        last < seen
+    }
+
+    async fn read_last_zxid(&mut self, server: &Endpoint) -> Result<i64, NoConnection> {
+        let mut connection = self.open_connection(server).await?;
+        let requested = self.settings.session_timeout;
+        connection
+            .request_session(&Credentials::default(), requested, 0)
+            .await?;
+        if let Some(login) = &self.settings.login {
+            connection.log_in(login, &mut self.next_xid).await?;
+        }
+        Ok(connection.close_session().await?)
     }
 
     /// Serves a connection to its end: a server that says nothing for two thirds of the time-out is gone.
@@ -304,7 +340,7 @@ impl Session {
                     }
                     sent = Moment::now();
                     if closes {
-                        self.close(connection).await;
+                        let _ = timeout(CLOSE_PATIENCE, connection.close_session()).await;
                         return Over::Closed;
                     }
                 }
@@ -365,22 +401,5 @@ impl Session {
             }
         }
         Ok(())
-    }
-
-    /// Ends the session at the ensemble, so that its ephemeral znodes go at once.
-    async fn close(&mut self, mut connection: Connection) {
-        let farewell = async {
-            connection.send(&wire::close()).await?;
-            loop {
-                connection.read().await?;
-                while let Some(frame) = connection.frame()? {
-                    let received = wire::receive(frame);
-                    if matches!(received, Ok(Received::Reply { xid: 0, .. })) {
-                        return io::Result::Ok(());
-                    }
-                }
-            }
-        };
-        let _ = timeout(CLOSE_PATIENCE, farewell).await;
     }
 }

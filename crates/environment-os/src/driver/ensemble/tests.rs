@@ -1,4 +1,4 @@
-//! Sessions with servers that are silent.
+//! Sessions with servers that are silent or have lost transactions.
 
 use std::io::{Read as _, Write as _};
 use std::net::{TcpListener, TcpStream};
@@ -10,7 +10,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use environment::{
     ConnectionInfo, Endpoint, EnsembleEvent, EnsembleRequest, EnsembleSettings, Event, Node,
-    Output, Reply, RequestId, SessionNumber, SessionState,
+    Operation, OperationId, Output, Reply, RequestId, SessionNumber, SessionState,
 };
 use types::Now;
 
@@ -89,21 +89,30 @@ fn be_silent(listener: TcpListener, tried: Arc<AtomicUsize>) {
     });
 }
 
-/// Gives the connection a session.
-fn welcome(mut stream: TcpStream) -> std::io::Result<TcpStream> {
+fn read_frame(stream: &mut TcpStream) -> std::io::Result<Vec<u8>> {
     let mut length = [0; 4];
     stream.read_exact(&mut length)?;
-    let mut hello = vec![0; usize::try_from(u32::from_be_bytes(length)).expect("small")];
-    stream.read_exact(&mut hello)?;
+    let mut frame = vec![0; usize::try_from(u32::from_be_bytes(length)).expect("small")];
+    stream.read_exact(&mut frame)?;
+    Ok(frame)
+}
+
+/// Gives the connection a session.
+fn welcome(mut stream: TcpStream) -> std::io::Result<TcpStream> {
+    read_frame(&mut stream)?;
+    grant_session(&mut stream, 6_000)?;
+    Ok(stream)
+}
+
+fn grant_session(stream: &mut TcpStream, timeout_ms: u32) -> std::io::Result<()> {
     let mut answer = Vec::new();
     answer.extend(36_u32.to_be_bytes());
     answer.extend(0_u32.to_be_bytes());
-    answer.extend(6_000_u32.to_be_bytes());
+    answer.extend(timeout_ms.to_be_bytes());
     answer.extend(77_u64.to_be_bytes());
     answer.extend(16_u32.to_be_bytes());
     answer.extend([1; 16]);
-    stream.write_all(&answer)?;
-    Ok(stream)
+    stream.write_all(&answer)
 }
 
 #[test]
@@ -149,4 +158,59 @@ fn a_process_whose_first_connection_takes_too_long_says_why() {
     };
     assert!(why.contains("within 300 ms"), "{why}");
     driver.stop(Duration::ZERO);
+}
+
+/// Responds to the next request that is not a ping with a `NoNode` error at transaction `zxid`.
+fn respond_at(stream: &mut TcpStream, zxid: i64) -> std::io::Result<()> {
+    let mut request = read_frame(stream)?;
+    while request.starts_with(&(-2_i32).to_be_bytes()) {
+        request = read_frame(stream)?;
+    }
+    let (length, code) = (16_u32.to_be_bytes(), (-101_i32).to_be_bytes());
+    stream.write_all(&[&length, &request[..4], &zxid.to_be_bytes(), &code].concat())
+}
+
+/// Returns what becomes of a session that has seen transaction 100 when its server restarts at `zxid`.
+///
+/// The server rejects the session until the client has opened a temporary one, and resumes it afterwards.
+fn state_after_restart_at(zxid: i64) -> SessionState {
+    const TIMEOUT_MS: u32 = 1_500;
+    let server = listener();
+    let limit = Duration::from_secs(20);
+    let (driver, states) = open(&[&server], limit, limit);
+    std::thread::spawn(move || -> std::io::Result<()> {
+        let (mut first, _) = server.accept()?;
+        read_frame(&mut first)?;
+        grant_session(&mut first, TIMEOUT_MS)?;
+        respond_at(&mut first, 100)?;
+        first.shutdown(std::net::Shutdown::Write)?;
+        loop {
+            let (mut stream, _) = server.accept()?;
+            let is_new_session = read_frame(&mut stream)?[4..12] == [0; 8];
+            if is_new_session {
+                grant_session(&mut stream, TIMEOUT_MS)?;
+                respond_at(&mut stream, zxid)?;
+                return welcome(server.accept()?.0).map(drop);
+            }
+        }
+    });
+    let next = || states.recv_timeout(limit).expect("a state");
+    assert!(matches!(next(), SessionState::Connected { .. }));
+    let get = EnsembleRequest::Do(OperationId(1), Operation::Get("/a".to_owned()));
+    driver.execute(0, vec![Output::Ensemble(get)]);
+    assert!(matches!(next(), SessionState::Disconnected { .. }));
+    let state = next();
+    driver.stop(Duration::ZERO);
+    state
+}
+
+#[test]
+fn session_expires_when_the_ensemble_was_restored() {
+    assert_eq!(state_after_restart_at(40), SessionState::Expired);
+}
+
+#[test]
+fn session_is_resumed_after_a_long_outage_without_data_loss() {
+    let state = state_after_restart_at(102);
+    assert!(matches!(state, SessionState::Connected { .. }), "{state:?}");
 }
