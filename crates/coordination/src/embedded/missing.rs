@@ -66,8 +66,9 @@ impl MissingVoters {
         };
         Some(match missing.is_empty() {
             true => format!(
-                "the controllers cannot elect a leader, though all of them answer: too many have an empty metadata log, and cannot \
-                 vote until they have copied it from a leader. {needed}"
+                "this controller knows no leader, although no request to another voter has failed. Either the others have a leader \
+                 that cannot reach this node: check that controller.quorum.voters is the same on all nodes, and has this node's \
+                 current address. Or too many voters have an empty metadata log, and cannot vote until they have copied it. {needed}"
             ),
             false => format!(
                 "the controllers cannot elect a leader: {}. {needed}",
