@@ -4,6 +4,7 @@ use metadata::{Image, Record};
 use metrics::{Exposition, metric};
 use types::PartitionIndex;
 
+use crate::settings::ControllerStore;
 use crate::state::State;
 
 /// Elections since the start.
@@ -68,6 +69,18 @@ impl State {
         text.value(&metric::LEADER_ELECTIONS, counters.elections);
         text.value(&metric::ELR_ELECTIONS, counters.from_eligible);
         text.value(&metric::UNCLEAN_ELECTIONS, counters.unclean);
+        self.expose_voters(text);
+    }
+
+    fn expose_voters(&self, text: &mut Exposition) {
+        let (ControllerStore::Embedded(store), Some(now)) = (&self.store, self.last_call) else {
+            return;
+        };
+        for voter in store.describe(now).into_iter().flat_map(|it| it.voters) {
+            let lag = voter.last_caught_up.map(|time| now.instant.since(time));
+            let seconds = lag.map_or(f64::INFINITY, |lag| lag.as_secs_f64());
+            text.labelled(&metric::VOTER_LAG, &[&voter.replica.to_string()], seconds);
+        }
     }
 }
 

@@ -65,6 +65,9 @@ impl Node for Watched {
         let reply = self.node.handle(now, from, id, request, out);
         let took = begun.elapsed();
         self.watch.worked(took);
+        if matches!(reply, Reply::Refused(..)) {
+            self.watch.authentication_failed(from.id);
+        }
         match &reply {
             Reply::Now(_)
             | Reply::Throttled(..)
@@ -126,6 +129,7 @@ struct Times {
 struct Turnover {
     began: Counter,
     ended: Counter,
+    failed_authentications: Counter,
 }
 
 type Connections = HashMap<ConnectionId, Connected>;
@@ -209,6 +213,14 @@ impl Watch {
         }
     }
 
+    fn authentication_failed(&self, id: ConnectionId) {
+        let near = self.connections_near(id);
+        let connected = near.as_ref().and_then(|near| near.get(&id));
+        if let Some(turnover) = connected.and_then(|it| self.listeners.get(&*it.listener)) {
+            turnover.failed_authentications.one();
+        }
+    }
+
     fn worked(&self, took: Duration) {
         self.worked.add(u64::try_from(took.as_nanos()).unwrap_or(0));
     }
@@ -241,6 +253,9 @@ impl Watch {
     /// Takes note of the answers to requests that waited.
     fn look_through(&self, outputs: &[Output]) {
         for output in outputs {
+            if let Output::Reply(id, Reply::Refused(..)) = output {
+                self.authentication_failed(id.connection);
+            }
             if let Output::Reply(id, Reply::Now(_) | Reply::Throttled(..) | Reply::Never) = output
                 && let Some(waiting) = self.take_waiting(*id)
             {
@@ -260,6 +275,10 @@ impl Watch {
     /// Writes down what was seen.
     pub(crate) fn expose(&self, text: &mut Exposition) {
         self.expose_connections(text);
+        for (listener, turnover) in &self.listeners {
+            let failed = turnover.failed_authentications.sum();
+            text.labelled(&metric::FAILED_AUTHENTICATIONS, &[listener], failed);
+        }
         let now = self.moment();
         let mut past = lock(&self.past);
         let [older, newer] = &mut *past;
@@ -443,6 +462,33 @@ mod tests {
         assert!(reported(&watch).contains("{request=\"Fetch\",quantile=\"0.99\"} "));
         node.on(NOW, Event::Disconnected(from.id), &mut out);
         assert!(!reported(&watch).contains("PLAINTEXT"));
+    }
+
+    #[test]
+    fn failed_authentications_are_counted_by_listener() {
+        let watch = Watch::new(vec!["A".to_owned(), "B".to_owned()], 1);
+        let connection = ConnectionId(7);
+        watch.connected(&ConnectionInfo::anonymous(
+            connection,
+            "B".into(),
+            false,
+            "h".into(),
+        ));
+        let id = RequestId {
+            connection,
+            sequence: 1,
+        };
+        let reply = Reply::Refused(codec::Frame::default(), "wrong password".to_owned());
+        watch.look_through(&[Output::Reply(id, reply)]);
+        let text = reported(&watch);
+        assert!(
+            text.contains("authentication_total{listener=\"A\"} 0\n"),
+            "{text}"
+        );
+        assert!(
+            text.contains("authentication_total{listener=\"B\"} 1\n"),
+            "{text}"
+        );
     }
 
     #[test]

@@ -56,6 +56,7 @@ impl Exposition {
         let end = if labels.is_empty() { "" } else { "}" };
         let _ = match value.into() {
             Number::Whole(value) => writeln!(self.text, "{end} {value}"),
+            Number::Real(f64::INFINITY) => writeln!(self.text, "{end} +Inf"),
             Number::Real(value) => writeln!(self.text, "{end} {value}"),
         };
     }

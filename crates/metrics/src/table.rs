@@ -59,6 +59,9 @@ metrics! {
          minutes, where replicas outnumber min.insync.replicas";
     OFFLINE_REPLICAS: Gauge "kafka_server_replicamanager_offlinereplicacount" []
         "Replicas of this broker in failed log directories", "above 0";
+    PROBLEM_REPLICAS: Gauge "highwater_replicamanager_problem_replicas" ["problem"]
+        "Replicas of this broker by problem: corrupt (also a lost segment), incomplete, disk_full, disk_slow, stalled (blocked in \
+         I/O), not_open, rejects_writes", "above 0";
     LOG_DIRECTORY_FULL: Gauge "highwater_log_directory_full" ["directory"]
         "1 while partitions in this log directory reject records because its volume is full", "1";
     LOG_DIRECTORY_FREE_BYTES: Gauge "highwater_log_directory_free_bytes" ["directory"]
@@ -214,12 +217,17 @@ metrics! {
         "The controller epoch that this node knows", "it keeps growing";
     RAFT_LEADER: Gauge "kafka_server_raft_metrics_current_leader" []
         "The active controller that this node knows; -1 for none", "-1 for seconds";
+    VOTER_LAG: Gauge "highwater_controller_voter_lag_seconds" ["voter"]
+        "Time since this voter last had the whole metadata log, or infinity if it has not caught up since the election. Only the \
+         active controller of a quorum reports it", "above 3";
     LEADER_ELECTIONS: Counter "highwater_controller_leaderelections_total" []
         "Elections that gave a partition another leader, as this controller replayed them", "";
     ELR_ELECTIONS: Counter "kafka_controller_controllerstats_electionfromeligibleleaderreplicas_total" []
         "Elections of a leader that was not in sync but had all committed records (KIP-966)", "";
     UNCLEAN_ELECTIONS: Counter "kafka_controller_controllerstats_uncleanleaderelections_total" []
         "Elections of a leader that may have lacked acknowledged records", "it grows at all";
+    FAILED_AUTHENTICATIONS: Counter "kafka_server_socket_server_metrics_failed_authentication_total" ["listener"]
+        "Failed SASL authentications. Failed TLS handshakes are not counted", "it keeps growing";
     CERTIFICATE_DAYS: Gauge "highwater_certificate_remaining_days" ["listener"]
         "Whole days for which the certificate of this listener is still valid", "below 30";
     BUILD: Gauge "highwater_build_info" ["version"]

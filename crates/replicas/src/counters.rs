@@ -165,6 +165,7 @@ impl Replicas {
         text.value(&metric::OFFLINE_REPLICAS, self.offline.replica_count());
         let offline = self.offline.paths().len();
         text.value(&metric::OFFLINE_LOG_DIRECTORIES, offline);
+        self.expose_problems(text, image);
         self.expose_losses(text);
         self.expose_space(text);
         self.expose_compaction(text, partitions);

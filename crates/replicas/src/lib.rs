@@ -21,6 +21,7 @@ pub mod full_disks;
 pub mod log_reports;
 pub mod losses;
 pub mod partitions;
+pub mod problems;
 mod quorum_voters;
 mod recopying;
 pub mod repairing;

@@ -28,6 +28,11 @@ pub(crate) struct SlowDisks {
 }
 
 impl SlowDisks {
+    /// Whether the directory at this index is slow.
+    pub(crate) fn contains(&self, directory: usize) -> bool {
+        locked(&self.state).contains_key(&directory)
+    }
+
     /// Takes note of those that are slow at present. Those that were not slow before, and those that have kept pace for `limit`.
     fn note(
         &self,

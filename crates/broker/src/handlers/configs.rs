@@ -30,6 +30,8 @@ const BROKER: i8 = ConfigResourceType::BROKER.0;
 const GROUP: i8 = ConfigResourceType::GROUP.0;
 /// With the number of a partition behind it: what of a topic's partition is asked for beside its settings.
 const LOSSES: &str = "highwater.losses.";
+/// A topic key that is not a setting: it requests the problems of this broker's replicas.
+const PROBLEMS: &str = "highwater.replica.problems";
 
 /// What a resource that cannot be described gets.
 type Refusal = (ErrorCode, String);
@@ -62,6 +64,7 @@ pub(crate) fn describe_configs(
                     .filter(|setting| wanted(resource, &setting.name))
                     .map(|setting| answered(setting, &body))
                     .chain(losses_asked_for(broker, &image, resource, &written_losses))
+                    .chain(requested_problems(broker, &image, resource))
                     .collect(),
                 ..base
             },
@@ -187,19 +190,43 @@ fn losses_asked_for(
         };
         let written = written.get_or_init(|| broker.replicas.written_losses());
         let lines = losses::newest_of(written, topic.id, &partition);
-        let reported = Described {
-            name: key.to_string(),
-            value: Some(lines.join("\n")),
-            source: Source::Default,
-            read_only: true,
-            sensitive: false,
-            kind: Some(Kind::Text),
-            synonyms: Vec::new(),
-            documentation: "",
-        };
-        Some(answered(&reported, &DescribeConfigsRequest::default()))
+        Some(diagnostic_entry(key, lines.join("\n")))
     });
     asked.collect()
+}
+
+/// Returns an entry `PARTITION KIND DESCRIPTION` for each problem, if the request names
+/// [`PROBLEMS`]. The first entry is empty, and shows the client that the key is supported.
+fn requested_problems(
+    broker: &Broker,
+    image: &Image,
+    resource: &DescribeConfigsResource,
+) -> Vec<DescribeConfigsResourceResult> {
+    let mut keys = resource.configuration_keys.iter().flatten();
+    let is_requested = resource.resource_type == TOPIC && keys.any(|key| key.as_str() == PROBLEMS);
+    let Some(topic) = own_topic(image, &resource.resource_name).filter(|_| is_requested) else {
+        return Vec::new();
+    };
+    let problems = broker.replicas.problems(topic).into_iter();
+    let values = problems.map(|(index, problem)| format!("{index} {} {problem}", problem.kind()));
+    let values = std::iter::once(String::new()).chain(values);
+    let entries = values.map(|value| diagnostic_entry(PROBLEMS, value));
+    entries.collect()
+}
+
+/// Builds a read-only entry for a key that is not a setting.
+fn diagnostic_entry(key: &str, value: String) -> DescribeConfigsResourceResult {
+    let described = Described {
+        name: key.to_owned(),
+        value: Some(value),
+        source: Source::Default,
+        read_only: true,
+        sensitive: false,
+        kind: Some(Kind::Text),
+        synonyms: Vec::new(),
+        documentation: "",
+    };
+    answered(&described, &DescribeConfigsRequest::default())
 }
 
 /// The settings of a topic as they hold; also what a successful creation is answered with.

@@ -67,6 +67,8 @@ pub(crate) struct State {
     contesting: bool,
     /// When the next call was asked for at the latest.
     asked_for: Instant,
+    /// The time of the latest call. Metrics use it, because a scrape has no clock.
+    pub(crate) last_call: Option<Now>,
     /// Asked to stop: when to stop waiting for others to know.
     stopping: Option<Instant>,
 }
@@ -143,6 +145,7 @@ impl State {
             next_snapshot: Instant::NEVER,
             contesting: false,
             asked_for: Instant::NEVER,
+            last_call: None,
             stopping: None,
             settings,
         }
@@ -165,6 +168,7 @@ impl State {
     /// What comes before anything else in a call. The contest begins with the first: from then on somebody carries out what
     /// it takes.
     fn begin_call(&mut self, now: Now, effects: &mut Effects) {
+        self.last_call = Some(now);
         if now.instant.since(self.asked_for) > HELD_UP_AFTER {
             self.sessions.grant(SESSION_AFTER_STALL, now.instant);
         }

@@ -42,6 +42,8 @@ impl Reported {
 #[derive(Debug, Default)]
 pub(super) struct Tally {
     replicas: Vec<Reported>,
+    /// Replicas whose state could not be read.
+    stalled: usize,
     reassigning: usize,
     lag_max: i64,
 }
@@ -50,7 +52,11 @@ impl Tally {
     pub(super) fn of(partitions: &[Arc<HostedPartition>], image: &Image) -> Self {
         let mut tally = Self::default();
         for hosted in partitions {
-            let state = hosted.lock();
+            // A hung disk must not block the scrape. The replica is counted as stalled instead.
+            let Some(state) = hosted.lock_unless_stalled() else {
+                tally.stalled += 1;
+                continue;
+            };
             let size_bytes = state.log.size_bytes();
             let Role::Leader(leader) = state.replica.role() else {
                 let offsets = state.replica.offsets();
@@ -97,7 +103,7 @@ impl Tally {
 
     pub(super) fn expose(&self, text: &mut Exposition) {
         let count = |is: fn(Led) -> bool| self.led().filter(|(_, led)| is(*led)).count();
-        text.value(&metric::PARTITIONS, self.replicas.len());
+        text.value(&metric::PARTITIONS, self.replicas.len() + self.stalled);
         text.value(&metric::LEADERS, self.led().count());
         text.value(
             &metric::UNDER_REPLICATED,

@@ -230,10 +230,12 @@ impl PartitionState {
     ) -> Result<(Written, Consequences), AppendFailure> {
         let leader_epoch = self.replica.leader_epoch();
         let log_start = self.replica.offsets().log_start;
-        let written = self
-            .log
-            .append_as_leader(&[batch], leader_epoch, now)
-            .map_err(AppendFailure::Log)?;
+        let written = self.log.append_as_leader(&[batch], leader_epoch, now);
+        self.append_error = match &written {
+            Err(LogError::Inconsistent(why)) => Some(why.clone()),
+            _ => None,
+        };
+        let written = written.map_err(AppendFailure::Log)?;
         // What was asked about the producer's transaction is answered: it is open now, or over.
         let header = batch.batch.header();
         match header.is_control() {

@@ -64,6 +64,8 @@ pub struct PartitionState {
     pub(crate) is_last_resort: bool,
     /// The leader's log start offset, where this replica has kept the records below it.
     pub(super) ignored_log_start: Option<Offset>,
+    /// The error of the last append as leader, if it failed because the log is inconsistent.
+    pub(crate) append_error: Option<String>,
     waits: Vec<AckWait>,
     watchers: Vec<(Weak<FetchSession>, SessionKey)>,
 }
@@ -88,6 +90,7 @@ impl HostedPartition {
             is_last_resort: false,
             ignored_log_start: None,
             completeness: Completeness::Unchecked,
+            append_error: None,
             waits: Vec::new(),
             watchers: Vec::new(),
         };

@@ -1,0 +1,141 @@
+//! Problems of this broker's replicas that the metadata does not show. Metrics count them, and
+//! `highwater cluster health` and `highwater explain` query them.
+
+use std::fmt;
+use std::ops::Range;
+
+use metadata::{Image, Topic};
+use metrics::{Exposition, metric};
+use types::{Offset, PartitionIndex};
+
+use crate::Replicas;
+use crate::partitions::HostedPartition;
+
+/// Maximum number of corrupt ranges that a description lists.
+const RANGES_LISTED_MAX: usize = 5;
+
+/// All values of [`ReplicaProblem::kind`].
+const KINDS: [&str; 7] = [
+    "corrupt",
+    "disk_full",
+    "disk_slow",
+    "incomplete",
+    "not_open",
+    "rejects_writes",
+    "stalled",
+];
+
+/// A condition that keeps a replica from serving requests, or from leading.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum ReplicaProblem {
+    /// These offsets are corrupt, or were in a lost segment.
+    Corrupt(Vec<Range<Offset>>),
+    /// Its volume has no space for records.
+    DiskFull,
+    /// Flushes in its log directory take too long.
+    DiskSlow,
+    /// It lacks committed records, and must copy them from the leader.
+    Incomplete,
+    /// The replica is assigned to this broker, but its log is not open.
+    NotOpen,
+    /// It is the leader, and its last append failed with this error.
+    RejectsWrites(String),
+    /// Its lock is held for a long time, usually during blocked I/O.
+    Stalled,
+}
+
+impl ReplicaProblem {
+    /// A stable name, used as a metric label and in responses.
+    #[must_use]
+    pub fn kind(&self) -> &'static str {
+        match self {
+            Self::Corrupt(_) => "corrupt",
+            Self::DiskFull => "disk_full",
+            Self::DiskSlow => "disk_slow",
+            Self::Incomplete => "incomplete",
+            Self::NotOpen => "not_open",
+            Self::RejectsWrites(_) => "rejects_writes",
+            Self::Stalled => "stalled",
+        }
+    }
+}
+
+impl fmt::Display for ReplicaProblem {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Corrupt(ranges) => {
+                let listed = ranges.iter().take(RANGES_LISTED_MAX);
+                let listed = listed.map(|it| format!("{} to {}", it.start, it.end.0 - 1));
+                write!(f, "offsets {}", listed.collect::<Vec<_>>().join(", "))?;
+                if ranges.len() > RANGES_LISTED_MAX {
+                    f.write_str(" and others")?;
+                }
+                f.write_str(" are corrupt or missing, and cannot be read")
+            }
+            Self::DiskFull => f.write_str("its volume is full, so it rejects writes"),
+            Self::DiskSlow => f.write_str("its disk is too slow"),
+            Self::Incomplete => f.write_str("it lacks records, and must copy them from the leader"),
+            Self::NotOpen => f.write_str("its log is not open, so it rejects all requests"),
+            Self::RejectsWrites(error) => write!(f, "it rejects writes: {error}"),
+            Self::Stalled => f.write_str("it is blocked, probably by a hung disk"),
+        }
+    }
+}
+
+impl Replicas {
+    /// Returns the problems of this broker's replicas of `topic`. Replicas in an offline log
+    /// directory are omitted, because the directory is reported. Never waits for a stalled lock.
+    pub fn problems(&self, topic: &Topic) -> Vec<(PartitionIndex, ReplicaProblem)> {
+        let mut problems = Vec::new();
+        for (&index, registration) in topic.partitions.iter() {
+            if !registration.replicas.contains(&self.shared.id) {
+                continue;
+            }
+            match self.partitions.get(topic.id, index) {
+                Some(hosted) => {
+                    let found = self.problems_of(&hosted).into_iter();
+                    problems.extend(found.map(|problem| (index, problem)));
+                }
+                None if self.offline.holds(topic.id, index) => {}
+                None => problems.push((index, ReplicaProblem::NotOpen)),
+            }
+        }
+        problems
+    }
+
+    fn problems_of(&self, hosted: &HostedPartition) -> Vec<ReplicaProblem> {
+        let mut problems = Vec::new();
+        if self.full_disks.contains(hosted.directory) {
+            problems.push(ReplicaProblem::DiskFull);
+        }
+        if self.slow_disks.contains(hosted.directory) {
+            problems.push(ReplicaProblem::DiskSlow);
+        }
+        let Some(state) = hosted.lock_unless_stalled() else {
+            problems.push(ReplicaProblem::Stalled);
+            return problems;
+        };
+        let corrupt = state.log.damaged();
+        if !corrupt.is_empty() {
+            problems.push(ReplicaProblem::Corrupt(corrupt));
+        }
+        if state.needs_copy() {
+            problems.push(ReplicaProblem::Incomplete);
+        }
+        if let (Some(error), Some(_)) = (&state.append_error, state.replica.leader()) {
+            problems.push(ReplicaProblem::RejectsWrites(error.clone()));
+        }
+        problems
+    }
+
+    /// Writes the number of replicas with each kind of problem.
+    pub(crate) fn expose_problems(&self, text: &mut Exposition, image: &Image) {
+        let problems = image.topics().iter().flat_map(|topic| self.problems(topic));
+        let found: Vec<&str> = problems.map(|(_, problem)| problem.kind()).collect();
+        debug_assert!(found.iter().all(|kind| KINDS.contains(kind)));
+        for kind in KINDS {
+            let count = found.iter().filter(|found| **found == kind).count();
+            text.labelled(&metric::PROBLEM_REPLICAS, &[kind], count);
+        }
+    }
+}
