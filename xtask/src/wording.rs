@@ -119,8 +119,6 @@ const ALLOWED: &[(&str, &str, &str)] = &[
         "{value:?}",
         "a fraction with its point, as Java writes it",
     ),
-    ("cli/cluster.rs", "a store that the brokers", IN_JSON),
-    ("cli/cluster.rs", "a majority of them must live", IN_JSON),
     ("cli/ensemble.rs", "ms are asked for", IN_JSON),
     ("cli/explain/reasons.rs", "Nobody leads: ", IN_JSON),
     ("cli/explain/reasons.rs", "is cut there when", IN_JSON),

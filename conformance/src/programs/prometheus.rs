@@ -1,5 +1,7 @@
 //! Prometheus: reads the metrics of three brokers, and answers what public dashboards for Kafka ask.
 
+mod alerts;
+
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
 use std::path::Path;
@@ -71,7 +73,12 @@ pub(super) fn find(_clients: &Clients) -> Result<Found, Missing> {
     let prometheus = tools::prometheus()?;
     let version = prometheus.version.clone();
     Ok(Found::other(version, move |kind, clients| {
-        run(kind, clients, &prometheus)
+        let dashboards = run(kind, clients, &prometheus)?;
+        if !kind.is_ours() {
+            return Ok(dashboards);
+        }
+        let rules = alerts::run(kind, &prometheus)?;
+        Ok(format!("{dashboards}; {rules} alert rules fire"))
     }))
 }
 

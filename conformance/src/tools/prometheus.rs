@@ -43,6 +43,15 @@ impl Prometheus {
         let run = run.args([&format!("http://{address}"), question]);
         Ok(run.output().and_then(Output::success)?.text())
     }
+
+    /// Runs the unit tests for alert rules in `file`.
+    ///
+    /// # Errors
+    /// A test fails, or a file is invalid.
+    pub fn test_rules(&self, file: &Path) -> Result<(), Failure> {
+        let run = Run::new(self.programs.join("promtool")).args(["test", "rules"]);
+        run.args([file]).output()?.success().map(drop)
+    }
 }
 
 /// Finds or fetches Prometheus.

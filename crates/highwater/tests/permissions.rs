@@ -113,7 +113,7 @@ impl Node {
         let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).trim().to_owned();
         match output.status.success() {
             true => Ok(text(&output.stdout)),
-            false => Err(text(&output.stderr)),
+            false => Err(text(&[output.stdout, output.stderr].concat())),
         }
     }
 
@@ -199,4 +199,22 @@ fn the_controller_logs_a_principal_without_permission_once() {
     let before_bob: Vec<_> = rejections.take_while(|it| !it.contains("CN=bob")).collect();
     assert_eq!(before_bob.len(), 1, "{before_bob:#?}");
     assert!(before_bob[0].contains("CN=alice"), "{before_bob:?}");
+}
+
+#[test]
+fn health_is_unknown_until_the_acls_allow_every_query() {
+    let node = Node::start("super.users=User:CN=admin");
+    let admin = |command| node.run("admin", command).expect(command);
+    admin("topic create orders");
+    for acl in [
+        "acl add User:CN=alice describe topic:orders",
+        "acl add User:CN=alice describe cluster",
+    ] {
+        admin(acl);
+        let output = node.run("alice", "cluster health").expect_err("denied");
+        assert!(output.contains("is unknown"), "{output}");
+    }
+    admin("acl add User:CN=alice describe-configs topic:orders");
+    let output = node.run("alice", "cluster health").expect("allowed");
+    assert!(output.contains("is healthy"), "{output}");
 }

@@ -1,26 +1,21 @@
 //! Certificates of brokers that expire soon.
 
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
+use std::time::{SystemTime, UNIX_EPOCH};
 
-use crate::client::{Cluster, Member};
+use crate::client::BrokerReports;
 
-/// How long a broker may take to show its certificate.
-const PATIENCE: Duration = Duration::from_secs(3);
 /// From so many days on an operator should act.
 const SOON_DAYS: u64 = 30;
 const DAY: u64 = 24 * 60 * 60;
 
 /// What is wrong with the certificates of the brokers that run, each with what to do.
-pub(super) fn findings(cluster: &Cluster, members: &[Member]) -> Vec<String> {
+pub(super) fn findings(reports: &BrokerReports) -> Vec<String> {
     let now = SystemTime::now().duration_since(UNIX_EPOCH);
     let now = now.unwrap_or_default().as_secs();
-    let patience = cluster.timeout().min(PATIENCE);
-    let running = members.iter().filter(|member| !member.fenced);
-    let finding = |member: &Member| {
-        let expiry = cluster.certificate_expiry(&member.broker, patience);
-        reported(member.broker.id, expiry.ok().flatten()?, now)
-    };
-    running.filter_map(finding).collect()
+    let findings = reports.iter().filter_map(|(broker, report)| {
+        reported(*broker, report.as_ref().ok()?.certificate_expiry?, now)
+    });
+    findings.collect()
 }
 
 fn reported(broker: i32, expiry: u64, now: u64) -> Option<String> {

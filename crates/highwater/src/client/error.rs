@@ -60,6 +60,14 @@ impl ClientError {
         matches!(self, Self::Unsupported { .. })
     }
 
+    /// Whether the ACLs deny the request.
+    pub(crate) fn is_denied(&self) -> bool {
+        matches!(
+            self.code(),
+            Some(ErrorCode::ClusterAuthorizationFailed | ErrorCode::TopicAuthorizationFailed)
+        )
+    }
+
     /// Whether the same request may succeed a moment later.
     pub(crate) fn is_retriable(&self) -> bool {
         match self {

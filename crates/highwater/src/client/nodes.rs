@@ -1,17 +1,12 @@
-//! The nodes of a cluster: brokers with those that are fenced, the controllers' quorum, and what lies on the brokers' disks.
+//! The nodes of a cluster: registered brokers and their log directories.
 
-use std::collections::BTreeMap;
-use std::time::Duration;
-
-use metadata::internal_topics::CLUSTER_METADATA;
 use protocol::messages::describe_cluster::DescribeClusterRequest;
 use protocol::messages::describe_log_dirs::{
     DescribableLogDirTopic, DescribeLogDirsRequest, DescribeLogDirsResponse, DescribeLogDirsResult,
 };
-use protocol::messages::describe_quorum::{DescribeQuorumRequest, ReplicaState, request};
 use protocol::messages::unregister_broker::UnregisterBrokerRequest;
 
-use super::admin::{check, empty};
+use super::admin::check;
 use super::connection::Connection;
 use super::{Broker, ClientError, Cluster, PartitionName};
 
@@ -20,31 +15,6 @@ use super::{Broker, ClientError, Cluster, PartitionName};
 pub(crate) struct Member {
     pub(crate) broker: Broker,
     pub(crate) fenced: bool,
-}
-
-/// The controllers' quorum as its leader tells of it (KIP-595).
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub(crate) struct Quorum {
-    /// The active controller; -1 when there is none.
-    pub(crate) leader: i32,
-    pub(crate) epoch: i32,
-    pub(crate) high_watermark: i64,
-    pub(crate) voters: Vec<QuorumReplica>,
-    pub(crate) observers: Vec<QuorumReplica>,
-    /// Where controllers are reached, by id.
-    pub(crate) addresses: BTreeMap<i32, String>,
-}
-
-/// One replica of the metadata log.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub(crate) struct QuorumReplica {
-    pub(crate) id: i32,
-    /// -1 when it is not known.
-    pub(crate) log_end_offset: i64,
-    /// When it last fetched, in milliseconds of 1970; -1 when that is not known.
-    pub(crate) last_fetch: i64,
-    /// When it last had all that there was; -1 when that is not known.
-    pub(crate) last_caught_up: i64,
 }
 
 /// A replica on a broker's disk.
@@ -109,84 +79,6 @@ impl Cluster {
         )
     }
 
-    /// The controllers' quorum; none where the cluster has another store.
-    pub(crate) fn quorum(&mut self) -> Result<Option<Quorum>, ClientError> {
-        let request = DescribeQuorumRequest {
-            topics: vec![request::TopicData {
-                topic_name: CLUSTER_METADATA.into(),
-                partitions: vec![request::PartitionData { partition_index: 0 }],
-            }],
-        };
-        let what = || "describing the controllers' quorum".to_owned();
-        let answer = self.retrying(|cluster| {
-            let answer = cluster.call_any(&request, i16::MAX)?;
-            check(what(), answer.error_code, answer.error_message.as_deref())?;
-            Ok(answer)
-        });
-        let answer = match answer {
-            Err(error) if error.is_unsupported() => return Ok(None),
-            answer => answer?,
-        };
-        let partitions = answer.topics.first().map(|topic| &topic.partitions);
-        let reported = partitions
-            .and_then(|partitions| partitions.first())
-            .ok_or_else(|| empty("DescribeQuorum"))?;
-        if reported.current_voters.is_empty() && reported.error_code != 0 {
-            return Ok(None);
-        }
-        let replica = |reported: &ReplicaState| QuorumReplica {
-            id: reported.replica_id,
-            log_end_offset: reported.log_end_offset,
-            last_fetch: reported.last_fetch_timestamp,
-            last_caught_up: reported.last_caught_up_timestamp,
-        };
-        let addresses = answer.nodes.iter().filter_map(|node| {
-            let listener = node.listeners.first()?;
-            Some((node.node_id, format!("{}:{}", listener.host, listener.port)))
-        });
-        Ok(Some(Quorum {
-            leader: reported.leader_id,
-            epoch: reported.leader_epoch,
-            high_watermark: reported.high_watermark,
-            voters: reported.current_voters.iter().map(replica).collect(),
-            observers: reported.observers.iter().map(replica).collect(),
-            addresses: addresses.collect(),
-        }))
-    }
-
-    /// The log directories of a broker, with the space on their volumes.
-    pub(crate) fn log_directories(
-        &self,
-        broker: &Broker,
-        patience: Duration,
-    ) -> Result<Vec<LogDirectoryState>, ClientError> {
-        let mut connection = Connection::open(&broker.host, broker.port, self.options(), patience)?;
-        // No partition, but all directories.
-        let request = DescribeLogDirsRequest {
-            topics: Some(Vec::new()),
-        };
-        let answer = connection.call(&request, i16::MAX)?;
-        let what = format!("log directories of broker {}", broker.id);
-        check(what, answer.error_code, None)?;
-        let directory = |reported: &DescribeLogDirsResult| LogDirectoryState {
-            broker: broker.id,
-            path: reported.log_dir.to_string(),
-            is_offline: reported.error_code != 0,
-            is_full: reported.total_bytes > 0 && reported.usable_bytes == 0,
-        };
-        Ok(answer.results.iter().map(directory).collect())
-    }
-
-    /// When the certificate of a broker expires, in seconds since 1970; none where it has none.
-    pub(crate) fn certificate_expiry(
-        &self,
-        broker: &Broker,
-        patience: Duration,
-    ) -> Result<Option<u64>, ClientError> {
-        let connection = Connection::open(&broker.host, broker.port, self.options(), patience)?;
-        Ok(connection.expires_at())
-    }
-
     /// A partition's replica on one broker; none when its disks have none, an error when a directory that may have it failed.
     pub(crate) fn stored_replica(
         &mut self,
@@ -201,6 +93,29 @@ impl Cluster {
         };
         let answer = self.call(broker, &request, i16::MAX)?;
         stored(broker, &answer)
+    }
+}
+
+impl Connection {
+    /// Returns the log directories of `broker`, the peer of this connection.
+    pub(super) fn log_directories(
+        &mut self,
+        broker: i32,
+    ) -> Result<Vec<LogDirectoryState>, ClientError> {
+        // An empty list selects all directories and no partitions.
+        let request = DescribeLogDirsRequest {
+            topics: Some(Vec::new()),
+        };
+        let response = self.call(&request, i16::MAX)?;
+        let what = "describing log directories".to_owned();
+        check(what, response.error_code, None)?;
+        let directory = |reported: &DescribeLogDirsResult| LogDirectoryState {
+            broker,
+            path: reported.log_dir.to_string(),
+            is_offline: reported.error_code != 0,
+            is_full: reported.total_bytes > 0 && reported.usable_bytes == 0,
+        };
+        Ok(response.results.iter().map(directory).collect())
     }
 }
 

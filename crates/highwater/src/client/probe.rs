@@ -21,7 +21,7 @@ use super::nodes::{StoredReplica, stored};
 use super::{Broker, ClientError, Cluster, PartitionName};
 
 /// The type of a resource that is a topic.
-const TOPIC: i8 = 2;
+pub(super) const TOPIC: i8 = 2;
 const LATEST: i64 = -1;
 const EARLIEST: i64 = -2;
 const MAX_TIMESTAMP: i64 = -3;

@@ -8,7 +8,7 @@ use std::path::PathBuf;
 use std::process::{Child, ChildStderr, Command, Stdio};
 
 use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, IsCa, KeyPair, date_time_ymd};
-use rustix::process::{Pid, Resource, Rlimit, prlimit};
+use rustix::process::{Pid, Resource, Rlimit, Signal, kill_process, prlimit};
 
 pub(crate) type Ca = CertifiedIssuer<'static, KeyPair>;
 
@@ -117,6 +117,12 @@ impl Node {
             seen.push(line);
         }
         panic!("no \"{text}\" in {seen:#?}");
+    }
+
+    /// Sends a signal, and waits until the process has exited.
+    pub(crate) fn stop(mut self, signal: Signal) {
+        kill_process(Pid::from_child(&self.process), signal).expect("a running node");
+        self.process.wait().expect("it exits");
     }
 
     pub(crate) fn open_files(&self) -> u64 {

@@ -109,7 +109,7 @@ fn replicas(text: &str) -> Result<usize, String> {
 pub(crate) enum ClusterCommand {
     /// Show brokers, the active controller, the quorum of controllers, and problems.
     Describe,
-    /// Check the cluster's health: exit code 0 if it is healthy, 1 if not.
+    /// Check the cluster's health: exit code 0 if it is healthy, 1 if not or if that is unknown.
     Health,
     /// Elect preferred leaders, or any replica for partitions without a leader.
     ElectLeaders(ElectCommand),

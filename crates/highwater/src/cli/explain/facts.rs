@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::client::{EpochEnd, Loss, PartitionName, PartitionState, ReplicaLog};
+use crate::client::{EpochEnd, Loss, PartitionName, PartitionState, ReplicaLog, ReplicaProblem};
 
 /// All that an explanation is made of.
 #[derive(Clone, Debug)]
@@ -25,6 +25,8 @@ pub(crate) struct Facts {
 pub(crate) struct ReplicaFacts {
     pub(crate) status: BrokerStatus,
     pub(crate) log: Result<ReplicaLog, Silence>,
+    /// As reported by its broker. Empty if the broker does not respond or support the query.
+    pub(crate) problems: Vec<ReplicaProblem>,
 }
 
 /// How the controller sees a broker.
@@ -46,12 +48,32 @@ pub(crate) enum Silence {
     NotKept,
     /// The broker answers, but not to this.
     Refused(String),
+    /// The ACLs do not allow the query.
+    Denied(String),
 }
 
 impl Facts {
     /// The log of a replica whose broker answered.
     pub(crate) fn log(&self, broker: i32) -> Option<&ReplicaLog> {
         self.replicas.get(&broker)?.log.as_ref().ok()
+    }
+
+    /// The problems that a broker reports for its replica.
+    pub(crate) fn problems(&self, broker: i32) -> &[ReplicaProblem] {
+        self.replicas.get(&broker).map_or(&[], |it| &it.problems)
+    }
+
+    /// Whether a broker is registered and not fenced.
+    pub(crate) fn is_live(&self, broker: i32) -> bool {
+        let replica = self.replicas.get(&broker);
+        replica.is_some_and(|it| it.status == BrokerStatus::Live)
+    }
+
+    /// Whether a live broker with a working log directory has marked its replica as offline, to
+    /// keep it from leading.
+    pub(crate) fn is_withdrawn(&self, broker: i32) -> bool {
+        let has_log = self.log(broker).is_some() || !self.problems(broker).is_empty();
+        has_log && self.is_live(broker) && self.state.offline.contains(&broker)
     }
 
     /// What replicas had to give up, each with its broker, newest first.
@@ -74,9 +96,7 @@ impl Facts {
 
     /// Whether a broker and the directory of its replica are up, as far as the cluster tells.
     pub(crate) fn is_up(&self, broker: i32) -> bool {
-        let replica = self.replicas.get(&broker);
-        let live = replica.is_some_and(|it| it.status == BrokerStatus::Live);
-        live && !self.state.offline.contains(&broker)
+        self.is_live(broker) && !self.state.offline.contains(&broker)
     }
 
     /// Whether a replica has everything that is committed, by what the controller has recorded.

@@ -3,6 +3,7 @@
 //! [`collect`] asks, [`reasons::explain`] concludes, [`text`] and [`json`] say it.
 
 mod facts;
+mod problems;
 mod reasons;
 #[cfg(test)]
 mod tests;
@@ -16,7 +17,7 @@ use protocol::ErrorCode;
 use super::arguments::ExplainCommand;
 use super::output::{self, Output};
 use super::{Failure, targets};
-use crate::client::{ClientError, Cluster, Member, PartitionName, PartitionState};
+use crate::client::{ClientError, Cluster, Member, PartitionName, PartitionState, ReplicaLog};
 use facts::{BrokerStatus, Facts, ReplicaFacts, Silence};
 
 /// How long one broker may take to say what its replica has.
@@ -105,21 +106,42 @@ fn replica_facts(
         return ReplicaFacts {
             status: BrokerStatus::Unregistered,
             log: Err(Silence::Unreachable("it has no address".to_owned())),
+            problems: Vec::new(),
         };
     };
-    let patience = cluster.timeout().min(PATIENCE_MAX);
-    let log = cluster.probe(&member.broker, name, state.leader_epoch, patience);
+    let (log, problems) = match cluster.replica_problems(&member.broker, &name.topic) {
+        Ok(problems) => {
+            let mut problems = problems.unwrap_or_default();
+            problems.retain(|problem| problem.partition == *name);
+            let log = match problems.iter().any(|problem| problem.kind == "stalled") {
+                // The queries would block one of the broker's request threads.
+                true => Err(Silence::Refused("it is stalled".to_owned())),
+                false => probe(name, state, member, cluster),
+            };
+            (log, problems)
+        }
+        Err(error) => (Err(silence(&error)), Vec::new()),
+    };
     ReplicaFacts {
         status: match member.fenced {
             true => BrokerStatus::Fenced,
             false => BrokerStatus::Live,
         },
-        log: match log {
-            Ok(Some(log)) => Ok(log),
-            Ok(None) => Err(Silence::NotKept),
-            Err(error) => Err(silence(&error)),
-        },
+        log,
+        problems,
     }
+}
+
+fn probe(
+    name: &PartitionName,
+    state: &PartitionState,
+    member: &Member,
+    cluster: &Cluster,
+) -> Result<ReplicaLog, Silence> {
+    let timeout = cluster.timeout().min(PATIENCE_MAX);
+    let log = cluster.probe(&member.broker, name, state.leader_epoch, timeout);
+    log.map_err(|error| silence(&error))?
+        .ok_or(Silence::NotKept)
 }
 
 fn silence(error: &ClientError) -> Silence {
@@ -131,6 +153,7 @@ fn silence(error: &ClientError) -> Silence {
         error if error.code() == Some(ErrorCode::KafkaStorageError) => {
             Silence::DirectoryFailed(error.to_string())
         }
+        error if error.is_denied() => Silence::Denied(error.to_string()),
         error => Silence::Refused(error.to_string()),
     }
 }

@@ -1,6 +1,7 @@
 //! From what is known of a partition to why it is as it is, who could lead it, and at what price. Nothing here asks anybody.
 
 use super::facts::{BrokerStatus, Facts, Silence, common_prefix};
+use super::problems;
 use crate::cli::health::PartitionHealth;
 use crate::cli::shown;
 use crate::client::ReplicaLog;
@@ -101,6 +102,7 @@ pub(crate) fn explain(facts: &Facts) -> Explanation {
         .iter()
         .filter_map(|&id| silent_in_sync(facts, id));
     reasons.extend(in_sync_but_silent);
+    reasons.extend(problems::reasons(facts));
     let mut candidates: Vec<Candidate> = facts
         .state
         .replicas
@@ -111,9 +113,10 @@ pub(crate) fn explain(facts: &Facts) -> Explanation {
         let lost = it.loss.as_ref().map_or(0, Loss::records);
         (it.claim, lost)
     });
-    let advice = advice(facts, health, &candidates);
+    let mut advice = advice(facts, health, &candidates);
+    advice.extend(problems::advice(facts));
     Explanation {
-        verdict: health.reported(),
+        verdict: problems::verdict(facts, health),
         reasons,
         candidates,
         advice,
@@ -187,6 +190,11 @@ fn status_of(facts: &Facts, broker: i32) -> String {
         (BrokerStatus::Live, Err(Silence::Unreachable(why))) => {
             format!("live for the controller, but not reachable from here: {why}")
         }
+        (BrokerStatus::Live, _) if facts.is_withdrawn(broker) => match facts.problems(broker) {
+            [] => "live, but its broker has withdrawn it; the broker's log has the cause",
+            _ => "live, but its broker has withdrawn it",
+        }
+        .to_owned(),
         (BrokerStatus::Live, _) if facts.state.offline.contains(&broker) => {
             "live, but its log directory is offline".to_owned()
         }
@@ -211,11 +219,14 @@ fn why_not_in_sync(facts: &Facts, broker: i32) -> String {
     match &replica.log {
         _ if unwell => of(status_of(facts, broker)),
         Err(Silence::Unreachable(_) | Silence::DirectoryFailed(_)) => of(status_of(facts, broker)),
+        _ if !facts.problems(broker).is_empty() => of("its broker reports a problem".to_owned()),
         Err(Silence::NotKept) if being_added => {
             of("a reassignment adds it, and it has not begun to copy".to_owned())
         }
         Err(Silence::NotKept) => of("its broker keeps no log of it yet".to_owned()),
-        Err(Silence::Refused(why)) => of(format!("its broker does not say what it has: {why}")),
+        Err(Silence::Refused(why) | Silence::Denied(why)) => {
+            of(format!("its broker does not say what it has: {why}"))
+        }
         Ok(log) => of(why_behind(facts, log, being_added)),
     }
 }
@@ -258,17 +269,14 @@ fn why_behind(facts: &Facts, log: &ReplicaLog, being_added: bool) -> String {
 /// A replica that counts as in sync and does not answer: the next to fall out, perhaps.
 fn silent_in_sync(facts: &Facts, broker: i32) -> Option<String> {
     let replica = facts.replicas.get(&broker)?;
-    let is_silent = matches!(
-        &replica.log,
-        Err(Silence::Unreachable(_) | Silence::DirectoryFailed(_))
-    );
-    let led = facts.state.leader >= 0;
-    (is_silent && led).then(|| {
-        format!(
-            "Replica {broker} counts as in sync, but {}.",
-            status_of(facts, broker)
-        )
-    })
+    let why = match replica.log.as_ref().err()? {
+        Silence::Unreachable(_) | Silence::DirectoryFailed(_) => status_of(facts, broker),
+        Silence::NotKept => "its broker has no log for it".to_owned(),
+        Silence::Refused(why) => format!("it rejects requests: {why}"),
+        Silence::Denied(why) => format!("its state is unknown: {why}"),
+    };
+    let is_led = facts.state.leader >= 0;
+    is_led.then(|| format!("Replica {broker} counts as in sync, but {why}."))
 }
 
 pub(crate) fn records(count: i64) -> String {
@@ -382,7 +390,7 @@ fn advice(facts: &Facts, health: PartitionHealth<'_>, candidates: &[Candidate]) 
         .replicas
         .iter()
         .copied()
-        .filter(|id| !state.in_sync.contains(id) && !facts.is_up(*id))
+        .filter(|id| !state.in_sync.contains(id) && !facts.is_up(*id) && !facts.is_withdrawn(*id))
         .collect();
     if !down.is_empty() {
         let (brokers, follow) = match down.len() {
@@ -399,6 +407,7 @@ fn advice(facts: &Facts, health: PartitionHealth<'_>, candidates: &[Candidate]) 
     if let Some(&preferred) = state.replicas.first()
         && preferred != state.leader
         && facts.is_up(preferred)
+        && facts.problems(preferred).is_empty()
         && state.in_sync.contains(&preferred)
     {
         advice.push(format!(

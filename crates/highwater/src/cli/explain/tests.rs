@@ -6,7 +6,7 @@ use super::facts::tests::log;
 use super::facts::{BrokerStatus, Facts, ReplicaFacts, Silence};
 use super::reasons::{Candidate, Claim, Explanation, Loss, explain, would_lead};
 use super::text;
-use crate::client::{A_LOSS, PartitionName, PartitionState, ReplicaLog};
+use crate::client::{A_LOSS, PartitionName, PartitionState, ReplicaLog, ReplicaProblem};
 
 /// A partition with replicas on brokers 1, 2 and 3, of which these logs are known; who has none is fenced and silent.
 fn facts(leader: i32, in_sync: &[i32], logs: [Option<ReplicaLog>; 3]) -> Facts {
@@ -21,7 +21,15 @@ fn facts(leader: i32, in_sync: &[i32], logs: [Option<ReplicaLog>; 3]) -> Facts {
             offline.push(id);
         }
         let log = log.ok_or_else(|| Silence::Unreachable("nobody listens there".to_owned()));
-        replicas.insert(id, ReplicaFacts { status, log });
+        let problems = Vec::new();
+        replicas.insert(
+            id,
+            ReplicaFacts {
+                status,
+                log,
+                problems,
+            },
+        );
     }
     Facts {
         partition: PartitionName {
@@ -324,5 +332,64 @@ fn a_loss_is_what_another_log_has_more() {
             });
             assert_eq!(lost, longest - mine);
         }
+    }
+}
+
+/// Three complete replicas, of which broker 1 reports `problem` in the wire format.
+fn with_problem(leader: i32, in_sync: &[i32], problem: &str) -> Facts {
+    let mut facts = facts(leader, in_sync, [1, 2, 3].map(|_| Some(log(&[5, 7]))));
+    let replica = facts.replicas.get_mut(&1).expect("a replica");
+    let problem = ReplicaProblem::parse("orders", problem);
+    replica.problems.extend(problem);
+    facts
+}
+
+#[test]
+fn leader_with_a_full_disk_is_not_good() {
+    let explained = explain(&with_problem(1, &[1, 2, 3], "3 disk_full its disk is full"));
+    assert_eq!(explained.verdict, "disk full");
+    assert_eq!(explained.reasons, ["Replica 1: its disk is full."]);
+    assert!(explained.advice[0].starts_with("Free space on broker 1"));
+}
+
+#[test]
+fn problem_of_a_follower_or_of_an_unknown_kind_is_degraded() {
+    for (leader, problem) in [(2, "3 corrupt offsets"), (1, "3 future_kind text")] {
+        let explained = explain(&with_problem(leader, &[1, 2, 3], problem));
+        assert_eq!(explained.verdict, "degraded");
+        assert!(!format!("{:?}", explained.advice).contains("elect-leaders"));
+    }
+}
+
+#[test]
+fn withdrawn_replica_is_not_blamed_on_a_failed_directory_or_broker() {
+    // Older brokers withdraw a replica without reporting why.
+    for problem in ["3 disk_full its disk is full", ""] {
+        let mut facts = with_problem(2, &[2, 3], problem);
+        facts.state.offline = vec![1];
+        let text = text::text(&facts, &explain(&facts));
+        assert!(text.starts_with("orders-3: under-replicated"), "{text}");
+        assert!(text.contains("its broker has withdrawn it"), "{text}");
+        assert_eq!(text.contains("its disk is full"), !problem.is_empty());
+        for wrong in ["directory is offline", "is down", "Bring broker"] {
+            assert!(!text.contains(wrong), "{text}");
+        }
+    }
+}
+
+#[test]
+fn leader_that_cannot_be_queried_is_not_good() {
+    let why = || "the cause".to_owned();
+    for (silence, verdict) in [
+        (Silence::Refused(why()), "rejects requests"),
+        (Silence::DirectoryFailed(why()), "rejects requests"),
+        (Silence::Denied(why()), "unknown"),
+        (Silence::Unreachable(why()), "unknown"),
+    ] {
+        let mut facts = with_problem(1, &[1, 2, 3], "");
+        facts.replicas.get_mut(&1).expect("a replica").log = Err(silence);
+        let explained = explain(&facts);
+        assert_eq!(explained.verdict, verdict);
+        assert!(explained.reasons[0].contains("the cause"), "{explained:?}");
     }
 }

@@ -111,6 +111,7 @@ fn state(replica: &ReplicaFacts) -> String {
         Err(Silence::DirectoryFailed(_)) => format!("{status}, disk failed"),
         Err(Silence::NotKept) => format!("{status}, no log"),
         Err(Silence::Refused(_)) => format!("{status}, refuses"),
+        Err(Silence::Denied(_)) => format!("{status}, unknown"),
     }
 }
 
@@ -132,6 +133,10 @@ fn candidate(facts: &Facts, candidate: &Candidate) -> String {
     let id = candidate.broker;
     let loss = candidate.loss.as_ref();
     let lost = || loss.map_or_else(|| "the number is unknown".to_owned(), reported);
+    let down = match facts.is_withdrawn(id) {
+        true => "is withdrawn",
+        false => "is down",
+    };
     match candidate.claim {
         Claim::Leads => format!("broker {id} is the leader"),
         Claim::Next if facts.state.in_sync.contains(&id) => {
@@ -146,7 +151,7 @@ fn candidate(facts: &Facts, candidate: &Candidate) -> String {
         }
         Claim::OnReturn => {
             format!(
-                "broker {id} is down and has all committed records: it can lead as soon as it returns"
+                "broker {id} {down} and has all committed records: it can lead as soon as it returns"
             )
         }
         Claim::LastKnown => format!(
@@ -161,15 +166,15 @@ fn candidate(facts: &Facts, candidate: &Candidate) -> String {
         }
         Claim::Unclean => format!("broker {id} only by an unclean election: {}", lost()),
         Claim::Absent if facts.is_empty() => {
-            format!("broker {id} is down; the partition is empty, so no records would be lost")
+            format!("broker {id} {down}; the partition is empty, so no records would be lost")
         }
         Claim::Absent if loss.is_some() => {
-            format!("broker {id} is down and lacks records: {}", lost())
+            format!("broker {id} {down} and lacks records: {}", lost())
         }
         Claim::Absent if facts.log(id).is_some() => {
-            format!("broker {id} is down, though no reachable replica has more records")
+            format!("broker {id} {down}, though no reachable replica has more records")
         }
-        Claim::Absent => format!("broker {id} is down and may lack records: {}", lost()),
+        Claim::Absent => format!("broker {id} {down} and may lack records: {}", lost()),
     }
 }
 
@@ -269,6 +274,7 @@ pub(crate) fn json(facts: &Facts, explanation: &Explanation) -> Value {
             }),
             "size_bytes": log.and_then(|log| log.size_bytes),
             "directory": log.and_then(|log| log.directory.clone()),
+            "problems": replica.problems.iter().map(|it| json!({"kind": it.kind, "description": it.description})).collect::<Vec<_>>(),
             "timestamp_max": log.and_then(|log| log.time_max),
         }))
     });

@@ -1,0 +1,99 @@
+# Tests of the alert rules in docs/operate.md, for `promtool test rules`. Each fault begins at minute 5.
+rule_files: [rules.yml]
+evaluation_interval: 1m
+tests:
+  - interval: 1m
+    input_series: [{series: 'up{job="highwater",instance="a"}', values: 1x4 0x10}]
+    alert_rule_test:
+      - {alertname: NodeDown, eval_time: 4m}
+      - {alertname: NodeDown, eval_time: 7m, exp_alerts: [{exp_labels: {job: highwater, instance: a}}]}
+  - interval: 1m
+    input_series: [{series: 'kafka_controller_kafkacontroller_activecontrollercount', values: 1x4 0x10}]
+    alert_rule_test:
+      - {alertname: NoActiveController, eval_time: 4m}
+      - {alertname: NoActiveController, eval_time: 7m, exp_alerts: [{exp_labels: {}}]}
+  - interval: 1m
+    input_series: [{series: 'kafka_controller_kafkacontroller_activecontrollercount', values: 1x4 stale}]
+    alert_rule_test:
+      - {alertname: NoActiveController, eval_time: 4m}
+      - {alertname: NoActiveController, eval_time: 7m, exp_alerts: [{exp_labels: {}}]}
+  - interval: 1m
+    input_series: [{series: 'highwater_controller_voter_lag_seconds{voter="3"}', values: 0.5x4 30+60x10}]
+    alert_rule_test:
+      - {alertname: VoterMissing, eval_time: 4m}
+      - {alertname: VoterMissing, eval_time: 7m, exp_alerts: [{exp_labels: {voter: "3"}}]}
+  - interval: 1m
+    input_series: [{series: 'kafka_controller_kafkacontroller_fencedbrokercount', values: 0x4 1x10}]
+    alert_rule_test:
+      - {alertname: BrokerFenced, eval_time: 4m}
+      - {alertname: BrokerFenced, eval_time: 11m, exp_alerts: [{exp_labels: {}}]}
+  - interval: 1m
+    input_series: [{series: 'kafka_controller_kafkacontroller_offlinepartitionscount', values: 0x4 1x10}]
+    alert_rule_test:
+      - {alertname: PartitionsOffline, eval_time: 4m}
+      - {alertname: PartitionsOffline, eval_time: 7m, exp_alerts: [{exp_labels: {}}]}
+  - interval: 1m
+    input_series: [{series: 'kafka_server_replicamanager_underminisrpartitioncount', values: 0x4 1x10}]
+    alert_rule_test:
+      - {alertname: WritesRefused, eval_time: 4m}
+      - {alertname: WritesRefused, eval_time: 7m, exp_alerts: [{exp_labels: {}}]}
+  - interval: 1m
+    input_series: [{series: 'kafka_server_replicamanager_underreplicatedpartitions', values: 0x4 1x10}]
+    alert_rule_test:
+      - {alertname: PartitionsUnderReplicated, eval_time: 4m}
+      - {alertname: PartitionsUnderReplicated, eval_time: 11m, exp_alerts: [{exp_labels: {}}]}
+  - interval: 1m
+    input_series: [{series: 'highwater_log_directory_full{directory="/a"}', values: 0x4 1x10}]
+    alert_rule_test:
+      - {alertname: DiskFullOrFailed, eval_time: 4m}
+      - {alertname: DiskFullOrFailed, eval_time: 5m, exp_alerts: [{exp_labels: {directory: /a}}]}
+  - interval: 1m
+    input_series: [{series: 'kafka_log_logmanager_offlinelogdirectorycount', values: 0x4 1x10}]
+    alert_rule_test:
+      - {alertname: DiskFullOrFailed, eval_time: 4m}
+      - {alertname: DiskFullOrFailed, eval_time: 5m, exp_alerts: [{exp_labels: {}}]}
+  - interval: 1m
+    input_series: [{series: 'highwater_log_directory_free_bytes{directory="/a"}', values: 100000x4 100000-1000x40}]
+    alert_rule_test:
+      - {alertname: DiskFullSoon, eval_time: 4m}
+      - {alertname: DiskFullSoon, eval_time: 30m, exp_alerts: [{exp_labels: {directory: /a}}]}
+  - interval: 1m
+    input_series: [{series: 'highwater_replicamanager_problem_replicas{problem="disk_slow"}', values: 0x4 1x10}]
+    alert_rule_test:
+      - {alertname: DiskSlow, eval_time: 4m}
+      - {alertname: DiskSlow, eval_time: 7m, exp_alerts: [{exp_labels: {problem: disk_slow}}]}
+  - interval: 1m
+    input_series: [{series: 'highwater_replicamanager_problem_replicas{problem="stalled"}', values: 0x4 1x10}]
+    alert_rule_test:
+      - {alertname: DiskSlow, eval_time: 4m}
+      - {alertname: DiskSlow, eval_time: 7m, exp_alerts: [{exp_labels: {problem: stalled}}]}
+  - interval: 1m
+    input_series: [{series: 'highwater_replicamanager_problem_replicas{problem="corrupt"}', values: 0x4 1x10}]
+    alert_rule_test:
+      - {alertname: RecordsCorrupt, eval_time: 4m}
+      - {alertname: RecordsCorrupt, eval_time: 7m, exp_alerts: [{exp_labels: {problem: corrupt}}]}
+  - interval: 1m
+    input_series: [{series: 'highwater_replicamanager_problem_replicas{problem="rejects_writes"}', values: 0x4 1x10}]
+    alert_rule_test:
+      - {alertname: ReplicasFailing, eval_time: 4m}
+      - {alertname: ReplicasFailing, eval_time: 11m, exp_alerts: [{exp_labels: {problem: rejects_writes}}]}
+  - interval: 1m
+    input_series: [{series: 'highwater_replicamanager_lostrecords_total', values: 0x4 40x10}]
+    alert_rule_test:
+      - {alertname: RecordsLost, eval_time: 4m}
+      - {alertname: RecordsLost, eval_time: 5m, exp_alerts: [{exp_labels: {}}]}
+  - interval: 1m
+    input_series: [{series: 'highwater_transactioncoordinator_oldeststarttime_seconds', values: 300x30}]
+    alert_rule_test:
+      - {alertname: TransactionOpenForLong, eval_time: 4m}
+      - {alertname: TransactionOpenForLong, eval_time: 21m, exp_alerts: [{exp_labels: {}}]}
+  - interval: 1m
+    input_series: [{series: 'kafka_server_socket_server_metrics_failed_authentication_total{listener="CLIENTS"}', values: 0 1x3 10+10x10}]
+    alert_rule_test:
+      - {alertname: LoginsFailing, eval_time: 4m}
+      - {alertname: LoginsFailing, eval_time: 7m, exp_alerts: [{exp_labels: {listener: CLIENTS}}]}
+  - interval: 1m
+    input_series: [{series: 'highwater_certificate_remaining_days{listener="CLIENTS"}', values: 30x4 29x10}]
+    alert_rule_test:
+      - {alertname: CertificateExpiring, eval_time: 4m}
+      - {alertname: CertificateExpiring, eval_time: 5m, exp_alerts: [{exp_labels: {listener: CLIENTS}}]}

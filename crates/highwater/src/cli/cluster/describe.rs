@@ -1,0 +1,203 @@
+//! `highwater cluster describe`: the brokers, the controllers and their problems.
+
+use serde_json::{Value, json};
+
+use super::merge;
+use super::quorum::QuorumStatus;
+use super::status::{Status, Verdict};
+use super::tally::troubles;
+use crate::cli::ensemble::Ensemble;
+use crate::cli::output::{self, Output};
+use crate::cli::{Failure, failure, shown};
+use crate::client::{Cluster, Member, Quorum, QuorumReplica, TopicState};
+
+const BROKER_COLUMNS: [&str; 6] = ["broker", "address", "rack", "state", "leads", "replicas"];
+
+/// Prints the description, and then fails if no active controller could be found.
+pub(super) fn run(cluster: &mut Cluster, output: &Output) -> Result<(), Failure> {
+    let status = Status::collect(cluster)?;
+    let ensemble = Ensemble::of(&status.members, cluster);
+    let (id, ensemble) = (cluster.cluster_id(), ensemble.as_ref());
+    match output.is_json() {
+        true => output.object(&as_json(id, &status, ensemble))?,
+        false => output::text(&as_text(id, &status, ensemble))?,
+    }
+    match &status.quorum {
+        QuorumStatus::Active(_) | QuorumStatus::NotSupported(_) => Ok(()),
+        QuorumStatus::Unknown(error) if error.is_denied() => Err(Failure::silent(failure::REFUSED)),
+        QuorumStatus::NoController | QuorumStatus::Unknown(_) => {
+            Err(Failure::silent(failure::FAILED))
+        }
+    }
+}
+
+fn store(status: &Status, ensemble: Option<&Ensemble>) -> String {
+    match (ensemble, &status.quorum) {
+        (Some(ensemble), _) => ensemble.to_string(),
+        (None, QuorumStatus::Active(_)) => "the controllers' own quorum".to_owned(),
+        (None, _) => "an unknown store".to_owned(),
+    }
+}
+
+fn as_json(cluster_id: &str, status: &Status, ensemble: Option<&Ensemble>) -> Value {
+    let mut value = json!({
+        "cluster_id": cluster_id,
+        "controller": status.quorum.controller(),
+        "controller_failures_tolerated": status.quorum.failures_tolerated(),
+        "store": store(status, ensemble),
+        "ensemble": ensemble.map(Ensemble::as_json),
+        "brokers": output::objects(&BROKER_COLUMNS, broker_rows(status)),
+        "quorum": status.quorum.description().map(quorum_as_json),
+        "findings": status.findings().lines(),
+    });
+    merge(&mut value, status.tally.as_json());
+    value
+}
+
+fn as_text(cluster_id: &str, status: &Status, ensemble: Option<&Ensemble>) -> String {
+    let controller = match status.quorum.controller() {
+        None => "the active controller is unknown".to_owned(),
+        Some(..0) => "there is no active controller".to_owned(),
+        Some(active) => format!("the active controller is node {active}"),
+    };
+    let mut text = format!(
+        "cluster {cluster_id}: {}, {}\nmetadata is kept by {}; {controller}\n",
+        shown::count(status.tally.topics, "topic"),
+        shown::count(status.tally.partitions, "partition"),
+        store(status, ensemble),
+    );
+    let (troubles, findings) = (troubles(status.tally), status.findings());
+    if !troubles.is_empty() {
+        text.push_str(&format!("{}\n", troubles.join(", ")));
+    } else if findings.verdict() == Verdict::Healthy {
+        text.push_str("all partitions are good\n");
+    }
+    text.push_str(&findings.as_text());
+    text.push('\n');
+    text.push_str(&output::table(&BROKER_COLUMNS, &broker_rows(status)));
+    if let Some(quorum) = status.quorum.description() {
+        text.push('\n');
+        text.push_str(&match ensemble {
+            Some(_) => sessions_as_text(quorum),
+            None => quorum_as_text(quorum),
+        });
+    }
+    text.push_str(&status.quorum.tolerance_as_text());
+    text
+}
+
+fn broker_rows(status: &Status) -> Vec<Vec<Value>> {
+    let row = |member| broker_row(member, &status.topics);
+    status.members.iter().map(row).collect()
+}
+
+fn broker_row(member: &Member, topics: &[TopicState]) -> Vec<Value> {
+    let broker = &member.broker;
+    let partitions = || topics.iter().flat_map(|topic| &topic.partitions);
+    let leads = partitions().filter(|it| it.leader == broker.id).count();
+    let keeps = partitions().filter(|it| it.replicas.contains(&broker.id));
+    vec![
+        broker.id.into(),
+        format!("{}:{}", broker.host, broker.port).into(),
+        broker.rack.clone().map_or(Value::Null, Value::from),
+        if member.fenced { "fenced" } else { "live" }.into(),
+        leads.into(),
+        keeps.count().into(),
+    ]
+}
+
+const QUORUM_COLUMNS: [&str; 6] = ["node", "role", "address", "end offset", "lag", "caught up"];
+
+fn quorum_rows(quorum: &Quorum) -> Vec<Vec<Value>> {
+    let end = |it: &&QuorumReplica| it.id == quorum.leader;
+    let leader = quorum.voters.iter().find(end);
+    let row = |replica: &QuorumReplica, role: &str| {
+        let known = replica.log_end_offset >= 0;
+        let lag = leader.map(|leader| leader.log_end_offset - replica.log_end_offset);
+        let address = quorum.addresses.get(&replica.id);
+        let caught_up = match (replica.id == quorum.leader, replica.last_caught_up) {
+            (true, _) | (false, ..=-1) => Value::Null,
+            (false, moment) => shown::moment(moment).into(),
+        };
+        vec![
+            replica.id.into(),
+            role.into(),
+            address.cloned().map_or(Value::Null, Value::from),
+            known.then_some(replica.log_end_offset).into(),
+            lag.filter(|_| known).into(),
+            caught_up,
+        ]
+    };
+    let voter = |replica: &QuorumReplica| match replica.id == quorum.leader {
+        true => row(replica, "active controller"),
+        false => row(replica, "standby"),
+    };
+    let voters = quorum.voters.iter().map(voter);
+    let observers = quorum.observers.iter().map(|it| row(it, "broker"));
+    voters.chain(observers).collect()
+}
+
+fn quorum_as_text(quorum: &Quorum) -> String {
+    format!(
+        "metadata log: epoch {}, committed up to {}\n{}",
+        quorum.epoch,
+        quorum.high_watermark,
+        output::table(&QUORUM_COLUMNS, &quorum_rows(quorum))
+    )
+}
+
+/// The nodes of a cluster in ZooKeeper: who is named has a session with the ensemble.
+fn sessions_as_text(quorum: &Quorum) -> String {
+    format!(
+        "controller epoch {}, metadata up to {}; nodes with a session:\n{}",
+        quorum.epoch,
+        quorum.high_watermark,
+        output::table(&QUORUM_COLUMNS, &quorum_rows(quorum))
+    )
+}
+
+fn quorum_as_json(quorum: &Quorum) -> Value {
+    json!({
+        "leader": quorum.leader,
+        "epoch": quorum.epoch,
+        "high_watermark": quorum.high_watermark,
+        "replicas": output::objects(&QUORUM_COLUMNS, quorum_rows(quorum)),
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeMap;
+
+    use super::*;
+
+    fn quorum() -> Quorum {
+        let replica = |id, log_end_offset| QuorumReplica {
+            id,
+            log_end_offset,
+            last_fetch: 0,
+            last_caught_up: 0,
+        };
+        Quorum {
+            leader: 2,
+            epoch: 5,
+            high_watermark: 90,
+            voters: vec![replica(1, 90), replica(2, 100), replica(3, -1)],
+            observers: vec![replica(7, 99)],
+            addresses: BTreeMap::from([(2, "c:9093".to_owned())]),
+        }
+    }
+
+    #[test]
+    fn the_quorum_is_shown_with_the_lag_behind_its_leader() {
+        assert_eq!(
+            quorum_as_text(&quorum()),
+            "metadata log: epoch 5, committed up to 90\n\
+             NODE  ROLE               ADDRESS  END OFFSET  LAG  CAUGHT UP\n\
+             1     standby            -        90          10   1970-01-01T00:00:00.000Z\n\
+             2     active controller  c:9093   100         0    -\n\
+             3     standby            -        -           -    1970-01-01T00:00:00.000Z\n\
+             7     broker             -        99          1    1970-01-01T00:00:00.000Z\n"
+        );
+    }
+}

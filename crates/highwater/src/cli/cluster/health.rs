@@ -1,0 +1,55 @@
+//! `highwater cluster health`: prints the findings, and reports the verdict in the exit code.
+
+use serde_json::json;
+
+use super::merge;
+use super::status::{Status, Verdict};
+use crate::cli::output::{self, Output};
+use crate::cli::{Failure, failure};
+use crate::client::Cluster;
+
+pub(super) fn run(cluster: &mut Cluster, output: &Output) -> Result<(), Failure> {
+    let status = Status::collect(cluster)?;
+    let findings = status.findings();
+    let verdict = findings.verdict();
+    let state = match verdict {
+        Verdict::Healthy => "healthy",
+        Verdict::Unhealthy => "unhealthy",
+        Verdict::Unknown | Verdict::Denied => "unknown",
+    };
+    let survives = status.survives();
+    if output.is_json() {
+        let survives = survives.map(
+            |it| json!({"writes": it.writes, "reads": it.reads, "acknowledged": it.acknowledged}),
+        );
+        let mut value = json!({
+            "healthy": verdict == Verdict::Healthy,
+            "state": state,
+            "findings": findings.lines(),
+            "not_checked": findings.not_checked,
+            "survives": survives,
+            "controller_failures_tolerated": status.quorum.failures_tolerated(),
+        });
+        merge(&mut value, status.tally.as_json());
+        output.object(&value)?;
+    } else {
+        let id = cluster.cluster_id();
+        let mut text = match verdict {
+            Verdict::Healthy | Verdict::Unhealthy => format!("cluster {id} is {state}\n"),
+            Verdict::Unknown | Verdict::Denied => {
+                format!("the health of cluster {id} is {state}\n")
+            }
+        };
+        text.push_str(&findings.as_text());
+        if let Some(survives) = survives {
+            text.push_str(&format!("{}\n", survives.reported()));
+        }
+        text.push_str(&status.quorum.tolerance_as_text());
+        output::text(&text)?;
+    }
+    match verdict {
+        Verdict::Healthy => Ok(()),
+        Verdict::Unhealthy | Verdict::Unknown => Err(Failure::silent(failure::FAILED)),
+        Verdict::Denied => Err(Failure::silent(failure::REFUSED)),
+    }
+}

@@ -1,0 +1,130 @@
+//! Decides whether there is an active controller, and which voters keep up with it.
+
+use crate::client::{BrokerReports, ClientError, Quorum, QuorumReplica};
+
+/// A voter that has not fetched or caught up for this long does not count. A healthy one fetches
+/// at least every 500 ms.
+const VOTER_TIMEOUT_MS: i64 = 3000;
+
+/// The state of the controllers, combined from the responses of all brokers.
+#[derive(Clone, Debug)]
+pub(super) enum QuorumStatus {
+    Active(Quorum),
+    /// Brokers respond, but none of them reaches an active controller.
+    NoController,
+    /// Kafka on ZooKeeper has no quorum, and names this controller in Metadata responses.
+    NotSupported(i32),
+    /// No broker responds, or the request is denied.
+    Unknown(ClientError),
+}
+
+/// Whether a DescribeQuorum error means that the broker reaches no active controller. A broker
+/// holds the request while it searches for one, or returns the error of a standby.
+pub(super) fn is_controller_unreachable(error: &ClientError) -> bool {
+    error.is_retriable() || matches!(error, ClientError::TimedOut { .. })
+}
+
+impl QuorumStatus {
+    /// `metadata_controller` is the controller id of a Metadata response, which is an arbitrary
+    /// broker in a cluster that has a quorum.
+    pub(super) fn of(reports: &BrokerReports, metadata_controller: i32) -> Self {
+        let results = || reports.values().flatten().map(|report| &report.quorum);
+        // A deposed leader may not know of its successor yet.
+        if let Some(quorum) = results().flatten().max_by_key(|quorum| quorum.epoch) {
+            return Self::Active(quorum.clone());
+        }
+        let errors = || results().filter_map(|result| result.as_ref().err());
+        if errors().any(ClientError::is_unsupported) {
+            return match metadata_controller {
+                ..0 => Self::NoController,
+                controller => Self::NotSupported(controller),
+            };
+        }
+        let other = errors().find(|error| !is_controller_unreachable(error));
+        if other.is_none() && errors().next().is_some() {
+            return Self::NoController;
+        }
+        match other.or_else(|| reports.values().find_map(|report| report.as_ref().err())) {
+            Some(error) => Self::Unknown(error.clone()),
+            None => Self::Unknown(ClientError::Protocol {
+                what: "DescribeQuorum".to_owned(),
+                reason: "all brokers are fenced".to_owned(),
+            }),
+        }
+    }
+
+    pub(super) fn description(&self) -> Option<&Quorum> {
+        match self {
+            Self::Active(quorum) => Some(quorum),
+            Self::NoController | Self::NotSupported(_) | Self::Unknown(_) => None,
+        }
+    }
+
+    /// The active controller: -1 if there is none, `None` if that is unknown.
+    pub(super) fn controller(&self) -> Option<i32> {
+        match self {
+            Self::Active(quorum) => Some(quorum.leader),
+            Self::NoController => Some(-1),
+            Self::NotSupported(controller) => Some(*controller),
+            Self::Unknown(_) => None,
+        }
+    }
+
+    /// The number of voters that may still fail. `None` if there is no working majority, or if
+    /// the store does not report fetch times.
+    pub(super) fn failures_tolerated(&self) -> Option<usize> {
+        let quorum = self.description()?;
+        leader_time(quorum)?;
+        let current = voters_in(quorum, VoterState::Current).len();
+        current.checked_sub(quorum.voters.len() / 2 + 1)
+    }
+
+    /// Formats [`Self::failures_tolerated`] as a line.
+    pub(super) fn tolerance_as_text(&self) -> String {
+        let is_known = matches!(self, Self::NoController) || self.has_fetch_times();
+        let count = match self.failures_tolerated() {
+            Some(count) => count.to_string(),
+            None if is_known => "none (no working majority)".to_owned(),
+            None => "unknown".to_owned(),
+        };
+        format!("Controller failures tolerated: {count}\n")
+    }
+
+    /// False for a cluster on ZooKeeper, and for Kafka before 3.3.
+    pub(super) fn has_fetch_times(&self) -> bool {
+        self.description().and_then(leader_time).is_some()
+    }
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum VoterState {
+    Current,
+    /// It does not fetch from the leader.
+    Silent,
+    /// It fetches, but lacks committed records.
+    Lagging,
+}
+
+/// Returns the ids of the voters in `state`.
+pub(super) fn voters_in(quorum: &Quorum, state: VoterState) -> Vec<i32> {
+    let now = leader_time(quorum);
+    let is_old = |time: i64| now.is_some_and(|now| time < now.saturating_sub(VOTER_TIMEOUT_MS));
+    let state_of = |voter: &QuorumReplica| {
+        if voter.log_end_offset < 0 || is_old(voter.last_fetch) {
+            VoterState::Silent
+        } else if voter.log_end_offset < quorum.high_watermark && is_old(voter.last_caught_up) {
+            VoterState::Lagging
+        } else {
+            VoterState::Current
+        }
+    };
+    let voters = quorum.voters.iter().filter(|it| state_of(it) == state);
+    voters.map(|voter| voter.id).collect()
+}
+
+/// The time of the response. The leader reports it as its own fetch time, so the comparison does
+/// not depend on this machine's clock.
+fn leader_time(quorum: &Quorum) -> Option<i64> {
+    let leader = quorum.voters.iter().find(|it| it.id == quorum.leader)?;
+    Some(leader.last_fetch).filter(|time| *time >= 0)
+}

@@ -1,0 +1,273 @@
+//! Collects the state of a cluster, and derives the findings that `health` and `describe` print.
+
+#[cfg(test)]
+mod tests;
+
+use std::collections::BTreeMap;
+
+use super::quorum::{QuorumStatus, VoterState, is_controller_unreachable, voters_in};
+use super::tally::Tally;
+use crate::cli::health::Survives;
+use crate::cli::{Failure, expiry, shown};
+use crate::client::{
+    BrokerReports, ClientError, Cluster, LogDirectoryState, Member, ReplicaProblem, TopicState,
+};
+
+/// Maximum number of replicas that are listed for each broker and kind of problem.
+const REPLICAS_LISTED_MAX: usize = 3;
+
+/// The metadata of a cluster, and the reports of its unfenced brokers.
+pub(super) struct Status {
+    pub(super) topics: Vec<TopicState>,
+    pub(super) tally: Tally,
+    pub(super) members: Vec<Member>,
+    pub(super) quorum: QuorumStatus,
+    reports: BrokerReports,
+    /// Set if the ACLs hide `min.insync.replicas`. The tally then assumes 1.
+    min_in_sync_error: Option<ClientError>,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Verdict {
+    Healthy,
+    Unhealthy,
+    /// No problem was found, but a query failed.
+    Unknown,
+    /// Like `Unknown`, and the ACLs denied a query.
+    Denied,
+}
+
+/// The results of all checks, one line each.
+#[derive(Debug, Default)]
+pub(super) struct Findings {
+    problems: Vec<String>,
+    /// Queries that failed.
+    unknown: Vec<String>,
+    is_denied: bool,
+    /// Checks that this cluster does not support. They do not affect the verdict: a cluster must
+    /// be able to pass during a rolling upgrade or a migration.
+    pub(super) not_checked: Vec<String>,
+}
+
+impl Findings {
+    pub(super) fn verdict(&self) -> Verdict {
+        if !self.problems.is_empty() {
+            Verdict::Unhealthy
+        } else if self.is_denied {
+            Verdict::Denied
+        } else if !self.unknown.is_empty() {
+            Verdict::Unknown
+        } else {
+            Verdict::Healthy
+        }
+    }
+
+    /// The findings that prevent a healthy verdict.
+    pub(super) fn lines(&self) -> Vec<&str> {
+        let lines = self.problems.iter().chain(&self.unknown);
+        lines.map(String::as_str).collect()
+    }
+
+    pub(super) fn as_text(&self) -> String {
+        let mut text = String::new();
+        for line in self.lines() {
+            text.push_str(&format!("  {line}\n"));
+        }
+        for check in &self.not_checked {
+            text.push_str(&format!("  not checked: {check}\n"));
+        }
+        text
+    }
+
+    fn add_unknown(&mut self, subject: &str, error: &ClientError) {
+        self.is_denied |= error.is_denied();
+        let remedy = match error.is_denied() {
+            true => "; allow DESCRIBE on the cluster and DESCRIBE_CONFIGS on all topics",
+            false => "",
+        };
+        let line = format!("unknown: {subject} ({error}){remedy}");
+        self.unknown.push(line);
+    }
+}
+
+impl Status {
+    pub(super) fn collect(cluster: &mut Cluster) -> Result<Self, Failure> {
+        let topics = cluster.describe_topics(None)?;
+        let names: Vec<&str> = topics.iter().map(|topic| topic.name.as_str()).collect();
+        let (minima, min_in_sync_error) = match cluster.min_in_sync(&names) {
+            Err(error) if error.is_denied() => (BTreeMap::new(), Some(error)),
+            minima => (minima?, None),
+        };
+        let members = cluster.members()?;
+        let unfenced = members.iter().filter(|member| !member.fenced);
+        let reports = cluster.inspect(unfenced.map(|member| &member.broker), &names);
+        Ok(Self {
+            tally: Tally::of(&topics, &minima),
+            quorum: QuorumStatus::of(&reports, cluster.controller_id()),
+            topics,
+            members,
+            reports,
+            min_in_sync_error,
+        })
+    }
+
+    /// The broker failures that all partitions tolerate, if that is known.
+    pub(super) fn survives(&self) -> Option<Survives> {
+        let is_known = self.min_in_sync_error.is_none();
+        self.tally.survives.filter(|_| is_known)
+    }
+
+    pub(super) fn findings(&self) -> Findings {
+        let mut findings = Findings::default();
+        self.check_metadata(&mut findings);
+        self.check_quorum(&mut findings);
+        self.check_brokers(&mut findings);
+        findings.problems.extend(expiry::findings(&self.reports));
+        findings
+    }
+
+    fn check_metadata(&self, findings: &mut Findings) {
+        let fenced = self.members.iter().filter(|member| member.fenced);
+        let fenced: Vec<i32> = fenced.map(|member| member.broker.id).collect();
+        if !fenced.is_empty() {
+            findings.problems.push(format!(
+                "fenced: {}; it is down or cannot reach the controller (`highwater cluster describe`)",
+                nodes("broker", &fenced)
+            ));
+        }
+        let tally = self.tally;
+        for (count, state, option) in [
+            (tally.offline, "without a leader", "unavailable"),
+            (tally.under_min_in_sync, "under min ISR", "under-min-isr"),
+            (
+                tally.under_replicated,
+                "under-replicated",
+                "under-replicated",
+            ),
+        ] {
+            if count > 0 {
+                findings.problems.push(format!(
+                    "{} {state} (`highwater topic describe --{option}`)",
+                    shown::count(count, "partition")
+                ));
+            }
+        }
+        if let Some(error) = &self.min_in_sync_error {
+            findings.add_unknown("min.insync.replicas and replica problems", error);
+        }
+    }
+
+    fn check_quorum(&self, findings: &mut Findings) {
+        match &self.quorum {
+            QuorumStatus::Unknown(error) => return findings.add_unknown("the controllers", error),
+            QuorumStatus::NoController => {
+                return findings.problems.push(
+                    "no controller is active, so failed leaders are not replaced; check that a majority of the controllers or \
+                     ZooKeeper servers is running and reachable"
+                        .to_owned(),
+                );
+            }
+            QuorumStatus::NotSupported(_) => {}
+            QuorumStatus::Active(quorum) => {
+                for (state, label) in [
+                    (VoterState::Silent, "silent"),
+                    (VoterState::Lagging, "lagging"),
+                ] {
+                    let voters = voters_in(quorum, state);
+                    if !voters.is_empty() {
+                        let voters = nodes("controller", &voters);
+                        let line = format!("{label}: {voters} (`highwater cluster describe`)");
+                        findings.problems.push(line);
+                    }
+                }
+            }
+        }
+        if !self.quorum.has_fetch_times() {
+            let check = "the metadata store's quorum, which is not reported with ZooKeeper or by Kafka before 3.3";
+            findings.not_checked.push(check.to_owned());
+        }
+    }
+
+    fn check_brokers(&self, findings: &mut Findings) {
+        let mut unsupported = Vec::new();
+        for (&id, report) in &self.reports {
+            let report = match report {
+                Ok(report) => report,
+                Err(error) => {
+                    findings.add_unknown(&format!("the state of broker {id}"), error);
+                    continue;
+                }
+            };
+            // The partition states may have come from this broker's stale metadata.
+            if let (QuorumStatus::Active(_), Err(error)) = (&self.quorum, &report.quorum)
+                && is_controller_unreachable(error)
+            {
+                findings.problems.push(format!(
+                    "disconnected: broker {id} cannot reach the active controller ({error}); check its network and its log"
+                ));
+            }
+            match &report.directories {
+                Ok(all) => findings.problems.extend(all.iter().filter_map(directory)),
+                Err(error) => {
+                    findings.add_unknown(&format!("the log directories of broker {id}"), error);
+                }
+            }
+            match &report.problems {
+                Ok(Some(problems)) => findings.problems.extend(replica_findings(id, problems)),
+                Ok(None) => unsupported.push(id),
+                Err(error) if error.is_denied() && self.min_in_sync_error.is_some() => {}
+                Err(error) => findings.add_unknown(&format!("the replicas of broker {id}"), error),
+            }
+        }
+        if !unsupported.is_empty() {
+            findings.not_checked.push(format!(
+                "corrupt or failing replicas on {}, which Kafka and older Highwater releases do not report",
+                nodes("broker", &unsupported)
+            ));
+        }
+    }
+}
+
+/// Formats ids as "broker 1" or "brokers 1 and 2".
+fn nodes(noun: &str, ids: &[i32]) -> String {
+    let plural = if ids.len() == 1 { "" } else { "s" };
+    format!("{noun}{plural} {}", shown::list(ids))
+}
+
+fn directory(directory: &LogDirectoryState) -> Option<String> {
+    let (broker, path) = (directory.broker, &directory.path);
+    if directory.is_offline {
+        Some(format!(
+            "offline: log directory {path} of broker {broker}; look at its disk and the log of the broker"
+        ))
+    } else if directory.is_full {
+        Some(format!(
+            "full: the volume of log directory {path} of broker {broker}, which refuses records; delete topics or enlarge the volume"
+        ))
+    } else {
+        None
+    }
+}
+
+fn replica_findings(broker: i32, problems: &[ReplicaProblem]) -> Vec<String> {
+    let mut by_kind: BTreeMap<&str, Vec<&ReplicaProblem>> = BTreeMap::new();
+    // A full disk is reported once, for its directory.
+    for problem in problems.iter().filter(|it| it.kind != "disk_full") {
+        by_kind.entry(&problem.kind).or_default().push(problem);
+    }
+    let mut findings = Vec::new();
+    for (kind, problems) in by_kind {
+        let label = kind.replace('_', " ");
+        for problem in problems.iter().take(REPLICAS_LISTED_MAX) {
+            let (partition, description) = (&problem.partition, &problem.description);
+            findings.push(format!(
+                "{label}: {partition} on broker {broker}; {description} (`highwater explain {partition}`)"
+            ));
+        }
+        if let more @ 1.. = problems.len().saturating_sub(REPLICAS_LISTED_MAX) {
+            let more = shown::count(more, "more replica");
+            findings.push(format!("{label}: {more} on broker {broker}"));
+        }
+    }
+    findings
+}

@@ -1,0 +1,217 @@
+//! Verdicts and findings for given broker responses.
+
+use std::time::Duration;
+
+use protocol::ErrorCode;
+
+use super::*;
+use crate::cli::cluster::tests::{member, topics};
+use crate::client::{BrokerReport, Quorum, QuorumReplica};
+
+const NOW: i64 = 1_000_000;
+
+/// A quorum led by node 1, whose voters last fetched this many milliseconds ago.
+fn quorum(fetch_ages: &[i64]) -> Quorum {
+    let voter = |(id, age): (i32, &i64)| QuorumReplica {
+        id,
+        log_end_offset: 90,
+        last_fetch: NOW - age,
+        last_caught_up: NOW - age,
+    };
+    Quorum {
+        leader: 1,
+        epoch: 5,
+        high_watermark: 90,
+        voters: (1..).zip(fetch_ages).map(voter).collect(),
+        observers: Vec::new(),
+        addresses: BTreeMap::new(),
+    }
+}
+
+fn report(quorum: Result<Quorum, ClientError>) -> BrokerReport {
+    BrokerReport {
+        problems: Ok(Some(Vec::new())),
+        directories: Ok(Vec::new()),
+        quorum,
+        certificate_expiry: None,
+    }
+}
+
+fn healthy() -> BrokerReport {
+    report(Ok(quorum(&[0, 500, 500])))
+}
+
+/// A cluster without topics, whose brokers have the ids 4 and above.
+fn status<const N: usize>(reports: [Result<BrokerReport, ClientError>; N]) -> Status {
+    let reports: BrokerReports = (4..).zip(reports).collect();
+    Status {
+        topics: Vec::new(),
+        tally: Tally::of(&[], &BTreeMap::new()),
+        members: reports.keys().map(|id| member(*id, false)).collect(),
+        quorum: QuorumStatus::of(&reports, 4),
+        reports,
+        min_in_sync_error: None,
+    }
+}
+
+fn rejected(code: ErrorCode) -> ClientError {
+    ClientError::refused("request", code.code(), None)
+}
+
+fn timeout() -> ClientError {
+    ClientError::TimedOut {
+        what: "request".to_owned(),
+        limit: Duration::from_secs(3),
+    }
+}
+
+#[track_caller]
+fn assert_findings(status: &Status, verdict: Verdict, prefixes: &[&str]) {
+    let findings = status.findings();
+    let lines = findings.lines();
+    assert_eq!(findings.verdict(), verdict, "{lines:?}");
+    assert_eq!(lines.len(), prefixes.len(), "{lines:?}");
+    for (line, prefix) in lines.iter().zip(prefixes) {
+        assert!(line.starts_with(prefix), "{line}");
+    }
+}
+
+#[test]
+fn each_silent_voter_lowers_the_tolerated_failures() {
+    let with = |ages: &[i64]| status([Ok(report(Ok(quorum(ages))))]);
+    assert_findings(&with(&[0, 500, 3000]), Verdict::Healthy, &[]);
+    let one = with(&[0, 500, 3001]);
+    assert_findings(&one, Verdict::Unhealthy, &["silent: controller 3 "]);
+    let tolerated = |ages: &[i64]| with(ages).quorum.failures_tolerated();
+    assert_eq!(tolerated(&[0]), Some(0));
+    assert_eq!(tolerated(&[0, 0, 0]), Some(1));
+    assert_eq!(tolerated(&[0, 0, 0, 0]), Some(1));
+    assert_eq!(tolerated(&[0, 0, 0, 0, 9000]), Some(1));
+    assert_eq!(tolerated(&[0, 0, 9000]), Some(0));
+    assert_eq!(tolerated(&[0, 9000, 9000]), None);
+}
+
+#[test]
+fn voter_that_fetches_but_stays_behind_is_lagging() {
+    let mut quorum = quorum(&[0, 0, 0]);
+    quorum.voters[2].log_end_offset = 10;
+    let briefly = status([Ok(report(Ok(quorum.clone())))]);
+    assert_findings(&briefly, Verdict::Healthy, &[]);
+    quorum.voters[2].last_caught_up = -1;
+    let status = status([Ok(report(Ok(quorum)))]);
+    assert_findings(&status, Verdict::Unhealthy, &["lagging: controller 3 "]);
+    assert_eq!(status.quorum.failures_tolerated(), Some(0));
+}
+
+#[test]
+fn broker_is_not_taken_for_the_missing_controller() {
+    for error in [rejected(ErrorCode::NotLeaderOrFollower), timeout()] {
+        let status = status([Ok(report(Err(error))), Ok(report(Err(timeout())))]);
+        assert_findings(&status, Verdict::Unhealthy, &["no controller is active"]);
+        assert_eq!(status.quorum.controller(), Some(-1));
+    }
+}
+
+#[test]
+fn newest_epoch_wins_and_a_disconnected_broker_is_reported() {
+    let mut newer = quorum(&[9000, 0, 0]);
+    (newer.leader, newer.epoch) = (2, 6);
+    let status = status([
+        Ok(report(Ok(newer))),
+        Ok(healthy()),
+        Ok(report(Err(timeout()))),
+    ]);
+    let expected = ["silent: controller 1 ", "disconnected: broker 6 "];
+    assert_findings(&status, Verdict::Unhealthy, &expected);
+}
+
+#[test]
+fn unresponsive_broker_makes_the_health_unknown() {
+    let one = status([Ok(healthy()), Err(timeout())]);
+    assert_findings(&one, Verdict::Unknown, &["unknown: the state of broker 5"]);
+    let all = status([Err(timeout())]);
+    let expected = ["unknown: the controllers", "unknown: the state of broker 4"];
+    assert_findings(&all, Verdict::Unknown, &expected);
+    assert_eq!(all.quorum.controller(), None);
+}
+
+#[test]
+fn denied_queries_make_the_health_unknown() {
+    let denied = || rejected(ErrorCode::ClusterAuthorizationFailed);
+    let status = status([Ok(BrokerReport {
+        directories: Err(denied()),
+        ..report(Err(denied()))
+    })]);
+    let expected = ["unknown: the controllers", "unknown: the log directories"];
+    assert_findings(&status, Verdict::Denied, &expected);
+    assert!(status.quorum.tolerance_as_text().ends_with("unknown\n"));
+}
+
+#[test]
+fn unsupported_checks_are_listed_and_do_not_fail() {
+    let unsupported = ClientError::Unsupported {
+        what: "DescribeQuorum".to_owned(),
+        address: "h:9092".to_owned(),
+    };
+    let mut without_times = quorum(&[0, 0, 0]);
+    for voter in &mut without_times.voters {
+        (voter.last_fetch, voter.last_caught_up) = (-1, -1);
+    }
+    for quorum in [Err(unsupported.clone()), Ok(without_times)] {
+        let status = status([Ok(BrokerReport {
+            problems: Ok(None),
+            ..report(quorum)
+        })]);
+        assert_findings(&status, Verdict::Healthy, &[]);
+        assert_eq!(status.findings().not_checked.len(), 2);
+        assert!(status.quorum.tolerance_as_text().ends_with("unknown\n"));
+    }
+    let reports = BrokerReports::from([(4, Ok(report(Err(unsupported))))]);
+    let quorum = QuorumStatus::of(&reports, -1);
+    assert!(matches!(quorum, QuorumStatus::NoController));
+}
+
+#[test]
+fn fenced_brokers_and_degraded_partitions_are_reported() {
+    let mut status = status([Ok(healthy())]);
+    status.members.push(member(2, true));
+    status.tally = Tally::of(&topics(), &BTreeMap::new());
+    let expected = [
+        "fenced: broker 2;",
+        "1 partition without a leader (`highwater ",
+        "1 partition under min ISR (`highwater ",
+        "2 partitions under-replicated (`highwater ",
+    ];
+    assert_findings(&status, Verdict::Unhealthy, &expected);
+}
+
+#[test]
+fn directory_and_replica_problems_are_reported_within_a_limit() {
+    let directory = |path: &str, is_offline, is_full| LogDirectoryState {
+        broker: 4,
+        path: path.to_owned(),
+        is_offline,
+        is_full,
+    };
+    let corrupt = (0..5).map(|index| format!("{index} corrupt offsets 1 to 2 are corrupt"));
+    let values = corrupt.chain(["0 disk_full its disk is full".to_owned()]);
+    let problems = values.filter_map(|value| ReplicaProblem::parse("t", &value));
+    let status = status([Ok(BrokerReport {
+        directories: Ok(vec![
+            directory("/a", false, false),
+            directory("/b", false, true),
+            directory("/c", true, false),
+        ]),
+        problems: Ok(Some(problems.collect())),
+        ..healthy()
+    })]);
+    let expected = [
+        "full: the volume of log directory /b of broker 4",
+        "offline: log directory /c of broker 4",
+        "corrupt: t-0 on broker 4; offsets 1 to 2 are corrupt (`highwater explain t-0`)",
+        "corrupt: t-1 ",
+        "corrupt: t-2 ",
+        "corrupt: 2 more replicas on broker 4",
+    ];
+    assert_findings(&status, Verdict::Unhealthy, &expected);
+}

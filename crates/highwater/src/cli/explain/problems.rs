@@ -1,0 +1,81 @@
+//! The part of an explanation that comes from the replicas' brokers instead of the metadata.
+
+use super::facts::{Facts, Silence};
+use crate::cli::health::PartitionHealth;
+
+/// Returns the most serious condition of the partition.
+pub(super) fn verdict(facts: &Facts, health: PartitionHealth<'_>) -> &'static str {
+    if health.is_offline() || health.is_under_min_in_sync() {
+        return health.reported();
+    }
+    if let Some(verdict) = leader_verdict(facts) {
+        return verdict;
+    }
+    if health.is_under_replicated() {
+        return health.reported();
+    }
+    let replicas = || facts.replicas.values();
+    let errors = || replicas().filter_map(|replica| replica.log.as_ref().err());
+    if replicas().any(|replica| !replica.problems.is_empty()) || errors().any(is_rejection) {
+        "degraded"
+    } else if errors().next().is_some() {
+        "unknown"
+    } else {
+        health.reported()
+    }
+}
+
+/// Returns a verdict if the leader fails reads or writes.
+fn leader_verdict(facts: &Facts) -> Option<&'static str> {
+    let leader = facts.replicas.get(&facts.state.leader)?;
+    let mut kinds = leader.problems.iter().map(|it| it.kind.as_str());
+    let reported = kinds.find_map(|kind| match kind {
+        "corrupt" => Some("corrupt"),
+        "disk_full" => Some("disk full"),
+        "not_open" | "rejects_writes" | "stalled" => Some("rejects requests"),
+        _ => None,
+    });
+    let rejects = leader.log.as_ref().is_err_and(is_rejection);
+    reported.or(rejects.then_some("rejects requests"))
+}
+
+/// Whether a failed query shows a fault of the replica, and not just a lack of information.
+fn is_rejection(silence: &Silence) -> bool {
+    match silence {
+        Silence::DirectoryFailed(_) | Silence::NotKept | Silence::Refused(_) => true,
+        Silence::Unreachable(_) | Silence::Denied(_) => false,
+    }
+}
+
+pub(super) fn reasons(facts: &Facts) -> impl Iterator<Item = String> {
+    facts.replicas.iter().flat_map(|(id, replica)| {
+        let problems = replica.problems.iter();
+        problems.map(move |problem| format!("Replica {id}: {}.", problem.description))
+    })
+}
+
+pub(super) fn advice(facts: &Facts) -> impl Iterator<Item = String> {
+    facts.replicas.iter().flat_map(|(&id, replica)| {
+        let problems = replica.problems.iter();
+        problems.map(move |problem| remedy(id, &problem.kind))
+    })
+}
+
+fn remedy(broker: i32, kind: &str) -> String {
+    match kind {
+        "corrupt" => format!(
+            "Broker {broker} repairs the range from another replica that has it. If there is none, restore the partition from a \
+             backup, move the consumers past the range, or delete the records up to its end."
+        ),
+        "incomplete" => format!(
+            "Keep the other replicas running until broker {broker} has copied the missing records."
+        ),
+        "disk_full" => format!(
+            "Free space on broker {broker}: delete topics or records, lower their retention, or enlarge the volume."
+        ),
+        "disk_slow" | "stalled" => {
+            format!("Check the disk of broker {broker}, or reassign its replicas.")
+        }
+        _ => format!("See the log of broker {broker} for the cause and the remedy."),
+    }
+}

@@ -1,0 +1,115 @@
+//! Queries brokers for their own state, in parallel and with a short timeout.
+
+use std::collections::BTreeMap;
+use std::thread;
+use std::time::{Duration, Instant};
+
+use super::connection::Connection;
+use super::{Broker, ClientError, Cluster, LogDirectoryState, Quorum, ReplicaProblem};
+
+/// Timeout of each request, and the time for which a transient result is retried.
+const TIMEOUT: Duration = Duration::from_secs(3);
+const RETRY_BACKOFF: Duration = Duration::from_millis(100);
+
+/// The responses of one broker.
+#[derive(Clone, Debug)]
+pub(crate) struct BrokerReport {
+    /// `None` if the broker does not support the query.
+    pub(crate) problems: Result<Option<Vec<ReplicaProblem>>, ClientError>,
+    pub(crate) directories: Result<Vec<LogDirectoryState>, ClientError>,
+    /// The result of a request that the broker forwarded to the active controller.
+    pub(crate) quorum: Result<Quorum, ClientError>,
+    /// When its certificate expires, in Unix seconds. `None` without TLS.
+    pub(crate) certificate_expiry: Option<u64>,
+}
+
+/// Reports by broker id. An error means that the broker did not respond.
+pub(crate) type BrokerReports = BTreeMap<i32, Result<BrokerReport, ClientError>>;
+
+impl Cluster {
+    /// Collects a report from each broker, including the problems of its replicas of `topics`.
+    pub(crate) fn inspect<'a>(
+        &self,
+        brokers: impl Iterator<Item = &'a Broker>,
+        topics: &[&str],
+    ) -> BrokerReports {
+        thread::scope(|scope| {
+            let spawn = |broker: &'a Broker| {
+                let thread = scope.spawn(move || self.inspect_broker(broker, topics));
+                (broker.id, thread)
+            };
+            let threads: Vec<_> = brokers.map(spawn).collect();
+            let joined = threads.into_iter().map(|(id, thread)| match thread.join() {
+                Ok(report) => (id, report),
+                Err(panic) => std::panic::resume_unwind(panic),
+            });
+            joined.collect()
+        })
+    }
+
+    /// Returns the problems of a broker's replicas of `topic`, or `None` if the broker does not
+    /// support the query.
+    pub(crate) fn replica_problems(
+        &self,
+        broker: &Broker,
+        topic: &str,
+    ) -> Result<Option<Vec<ReplicaProblem>>, ClientError> {
+        self.lasting_problems(&mut self.open_for_inspection(broker)?, &[topic])
+    }
+
+    fn inspect_broker(
+        &self,
+        broker: &Broker,
+        topics: &[&str],
+    ) -> Result<BrokerReport, ClientError> {
+        let mut connection = self.open_for_inspection(broker)?;
+        let problems = unless_broken(self.lasting_problems(&mut connection, topics))?;
+        let directories = unless_broken(connection.log_directories(broker.id))?;
+        // Sent last, because a broker without a controller holds it and blocks the connection.
+        let quorum = self.retry_while(
+            || connection.describe_quorum(),
+            |result| matches!(result, Err(ClientError::Refused { code, .. }) if code.is_retriable()),
+        );
+        Ok(BrokerReport {
+            problems,
+            directories,
+            quorum,
+            certificate_expiry: connection.expires_at(),
+        })
+    }
+
+    fn open_for_inspection(&self, broker: &Broker) -> Result<Connection, ClientError> {
+        let timeout = self.timeout().min(TIMEOUT);
+        Connection::open(&broker.host, broker.port, self.options(), timeout)
+    }
+
+    fn lasting_problems(
+        &self,
+        connection: &mut Connection,
+        topics: &[&str],
+    ) -> Result<Option<Vec<ReplicaProblem>>, ClientError> {
+        self.retry_while(
+            || connection.replica_problems(topics),
+            |result| matches!(result, Ok(Some(all)) if all.iter().any(ReplicaProblem::may_be_transient)),
+        )
+    }
+
+    fn retry_while<T>(&self, mut query: impl FnMut() -> T, is_transient: impl Fn(&T) -> bool) -> T {
+        let deadline = Instant::now() + self.timeout().min(TIMEOUT);
+        loop {
+            let result = query();
+            if !is_transient(&result) || Instant::now() + RETRY_BACKOFF >= deadline {
+                return result;
+            }
+            thread::sleep(RETRY_BACKOFF);
+        }
+    }
+}
+
+/// Moves an error that leaves the connection unusable to the outer result.
+fn unless_broken<T>(result: Result<T, ClientError>) -> Result<Result<T, ClientError>, ClientError> {
+    match result {
+        Err(error) if error.code().is_none() && !error.is_unsupported() => Err(error),
+        result => Ok(result),
+    }
+}

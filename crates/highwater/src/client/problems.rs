@@ -1,0 +1,82 @@
+//! Replica problems that the metadata does not show, as reported by the replica's broker.
+//!
+//! A Highwater broker returns them from DescribeConfigs when the request names [`KEY`]. Kafka and
+//! older releases omit the unknown key.
+
+use protocol::ErrorCode;
+use protocol::messages::describe_configs::{DescribeConfigsRequest, DescribeConfigsResource};
+
+use super::admin::check;
+use super::connection::Connection;
+use super::probe::TOPIC;
+use super::{ClientError, PartitionName};
+
+const KEY: &str = "highwater.replica.problems";
+
+/// One problem of one replica.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) struct ReplicaProblem {
+    pub(crate) partition: PartitionName,
+    /// For example `corrupt`. Newer brokers may report kinds that this client does not know.
+    pub(crate) kind: String,
+    /// A clause about the replica, such as "its disk is slow".
+    pub(crate) description: String,
+}
+
+impl ReplicaProblem {
+    /// Parses `PARTITION KIND DESCRIPTION`.
+    pub(crate) fn parse(topic: &str, value: &str) -> Option<Self> {
+        let mut fields = value.splitn(3, ' ');
+        Some(Self {
+            partition: PartitionName {
+                topic: topic.to_owned(),
+                index: fields.next()?.parse().ok()?,
+            },
+            kind: fields.next()?.to_owned(),
+            description: fields.next()?.to_owned(),
+        })
+    }
+
+    /// Whether a healthy broker reports this for a moment, for example while it creates a log.
+    pub(super) fn may_be_transient(&self) -> bool {
+        matches!(self.kind.as_str(), "not_open" | "stalled")
+    }
+}
+
+impl Connection {
+    /// Returns the problems of this broker's replicas of `topics`, or `None` if the broker does
+    /// not support the query.
+    pub(super) fn replica_problems(
+        &mut self,
+        topics: &[&str],
+    ) -> Result<Option<Vec<ReplicaProblem>>, ClientError> {
+        if topics.is_empty() {
+            return Ok(Some(Vec::new()));
+        }
+        let resource = |name: &&str| DescribeConfigsResource {
+            resource_type: TOPIC,
+            resource_name: (*name).into(),
+            configuration_keys: Some(vec![KEY.into()]),
+        };
+        let request = DescribeConfigsRequest {
+            resources: topics.iter().map(resource).collect(),
+            ..Default::default()
+        };
+        let mut problems = Vec::new();
+        for result in self.call(&request, i16::MAX)?.results {
+            // The topic was just created or deleted.
+            if result.error_code == ErrorCode::UnknownTopicOrPartition.code() {
+                continue;
+            }
+            let topic = result.resource_name.as_str();
+            let message = result.error_message.as_deref();
+            check(format!("topic {topic}"), result.error_code, message)?;
+            if !result.configs.iter().any(|it| it.name.as_str() == KEY) {
+                return Ok(None);
+            }
+            let values = result.configs.iter().filter_map(|it| it.value.as_deref());
+            problems.extend(values.filter_map(|value| ReplicaProblem::parse(topic, value)));
+        }
+        Ok(Some(problems))
+    }
+}
