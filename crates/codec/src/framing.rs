@@ -83,6 +83,17 @@ impl FrameReader {
         self.buffer.len()
     }
 
+    /// The part of the next frame that has arrived, without its prefix, and the number of bytes
+    /// that are still missing. `None` until a valid prefix has arrived.
+    #[must_use]
+    pub fn partial_frame(&self) -> Option<(&[u8], usize)> {
+        let total = self.next_total()?.ok()?;
+        let received = self
+            .buffer
+            .get(PREFIX_BYTES..total.min(self.buffer.len()))?;
+        Some((received, total.saturating_sub(self.buffer.len())))
+    }
+
     /// The capacity that a reading buffer should have when none is held.
     #[must_use]
     pub fn buffer_bytes_wanted(&self) -> usize {

@@ -1,23 +1,50 @@
 //! Memory for requests in flight, shared by all connections.
 //!
-//! What arrived is charged, not what was announced: a length costs nothing. Above the limit a connection reads on only
-//! while it holds little ([`SMALL_BYTES_MAX`]), or with the one overdraft, so that requests which fill the budget half
-//! received cannot wait for each other for ever. Memory stays below the limit plus one request, plus a little for each
-//! connection.
+//! Bytes are charged when they arrive, not when they are announced. Above the limit, a connection
+//! reads only while it holds at most [`SMALL_BYTES_MAX`], or with an [`Overdraft`] for one request,
+//! so that partly received requests cannot deadlock. Clients share one overdraft. Replication and
+//! control requests have a reserve of their own, a quarter of the limit, so that they never wait for
+//! clients. Memory stays below the limit plus the reserve, two requests, and a little per connection.
 
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Mutex, PoisonError};
 use std::task::Waker;
 
+use crate::traffic::Traffic;
+
 /// What a connection may always hold, in bytes.
 pub const SMALL_BYTES_MAX: usize = 16 << 10;
 
-/// Bytes of requests that arrived and are not answered, over all connections.
+/// Permission to read one request although the budget is exhausted.
+#[derive(Debug)]
+pub(crate) struct Overdraft {
+    traffic: Traffic,
+    bytes: u64,
+}
+
+/// Grants overdrafts while their sum is below its limit.
+#[derive(Debug)]
+struct Reserve {
+    bytes_max: u64,
+    granted_bytes: AtomicU64,
+}
+
+impl Reserve {
+    fn new(bytes_max: u64) -> Self {
+        Self {
+            bytes_max: bytes_max.max(1),
+            granted_bytes: AtomicU64::new(0),
+        }
+    }
+}
+
+/// Bytes that received requests hold, over all connections.
 #[derive(Debug)]
 pub struct Budget {
     bytes_max: u64,
     used_bytes: AtomicU64,
-    overdraft_taken: AtomicBool,
+    client_reserve: Reserve,
+    cluster_reserve: Reserve,
     anyone_waits: AtomicBool,
     waiting: Mutex<Vec<Waker>>,
 }
@@ -29,7 +56,9 @@ impl Budget {
         Self {
             bytes_max,
             used_bytes: AtomicU64::new(0),
-            overdraft_taken: AtomicBool::new(false),
+            // Any request exhausts one byte, so clients get one overdraft at a time.
+            client_reserve: Reserve::new(1),
+            cluster_reserve: Reserve::new(bytes_max / 4),
             anyone_waits: AtomicBool::new(false),
             waiting: Mutex::new(Vec::new()),
         }
@@ -59,12 +88,33 @@ impl Budget {
         }
     }
 
-    pub(crate) fn take_overdraft(&self) -> bool {
-        !self.overdraft_taken.swap(true, Ordering::SeqCst)
+    fn reserve(&self, traffic: Traffic) -> &Reserve {
+        match traffic {
+            Traffic::Client => &self.client_reserve,
+            Traffic::Cluster => &self.cluster_reserve,
+        }
     }
 
-    pub(crate) fn return_overdraft(&self) {
-        self.overdraft_taken.store(false, Ordering::SeqCst);
+    /// Returns whether an overdraft is available.
+    pub(crate) fn has_overdraft(&self, traffic: Traffic) -> bool {
+        let reserve = self.reserve(traffic);
+        reserve.granted_bytes.load(Ordering::SeqCst) < reserve.bytes_max
+    }
+
+    /// Grants an overdraft for a request of `bytes`, if one is available.
+    pub(crate) fn take_overdraft(&self, traffic: Traffic, bytes: usize) -> Option<Overdraft> {
+        let (reserve, bytes) = (self.reserve(traffic), bytes as u64);
+        let grant = |granted| (granted < reserve.bytes_max).then_some(granted + bytes);
+        let granted = &reserve.granted_bytes;
+        granted
+            .fetch_update(Ordering::SeqCst, Ordering::SeqCst, grant)
+            .ok()?;
+        Some(Overdraft { traffic, bytes })
+    }
+
+    pub(crate) fn return_overdraft(&self, Overdraft { traffic, bytes }: Overdraft) {
+        let granted = &self.reserve(traffic).granted_bytes;
+        granted.fetch_sub(bytes, Ordering::SeqCst);
         self.wake();
     }
 

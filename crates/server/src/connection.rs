@@ -5,13 +5,13 @@ use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 
-use bytes::buf::Limit;
 use bytes::{BufMut, Bytes, BytesMut};
 use codec::Frame;
 use codec::framing::{FrameError, FrameReader, FrameWriter};
 use environment::{ConnectionId, ConnectionInfo, LoginState, Reply, RequestId};
 use types::Instant;
 
+use crate::budget::Overdraft;
 use crate::turns::{Turn, Turns};
 use crate::{Budget, ForeignProtocol, SMALL_BYTES_MAX};
 
@@ -151,7 +151,9 @@ pub struct Connection {
     /// Sequence number of the first slot.
     first_sequence: u64,
     charged_unanswered: usize,
-    holds_overdraft: bool,
+    overdraft: Option<Overdraft>,
+    /// The last read was denied for lack of memory, so the client is not the cause of a stall.
+    was_denied_memory: bool,
     last_progress: Instant,
     stall_looked_at: Instant,
     /// When the client must have logged in; never once it has.
@@ -186,7 +188,8 @@ impl Connection {
             speaks_kafka: false,
             first_sequence: 0,
             charged_unanswered: 0,
-            holds_overdraft: false,
+            overdraft: None,
+            was_denied_memory: false,
             last_progress: now,
             stall_looked_at: now,
             login_until: Instant::NEVER,
@@ -264,36 +267,6 @@ impl Connection {
         }
     }
 
-    /// Where to read into; `None` while reading is to pause. When [`Connection::waits_for_memory`] it may go on once the
-    /// budget wakes, otherwise after progress on this connection.
-    pub fn read_buffer(&mut self) -> Option<Limit<&mut BytesMut>> {
-        if self.pauses() {
-            return None;
-        }
-        if self.holds_overdraft || !self.budget.is_used_up() {
-            return Some(self.reader.read_buffer(None));
-        }
-        let held = self.reader.buffered() + self.charged_unanswered;
-        if held < SMALL_BYTES_MAX {
-            return Some(self.reader.read_buffer(Some(SMALL_BYTES_MAX - held)));
-        }
-        // Answers to what is owed will free memory; only an unfinished request alone needs the overdraft.
-        if self.slots.is_empty() && self.budget.take_overdraft() {
-            self.holds_overdraft = true;
-            return Some(self.reader.read_buffer(None));
-        }
-        None
-    }
-
-    /// Whether reading pauses because the budget is used up.
-    #[must_use]
-    pub fn waits_for_memory(&self) -> bool {
-        !self.pauses()
-            && !self.holds_overdraft
-            && self.budget.is_used_up()
-            && self.reader.buffered() + self.charged_unanswered >= SMALL_BYTES_MAX
-    }
-
     /// Notes that `bytes` were read into [`Connection::read_buffer`].
     pub fn on_read(&mut self, now: Instant, bytes: usize) {
         self.budget.charge(bytes);
@@ -355,15 +328,20 @@ impl Connection {
         }
     }
 
-    /// Takes the reply to a request. It leaves once all earlier ones have; [`Reply::Later`] changes nothing, and a second
-    /// reply to the same request is dropped.
+    /// Takes the reply to a request. It is sent after all earlier ones. [`Reply::Later`] changes
+    /// nothing, [`Reply::Parked`] only releases memory, and a second reply to a request is dropped.
     pub fn complete(&mut self, sequence: u64, reply: Reply) {
-        let slot = sequence
-            .checked_sub(self.first_sequence)
-            .and_then(|place| usize::try_from(place).ok())
-            .and_then(|place| self.slots.get_mut(place));
-        let Some(slot) = slot else { return };
-        if matches!(reply, Reply::Later | Reply::Parked { .. }) || slot.reply.is_some() {
+        let index = sequence.checked_sub(self.first_sequence);
+        let Some(index) = index.and_then(|index| usize::try_from(index).ok()) else {
+            return;
+        };
+        if let Reply::Parked { held_bytes } = reply {
+            return self.reduce_charge(index, held_bytes);
+        }
+        let Some(slot) = self.slots.get_mut(index) else {
+            return;
+        };
+        if matches!(reply, Reply::Later) || slot.reply.is_some() {
             return;
         }
         // What follows is asked by whom the answer names, even if it still waits for its turn to leave.
@@ -381,16 +359,11 @@ impl Connection {
         }
         let is_next_known = |it: &Self| it.slots.front().is_some_and(|slot| slot.reply.is_some());
         while self.closing.is_none() && self.refusal.is_none() && is_next_known(self) {
-            let Some(Slot { charged, reply, .. }) = self.slots.pop_front() else {
+            self.reduce_charge(0, 0);
+            let Some(Slot { reply, .. }) = self.slots.pop_front() else {
                 return;
             };
             self.first_sequence += 1;
-            self.charged_unanswered -= charged;
-            self.budget.release(charged);
-            if self.holds_overdraft {
-                self.holds_overdraft = false;
-                self.budget.return_overdraft();
-            }
             match reply {
                 Some(Reply::Now(frame)) => self.write(frame),
                 Some(Reply::Refused(frame, why)) => {
@@ -479,7 +452,8 @@ impl Connection {
         }
         if self.holds_much_unfinished() && now >= self.stall_deadline() {
             self.stall_looked_at = now;
-            if !self.pauses() && (self.holds_overdraft || self.budget.is_used_up()) {
+            let is_reading = !self.pauses() && !self.was_denied_memory;
+            if is_reading && (self.overdraft.is_some() || self.budget.is_used_up()) {
                 return self.close(CloseReason::Stalled);
             }
         }
@@ -521,15 +495,7 @@ impl Connection {
     }
 }
 
-impl Drop for Connection {
-    fn drop(&mut self) {
-        self.budget
-            .release(self.reader.buffered() + self.charged_unanswered);
-        if self.holds_overdraft {
-            self.budget.return_overdraft();
-        }
-    }
-}
+mod memory;
 
 #[cfg(test)]
 mod tests;

@@ -9,6 +9,7 @@
 mod budget;
 mod connection;
 mod foreign;
+mod traffic;
 mod turns;
 
 pub use budget::{Budget, SMALL_BYTES_MAX};

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use codec::Text;
+use environment::Reply;
 use group_core::{Answer, GroupError, InstanceId};
 use protocol::ErrorCode;
 
@@ -60,5 +61,14 @@ impl<T> Parts<T> {
         parts.get_mut(place).map(change);
         *open -= 1;
         (*open == 0).then(|| std::mem::take(parts))
+    }
+}
+
+/// Releases the memory of a request that waits for other members, whose requests may need it. The
+/// group has its own copy of the request's content.
+pub(super) fn release_buffer(reply: Reply) -> Reply {
+    match reply {
+        Reply::Later => Reply::Parked { held_bytes: 0 },
+        reply => reply,
     }
 }

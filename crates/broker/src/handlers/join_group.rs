@@ -10,7 +10,7 @@ use protocol::messages::join_group::{
     JoinGroupRequest, JoinGroupResponse, JoinGroupResponseMember,
 };
 
-use super::groups::{detached, instance, instance_text, shared};
+use super::groups::{detached, instance, instance_text, release_buffer, shared};
 use crate::access::{Operation, Resource};
 use crate::broker::Broker;
 use crate::coordinators::Unavailable;
@@ -65,13 +65,13 @@ pub(crate) fn join_group(
         random: broker.shared.random_id(),
     };
     let member = body.member_id.detached();
-    broker.coordinators.groups.ask(
+    release_buffer(broker.coordinators.groups.ask(
         cx,
         request.to,
         &body.group_id,
         |groups, ticket, step| groups.join(ticket, join, step),
         move |answer| response(version, member, answer),
-    )
+    ))
 }
 
 fn response(version: i16, asked: Text, answer: Result<Answer, Unavailable>) -> JoinGroupResponse {

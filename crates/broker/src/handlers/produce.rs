@@ -6,7 +6,8 @@ use std::collections::BTreeSet;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
-use codec::Text;
+use bytes::Bytes;
+use codec::{Piece, Records, Text};
 use environment::{Output, Reply};
 use log_state::AppendOrigin;
 use metadata::Image;
@@ -38,6 +39,8 @@ use transactional::Verified;
 const ADMIN_CLIENT_ID: &str = "__admin_client";
 /// So many refused records of a batch have a message of their own.
 const EXPLAINED_MAX: usize = 100;
+/// Waiting requests with fewer bytes of records keep their buffer, which saves copying topic names.
+const RELEASE_BYTES_MIN: u64 = 4 << 10;
 
 /// A produce request while its batches are appended.
 struct Producing<'a> {
@@ -321,9 +324,20 @@ fn answer_produce(
             let due = Due::Produce(Arc::downgrade(pending));
             let at = cx.now.instant + timeout;
             broker.shared.deadlines.enter(at, due, cx.out);
-            Reply::Later
+            park(body, pending)
         }
     }
+}
+
+/// Releases the buffer of a request whose records are appended, unless it is small.
+fn park(body: &ProduceRequest, pending: &PendingProduce) -> Reply {
+    let partitions = body.topic_data.iter().flat_map(|it| &it.partition_data);
+    let records = partitions.filter_map(|it| it.records.as_ref());
+    if records.map(Records::len).sum::<u64>() < RELEASE_BYTES_MIN {
+        return Reply::Later;
+    }
+    let held_bytes = pending.detach_from_request();
+    Reply::Parked { held_bytes }
 }
 
 /// Settles one partition of a produce request that waited.
@@ -518,23 +532,27 @@ fn find_topic(
     Ok((topic.id, topic.name.clone()))
 }
 
+/// The records of one partition. In a decoded request they are one slice of its buffer.
+fn record_bytes(data: &PartitionProduceData) -> Option<&Bytes> {
+    match data.records.as_ref()?.pieces.first()? {
+        Piece::Bytes(bytes) => Some(bytes),
+        Piece::File(_) => None,
+    }
+}
+
 /// From here on a producer may compress with zstd (KIP-110).
 const ZSTD_VERSION: i16 = 7;
 
 /// The batch of one partition. Since version 3 a producer sends exactly one.
 fn single_batch(data: &PartitionProduceData, version: i16) -> Result<Batch, (ErrorCode, String)> {
     let invalid = |why: &str| (ErrorCode::InvalidRecord, why.to_owned());
-    let records = data.records.clone().unwrap_or_default();
-    let bytes = records
-        .into_bytes()
-        .map_err(|error| (ErrorCode::UnknownServerError, error.to_string()))?;
-    if bytes.is_empty() {
+    let Some(bytes) = record_bytes(data).filter(|bytes| !bytes.is_empty()) else {
         return Err(invalid(
             "a produce request must contain exactly one record batch for each partition, this has none",
         ));
-    }
+    };
     // As in Kafka, what follows the batch and is no whole batch is cut off.
-    let mut batches = Batch::split_lenient(bytes);
+    let mut batches = Batch::split_lenient(bytes.clone());
     let to_code =
         |error: records::BatchError| (error_map::batch_kind(error.kind()), error.to_string());
     let first = batches

@@ -6,7 +6,7 @@ use group_core::{Answer, Generation, Sync};
 use protocol::ErrorCode;
 use protocol::messages::sync_group::{SyncGroupRequest, SyncGroupResponse};
 
-use super::groups::{detached, instance, outcome_of, shared};
+use super::groups::{detached, instance, outcome_of, release_buffer, shared};
 use crate::access::{Operation, Resource};
 use crate::broker::Broker;
 use crate::coordinators::Unavailable;
@@ -41,13 +41,13 @@ pub(crate) fn sync_group(
         protocol: body.protocol_name.as_ref().map(shared),
         assignments: assignments.collect(),
     };
-    broker.coordinators.groups.ask(
+    release_buffer(broker.coordinators.groups.ask(
         cx,
         request.to,
         &body.group_id,
         |groups, ticket, step| groups.sync(ticket, sync, step),
         response,
-    )
+    ))
 }
 
 fn response(answer: Result<Answer, Unavailable>) -> SyncGroupResponse {

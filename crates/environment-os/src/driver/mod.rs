@@ -40,7 +40,7 @@ pub struct DriverSettings {
     pub data_workers: usize,
     /// What an accepted connection may do.
     pub connection_limits: server::Limits,
-    /// `queued.max.request.bytes`: memory for requests that arrived and are not answered.
+    /// `queued.max.request.bytes`: memory for the buffers of received requests.
     pub request_bytes_in_flight_max: u64,
     /// `max.connections`: accepted connections of a node at a time, until the node says otherwise; one more waits.
     pub connections_max: usize,

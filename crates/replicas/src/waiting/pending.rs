@@ -5,6 +5,7 @@ use std::sync::Arc;
 use protocol::messages::delete_records::{DeleteRecordsPartitionResult, DeleteRecordsResponse};
 use protocol::messages::produce::{PartitionProduceResponse, ProduceResponse};
 
+use super::Waiter;
 use crate::locked;
 use crate::return_address::ReturnAddress;
 use crate::sync::Mutex;
@@ -117,6 +118,23 @@ impl<R: Places> Pending<R> {
     /// Whether it was answered.
     pub(crate) fn is_answered(&self) -> bool {
         locked(&self.state).response.is_none()
+    }
+}
+
+impl PendingProduce {
+    /// Copies the topic names out of the request's buffer, so that the buffer can be freed. Returns
+    /// an estimate of the memory that the waiting request still uses.
+    pub fn detach_from_request(&self) -> usize {
+        const PARTITION_BYTES: usize =
+            size_of::<PartitionProduceResponse>() + size_of::<Slot>() + size_of::<Waiter>();
+        let mut bytes = size_of::<Self>();
+        let mut state = locked(&self.state);
+        for topic in state.response.iter_mut().flat_map(|it| &mut it.responses) {
+            topic.name = topic.name.detached();
+            bytes += size_of_val(topic) + topic.name.len();
+            bytes += topic.partition_responses.len() * PARTITION_BYTES;
+        }
+        bytes
     }
 }
 

@@ -7,6 +7,7 @@ use codec::framing::Outgoing;
 use protocol::ApiKey;
 
 use super::*;
+use crate::traffic::Traffic;
 
 const NOW: Instant = Instant(1_000_000_000);
 
@@ -294,7 +295,7 @@ fn a_used_up_budget_lets_small_requests_and_one_large_one_through() {
     assert_eq!(requests, [0, 0]);
     drop((first, second, third, fourth));
     assert_eq!(budget.used_bytes(), 0);
-    assert!(budget.take_overdraft());
+    assert!(budget.has_overdraft(Traffic::Client));
 }
 
 #[test]
@@ -356,4 +357,97 @@ fn nothing_is_taken_from_a_client_while_it_is_throttled() {
     assert_eq!(requests, [0, 1]);
     connection.complete(1, Reply::Throttled(None, time));
     assert!(connection.writer().is_empty() && connection.is_throttled());
+}
+
+const LARGE: usize = 120_000;
+
+fn large_request_of(api: ApiKey) -> Vec<u8> {
+    let mut bytes = request(LARGE);
+    bytes[4..6].copy_from_slice(&api.code().to_be_bytes());
+    bytes
+}
+
+/// Sends a large request on a new connection. Returns the connection and whether the request was read.
+fn send_large(budget: &Arc<Budget>, api: ApiKey, privileged: bool) -> (Connection, bool) {
+    let info = ConnectionInfo::anonymous(ConnectionId(1), "L".into(), privileged, "h".into());
+    let mut connection = Connection::new(info, Arc::default(), budget.clone(), NOW);
+    let mut requests = Vec::new();
+    feed(&mut connection, &large_request_of(api), &mut requests);
+    (connection, !requests.is_empty())
+}
+
+/// Returns a budget and the connections whose waiting requests hold all of it and the clients' overdraft.
+fn exhausted_budget() -> (Arc<Budget>, Vec<Connection>) {
+    let budget = Arc::new(Budget::new(5 * LARGE as u64));
+    let producers = (0..6).map(|_| send_large(&budget, ApiKey::Produce, true).0);
+    let producers = producers.collect();
+    assert!(budget.is_used_up() && !budget.has_overdraft(Traffic::Client));
+    (budget, producers)
+}
+
+#[test]
+fn only_cluster_requests_are_read_when_clients_hold_all_memory() {
+    let (budget, _producers) = exhausted_budget();
+    for (api, privileged, is_read) in [
+        (ApiKey::Fetch, true, true),
+        (ApiKey::AlterPartition, true, true),
+        (ApiKey::WriteTxnMarkers, true, true),
+        (ApiKey::Fetch, false, false),
+        (ApiKey::Produce, true, false),
+        (ApiKey::Envelope, true, false),
+    ] {
+        let (connection, was_read) = send_large(&budget, api, privileged);
+        assert_eq!(was_read, is_read, "{api}, privileged: {privileged}");
+        assert!(connection.waits_for_memory(), "{api}");
+    }
+}
+
+#[test]
+fn cluster_reserve_is_bounded() {
+    let (budget, _producers) = exhausted_budget();
+    let mut followers: Vec<_> = (0..3)
+        .map(|_| send_large(&budget, ApiKey::Fetch, true))
+        .collect();
+    let were_read: Vec<bool> = followers.iter().map(|(_, was_read)| *was_read).collect();
+    assert_eq!(were_read, [true, true, false]);
+    followers[0].0.complete(0, Reply::Never);
+    assert!(!followers[2].0.waits_for_memory());
+}
+
+#[test]
+fn overdraft_covers_one_request_of_a_pipeline() {
+    let budget = Arc::new(Budget::new(1));
+    let mut connection = connection(Limits::default(), &budget);
+    let mut requests = Vec::new();
+    feed(&mut connection, &request(LARGE).repeat(3), &mut requests);
+    assert_eq!(requests, [0]);
+}
+
+#[test]
+fn parked_request_releases_its_memory_and_overdraft() {
+    let (budget, mut producers) = exhausted_budget();
+    for producer in &mut producers {
+        producer.complete(0, Reply::Parked { held_bytes: 100 });
+        assert!(!producer.is_quiet());
+    }
+    assert_eq!(budget.used_bytes(), 600);
+    assert!(budget.has_overdraft(Traffic::Client));
+    for producer in &mut producers {
+        producer.complete(0, reply("a"));
+        producer.complete(0, Reply::Parked { held_bytes: 100 });
+        assert_eq!(sent(producer), b"\0\0\0\x01a");
+    }
+    assert_eq!(budget.used_bytes(), 0);
+}
+
+#[test]
+fn client_that_waits_for_memory_is_not_closed_as_stalled() {
+    let budget = Arc::new(Budget::new(50_000));
+    let mut waiting = connection(Limits::default(), &budget);
+    let bytes = request(LARGE);
+    feed(&mut waiting, &bytes[..40_000], &mut Vec::new());
+    let _producer = send_large(&budget, ApiKey::Produce, false);
+    assert_eq!(feed(&mut waiting, &bytes[40_000..], &mut Vec::new()), 0);
+    waiting.on_deadline(NOW + STALLED_MAX);
+    assert_eq!(waiting.closing(), None);
 }

@@ -97,7 +97,8 @@ pub(super) const SETTINGS: &[Setting] = &[
         .doc("Requests that wait to be served."),
     Setting::broker("queued.max.request.bytes", Kind::Long, Some("-1")).doc(
         "Memory for requests in flight; -1 means four of the largest requests or 256 \
-             MiB, whichever is less, and never less than one.",
+             MiB, whichever is less, and never less than one. Replication and control \
+             requests may use a quarter more.",
     ),
     Setting::broker("request.timeout.ms", Kind::Int, Some("30000"))
         .high()

@@ -3,7 +3,7 @@
 use std::cell::Cell;
 use std::collections::BTreeMap;
 
-use codec::{Piece, Text};
+use codec::Text;
 use environment::{ConnectionInfo, Reply};
 use log_state::{FirstBatch, Verification};
 use protocol::ErrorCode;
@@ -12,7 +12,7 @@ use records::BatchHeader;
 use replica_core::Acks;
 use types::{PartitionIndex, ProducerEpoch, ProducerId, TopicName};
 
-use super::{append_all, find_topic};
+use super::{append_all, find_topic, record_bytes};
 use crate::broker::Broker;
 use crate::error_map;
 use crate::request::Request;
@@ -85,12 +85,8 @@ pub(super) fn find(body: &ProduceRequest, version: i16) -> Result<Option<Transac
 
 /// The header of a partition's batch, if it belongs to a transaction.
 fn transactional_header(data: &PartitionProduceData) -> Option<BatchHeader> {
-    match data.records.as_ref()?.pieces.first()? {
-        Piece::Bytes(bytes) => BatchHeader::parse(bytes)
-            .ok()
-            .filter(BatchHeader::is_transactional),
-        _ => None,
-    }
+    let header = BatchHeader::parse(record_bytes(data)?).ok();
+    header.filter(BatchHeader::is_transactional)
 }
 
 /// A request that may have to wait for a coordinator.

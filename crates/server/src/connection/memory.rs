@@ -1,0 +1,88 @@
+//! How a connection uses the request memory of its process.
+
+use bytes::BytesMut;
+use bytes::buf::Limit;
+
+use super::Connection;
+use crate::SMALL_BYTES_MAX;
+use crate::traffic::Traffic;
+
+impl Connection {
+    /// Returns the buffer to read into, or `None` while reading is paused. If
+    /// [`Connection::waits_for_memory`], reading can resume when the budget wakes the connection;
+    /// otherwise after progress on this connection.
+    pub fn read_buffer(&mut self) -> Option<Limit<&mut BytesMut>> {
+        if self.pauses() {
+            return None;
+        }
+        self.was_denied_memory = false;
+        if !self.budget.is_used_up() {
+            return Some(self.reader.read_buffer(None));
+        }
+        let held = self.held_bytes();
+        if held < SMALL_BYTES_MAX {
+            return Some(self.reader.read_buffer(Some(SMALL_BYTES_MAX - held)));
+        }
+        if let Some((traffic, missing)) = self.overdraft_candidate() {
+            if self.overdraft.is_none() {
+                self.overdraft = self.budget.take_overdraft(traffic, held + missing);
+            }
+            if self.overdraft.is_some() {
+                return Some(self.reader.read_buffer(Some(missing)));
+            }
+        }
+        self.was_denied_memory = true;
+        None
+    }
+
+    /// Returns whether reading is paused because the budget is exhausted.
+    #[must_use]
+    pub fn waits_for_memory(&self) -> bool {
+        let can_overdraw =
+            |(traffic, _)| self.overdraft.is_some() || self.budget.has_overdraft(traffic);
+        !self.pauses()
+            && self.budget.is_used_up()
+            && self.held_bytes() >= SMALL_BYTES_MAX
+            && !self.overdraft_candidate().is_some_and(can_overdraw)
+    }
+
+    fn held_bytes(&self) -> usize {
+        self.reader.buffered() + self.charged_unanswered
+    }
+
+    /// Returns the class and the missing bytes of the request being received, if it may use an
+    /// overdraft. It may not while earlier requests are in flight: their responses will free memory.
+    fn overdraft_candidate(&self) -> Option<(Traffic, usize)> {
+        let (received, missing) = self.reader.partial_frame()?;
+        self.slots
+            .is_empty()
+            .then(|| (Traffic::of(&self.info, received), missing))
+    }
+
+    /// Reduces the charge of the request in slot `index` to at most `held_bytes`.
+    pub(super) fn reduce_charge(&mut self, index: usize, held_bytes: usize) {
+        let Some(slot) = self.slots.get_mut(index) else {
+            return;
+        };
+        let released = slot.charged.saturating_sub(held_bytes);
+        slot.charged -= released;
+        self.charged_unanswered -= released;
+        self.budget.release(released);
+        // An overdraft always belongs to the first request.
+        if index == 0
+            && slot.charged <= SMALL_BYTES_MAX
+            && let Some(overdraft) = self.overdraft.take()
+        {
+            self.budget.return_overdraft(overdraft);
+        }
+    }
+}
+
+impl Drop for Connection {
+    fn drop(&mut self) {
+        self.budget.release(self.held_bytes());
+        if let Some(overdraft) = self.overdraft.take() {
+            self.budget.return_overdraft(overdraft);
+        }
+    }
+}

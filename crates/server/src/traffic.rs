@@ -1,0 +1,36 @@
+//! Distinguishes the requests that keep the cluster running from those of clients.
+
+use environment::{ConnectionInfo, LoginState};
+use protocol::{ApiKey, Listener};
+
+/// Selects the reserve from which a request is read once the [`Budget`](crate::Budget) is exhausted.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Traffic {
+    /// Requests of clients, including forwarded ones.
+    Client,
+    /// Replication and control requests, which client requests wait for.
+    Cluster,
+}
+
+impl Traffic {
+    /// Classifies a request by its listener and API key. A Fetch request names its replica only at
+    /// its end, so consumers on the inter-broker listener are classified like followers.
+    pub(crate) fn of(from: &ConnectionInfo, request: &[u8]) -> Self {
+        if !from.privileged || from.login == LoginState::Missing {
+            return Self::Client;
+        }
+        let key = request.first_chunk().map(|key| i16::from_be_bytes(*key));
+        match key.and_then(ApiKey::from_code) {
+            Some(ApiKey::Envelope) | None => Self::Client,
+            Some(
+                ApiKey::Fetch
+                | ApiKey::ListOffsets
+                | ApiKey::OffsetForLeaderEpoch
+                | ApiKey::WriteTxnMarkers
+                | ApiKey::AddPartitionsToTxn,
+            ) => Self::Cluster,
+            Some(api) if api.listeners().contains(&Listener::Broker) => Self::Client,
+            Some(_) => Self::Cluster,
+        }
+    }
+}
