@@ -277,13 +277,13 @@ fn meanwhile(scene: &mut Scene, case: &Case) -> Result<(), Failure> {
         return Ok(());
     };
     let first = scene.first_leader();
-    let leads = scene.leader();
+    // Looking up the leader prolongs the fault: 5 s for each broker that the harness cannot reach.
+    let is_disk_fault = matches!(step.hurt, Hurt::Damage | Hurt::FailFlushes);
+    let still_leads = is_disk_fault && step.who == Who::Leader && scene.leader() == first;
     let alive = scene.cluster.node(first)?.is_alive();
     match step.hurt {
-        Hurt::Damage if step.who == Who::Leader && leads == first => {
-            Err("a leader whose log is damaged still leads".to_owned())
-        }
-        Hurt::FailFlushes if step.who == Who::Leader && leads == first => {
+        Hurt::Damage if still_leads => Err("a leader whose log is damaged still leads".to_owned()),
+        Hurt::FailFlushes if still_leads => {
             Err("a leader whose flushes fail still leads".to_owned())
         }
         Hurt::FailFlushes if case.setup == Setup::TwoDisks && !alive => {
