@@ -302,6 +302,10 @@ fn on_metadata_fetched(
         };
     }
     broker.shared.controllers.note_active();
+    broker
+        .shared
+        .controllers
+        .disconnect_former(controller, cx.out);
     if partition.snapshot_id.end_offset >= 0 {
         let snapshot = Snapshot {
             end_offset: Offset(partition.snapshot_id.end_offset),

@@ -15,7 +15,6 @@ use types::{BrokerEpoch, BrokerId, ProducerId};
 
 use crate::broker::Broker;
 use crate::handlers::{InitProducerId, init_with_ids};
-use replicas::calls::LANE_CONTROL;
 use replicas::context::Context;
 use replicas::locked;
 use replicas::sync::Mutex;
@@ -106,8 +105,7 @@ fn ask_for_block(broker: &Broker, cx: &mut Context<'_>) {
         broker_id: broker.shared.id.0,
         broker_epoch,
     };
-    let patience = broker.shared.config.request_timeout;
-    let to = broker.shared.controllers.target(LANE_CONTROL, patience);
+    let to = broker.shared.controllers.update_request();
     let controller = to.node;
     broker
         .calls

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use environment::{Endpoint, Lane, Role};
+use environment::{Connections, Endpoint, Lane, Output, Role};
 use settings::BrokerConfig;
 use types::{BrokerEpoch, BrokerId};
 
@@ -19,6 +19,13 @@ pub struct Voter {
     pub endpoint: Endpoint,
 }
 
+fn is_same(one: &Voter, other: &Voter) -> bool {
+    one.id == other.id || one.endpoint == other.endpoint
+}
+
+/// The lanes whose requests are resent when another controller becomes active.
+const RESENT_LANES: [Lane; 2] = [Lane::Control, Lane::Forward];
+
 /// Pause before the voters are asked again, none of whom is the active controller.
 pub const RETRY: Duration = Duration::from_millis(20);
 
@@ -26,6 +33,7 @@ pub const RETRY: Duration = Duration::from_millis(20);
 #[derive(Debug)]
 pub struct Controllers {
     patience: Duration,
+    update_timeout: Duration,
     /// As the settings name them.
     configured: Vec<Voter>,
     state: Mutex<State>,
@@ -37,6 +45,8 @@ struct State {
     active: usize,
     /// How many voters in a row were not the active controller.
     asked_in_vain: usize,
+    /// The controllers that may have ISR changes or forwarded requests in flight.
+    contacted: Vec<Voter>,
     broker_epoch: Option<BrokerEpoch>,
 }
 
@@ -48,10 +58,12 @@ impl Controllers {
             voters,
             active: 0,
             asked_in_vain: 0,
+            contacted: Vec::new(),
             broker_epoch: None,
         };
         Self {
             patience: config.session_timeout.min(config.quorum.fetch_timeout),
+            update_timeout: config.session_timeout.min(config.request_timeout),
             configured,
             state: Mutex::new(state),
         }
@@ -66,10 +78,14 @@ impl Controllers {
 
     /// The active controller, as where a request goes.
     pub fn target(&self, lane: Lane, patience: Duration) -> Target {
-        let (node, endpoint) = self.active();
+        let mut state = locked(&self.state);
+        let voter = state.voters[state.active % state.voters.len()].clone();
+        if RESENT_LANES.contains(&lane) && !state.contacted.contains(&voter) {
+            state.contacted.push(voter.clone());
+        }
         Target {
-            node,
-            endpoint,
+            node: voter.id,
+            endpoint: voter.endpoint,
             role: Role::Controller,
             lane,
             patience,
@@ -79,6 +95,12 @@ impl Controllers {
     /// The active controller for a short request: one that is slower is one that the voters have given up, too.
     pub fn short_request(&self) -> Target {
         self.target(LANE_CONTROL, self.patience)
+    }
+
+    /// The target for a metadata update that is safe to repeat, such as an ISR change. It shares its
+    /// connection with heartbeats, so waiting longer than a broker session would be useless.
+    pub fn update_request(&self) -> Target {
+        self.target(LANE_CONTROL, self.update_timeout)
     }
 
     /// All that may be asked.
@@ -105,7 +127,7 @@ impl Controllers {
     pub fn learn(&self, voter: Voter) {
         let mut state = locked(&self.state);
         let mut known = state.voters.iter_mut();
-        match known.find(|it| it.id == voter.id || it.endpoint == voter.endpoint) {
+        match known.find(|it| is_same(it, &voter)) {
             Some(known) if known.id < BrokerId(0) => known.id = voter.id,
             Some(_) => {}
             None => state.voters.push(voter),
@@ -117,8 +139,6 @@ impl Controllers {
     pub fn set_voters(&self, mut voters: Vec<Voter>) {
         let mut state = locked(&self.state);
         let active = state.voters[state.active % state.voters.len()].clone();
-        let is_same =
-            |one: &Voter, other: &Voter| one.id == other.id || one.endpoint == other.endpoint;
         for known in std::iter::once(&active).chain(&self.configured) {
             if !voters.iter().any(|voter| is_same(voter, known)) {
                 voters.push(known.clone());
@@ -144,6 +164,28 @@ impl Controllers {
     /// The controller that is believed to be active has answered as such.
     pub fn note_active(&self) {
         locked(&self.state).asked_in_vain = 0;
+    }
+
+    /// Closes the connections to all controllers but `active`, which has just responded as the active
+    /// one. Their requests are then resent without waiting for a timeout.
+    pub fn disconnect_former(&self, active: BrokerId, out: &mut Vec<Output>) {
+        let mut state = locked(&self.state);
+        let State {
+            voters, contacted, ..
+        } = &mut *state;
+        // A bootstrap controller changes its id when the real one is learned.
+        let Some(active) = voters.iter().find(|voter| voter.id == active) else {
+            return;
+        };
+        for former in contacted.extract_if(.., |voter| !is_same(voter, active)) {
+            out.extend(RESENT_LANES.map(|lane| {
+                Output::Disconnect(Connections {
+                    peer: former.id,
+                    role: Role::Controller,
+                    lane: Some(lane),
+                })
+            }));
+        }
     }
 
     /// How long to wait before a request is made again that found no active controller: not at all while there is a voter that
@@ -212,6 +254,21 @@ mod tests {
         controllers.learn(voter(2, 2));
         controllers.not_active(BrokerId(1), Some(BrokerId(2)));
         assert_eq!(controllers.active(), (BrokerId(2), voter(2, 2).endpoint));
+    }
+
+    #[test]
+    fn only_connections_to_former_controllers_are_closed() {
+        let controllers = controllers(&[voter(-2, 1), voter(2, 2)]);
+        let mut out = Vec::new();
+        controllers.update_request();
+        controllers.learn(voter(1, 1));
+        controllers.disconnect_former(BrokerId(1), &mut out);
+        assert!(out.is_empty(), "{out:?}");
+        controllers.disconnect_former(BrokerId(2), &mut out);
+        controllers.disconnect_former(BrokerId(2), &mut out);
+        let is_former =
+            |it: &Output| matches!(it, Output::Disconnect(it) if it.peer == BrokerId(-2));
+        assert!(out.len() == 2 && out.iter().all(is_former), "{out:?}");
     }
 
     #[test]

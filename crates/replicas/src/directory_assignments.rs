@@ -15,7 +15,6 @@ use protocol::messages::assign_replicas_to_dirs::{
 use types::{BrokerId, DirectoryId, PartitionIndex, TopicId};
 
 use crate::Replicas;
-use crate::calls::LANE_CONTROL;
 use crate::context::Context;
 use crate::deadlines::{Due, Task};
 use crate::locked;
@@ -180,10 +179,7 @@ impl Replicas {
             broker_epoch: epoch.0,
             directories,
         };
-        let to = self
-            .shared
-            .controllers
-            .target(LANE_CONTROL, self.shared.config.request_timeout);
+        let to = self.shared.controllers.update_request();
         let controller = to.node;
         self.calls
             .ask(cx, to, request, move |replicas, cx, answer| {

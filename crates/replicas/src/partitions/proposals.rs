@@ -15,7 +15,6 @@ use types::{BrokerId, LeaderEpoch, PartitionEpoch, PartitionIndex, TopicId};
 
 use super::HostedPartition;
 use crate::Replicas;
-use crate::calls::LANE_CONTROL;
 use crate::context::Context;
 use crate::deadlines::{Due, Task};
 use crate::locked;
@@ -81,8 +80,7 @@ impl Replicas {
             broker_epoch: epoch.0,
             topics,
         };
-        let patience = self.shared.config.request_timeout;
-        let to = self.shared.controllers.target(LANE_CONTROL, patience);
+        let to = self.shared.controllers.update_request();
         let controller = to.node;
         self.calls
             .ask(cx, to, request, move |replicas, cx, answer| {
