@@ -17,6 +17,8 @@ pub enum Lane {
     Fetch,
     /// Long polls of a follower for partitions whose records count only once they are flushed.
     FetchFlushed,
+    /// Fetches of a follower for partitions in which it is outside the ISR.
+    CatchUp,
     /// Fetches that replace corrupt records.
     Repair,
     /// WriteTxnMarkers requests, which wait for replication.
@@ -42,6 +44,7 @@ impl Lane {
             | Self::Forward
             | Self::Fetch
             | Self::FetchFlushed
+            | Self::CatchUp
             | Self::Repair
             | Self::Markers
             | Self::Transactions

@@ -20,10 +20,6 @@ pub const LANE_CONTROL: Lane = Lane::Control;
 pub const LANE_METADATA: Lane = Lane::Metadata;
 /// Shorthand for [`Lane::Forward`].
 pub const LANE_FORWARD: Lane = Lane::Forward;
-/// Shorthand for [`Lane::Fetch`].
-pub(crate) const LANE_FETCH: Lane = Lane::Fetch;
-/// Shorthand for [`Lane::FetchFlushed`].
-pub(crate) const LANE_FETCH_FLUSHED: Lane = Lane::FetchFlushed;
 /// Shorthand for [`Lane::Repair`].
 pub(crate) const LANE_REPAIR: Lane = Lane::Repair;
 /// Shorthand for [`Lane::Markers`].

@@ -134,6 +134,8 @@ impl Replicas {
                 .push((hosted.directory, error.to_string()));
         }
         self.log_reports.update(&hosted, after);
+        self.fetcher
+            .update_isr((topic_id, index), self.shared.id, after);
         self.follow(&hosted, &mut cx.effects);
     }
 

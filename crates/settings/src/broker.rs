@@ -225,6 +225,8 @@ pub struct ReplicaConfig {
     pub reads_by_rack: bool,
     /// `replica.socket.timeout.ms`.
     pub socket_timeout: Duration,
+    /// Whether `replica.socket.timeout.ms` is set explicitly.
+    pub is_socket_timeout_set: bool,
     /// `leader.replication.throttled.rate`, in bytes per second.
     pub leader_rate_max: u64,
     /// `follower.replication.throttled.rate`, in bytes per second.

@@ -124,6 +124,7 @@ pub(crate) fn replica(read: &Read<'_, '_>) -> ReplicaConfig {
             .duration("replica.high.watermark.checkpoint.interval.ms"),
         reads_by_rack: read.set_text("replica.selector.class") == Some(RACK_AWARE_SELECTOR),
         socket_timeout: read.duration("replica.socket.timeout.ms"),
+        is_socket_timeout_set: read.set_text("replica.socket.timeout.ms").is_some(),
         leader_rate_max: read.number("leader.replication.throttled.rate"),
         follower_rate_max: read.number("follower.replication.throttled.rate"),
     }

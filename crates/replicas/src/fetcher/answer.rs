@@ -9,7 +9,7 @@ use records::{Batch, BatchError};
 use replica_core::{DivergingEpoch, FetchRefusal};
 use types::{LeaderEpoch, Offset, PartitionIndex};
 
-use super::{Asked, Key, Session, SessionId};
+use super::{Asked, Key, SentFetch, Session, SessionId};
 use crate::Replicas;
 use crate::calls::describe;
 use crate::context::Context;
@@ -18,27 +18,38 @@ use crate::shared::ImageView;
 use crate::throttles::is_in_sync;
 
 impl Replicas {
-    /// Takes the end of the fetch `serial` of a session, and makes the next.
-    pub(crate) fn on_fetched(
+    /// Handles the response to a fetch, or its failure, and sends the next fetch.
+    pub(super) fn on_fetched(
         &self,
         cx: &mut Context<'_>,
-        (id, serial): (SessionId, u64),
+        fetch: SentFetch,
         answer: Result<FetchResponse, CallError>,
     ) {
-        let known = self.fetcher.with(id, |session| session.end(serial));
-        if known != Some(true) {
+        let (id, serial) = (fetch.session, fetch.serial);
+        let Some(changed_sessions) = self.fetcher.end(fetch) else {
             return;
+        };
+        for changed in changed_sessions.into_iter().filter(|other| *other != id) {
+            self.send_fetch(cx, changed);
         }
         match answer {
             Err(error) => {
+                if error == CallError::TimedOut {
+                    let range = self.fetch_timeouts();
+                    self.fetcher
+                        .with(id, |session| session.limits.on_timeout(range));
+                }
                 self.note_unreachable(cx, id.leader, &error);
                 self.fetch_failed(cx, id, serial, describe(&error));
             }
             Ok(response) => match ErrorCode::from_code(response.error_code) {
                 Some(ErrorCode::None) => {
                     self.note_reachable(cx, id.leader);
+                    let elapsed = cx.now.instant.since(fetch.sent_at);
+                    let bytes = record_bytes(&response);
                     self.fetcher.with(id, |session| {
                         session.answered(serial, response.session_id);
+                        session.limits.on_response(elapsed, bytes);
                     });
                     self.take_answer(cx, id, serial, response);
                 }
@@ -245,6 +256,12 @@ impl Replicas {
             );
         }
     }
+}
+
+fn record_bytes(response: &FetchResponse) -> u64 {
+    let partitions = response.responses.iter().flat_map(|it| &it.partitions);
+    let records = partitions.filter_map(|it| it.records.as_ref());
+    records.map(Records::len).sum()
 }
 
 /// A refusal of the fetch that `asked` describes.

@@ -1,23 +1,27 @@
-//! Following: one fetch session for each leader whose partitions this broker replicates.
+//! Replication from leaders, with up to three fetch sessions per leader, each on its own lane.
 //!
-//! `session` decides what is asked, `answer` takes what comes into the logs, `offsets` asks a leader where its log is when a
-//! fetch was outside of it. Partitions whose records count only when they are flushed have a session of their own, for they
-//! are left out until their flush is done and would keep the others from waiting at the leader.
+//! `session` decides what to request, `limits` adapts timeouts and sizes, `answer` appends responses
+//! to the logs, and `offsets` queries the leader's log range after an out-of-range fetch.
+//!
+//! Partitions whose records count only once flushed have their own session, because they leave it
+//! during each flush and would keep the others from waiting at the leader. Replicas outside the ISR
+//! have their own session, so that in-sync replicas do not wait behind their large responses.
 //!
 //! What a partition has to fetch next is read under its lock and brought here after it; its generation keeps an older one from
 //! replacing a newer.
 
 mod answer;
+mod limits;
 mod offsets;
 mod session;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
 use codec::Text;
-use environment::Output;
-use metadata::Delta;
+use environment::{Connections, Lane, Output, Role};
+use metadata::{BrokerChange, Delta, PartitionRegistration};
 use protocol::messages::fetch::{
     FetchPartition, FetchRequest, FetchTopic, ForgottenTopic, ReplicaState,
 };
@@ -25,21 +29,30 @@ use replica_core::Durability;
 use types::{BrokerEpoch, BrokerId, Instant, TopicId};
 
 use crate::Replicas;
-use crate::calls::{LANE_FETCH, LANE_FETCH_FLUSHED, Target};
+use crate::calls::Target;
 use crate::context::{Context, Effects};
 use crate::deadlines::Due;
 use crate::locked;
 use crate::partitions::{FetchGenerations, HostedPartition, NextFetch};
 use crate::sync::{AtomicU64, Mutex, Ordering};
 
+use limits::TimeoutRange;
 use session::{Ask, Session};
 pub(crate) use session::{Asked, Key};
 
-/// Names a session: the leader, and what its partitions' end offsets stand for.
+/// Identifies a fetch session.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct SessionId {
     pub(crate) leader: BrokerId,
-    pub(crate) flushed: bool,
+    lane: Lane,
+}
+
+/// A fetch in flight.
+#[derive(Clone, Copy, Debug)]
+struct SentFetch {
+    session: SessionId,
+    serial: u64,
+    sent_at: Instant,
 }
 
 /// Everything that this broker follows. A leaf lock.
@@ -55,6 +68,8 @@ struct State {
     sessions: BTreeMap<SessionId, Session>,
     /// The session of each partition, and the generation that it is known from.
     session_ids: BTreeMap<Key, (u64, Option<SessionId>)>,
+    /// The leaders of the partitions in which this broker is outside the ISR.
+    catching_up: BTreeMap<Key, BrokerId>,
     stopped: bool,
 }
 
@@ -68,7 +83,11 @@ impl State {
             && session_id != Some(old)
             && let Some(session) = self.sessions.get_mut(&old)
         {
-            session.remove(key);
+            if session_id.is_some_and(|new| new.leader == old.leader) {
+                session.hand_over(key);
+            } else {
+                session.remove(key);
+            }
         }
         if before.is_some() || session_id.is_some() {
             self.session_ids.insert(key, (generation, session_id));
@@ -80,11 +99,15 @@ impl State {
 impl ReplicaFetcher {
     /// Takes where a partition stands, unless something newer is known. Returns the session that may have to ask now.
     fn take(&self, key: Key, next_fetch: NextFetch) -> Option<SessionId> {
+        let mut state = locked(&self.state);
         let session_id = next_fetch.position.map(|position| SessionId {
             leader: position.leader,
-            flushed: position.durability == Durability::Flushed,
+            lane: match position.durability {
+                _ if state.catching_up.contains_key(&key) => Lane::CatchUp,
+                Durability::Flushed => Lane::FetchFlushed,
+                Durability::PageCache => Lane::Fetch,
+            },
         });
-        let mut state = locked(&self.state);
         if state.stopped || !state.move_to(key, next_fetch.generation, session_id) {
             return None;
         }
@@ -95,9 +118,52 @@ impl ReplicaFetcher {
         session_id
     }
 
+    /// Records whether the replica on broker `local` is in the ISR. The partition changes its session
+    /// with its next position.
+    pub(crate) fn update_isr(&self, key: Key, local: BrokerId, partition: &PartitionRegistration) {
+        let mut state = locked(&self.state);
+        if partition.in_sync.contains(&local) {
+            state.catching_up.remove(&key);
+        } else {
+            state.catching_up.insert(key, partition.leader);
+        }
+    }
+
+    /// Ends a fetch. Returns `None` if the fetch is unknown, and otherwise the other sessions that now
+    /// have something to request.
+    fn end(&self, fetch: SentFetch) -> Option<BTreeSet<SessionId>> {
+        let mut state = locked(&self.state);
+        let session = state.sessions.get_mut(&fetch.session)?;
+        if !session.end(fetch.serial) {
+            return None;
+        }
+        let mut changed = BTreeSet::new();
+        for key in session.take_handed_over() {
+            if let Some(&(_, Some(id))) = state.session_ids.get(&key)
+                && let Some(session) = state.sessions.get_mut(&id)
+            {
+                session.repeat_position(key);
+                changed.insert(id);
+            }
+        }
+        Some(changed)
+    }
+
+    /// Removes a catch-up session once no replica needs it. Returns whether it was removed.
+    fn remove_if_caught_up(&self, id: SessionId) -> bool {
+        let mut state = locked(&self.state);
+        let is_unused = state.sessions.get(&id).is_some_and(Session::is_empty)
+            && !state
+                .catching_up
+                .values()
+                .any(|leader| *leader == id.leader);
+        is_unused && state.sessions.remove(&id).is_some()
+    }
+
     /// The partition is no longer hosted.
     pub(crate) fn forget(&self, key: Key) {
         let mut state = locked(&self.state);
+        state.catching_up.remove(&key);
         if let Some((_, Some(id))) = state.session_ids.remove(&key)
             && let Some(session) = state.sessions.get_mut(&id)
         {
@@ -123,36 +189,44 @@ impl ReplicaFetcher {
         locked(&self.state).sessions.get_mut(&id).map(act)
     }
 
-    /// The sessions that are there; those with nothing left in them go.
+    /// Returns all sessions, after dropping empty ones. A catch-up session ends with its connection instead.
     fn ids(&self) -> Vec<SessionId> {
         let mut state = locked(&self.state);
-        state.sessions.retain(|_, session| !session.is_empty());
+        state
+            .sessions
+            .retain(|id, session| id.lane == Lane::CatchUp || !session.is_empty());
         state.sessions.keys().copied().collect()
     }
 }
 
 impl Replicas {
-    /// Notes what a partition has to fetch now.
-    pub(crate) fn follow(&self, hosted: &Arc<HostedPartition>, effects: &mut Effects) {
+    /// Updates the fetch position of a partition. Returns the session that may have to fetch now.
+    pub(crate) fn follow(
+        &self,
+        hosted: &Arc<HostedPartition>,
+        effects: &mut Effects,
+    ) -> Option<SessionId> {
         match hosted.next_fetch(&self.fetcher.generations) {
             Ok(next_fetch) => {
                 let key = (hosted.topic_id, hosted.name.partition);
-                self.fetcher.take(key, next_fetch);
+                self.fetcher.take(key, next_fetch)
             }
-            Err(error) => effects
-                .failed_directories
-                .push((hosted.directory, error.to_string())),
+            Err(error) => {
+                effects
+                    .failed_directories
+                    .push((hosted.directory, error.to_string()));
+                None
+            }
         }
     }
 
-    /// A flush is done: where records count only with it, the next may be fetched.
+    /// Resumes fetching after a flush, if the partition's records count only once flushed.
     pub(crate) fn follow_flushed(&self, cx: &mut Context<'_>, hosted: &Arc<HostedPartition>) {
-        let Some(leader) = hosted.follows_flushed() else {
-            return;
-        };
-        self.follow(hosted, &mut cx.effects);
-        let flushed = true;
-        self.send_fetch(cx, SessionId { leader, flushed });
+        if hosted.follows_flushed()
+            && let Some(id) = self.follow(hosted, &mut cx.effects)
+        {
+            self.send_fetch(cx, id);
+        }
     }
 
     /// Fetches from the new end of a log that was truncated outside of a fetch.
@@ -163,8 +237,14 @@ impl Replicas {
         }
     }
 
-    /// Asks the leaders whose sessions have something to ask; those that registered again at once.
+    /// Closes stale connections to other brokers, and sends the fetches that a metadata change
+    /// requires. Sessions skip their backoff if their leader's registration has changed.
     pub(crate) fn send_fetches(&self, cx: &mut Context<'_>, delta: &Delta) {
+        for (&id, change) in &delta.brokers {
+            if id != self.shared.id && invalidates_connections(change) {
+                cx.out.push(disconnect(id, None));
+            }
+        }
         for id in self.fetcher.ids() {
             if delta.brokers.contains_key(&id.leader) {
                 self.fetcher.with(id, Session::retry_now);
@@ -182,6 +262,9 @@ impl Replicas {
 
     /// Sends the next fetch of a session, if there is one to be made now.
     fn send_fetch(&self, cx: &mut Context<'_>, id: SessionId) {
+        if id.lane == Lane::CatchUp && self.fetcher.remove_if_caught_up(id) {
+            return cx.out.push(disconnect(id.leader, Some(id.lane)));
+        }
         let Some(broker_epoch) = self.shared.controllers.broker_epoch() else {
             return;
         };
@@ -190,35 +273,40 @@ impl Replicas {
             return;
         };
         let serial = self.fetcher.serial.fetch_add(1, Ordering::Relaxed) + 1;
-        let ask = self
-            .fetcher
-            .with(id, |session| session.ask(cx.now.instant, serial));
-        let Some(ask) = ask.flatten() else { return };
-        let request = self.fetch_request(broker_epoch, &ask);
-        let lane = if id.flushed {
-            LANE_FETCH_FLUSHED
-        } else {
-            LANE_FETCH
+        let ask = self.fetcher.with(id, |session| {
+            Some((session.ask(cx.now.instant, serial)?, session.limits))
+        });
+        let Some((ask, limits)) = ask.flatten() else {
+            return;
         };
+        let mut bytes_max = u64::from(self.shared.config.replica.fetch_response_bytes_max);
+        if id.lane == Lane::CatchUp {
+            bytes_max = bytes_max.min(limits.catch_up_bytes());
+        }
+        let request = self.fetch_request(broker_epoch, &ask, bytes_max);
         let to = Target {
             node: id.leader,
             endpoint,
-            role: environment::Role::Broker,
-            lane,
-            patience: self.fetch_patience(),
+            role: Role::Broker,
+            lane: id.lane,
+            patience: limits.timeout(self.fetch_timeouts()),
+        };
+        let fetch = SentFetch {
+            session: id,
+            serial,
+            sent_at: cx.now.instant,
         };
         self.calls
             .ask(cx, to, request, move |replicas, cx, answer| {
-                replicas.on_fetched(cx, (id, serial), answer);
+                replicas.on_fetched(cx, fetch, answer);
             });
     }
 
-    fn fetch_patience(&self) -> Duration {
-        let replica = &self.shared.config.replica;
-        replica.socket_timeout.max(replica.fetch_wait_max * 2)
+    fn fetch_timeouts(&self) -> TimeoutRange {
+        TimeoutRange::new(&self.shared.config)
     }
 
-    fn fetch_request(&self, broker_epoch: BrokerEpoch, ask: &Ask) -> FetchRequest {
+    fn fetch_request(&self, broker_epoch: BrokerEpoch, ask: &Ask, bytes_max: u64) -> FetchRequest {
         let replica = &self.shared.config.replica;
         let wait = if ask.opens {
             Duration::ZERO
@@ -257,7 +345,7 @@ impl Replicas {
             },
             max_wait_ms: i32::try_from(wait.as_millis()).unwrap_or(i32::MAX),
             min_bytes: i32::try_from(replica.fetch_bytes_min).unwrap_or(1),
-            max_bytes: i32::try_from(replica.fetch_response_bytes_max).unwrap_or(i32::MAX),
+            max_bytes: i32::try_from(bytes_max).unwrap_or(i32::MAX),
             session_id: ask.session_id,
             session_epoch: ask.session_epoch,
             topics,
@@ -269,6 +357,22 @@ impl Replicas {
     fn enter_fetch_due(&self, at: Instant, id: SessionId, out: &mut Vec<Output>) {
         self.shared.deadlines.enter(at, Due::Following(id), out);
     }
+}
+
+/// Returns whether a broker has registered again or was fenced. Its connections may then lead to a
+/// host that is gone, and their calls would only time out.
+fn invalidates_connections(change: &BrokerChange) -> bool {
+    match (&change.before, &change.after) {
+        (Some(before), Some(after)) => {
+            before.epoch != after.epoch || (after.fenced && !before.fenced)
+        }
+        (before, _) => before.is_some(),
+    }
+}
+
+fn disconnect(peer: BrokerId, lane: Option<Lane>) -> Output {
+    let role = Role::Broker;
+    Output::Disconnect(Connections { peer, role, lane })
 }
 
 fn forgotten(keys: &[Key]) -> Vec<ForgottenTopic> {

@@ -92,7 +92,7 @@ impl Replicas {
             endpoint,
             role: environment::Role::Broker,
             lane: LANE_CONTROL,
-            patience: self.fetch_patience(),
+            patience: self.fetch_timeouts().max,
         };
         self.calls
             .ask(cx, to, request, move |replicas, cx, answer| {

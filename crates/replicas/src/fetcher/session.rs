@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use types::{Instant, LeaderEpoch, Offset, PartitionIndex, TopicId};
 
+use super::limits::FetchLimits;
 use crate::partitions::FetchPosition;
 
 /// A partition as fetches name it.
@@ -68,6 +69,9 @@ pub(crate) struct Session {
     last_serial: u64,
     not_before: Instant,
     failures: u32,
+    /// Partitions that moved to another session, each with the last fetch that still included it.
+    handed_over: Vec<(u64, Key)>,
+    pub(super) limits: FetchLimits,
 }
 
 impl Session {
@@ -116,6 +120,35 @@ impl Session {
         }
         if followed.sent_in != 0 {
             self.forgotten.insert(key);
+        }
+    }
+
+    /// Removes a partition that moves to another session with the same leader.
+    ///
+    /// The leader takes a follower's position from whichever session it reads last, so a fetch in
+    /// flight can overwrite a newer position. Such a fetch is therefore overtaken at once, and the
+    /// new session repeats the position after it has ended.
+    pub(crate) fn hand_over(&mut self, key: Key) {
+        self.remove(key);
+        if !self.under_way.is_empty() {
+            self.handed_over.push((self.last_serial, key));
+        }
+    }
+
+    /// Returns the partitions that were handed over and that no fetch in flight includes any more.
+    pub(crate) fn take_handed_over(&mut self) -> Vec<Key> {
+        let oldest = self.under_way.first().copied().unwrap_or(u64::MAX);
+        let done = self
+            .handed_over
+            .extract_if(.., |(serial, _)| *serial < oldest);
+        done.map(|(_, key)| key).collect()
+    }
+
+    /// Includes the position of a partition in the next fetch, although it has not changed.
+    pub(crate) fn repeat_position(&mut self, key: Key) {
+        let followed = self.partitions.get(&key);
+        if followed.is_some_and(|followed| followed.paused_until.is_none()) {
+            self.changed.insert(key);
         }
     }
 
@@ -175,9 +208,11 @@ impl Session {
 
     /// The next fetch under the number `serial`, if one is to be made now.
     pub(crate) fn ask(&mut self, now: Instant, serial: u64) -> Option<Ask> {
-        let fetches = self.partitions.len() > self.paused.len();
         let opens = self.epoch == 0;
-        let adds = !opens && !self.changed.is_empty() && self.under_way.len() < UNDER_WAY_MAX;
+        let hands_over = !self.handed_over.is_empty() && !self.forgotten.is_empty();
+        let fetches = self.partitions.len() > self.paused.len() || hands_over;
+        let has_changes = !self.changed.is_empty() || hands_over;
+        let adds = !opens && has_changes && self.under_way.len() < UNDER_WAY_MAX;
         if now < self.not_before || !fetches || !(self.under_way.is_empty() || adds) {
             return None;
         }
@@ -459,6 +494,29 @@ mod tests {
         assert_eq!(session.ask(now(9), 3), None);
         session.retry_now();
         assert!(session.ask(now(9), 3).is_some());
+    }
+
+    #[test]
+    fn handover_overtakes_the_waiting_fetch_and_completes_when_it_ends() {
+        let mut session = open();
+        session.ask(now(0), 2).expect("waits at the leader");
+        (0..3).for_each(|partition| session.hand_over(key(partition)));
+        assert_eq!(session.asked(2, key(1)), None);
+        let ask = session.ask(now(0), 3).expect("overtakes");
+        assert_eq!(ask.forgotten, [key(0), key(1), key(2)]);
+        assert_eq!(session.take_handed_over(), []);
+        assert!(session.end(2));
+        assert_eq!(session.take_handed_over(), ask.forgotten);
+        assert!(session.end(3) && session.is_empty());
+        assert_eq!(session.ask(now(0), 4), None);
+    }
+
+    #[test]
+    fn repeated_position_overtakes_the_waiting_fetch() {
+        let mut session = open();
+        session.ask(now(0), 2).expect("waits at the leader");
+        session.repeat_position(key(1));
+        assert_eq!(named(&session.ask(now(0), 3).expect("overtakes")), [1]);
     }
 
     #[test]

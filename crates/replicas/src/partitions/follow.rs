@@ -76,15 +76,11 @@ pub(crate) enum Outcome {
 }
 
 impl HostedPartition {
-    /// Whom it follows, if its records count only when they are flushed.
-    pub(crate) fn follows_flushed(&self) -> Option<BrokerId> {
+    /// Returns whether this is a follower whose records count only once they are flushed.
+    pub(crate) fn follows_flushed(&self) -> bool {
         let hosted = self.lock();
         let flushed = hosted.replica.settings().durability == Durability::Flushed;
-        hosted
-            .replica
-            .follower()
-            .filter(|_| flushed)
-            .map(replica_core::Follower::leader)
+        flushed && hosted.replica.follower().is_some()
     }
 
     /// What the replica has to fetch now.

@@ -99,7 +99,8 @@ pub(super) const SETTINGS: &[Setting] = &[
     .doc("How often high watermarks are written to disk."),
     Setting::broker("replica.socket.timeout.ms", Kind::Int, Some("30000"))
         .high()
-        .doc("How long a follower waits for the answer to a fetch."),
+        .doc("How long a follower's fetch may receive nothing before it reconnects. If not set, this starts at 2 s or four \
+             fetch waits, and doubles up to the default while the leader is slow."),
     Setting::broker(
         "replica.socket.receive.buffer.bytes",
         Kind::Int,

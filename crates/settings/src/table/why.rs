@@ -14,7 +14,8 @@ pub(super) const DIALS: &str =
 pub(super) const EARLY: &str =
     "all listeners open at once, and requests of clients wait until the ACLs are known";
 pub(super) const EXPIRATION: &str = "expired producers are removed together with expired segments, every log.retention.check.interval.ms";
-pub(super) const FETCHERS: &str = "one fetch session serves each pair of brokers";
+pub(super) const FETCHERS: &str =
+    "one fetch session per leader serves in-sync replicas, and another those that catch up";
 pub(super) const HOSTING: &str =
     "a log is recovered when its partition is hosted, one after the other";
 pub(super) const IDLE: &str =

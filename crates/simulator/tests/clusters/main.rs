@@ -12,6 +12,7 @@ mod forming;
 mod groups;
 mod histories;
 mod in_sync;
+mod isolation;
 mod keeping;
 mod lost_files;
 mod lost_metadata;

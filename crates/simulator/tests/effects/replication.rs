@@ -74,7 +74,11 @@ fn a_follower_pauses_between_attempts_to_reach_a_dead_leader() {
 
 #[test]
 fn a_follower_gives_a_silent_leader_up() {
-    for (line, gives_up) in [("", false), ("replica.socket.timeout.ms=2000\n", true)] {
+    for (line, gives_up) in [
+        ("", true),
+        ("replica.socket.timeout.ms=30000\n", false),
+        ("replica.socket.timeout.ms=2000\n", true),
+    ] {
         let mut stage = two_replicas(&format!("{PATIENT}{line}"));
         let leader = stage.cluster.process(stage.first);
         stage
