@@ -237,8 +237,9 @@ impl Connection {
         self.closing.get_or_insert(reason);
     }
 
-    /// Whether reading pauses until requests are answered.
-    fn pauses(&self) -> bool {
+    /// Returns whether reading is paused until this connection makes progress.
+    #[must_use]
+    pub fn pauses(&self) -> bool {
         self.held.is_some() || self.is_ahead()
     }
 

@@ -212,7 +212,7 @@ impl Serving {
             self.machine.give_buffer(buffers::take(bytes));
         }
         let Some(mut space) = self.machine.read_buffer() else {
-            if self.machine.waits_for_memory() {
+            if !self.machine.pauses() {
                 self.shared.budget().wake_later(cx.waker());
                 return Ok(Some(!self.machine.waits_for_memory()));
             }

@@ -8,9 +8,8 @@ use crate::SMALL_BYTES_MAX;
 use crate::traffic::Traffic;
 
 impl Connection {
-    /// Returns the buffer to read into, or `None` while reading is paused. If
-    /// [`Connection::waits_for_memory`], reading can resume when the budget wakes the connection;
-    /// otherwise after progress on this connection.
+    /// Returns the buffer to read into, or `None` if the connection [pauses](Connection::pauses) or
+    /// lacks memory. In the second case, reading can resume when the budget wakes the connection.
     pub fn read_buffer(&mut self) -> Option<Limit<&mut BytesMut>> {
         if self.pauses() {
             return None;
