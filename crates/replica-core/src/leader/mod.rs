@@ -80,6 +80,11 @@ impl Leader {
     fn take(&mut self, local: BrokerId, assignment: &Assignment) {
         self.replicas.clone_from(&assignment.replicas);
         self.recovery = assignment.recovery;
+        for (id, progress) in &mut self.followers {
+            if self.in_sync.committed().contains(*id) && !assignment.in_sync.contains(id) {
+                progress.forget_caught_up();
+            }
+        }
         self.in_sync = InSync::Committed(CommittedIsr::new(assignment.in_sync.clone()));
         self.leaving.clear();
         self.followers

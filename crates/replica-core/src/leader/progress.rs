@@ -50,6 +50,12 @@ impl FollowerProgress {
         };
     }
 
+    /// Stops the high watermark from waiting for a follower that the controller has removed from
+    /// the ISR. It may be unable to write, although it was caught up a moment ago.
+    pub(super) fn forget_caught_up(&mut self) {
+        (self.caught_up_at, self.last_fetch) = (None, None);
+    }
+
     /// The follower's end offset; none before its first fetch under this leadership.
     #[must_use]
     pub fn log_end(&self) -> Option<Offset> {
