@@ -5,7 +5,7 @@ mod mount_id;
 use std::any::Any;
 use std::fs;
 use std::io::{self, IoSlice, IoSliceMut};
-use std::os::fd::{AsFd, BorrowedFd};
+use std::os::fd::{AsFd, AsRawFd, BorrowedFd};
 use std::os::unix::fs::{FileExt, MetadataExt};
 use std::path::Path;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -20,6 +20,17 @@ use crate::locks::FileLock;
 
 /// Slices in one `pwritev`; the system's own limit is 1024.
 const SLICES_MAX: usize = 64;
+
+/// Read errors that come from the storage, and not from a socket or a lack of resources.
+const STORAGE_ERRORS: [Errno; 7] = [
+    Errno::IO,
+    Errno::BADMSG,
+    Errno::UCLEAN,
+    Errno::NODATA,
+    Errno::NXIO,
+    Errno::REMOTEIO,
+    Errno::STALE,
+];
 
 /// The file system of this machine.
 #[derive(Clone, Copy, Debug, Default)]
@@ -46,6 +57,7 @@ impl Disk for OsDisk {
             file,
             device: OnceLock::new(),
             written_end: AtomicU64::new(0),
+            read_failure: OnceLock::new(),
         }))
     }
 
@@ -132,6 +144,8 @@ pub struct OsFile {
     device: OnceLock<u64>,
     /// End of the furthest write through this handle.
     written_end: AtomicU64,
+    /// The first storage error of a read.
+    read_failure: OnceLock<Errno>,
 }
 
 /// What was written so shortly before the end of a file is still in memory.
@@ -161,6 +175,16 @@ impl OsFile {
             })
     }
 
+    /// Records and logs the error of a read or of `sendfile`, if it is the first storage error.
+    pub(crate) fn note_read_error(&self, error: &io::Error) {
+        let errno = Errno::from_io_error(error).filter(|errno| STORAGE_ERRORS.contains(errno));
+        if errno.is_some_and(|errno| self.read_failure.set(errno).is_ok()) {
+            let link = format!("/proc/self/fd/{}", self.file.as_raw_fd());
+            let path = fs::read_link(link).unwrap_or_default();
+            tracing::error!(path = %path.display(), %error, "cannot read a file: check its disk");
+        }
+    }
+
     pub(crate) fn device(&self) -> u64 {
         // A file that cannot be examined fails again when it is used.
         *self
@@ -177,7 +201,8 @@ impl AsFd for OsFile {
 
 impl External for OsFile {
     fn read_exact_at(&self, buffer: &mut [u8], position: u64) -> io::Result<()> {
-        self.file.read_exact_at(buffer, position)
+        let read = self.file.read_exact_at(buffer, position);
+        read.inspect_err(|error| self.note_read_error(error))
     }
 
     fn as_any(&self) -> &dyn Any {
@@ -234,6 +259,10 @@ impl File for OsFile {
         self.file.sync_data()
     }
 
+    fn read_failure(&self) -> Option<io::Error> {
+        self.read_failure.get().copied().map(io::Error::from)
+    }
+
     fn as_external(self: Arc<Self>) -> Arc<dyn External> {
         self
     }
@@ -274,6 +303,20 @@ mod tests {
         disk.write_atomically(&path.join("f"), b"new")
             .expect("replaced");
         assert_eq!(disk.read(&path.join("f")).expect("read"), b"new");
+    }
+
+    #[test]
+    fn only_storage_errors_are_remembered_as_read_failures() {
+        // Reading the unmapped address zero fails with EIO.
+        let memory = OsDisk.open(Path::new("/proc/self/mem"), OpenMode::Read);
+        let memory = memory.expect("the file opens");
+        let file = memory.as_any().downcast_ref::<OsFile>().expect("a file");
+        file.note_read_error(&Errno::PIPE.into());
+        file.note_read_error(&io::ErrorKind::UnexpectedEof.into());
+        assert!(file.read_failure().is_none());
+        file.read_exact_at(&mut [0], 0).expect_err("not mapped");
+        let failure = file.read_failure().expect("a recorded failure");
+        assert_eq!(Errno::from_io_error(&failure), Some(Errno::IO));
     }
 
     #[test]

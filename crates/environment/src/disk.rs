@@ -208,6 +208,12 @@ pub trait File: External {
     /// As the operating system reports.
     fn sync_data(&self) -> io::Result<()>;
 
+    /// Returns the disk error that an earlier read of this file has met, if any. The driver reads
+    /// file ranges after the node has built its response, so it cannot return such an error itself.
+    fn read_failure(&self) -> Option<io::Error> {
+        None
+    }
+
     /// The same file as a source for sending.
     fn as_external(self: Arc<Self>) -> Arc<dyn External>;
 }

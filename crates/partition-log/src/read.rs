@@ -155,9 +155,18 @@ impl PartitionLog {
 
     /// A span of a segment's file, to be sent from there.
     fn piece(&self, base: Offset, span: &Span) -> Result<Piece, LogError> {
-        let source = self.files.open(base, FileKind::Log)?.as_external();
+        let file = self.files.open(base, FileKind::Log)?;
+        if let Some(error) = file.read_failure() {
+            let path = self
+                .files
+                .path(&crate::names::file_name(base, FileKind::Log));
+            return Err(LogError::storage(
+                format!("reading {}", path.display()),
+                error,
+            ));
+        }
         Ok(Piece::File(FileRange {
-            source,
+            source: file.as_external(),
             position: span.start,
             len: span.len,
         }))

@@ -205,6 +205,7 @@ fn poll_send_file(
         match outcome {
             Err(error) if error.kind() == io::ErrorKind::WouldBlock && sent == 0 => {}
             Err(error) if error.kind() != io::ErrorKind::WouldBlock => {
+                file.note_read_error(&error);
                 return Poll::Ready(Err(error));
             }
             Ok(()) | Err(_) => return Poll::Ready(Ok(sent)),

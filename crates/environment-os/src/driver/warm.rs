@@ -68,7 +68,7 @@ impl Warming {
     }
 }
 
-/// An error shows again when the range is sent.
+/// Reads a range into the page cache. The file records an error, and the next fetch reports it.
 fn read_in(range: &FileRange) {
     let mut chunk = vec![0; usize::try_from(range.len.min(CHUNK_BYTES)).unwrap_or(0)];
     let mut done = 0;

@@ -406,6 +406,16 @@ fn records_are_found_by_time() {
 }
 
 #[test]
+fn read_reports_a_failure_that_occurred_while_sending() {
+    let mut stage = Stage::new(small_config());
+    fill(&mut stage, 5);
+    let has_failed = &stage.disk.has_read_failure;
+    has_failed.store(true, std::sync::atomic::Ordering::Relaxed);
+    let error = stage.log().read(&read_to_end(0)).unwrap_err();
+    assert!(error.is_disk_failure(), "{error}");
+}
+
+#[test]
 fn a_full_disk_leaves_nothing_of_an_append() {
     let mut stage = Stage::new(small_config());
     fill(&mut stage, 5);

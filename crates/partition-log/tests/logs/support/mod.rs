@@ -50,6 +50,8 @@ pub struct MemoryDisk {
     space: Arc<AtomicU64>,
     limited: Arc<AtomicBool>,
     syncs: Arc<AtomicU64>,
+    /// Makes all files report that an earlier read has failed.
+    pub has_read_failure: Arc<AtomicBool>,
     /// Can block the flush of a directory.
     pub gate: Arc<flush_gate::FlushGate>,
     opens: Arc<AtomicU64>,
@@ -480,6 +482,11 @@ impl File for MemoryFile {
         let mut content = self.content.lock().unwrap();
         content.flushed = content.data.clone();
         Ok(())
+    }
+
+    fn read_failure(&self) -> Option<io::Error> {
+        let has_failed = self.disk.has_read_failure.load(Ordering::Relaxed);
+        has_failed.then(|| io::Error::other("a bad sector"))
     }
 
     fn as_external(self: Arc<Self>) -> Arc<dyn External> {
