@@ -182,7 +182,7 @@ pub const CASES: &[Case] = &[
     case("leader-unheard-by-follower", Other, &[now(Leader, LoseTo(Follower))]),
     case("leader-unheard-by-controller", Other, &[now(Leader, LoseTo(Other))]),
     case("controller-unheard-by-leader", Other, &[now(Other, LoseTo(Leader))]),
-    case("full-disk-leader", Other, &[now(Leader, FillDisk)]).on(SmallDisks).outage(),
+    case("full-disk-leader", Other, &[now(Leader, FillDisk)]).on(SmallDisks),
     case("full-disk-follower", Other, &[now(Follower, FillDisk)]).on(SmallDisks),
     case("flush-fails-leader", Other, &[now(Leader, FailFlushes)]).on(Flushed),
     case("flush-fails-follower", Other, &[now(Follower, FailFlushes)]).on(Flushed),

@@ -5,6 +5,7 @@
 //! that finds the state free runs its own task at once. Otherwise it queues the task and returns.
 //! The owner does not run queued tasks, because it may be a thread that serves connections or sends
 //! heartbeats. It passes the ownership to the driver's background thread with [`Output::Defer`].
+//! The timer thread never becomes the owner, because maintenance tasks can wait for a disk.
 
 use std::collections::VecDeque;
 
@@ -53,6 +54,19 @@ pub(crate) fn run(
         state.is_owned = true;
     }
     run_and_release(broker, cx, task);
+}
+
+/// Queues `task` for the driver's background thread, after the tasks that arrived earlier.
+pub(crate) fn defer(
+    broker: &Broker,
+    cx: &mut Context<'_>,
+    task: impl FnOnce(&Broker, &mut Context<'_>) + Send + 'static,
+) {
+    let mut state = locked(&broker.background.state);
+    state.queued.push_back(Box::new(task));
+    if !std::mem::replace(&mut state.is_owned, true) {
+        cx.out.push(Output::Defer(HANDOVER));
+    }
 }
 
 /// Completes a handover by running the oldest queued task. One task runs per event, so that its

@@ -203,8 +203,8 @@ impl Broker {
             for (partition, proposal) in round.proposals {
                 self.replicas.propose_isr(cx, &partition, &proposal);
             }
-            for (partition, flush) in round.flushes {
-                let work = DiskJob::Flush(partition, flush.up_to);
+            for (partition, flush, durability) in round.flushes {
+                let work = DiskJob::Flush(partition, flush.up_to, durability);
                 self.replicas.begin_disk_job(cx, work, flush.files);
             }
             for partition in round.damaged {
@@ -277,9 +277,13 @@ impl Broker {
             Due::Task(Task::DirectoryAssignments) => self.replicas.send_directory_assignments(cx),
             Due::Task(Task::Lag) => {
                 self.replicas.review_in_sync_sets(cx);
-                background::run(self, cx, |broker, cx| {
+                if self.replicas.check_for_hangs() {
+                    lifecycle::heartbeat_now(self, cx);
+                }
+                background::defer(self, cx, |broker, cx| {
                     broker.replicas.review_disks(cx);
-                    broker.replicas.review_space(&mut cx.effects);
+                    broker.replicas.review_space(cx);
+                    broker.replicas.send_directory_assignments(cx);
                 });
             }
             Due::Task(Task::Scrub) => self.replicas.scrub_due(cx),
@@ -349,9 +353,11 @@ impl Broker {
 
 /// Handles an expired deadline.
 pub(crate) fn fire(broker: &Broker, cx: &mut Context<'_>, due: Due) {
-    route(due.is_background(), broker, cx, |broker, cx| {
-        broker.on_due(cx, due)
-    });
+    if due.is_background() {
+        background::defer(broker, cx, |broker, cx| broker.on_due(cx, due));
+    } else {
+        broker.on_due(cx, due);
+    }
 }
 
 /// Handles the response to a call, or its failure.
@@ -375,7 +381,7 @@ fn complete_call(
 
 /// Handles the result of a flush or another disk job.
 fn complete_job(broker: &Broker, cx: &mut Context<'_>, job: JobId, result: io::Result<()>) {
-    if let Some(work) = broker.replicas.take_disk_job(job) {
+    if let Some(work) = broker.replicas.take_disk_job(cx.now.instant, job) {
         let is_background = work.completes_in_background(&result);
         route(is_background, broker, cx, |broker, cx| {
             broker.replicas.on_ran(cx, work, result)

@@ -15,7 +15,6 @@ use crate::lifecycle::Obstacle;
 use crate::lifecycle::note_obstacle;
 use replicas::context::Context;
 use replicas::deadlines::{Due, Task};
-use replicas::locked;
 
 /// The endpoint type of controllers (KIP-919).
 const CONTROLLERS: i8 = 2;
@@ -77,7 +76,7 @@ fn on_cluster_described(
 
 /// Takes the id for good: every directory that is not another cluster's has it before anything is written there.
 fn join_cluster(broker: &Broker, cluster_id: &str) -> Result<(), String> {
-    for directory in locked(&broker.replicas.directories).iter().flatten() {
+    for directory in broker.replicas.directories.lock().iter().flatten() {
         let written = directory.set_cluster_id(cluster_id);
         written.map_err(|error| error.to_string())?;
     }

@@ -197,8 +197,9 @@ pub(crate) fn advance(broker: &Broker, cx: &mut Context<'_>) {
         let mut state = locked(&broker.lifecycle.state);
         let is_registered = broker.shared.controllers.broker_epoch().is_some();
         let register = !is_registered && !state.registering && cx.now.instant >= state.register_at;
-        let heartbeat =
-            is_registered && !state.heartbeat_under_way && cx.now.instant >= state.heartbeat_at;
+        let is_suspended = state.running && broker.replicas.hung_disks.suspends_heartbeats();
+        let is_due = cx.now.instant >= state.heartbeat_at && !is_suspended;
+        let heartbeat = is_registered && !state.heartbeat_under_way && is_due;
         state.registering |= register;
         state.heartbeat_under_way |= heartbeat;
         (register, heartbeat)

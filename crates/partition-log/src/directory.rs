@@ -5,6 +5,7 @@ mod asked;
 mod checkpointing;
 mod controllers;
 mod expected_ends;
+mod handle;
 pub(crate) mod identity;
 mod losses;
 pub(crate) mod new_logs;
@@ -16,15 +17,15 @@ use std::fmt;
 use std::path::Path;
 use std::sync::{Arc, OnceLock};
 
-use environment::{Disk, DiskUsage, Entropy, File};
+use environment::{Disk, Entropy, File};
 use types::{
     BrokerEpoch, DirectoryId, Instant, Now, Offset, PartitionIndex, Timestamp, TopicId,
     TopicPartition,
 };
 
 pub use checkpointing::Checkpoint;
+pub use handle::DirectoryHandle;
 pub use identity::ClusterIdentity;
-pub use new_logs::NewLogWriter;
 pub use opening::{OfflineDirectory, OpenedDirectories};
 pub use restart::Restart;
 
@@ -261,10 +262,13 @@ impl LogDirectory {
             .any(|listed| listed.kind == DirectoryKind::Log)
     }
 
-    /// Returns a handle for announcing new logs, which can be used without borrowing the directory.
+    /// Returns a handle for the operations that need no exclusive access to the directory.
     #[must_use]
-    pub fn new_logs(&self) -> NewLogWriter {
-        NewLogWriter(Arc::clone(&self.environment))
+    pub fn handle(&self) -> DirectoryHandle {
+        DirectoryHandle {
+            environment: Arc::clone(&self.environment),
+            id: self.directory_id,
+        }
     }
 
     /// Flushes the whole volume at once; false where that cannot be done.
@@ -419,22 +423,6 @@ impl LogDirectory {
             other => other,
         };
         PartitionLog::open(environment, partition, Some(topic_id), config, restart, now)
-    }
-
-    /// Space on the volume.
-    ///
-    /// # Errors
-    /// The disk failed.
-    pub fn usage(&self) -> Result<DiskUsage, LogError> {
-        self.disk()
-            .usage(self.path())
-            .doing(|| format!("reading the free space of {}", self.path().display()))
-    }
-
-    /// Whether appends are refused because the volume is full.
-    #[must_use]
-    pub fn is_full(&self) -> bool {
-        self.environment.is_full()
     }
 
     /// Removes directories whose delay is over; when the next are due.

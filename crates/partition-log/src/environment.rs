@@ -38,6 +38,8 @@ pub(crate) struct Environment {
     pub(crate) new_logs: NewLogs,
     /// How far logs were cleaned.
     pub(crate) cleaned: CheckpointFile,
+    /// Serializes writes to the list of lost records.
+    pub(crate) loss_writer: Mutex<()>,
     space: Space,
     /// Bytes that all logs together have reserved behind their ends.
     pub(crate) reserved: Arc<AtomicU64>,
@@ -69,6 +71,7 @@ impl Environment {
             strays: Strays::default(),
             new_logs: NewLogs::default(),
             cleaned,
+            loss_writer: Mutex::default(),
             space: Space::default(),
             reserved: Arc::default(),
             apart: Mutex::default(),

@@ -2,6 +2,7 @@
 
 use std::fmt;
 use std::io;
+use std::io::ErrorKind::{QuotaExceeded, StorageFull};
 use std::ops::Range;
 
 use types::Offset;
@@ -17,8 +18,8 @@ pub enum LogError {
         /// As the operating system reports.
         source: io::Error,
     },
-    /// There is no space on the volume. Nothing of the operation remains; it may be tried again when
-    /// there is.
+    /// The volume is full, or a disk quota is exceeded. Nothing of the operation remains, and it may
+    /// be retried once there is space.
     DiskFull {
         /// The file that was to grow.
         what: String,
@@ -63,7 +64,7 @@ pub enum LogError {
 impl LogError {
     pub(crate) fn storage(what: impl fmt::Display, source: io::Error) -> Self {
         let what = what.to_string();
-        if source.kind() == io::ErrorKind::StorageFull {
+        if matches!(source.kind(), StorageFull | QuotaExceeded) {
             Self::DiskFull { what }
         } else if environment::is_out_of_descriptors(&source) {
             Self::TooManyOpenFiles { what }

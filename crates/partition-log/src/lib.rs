@@ -53,7 +53,7 @@ pub use compaction::{Cleanable, Cleaned, Cleaning, CleaningProgress, CleaningTer
 pub use config::LogConfig;
 pub use deletion::{Deletion, DeletionCause};
 pub use directory::{
-    Checkpoint, ClusterIdentity, ListedDirectory, LogDirectory, NewLogWriter, OfflineDirectory,
+    Checkpoint, ClusterIdentity, DirectoryHandle, ListedDirectory, LogDirectory, OfflineDirectory,
     OpenedDirectories, Restart,
 };
 pub use error::LogError;

@@ -12,7 +12,6 @@ use crate::Replicas;
 use crate::context::{Context, Effects};
 use crate::deadlines::{Due, Task};
 use crate::disk_jobs::DiskJob;
-use crate::locked;
 use crate::partitions::PartitionState;
 
 impl Replicas {
@@ -29,14 +28,14 @@ impl Replicas {
             }
         }
         let in_flight = self.disk_jobs.directories_checkpointing();
-        let begun: Vec<_> = (locked(&self.directories).iter().enumerate())
+        let begun: Vec<_> = (self.directories.lock().iter().enumerate())
             .filter(|(place, _)| !in_flight.contains(place))
             .filter_map(|(place, directory)| Some((place, directory.as_ref()?.begin_checkpoint())))
             .collect();
         for (place, checkpoint) in begun {
             match checkpoint.map(Arc::new) {
                 Ok(checkpoint) => {
-                    let work = DiskJob::Checkpoint(place, Arc::clone(&checkpoint));
+                    let work = DiskJob::Checkpoint(place);
                     let job = self.disk_jobs.begin(cx.now.instant, work);
                     cx.out.push(Output::Run(job, checkpoint));
                 }

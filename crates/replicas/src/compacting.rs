@@ -362,14 +362,8 @@ impl Replicas {
         text.value(&metric::MAX_DIRTY, dirty * 100.0);
         text.value(&metric::MAX_CLEAN_TIME, last.took.as_secs_f64());
         text.value(&metric::RECOPIED, last.recopied * 100.0);
-        let directories = locked(&self.directories);
-        let open = directories.iter().enumerate();
-        let open = open.filter_map(|(place, directory)| Some((place, directory.as_ref()?)));
-        let paths: Vec<_> = open
-            .map(|(place, directory)| (place, directory.path().display().to_string()))
-            .collect();
-        drop(directories);
-        for (place, path) in paths {
+        for (place, directory) in self.online_directories() {
+            let path = directory.path().display().to_string();
             let here = |hosted: &&Arc<HostedPartition>| {
                 hosted.directory == place && skipped.contains(&hosted.serial)
             };

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use environment::Output;
 use partition_log::{Flush, LogError};
-use replica_core::{AckOutcome, IsrProposal};
+use replica_core::{AckOutcome, Durability, IsrProposal};
 use types::{Now, Offset};
 
 use crate::losses::Loss;
@@ -46,8 +46,8 @@ pub struct Effects {
     pub has_new_log: bool,
     /// In-sync sets that leaders propose to the controller.
     pub proposals: Vec<(Arc<HostedPartition>, IsrProposal)>,
-    /// Files that are to be flushed.
-    pub flushes: Vec<(Arc<HostedPartition>, Flush)>,
+    /// Files to flush, and the durability that tells whether acknowledgements wait for that.
+    pub flushes: Vec<(Arc<HostedPartition>, Flush, Durability)>,
     /// Places of log directories in the broker's list, and why each failed.
     pub failed_directories: Vec<(usize, String)>,
     /// Committed records that replicas had to give up.

@@ -10,7 +10,7 @@ use std::sync::Arc;
 
 use environment::Output;
 use metadata::{Image, PartitionRegistration};
-use partition_log::{DirectoryKind, LogDirectory, LogError, OfflineDirectory};
+use partition_log::{DirectoryHandle, DirectoryKind, LogDirectory, LogError, OfflineDirectory};
 use protocol::ErrorCode;
 use types::{
     BrokerId, DirectoryId, Instant, Now, PartitionIndex, Timestamp, TopicId, TopicPartition,
@@ -161,11 +161,23 @@ impl Replicas {
         }
     }
 
-    /// The id of the directory at a place; none when it is closed or failed.
-    pub(crate) fn directory_id(&self, place: usize) -> Option<DirectoryId> {
-        let directories = locked(&self.directories);
-        let open = directories.get(place).and_then(Option::as_ref);
-        open.map(LogDirectory::id)
+    /// Returns the log directories that are neither closed nor failed, with their indexes. Never
+    /// waits for a disk.
+    pub fn online_directories(&self) -> Vec<(usize, DirectoryHandle)> {
+        let handles = locked(&self.directory_handles).clone();
+        let indexed = handles.into_iter().enumerate();
+        let online = indexed.filter_map(|(index, handle)| Some((index, handle?)));
+        online.collect()
+    }
+
+    /// Returns the log directory at `index`, unless it is closed or failed. Never waits for a disk.
+    pub(crate) fn online_directory(&self, index: usize) -> Option<DirectoryHandle> {
+        locked(&self.directory_handles).get(index)?.clone()
+    }
+
+    /// Returns the id of the log directory at `index`, unless it is closed or failed.
+    pub(crate) fn directory_id(&self, index: usize) -> Option<DirectoryId> {
+        self.online_directory(index).map(|directory| directory.id())
     }
 
     /// The place of the directory of a replica: where its log is, else the one that metadata names, else, for a replica that
@@ -183,7 +195,7 @@ impl Replicas {
         if self.offline.holds(topic, name.partition) {
             return Err(NotHosted::Offline);
         }
-        let directories = locked(&self.directories);
+        let directories = self.directories.lock();
         let open: Vec<_> = directories
             .iter()
             .enumerate()
@@ -254,11 +266,12 @@ impl Replicas {
         why: &str,
     ) -> Option<Vec<Arc<HostedPartition>>> {
         let (failed, left) = {
-            let mut directories = locked(&self.directories);
+            let mut directories = self.directories.lock();
             let failed = directories.get_mut(place).and_then(Option::take);
             (failed, directories.iter().flatten().count())
         };
         let failed = failed?;
+        locked(&self.directory_handles)[place] = None;
         let path = failed.path().to_owned();
         let shown = path.display();
         {
@@ -319,7 +332,7 @@ impl Replicas {
 
     /// To be called once all replicas that existed at startup are hosted.
     pub fn forget_expected_ends(&self) {
-        for directory in locked(&self.directories).iter().flatten() {
+        for directory in self.directories.lock().iter().flatten() {
             directory.forget_expected_ends();
         }
     }
@@ -328,7 +341,7 @@ impl Replicas {
     /// registered. What the metadata do not have at all stays where it is: that may be a question of which metadata these are.
     pub fn mark_reassigned_logs_stray(&self, now: Now) {
         let image = self.shared.image.load();
-        for directory in locked(&self.directories).iter().flatten() {
+        for directory in self.directories.lock().iter().flatten() {
             let listed = directory.listed().iter();
             for listed in listed.filter(|listed| listed.kind == DirectoryKind::Log) {
                 let name = &listed.partition;

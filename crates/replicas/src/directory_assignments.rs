@@ -36,6 +36,8 @@ type Key = (TopicId, PartitionIndex);
 pub(crate) enum LeadershipBlock {
     /// Some of its records are damaged.
     Damaged,
+    /// Its volume is full.
+    FullDisk,
     /// Its log is being copied from the leader again.
     Incomplete,
     /// Its disk does not keep pace with what it is given.

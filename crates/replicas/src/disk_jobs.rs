@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use environment::{File, JobId, Output};
 use partition_log::{Checkpoint, Cleaning, Repair, Scrub};
+use replica_core::Durability;
 use types::{Instant, Offset};
 
 use crate::Replicas;
@@ -20,8 +21,9 @@ use crate::sync::Mutex;
 
 /// What is under way.
 pub enum DiskJob {
-    /// Everything below the offset is being flushed.
-    Flush(Arc<HostedPartition>, Offset),
+    /// Everything below the offset is being flushed. With [`Durability::Flushed`],
+    /// acknowledgements wait for it.
+    Flush(Arc<HostedPartition>, Offset, Durability),
     /// A slice is being read, perhaps because somebody met damage.
     Scrub(Arc<HostedPartition>, Arc<Scrub>, bool),
     /// Repaired batches are being flushed.
@@ -29,7 +31,7 @@ pub enum DiskJob {
     /// A step of a compaction.
     Clean(Arc<HostedPartition>, Arc<Cleaning>),
     /// The checkpoint files of the log directory at this place are being written.
-    Checkpoint(usize, Arc<Checkpoint>),
+    Checkpoint(usize),
 }
 
 impl DiskJob {
@@ -42,16 +44,27 @@ impl DiskJob {
             Self::Scrub(..) | Self::Clean(..) => true,
         }
     }
+
+    /// Returns the index of the log directory that the job works in.
+    fn directory(&self) -> usize {
+        match self {
+            Self::Flush(hosted, ..)
+            | Self::Scrub(hosted, ..)
+            | Self::Repair(hosted, _)
+            | Self::Clean(hosted, _) => hosted.directory,
+            Self::Checkpoint(index) => *index,
+        }
+    }
 }
 
 impl fmt::Debug for DiskJob {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let (what, hosted) = match self {
-            Self::Flush(hosted, _) => ("Flush", hosted),
+            Self::Flush(hosted, ..) => ("Flush", hosted),
             Self::Scrub(hosted, ..) => ("Scrub", hosted),
             Self::Repair(hosted, _) => ("Repair", hosted),
             Self::Clean(hosted, _) => ("Clean", hosted),
-            Self::Checkpoint(_, checkpoint) => return checkpoint.fmt(f),
+            Self::Checkpoint(index) => return f.debug_tuple("Checkpoint").field(index).finish(),
         };
         f.debug_tuple(what).field(&hosted.name).finish()
     }
@@ -68,6 +81,8 @@ struct State {
     next: u64,
     /// With the moment at which it began.
     under_way: BTreeMap<JobId, (Instant, DiskJob)>,
+    /// When a job last ended in each log directory.
+    last_completion: BTreeMap<usize, Instant>,
 }
 
 impl DiskJobs {
@@ -84,7 +99,7 @@ impl DiskJobs {
     pub(crate) fn directories_checkpointing(&self) -> BTreeSet<usize> {
         let state = locked(&self.state);
         let places = state.under_way.values().filter_map(|(_, work)| match work {
-            DiskJob::Checkpoint(place, _) => Some(*place),
+            DiskJob::Checkpoint(place) => Some(*place),
             _ => None,
         });
         places.collect()
@@ -97,22 +112,32 @@ impl DiskJobs {
         limit: Duration,
     ) -> BTreeSet<usize> {
         let state = locked(&self.state);
-        let long = state
-            .under_way
-            .values()
-            .filter(|(begun, _)| *begun + limit <= now);
-        let flushing = long.filter_map(|(_, work)| match work {
-            DiskJob::Flush(hosted, _) => Some(hosted),
-            DiskJob::Scrub(..)
-            | DiskJob::Repair(..)
-            | DiskJob::Clean(..)
-            | DiskJob::Checkpoint(..) => None,
-        });
-        // Collected first: no partition is locked under a leaf lock.
-        let flushing: Vec<_> = flushing.cloned().collect();
-        drop(state);
-        let awaited = flushing.iter().filter(|hosted| hosted.awaits_flushes());
-        awaited.map(|hosted| hosted.directory).collect()
+        let awaited = state.older_than(now, limit);
+        let awaited =
+            awaited.filter(|job| matches!(job, DiskJob::Flush(_, _, Durability::Flushed)));
+        awaited.map(DiskJob::directory).collect()
+    }
+
+    /// The directories that have had jobs in flight for `limit` without completing any.
+    pub(crate) fn directories_without_progress(
+        &self,
+        now: Instant,
+        limit: Duration,
+    ) -> BTreeSet<usize> {
+        let state = locked(&self.state);
+        let is_stuck = |index: &usize| {
+            let last = state.last_completion.get(index);
+            last.is_none_or(|last| *last + limit <= now)
+        };
+        let waiting = state.older_than(now, limit).map(DiskJob::directory);
+        waiting.filter(is_stuck).collect()
+    }
+}
+
+impl State {
+    fn older_than(&self, now: Instant, age: Duration) -> impl Iterator<Item = &DiskJob> {
+        let jobs = self.under_way.values();
+        jobs.filter_map(move |(begun, job)| (*begun + age <= now).then_some(job))
     }
 }
 
@@ -124,22 +149,24 @@ impl Replicas {
     }
 
     /// Removes a finished job from the jobs in flight and returns its purpose.
-    pub fn take_disk_job(&self, job: JobId) -> Option<DiskJob> {
-        let work = locked(&self.disk_jobs.state).under_way.remove(&job);
-        work.map(|(_, work)| work)
+    pub fn take_disk_job(&self, now: Instant, job: JobId) -> Option<DiskJob> {
+        let mut state = locked(&self.disk_jobs.state);
+        let (_, work) = state.under_way.remove(&job)?;
+        state.last_completion.insert(work.directory(), now);
+        Some(work)
     }
 
     /// A job is done, or its disk failed.
     pub fn on_ran(&self, cx: &mut Context<'_>, work: DiskJob, result: io::Result<()>) {
         if let Err(error) = result {
             let hosted = match &work {
-                DiskJob::Flush(hosted, _)
+                DiskJob::Flush(hosted, ..)
                 | DiskJob::Scrub(hosted, ..)
                 | DiskJob::Repair(hosted, _)
                 | DiskJob::Clean(hosted, _) => hosted,
-                DiskJob::Checkpoint(place, _) => {
-                    let why = format!("writing the checkpoint files failed: {error}");
-                    return cx.effects.failed_directories.push((*place, why));
+                DiskJob::Checkpoint(place) => {
+                    let error = Checkpoint::log_error(error);
+                    return on_checkpoint_error(&mut cx.effects, *place, &error);
                 }
             };
             if matches!(work, DiskJob::Clean(..)) {
@@ -159,7 +186,7 @@ impl Replicas {
             return;
         }
         match work {
-            DiskJob::Flush(hosted, up_to) => {
+            DiskJob::Flush(hosted, up_to, _) => {
                 let image = self.shared.image.load();
                 hosted.on_flushed(cx.now, up_to, &ImageView(&image), &mut cx.effects);
                 self.follow_flushed(cx, &hosted);
@@ -169,11 +196,7 @@ impl Replicas {
             }
             DiskJob::Repair(hosted, repair) => self.on_repaired(cx, &hosted, &repair),
             DiskJob::Clean(hosted, cleaning) => self.on_cleaned(cx, (hosted, cleaning)),
-            DiskJob::Checkpoint(place, checkpoint) => {
-                if let Some(error) = checkpoint.take_error() {
-                    on_checkpoint_error(&mut cx.effects, place, &error);
-                }
-            }
+            DiskJob::Checkpoint(_) => {}
         }
     }
 }

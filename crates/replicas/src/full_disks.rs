@@ -1,71 +1,72 @@
-//! Log directories whose volumes are full: their replicas take no records, and clients see only timeouts.
+//! Detects log directories whose volume is full or whose quota is exceeded, and withdraws their
+//! replicas.
 
 use std::collections::BTreeSet;
+use std::time::Duration;
 
 use metrics::{Exposition, metric};
-use partition_log::LogDirectory;
 
 use crate::Replicas;
-use crate::context::Effects;
-use crate::locked;
-use crate::sync::Mutex;
+use crate::context::{Context, Effects};
+use crate::directory_assignments::LeadershipBlock;
+use crate::partitions::PartitionState;
+use crate::withdrawals::{Review, Transitions};
 
-/// Places in `log.dirs` of those that were full at the last look. A leaf lock.
-#[derive(Debug, Default)]
-pub struct FullDisks {
-    state: Mutex<BTreeSet<usize>>,
-}
-
-impl FullDisks {
-    /// Whether the directory at a place was full at the last look.
-    pub fn contains(&self, place: usize) -> bool {
-        locked(&self.state).contains(&place)
-    }
-
-    /// Takes note of those that are full now. Those that were not before, and those that no longer are.
-    fn note(&self, full: &BTreeSet<usize>) -> (Vec<usize>, Vec<usize>) {
-        let mut known = locked(&self.state);
-        let became_full = full.difference(&known).copied().collect();
-        let have_space = known.difference(full).copied().collect();
-        known.clone_from(full);
-        (became_full, have_space)
-    }
-}
+/// How long a directory must have had space before its replicas can lead again.
+const RECOVERY_TIME: Duration = Duration::from_secs(10);
 
 impl Replicas {
-    /// Says which volumes began to refuse records, and which stopped.
-    pub fn review_space(&self, effects: &mut Effects) {
-        let mut full = self.full_directories();
-        if full.iter().any(|place| !self.full_disks.contains(*place)) {
-            // No write is refused for space that is reserved and not used.
-            self.release_reserved_in(&full, effects);
-            full = self.full_directories();
-        }
-        let (became_full, have_space) = self.full_disks.note(&full);
-        let directories = locked(&self.directories);
-        let at = |place: &usize| directories.get(*place).and_then(Option::as_ref);
-        for directory in became_full.iter().filter_map(at) {
-            let usage = directory.usage().unwrap_or_default();
-            tracing::error!(
-                name: "a volume is full", path = %directory.path().display(), total_bytes = usage.total, free_bytes = usage.available,
-                "the volume of a log directory is full: its partitions reject records until space is free. Delete topics or records, \
-                 lower their retention, or enlarge the volume"
-            );
-        }
-        for directory in have_space.iter().filter_map(at) {
-            tracing::info!(
-                name: "a volume has space again", path = %directory.path().display(),
-                "the volume of a log directory has free space again: its partitions accept records"
-            );
+    /// Withdraws the replicas that block writes for lack of space, and restores the recovered ones.
+    pub fn review_space(&self, cx: &mut Context<'_>) {
+        let mut rejecting = self.partitions.all();
+        rejecting.retain(|hosted| hosted.disk_flags.take_lacked_space());
+        let directories = rejecting.iter().map(|hosted| hosted.directory).collect();
+        let full = self.find_full_directories(&directories, &mut cx.effects);
+        let transitions = self.full_disks.update(cx.now.instant, &full, RECOVERY_TIME);
+        self.log_space_transitions(&transitions);
+        let rejecting: BTreeSet<_> = rejecting.iter().map(|hosted| hosted.serial).collect();
+        for hosted in self.full_disks.affected_replicas(self, &transitions) {
+            let blocks_writes = |state: &PartitionState| {
+                let offsets = state.replica.offsets();
+                match state.replica.leader() {
+                    // Records acknowledged with acks=1 must reach the successor first.
+                    Some(_) => offsets.high_watermark == offsets.log_end,
+                    // A follower that has all records stays in the ISR.
+                    None => rejecting.contains(&hosted.serial),
+                }
+            };
+            let problem = (&self.full_disks, LeadershipBlock::FullDisk);
+            if self.review_withdrawal(&hosted, problem, blocks_writes) == Review::HandsOver {
+                tracing::warn!(
+                    name: "a leader on a full volume transfers leadership", partition = %hosted.name,
+                    "transferring leadership to another in-sync replica, because the volume of this one is full"
+                );
+            }
         }
     }
 
-    fn full_directories(&self) -> BTreeSet<usize> {
-        let directories = locked(&self.directories);
-        let is_full = |directory: &LogDirectory| directory.is_full();
-        let places = directories.iter().enumerate();
-        let full = places.filter(|(_, directory)| directory.as_ref().is_some_and(is_full));
-        full.map(|(place, _)| place).collect()
+    /// Returns the full directories, given those that have rejected an append since the last review.
+    fn find_full_directories(
+        &self,
+        rejecting: &BTreeSet<usize>,
+        effects: &mut Effects,
+    ) -> BTreeSet<usize> {
+        let low = self.directories_low_on_space();
+        // The free space of a volume does not reflect quotas or a lack of inodes.
+        let unexplained = rejecting - &low;
+        let full = &low | &unexplained;
+        if full.iter().all(|index| self.full_disks.contains(*index)) {
+            return full;
+        }
+        // Space that is only reserved must not cause rejections.
+        self.release_reserved_in(&full, effects);
+        &self.directories_low_on_space() | &unexplained
+    }
+
+    fn directories_low_on_space(&self) -> BTreeSet<usize> {
+        let online = self.online_directories().into_iter();
+        let low = online.filter(|(_, directory)| directory.is_full());
+        low.map(|(index, _)| index).collect()
     }
 
     fn release_reserved_in(&self, places: &BTreeSet<usize>, effects: &mut Effects) {
@@ -81,46 +82,37 @@ impl Replicas {
         }
     }
 
-    /// Writes down for each log directory how much space is left, and whether it refuses records.
-    pub(crate) fn expose_space(&self, text: &mut Exposition) {
-        let directories = locked(&self.directories);
-        let open: Vec<_> = directories
-            .iter()
-            .enumerate()
-            .filter_map(|(place, directory)| Some((place, directory.as_ref()?)))
-            .map(|(place, directory)| {
-                (
-                    place,
-                    directory.path().display().to_string(),
-                    directory.usage(),
-                )
-            })
-            .collect();
-        drop(directories);
-        for (_, path, usage) in &open {
-            if let Ok(usage) = usage {
-                text.labelled(&metric::LOG_DIRECTORY_FREE_BYTES, &[path], usage.available);
-            }
+    fn log_space_transitions(&self, transitions: &Transitions) {
+        let online = |index: &usize| self.online_directory(*index);
+        for directory in transitions.impaired.iter().filter_map(online) {
+            let usage = directory.usage().unwrap_or_default();
+            tracing::error!(
+                name: "a volume is full", path = %directory.path().display(), total_bytes = usage.total, free_bytes = usage.available,
+                "the volume of a log directory is full: its partitions reject records until space is free. Delete topics or records, \
+                 lower their retention, or enlarge the volume or its quota"
+            );
         }
-        for (place, path, _) in &open {
-            let is_full = self.full_disks.contains(*place);
-            text.labelled(&metric::LOG_DIRECTORY_FULL, &[path], is_full);
+        for directory in transitions.recovered.iter().filter_map(online) {
+            tracing::info!(
+                name: "a volume has space again", path = %directory.path().display(),
+                "the volume of a log directory has free space again: its partitions accept records"
+            );
         }
     }
-}
 
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn each_change_is_reported_once() {
-        let disks = FullDisks::default();
-        let (none, second) = (BTreeSet::new(), BTreeSet::from([1]));
-        assert_eq!(disks.note(&none), (vec![], vec![]));
-        assert_eq!(disks.note(&second), (vec![1], vec![]));
-        assert_eq!(disks.note(&second), (vec![], vec![]));
-        assert!(disks.contains(1) && !disks.contains(0));
-        assert_eq!(disks.note(&none), (vec![], vec![1]));
+    /// Writes the free space of each log directory, and whether it is full.
+    pub(crate) fn expose_space(&self, text: &mut Exposition) {
+        let online = self.online_directories();
+        for (_, directory) in &online {
+            if let Ok(usage) = directory.usage() {
+                let path = directory.path().display().to_string();
+                text.labelled(&metric::LOG_DIRECTORY_FREE_BYTES, &[&path], usage.available);
+            }
+        }
+        for (index, directory) in &online {
+            let path = directory.path().display().to_string();
+            let is_full = self.full_disks.contains(*index);
+            text.labelled(&metric::LOG_DIRECTORY_FULL, &[&path], is_full);
+        }
     }
 }

@@ -18,6 +18,7 @@ pub mod directory_assignments;
 pub mod disk_jobs;
 pub mod fetcher;
 pub mod full_disks;
+mod hung_disks;
 pub mod log_reports;
 pub mod losses;
 pub mod partitions;
@@ -37,6 +38,8 @@ pub mod throttles;
 pub mod topic_settings;
 pub mod unreachable_leaders;
 pub mod waiting;
+mod watched_lock;
+mod withdrawals;
 
 use std::sync::PoisonError;
 

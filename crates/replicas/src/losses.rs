@@ -10,7 +10,7 @@ use std::ops::Range;
 
 use metadata::{Delta, LeaderRecoveryState};
 use metrics::{Exposition, metric};
-use partition_log::{Extent, LogDirectory};
+use partition_log::Extent;
 use types::{BrokerId, LeaderEpoch, Offset, PartitionIndex, Timestamp, TopicId, TopicPartition};
 
 use crate::Replicas;
@@ -156,8 +156,8 @@ impl Replicas {
 
     /// All lines beside the logs of all directories that can be read.
     pub fn written_losses(&self) -> Vec<String> {
-        let directories = locked(&self.directories);
-        let read = directories.iter().flatten().map(LogDirectory::losses);
+        let directories = self.online_directories();
+        let read = directories.iter().map(|(_, directory)| directory.losses());
         read.flat_map(|lines| {
             lines.unwrap_or_else(|error| {
                 tracing::warn!(%error, "cannot read the list of lost records in a log directory");
@@ -197,11 +197,8 @@ impl Replicas {
             );
         }
         let line = loss.to_string();
-        let written = {
-            let directories = locked(&self.directories);
-            let directory = directories.get(loss.directory).and_then(Option::as_ref);
-            directory.map(|directory: &LogDirectory| directory.add_loss(&line))
-        };
+        let directory = self.online_directory(loss.directory);
+        let written = directory.map(|directory| directory.add_loss(&line));
         if let Some(Err(error)) = written {
             tracing::error!(%error, "cannot save the list of lost records in a log directory");
         }

@@ -108,7 +108,7 @@ impl Replicas {
         if self.full_disks.contains(hosted.directory) {
             problems.push(ReplicaProblem::DiskFull);
         }
-        if self.slow_disks.contains(hosted.directory) {
+        if self.slow_disks.is_impaired(hosted.directory) {
             problems.push(ReplicaProblem::DiskSlow);
         }
         let Some(state) = hosted.lock_unless_stalled() else {

@@ -214,6 +214,15 @@ impl Replicas {
         image: &Image,
         registration: &PartitionRegistration,
     ) -> bool {
+        self.count_successors(image, registration) > 0
+    }
+
+    /// Returns the number of other ISR members that can lead.
+    pub(crate) fn count_successors(
+        &self,
+        image: &Image,
+        registration: &PartitionRegistration,
+    ) -> usize {
         let can_lead = |id: &BrokerId| {
             let broker = image.broker(*id).filter(|broker| broker.is_active());
             let directory = registration.directory(*id);
@@ -222,7 +231,11 @@ impl Replicas {
             };
             *id != self.shared.id && broker.is_some_and(|broker| has(broker))
         };
-        registration.in_sync.iter().any(can_lead)
+        registration
+            .in_sync
+            .iter()
+            .filter(|id| can_lead(id))
+            .count()
     }
 
     /// Who may have what is missing here: the leader first, then who is in sync, then the others.

@@ -11,7 +11,6 @@ use types::{Now, PartitionIndex, TopicId, TopicPartition};
 use crate::Replicas;
 use crate::context::Context;
 use crate::deadlines::Due;
-use crate::locked;
 use crate::partitions::PartitionSettings;
 use crate::shared::ImageView;
 
@@ -61,7 +60,7 @@ impl Replicas {
                 topic: topic.name.clone(),
                 partition: index,
             };
-            let there = locked(&self.directories).iter().flatten().any(
+            let there = self.directories.lock().iter().flatten().any(
                 |directory| matches!(directory.topic_id_of(&name), Ok(Some(id)) if id == topic.id),
             );
             if there
@@ -173,7 +172,7 @@ impl Replicas {
 
     /// A record deletes a partition whose log is in a `-stray` directory: that may be deleted once it was kept long enough.
     fn note_strays_removed(&self, now: Now, topic: TopicId, partition: Option<PartitionIndex>) {
-        for directory in locked(&self.directories).iter().flatten() {
+        for directory in self.directories.lock().iter().flatten() {
             if let Err(error) = directory.note_removed(topic, partition, now.wall) {
                 tracing::warn!(%error, "cannot mark a -stray directory for deletion");
             }

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use partition_log::{FileCache, LogDirectory, OfflineDirectory};
+use partition_log::{DirectoryHandle, FileCache, LogDirectory, OfflineDirectory};
 
 use crate::calls::{CallNumbers, Calls};
 use crate::compacting::Compacting;
@@ -10,17 +10,18 @@ use crate::directories::{Offline, RequestedDirectories};
 use crate::directory_assignments::DirectoryAssignments;
 use crate::disk_jobs::DiskJobs;
 use crate::fetcher::ReplicaFetcher;
-use crate::full_disks::FullDisks;
+use crate::hung_disks::HungDisks;
 use crate::log_reports::LogReports;
 use crate::losses::Losses;
 use crate::partitions::{Proposals, Table};
 use crate::repairing::Repairs;
 use crate::scrubbing::Scrubbing;
 use crate::shared::Shared;
-use crate::slow_disks::SlowDisks;
 use crate::sync::Mutex;
 use crate::throttles::ReplicationThrottles;
 use crate::unreachable_leaders::UnreachableLeaders;
+use crate::watched_lock::WatchedLock;
+use crate::withdrawals::ImpairedDirectories;
 
 /// Everything that has to do with replicas. It knows nothing of requests, coordinators, and the life of the broker: what they
 /// have to know is in [`crate::context::Effects`].
@@ -29,17 +30,22 @@ pub struct Replicas {
     pub(crate) shared: Arc<Shared>,
     /// The replicas, by topic and number.
     pub partitions: Table,
-    /// In the order of `log.dirs`; none in place of one that failed or is closed.
-    pub directories: Mutex<Vec<Option<LogDirectory>>>,
+    /// In the order of `log.dirs`; `None` for one that failed or is closed. The lock is held during
+    /// disk I/O, so requests and timers use [`Self::online_directories`] instead.
+    pub directories: WatchedLock<Vec<Option<LogDirectory>>>,
+    /// A handle for each entry of `directories`. A leaf lock, never held during I/O.
+    pub(crate) directory_handles: Mutex<Vec<Option<DirectoryHandle>>>,
     file_cache: Option<Arc<FileCache>>,
     /// Directories that cannot be used, and the replicas in them.
     pub offline: Offline,
     /// Where replicas shall lie that are not here yet.
     pub requested_directories: RequestedDirectories,
     pub(crate) directory_assignments: DirectoryAssignments,
-    pub(crate) slow_disks: SlowDisks,
+    pub(crate) slow_disks: ImpairedDirectories,
+    /// Whether a thread is blocked on a disk.
+    pub hung_disks: HungDisks,
     /// Directories without free space.
-    pub full_disks: FullDisks,
+    pub full_disks: ImpairedDirectories,
     pub(crate) proposals: Proposals,
     /// The fetch sessions with leaders.
     pub fetcher: ReplicaFetcher,
@@ -72,12 +78,14 @@ impl Replicas {
             shared,
             partitions: Table::default(),
             file_cache: directories.first().map(LogDirectory::file_cache),
-            directories: Mutex::new(directories.into_iter().map(Some).collect()),
+            directory_handles: Mutex::new(directories.iter().map(|it| Some(it.handle())).collect()),
+            directories: WatchedLock::new(directories.into_iter().map(Some).collect()),
             offline: Offline::new(offline),
             requested_directories: RequestedDirectories::default(),
             directory_assignments: DirectoryAssignments::default(),
-            slow_disks: SlowDisks::default(),
-            full_disks: FullDisks::default(),
+            slow_disks: ImpairedDirectories::default(),
+            hung_disks: HungDisks::default(),
+            full_disks: ImpairedDirectories::default(),
             proposals: Proposals::default(),
             fetcher: ReplicaFetcher::default(),
             throttles: ReplicationThrottles::default(),

@@ -1,134 +1,61 @@
-//! Leaders on a disk that does not keep pace: one that works, and is of no use (a gray failure).
+//! Detects log directories whose flushes are too slow, and withdraws their replicas.
 //!
-//! Where acknowledgements wait for the disk (`flush.messages=1`), a follower that lags for `replica.lag.time.max.ms` leaves the
-//! in-sync set, and writes go on without it. Of a leader nobody could say that, so it does itself: when a flush takes as long,
-//! its replicas in that directory hand their leaderships over and leave the in-sync set too, as those of a damaged log do. They
-//! are back when the disk has kept pace for as long again. No leadership is transferred if that would leave fewer in sync than
-//! `min.insync.replicas`: a disk that is slow serves better than none.
+//! With `flush.messages=1` a slow flush delays acknowledgements, so the limit is short. Other
+//! flushes delay no client and can take long on a busy disk. They count only if the directory
+//! completes no disk job at all for a much longer time.
 
-use std::collections::{BTreeMap, BTreeSet};
-use std::time::Duration;
-
-use metadata::Image;
-use replica_core::{Durability, Role};
-use types::Instant;
+use replica_core::Durability;
 
 use crate::Replicas;
 use crate::context::Context;
 use crate::directory_assignments::LeadershipBlock;
-use crate::locked;
-use crate::partitions::HostedPartition;
-use crate::sync::Mutex;
-
-/// Which directories are slow. A leaf lock.
-#[derive(Debug, Default)]
-pub(crate) struct SlowDisks {
-    /// Places in `log.dirs`, and when each was found to be slow last.
-    state: Mutex<BTreeMap<usize, Instant>>,
-}
-
-impl SlowDisks {
-    /// Whether the directory at this index is slow.
-    pub(crate) fn contains(&self, directory: usize) -> bool {
-        locked(&self.state).contains_key(&directory)
-    }
-
-    /// Takes note of those that are slow at present. Those that were not slow before, and those that have kept pace for `limit`.
-    fn note(
-        &self,
-        now: Instant,
-        slow: &BTreeSet<usize>,
-        limit: Duration,
-    ) -> (Vec<usize>, Vec<usize>) {
-        let mut known = locked(&self.state);
-        let mut became_slow = Vec::new();
-        for place in slow {
-            if known.insert(*place, now).is_none() {
-                became_slow.push(*place);
-            }
-        }
-        let keeps_pace = |(_, seen): &(&usize, &Instant)| **seen + limit <= now;
-        let recovered: Vec<usize> = known.iter().filter(keeps_pace).map(|(at, _)| *at).collect();
-        for place in &recovered {
-            known.remove(place);
-        }
-        (became_slow, recovered)
-    }
-}
+use crate::partitions::PartitionState;
+use crate::withdrawals::Review;
 
 impl Replicas {
-    /// Looks for disks on which a flush takes too long, and for those that keep pace again.
+    /// Withdraws the replicas that block writes on a slow disk, and restores the recovered ones.
     pub fn review_disks(&self, cx: &mut Context<'_>) {
-        let limit = self.shared.config.replica.lag_time_max;
-        let slow = self
-            .disk_jobs
-            .directories_flushing_for(cx.now.instant, limit);
-        let (became_slow, recovered) = self.slow_disks.note(cx.now.instant, &slow, limit);
-        if slow.is_empty() && recovered.is_empty() {
-            return;
-        }
-        for place in became_slow {
-            let directories = locked(&self.directories);
-            let Some(directory) = directories.get(place).and_then(Option::as_ref) else {
+        let (now, lag_time) = (cx.now.instant, self.shared.config.replica.lag_time_max);
+        // This leaves time to complete the handover within the lag time.
+        let (flush_limit, progress_limit) = (lag_time * 3 / 5, lag_time * 3);
+        let jobs = &self.disk_jobs;
+        let stuck = jobs.directories_without_progress(now, progress_limit);
+        let slow = &jobs.directories_flushing_for(now, flush_limit) | &stuck;
+        let transitions = self.slow_disks.update(now, &slow, lag_time);
+        for index in &transitions.impaired {
+            let Some(directory) = self.online_directory(*index) else {
                 continue;
             };
-            tracing::warn!(name: "a disk is slow", path = %directory.path().display(), limit_ms = limit.as_millis(), "a flush of a log \
-                directory takes longer than replica.lag.time.max.ms: transferring leadership of its partitions where enough replicas \
-                are in sync. Check the disk, or reassign its replicas");
+            let limit = if stuck.contains(index) {
+                progress_limit
+            } else {
+                flush_limit
+            };
+            tracing::warn!(
+                name: "a disk is slow", path = %directory.path().display(), limit_ms = limit.as_millis(),
+                "a flush of a log directory takes too long for replica.lag.time.max.ms: transferring leadership of its partitions \
+                 where enough replicas are in sync. Check the disk, or reassign its replicas"
+            );
         }
-        let image = self.shared.image.load();
-        for hosted in self.partitions.all() {
-            if recovered.contains(&hosted.directory) {
-                self.unblock_leadership(&hosted, LeadershipBlock::SlowDisk);
-            } else if slow.contains(&hosted.directory)
-                && self.may_spare(&image, &hosted)
-                && self.block_leadership(&hosted, LeadershipBlock::SlowDisk)
-            {
+        for hosted in self.slow_disks.affected_replicas(self, &transitions) {
+            let blocks_writes = |state: &PartitionState| {
+                let replica = &state.replica;
+                match replica.leader() {
+                    Some(_) if stuck.contains(&hosted.directory) => true,
+                    Some(_) => replica.settings().durability == Durability::Flushed,
+                    None => replica.counted_end() < replica.offsets().log_end,
+                }
+            };
+            let problem = (&self.slow_disks, LeadershipBlock::SlowDisk);
+            let review = self.review_withdrawal(&hosted, problem, blocks_writes);
+            let is_dispensable = review != Review::Needed;
+            hosted.disk_flags.set_defers_truncation(is_dispensable);
+            if review == Review::HandsOver {
                 tracing::warn!(
                     name: "a leader on a slow disk transfers leadership", partition = %hosted.name,
                     "transferring leadership to another in-sync replica, because the disk of this one is slow"
                 );
             }
         }
-        self.send_directory_assignments(cx);
-    }
-
-    /// Whether this replica leads, and those in sync can do without it.
-    fn may_spare(&self, image: &Image, hosted: &HostedPartition) -> bool {
-        let Some(registration) = image.partition(hosted.topic_id, hosted.name.partition) else {
-            return false;
-        };
-        let is_enough = {
-            let Some(hosted) = hosted.lock_unless_stalled() else {
-                return false;
-            };
-            let settings = hosted.replica.settings();
-            match hosted.replica.role() {
-                Role::Leader(leader) if settings.durability == Durability::Flushed => {
-                    let needed = leader.effective_min_in_sync(settings.min_in_sync);
-                    registration.in_sync.len() > needed
-                }
-                _ => false,
-            }
-        };
-        is_enough && self.can_transfer_leadership(image, registration)
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_disk_has_recovered_when_it_has_kept_pace_as_long_as_it_may_lag() {
-        let disks = SlowDisks::default();
-        let limit = Duration::from_secs(10);
-        let at = |seconds| Instant(0) + Duration::from_secs(seconds);
-        let (slow, none) = (BTreeSet::from([1]), BTreeSet::new());
-        assert_eq!(disks.note(at(20), &slow, limit), (vec![1], vec![]));
-        assert_eq!(disks.note(at(25), &slow, limit), (vec![], vec![]));
-        assert_eq!(disks.note(at(34), &none, limit), (vec![], vec![]));
-        assert_eq!(disks.note(at(35), &none, limit), (vec![], vec![1]));
-        assert_eq!(disks.note(at(36), &slow, limit), (vec![1], vec![]));
     }
 }

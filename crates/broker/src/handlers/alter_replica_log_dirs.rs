@@ -5,7 +5,6 @@ use std::path::Path;
 
 use codec::Text;
 use environment::Reply;
-use partition_log::LogDirectory;
 use protocol::ErrorCode;
 use protocol::messages::alter_replica_log_dirs::{
     AlterReplicaLogDirPartitionResult, AlterReplicaLogDirTopicResult, AlterReplicaLogDirsRequest,
@@ -17,7 +16,6 @@ use crate::access::{Operation, Resource, own_topic};
 use crate::broker::Broker;
 use crate::request::Request;
 use replicas::context::Context;
-use replicas::locked;
 
 pub(crate) fn alter_replica_log_dirs(
     broker: &Broker,
@@ -68,13 +66,8 @@ fn place(broker: &Broker, topic: &Text, index: i32, path: &str) -> ErrorCode {
     {
         return ErrorCode::LogDirNotFound;
     }
-    let is_named =
-        |open: &Option<LogDirectory>| open.as_ref().is_some_and(|open| open.path() == path);
-    // One that is offline may have no place among them.
-    let Some(named) = locked(&broker.replicas.directories)
-        .iter()
-        .position(is_named)
-    else {
+    let mut online = broker.replicas.online_directories().into_iter();
+    let Some((named, _)) = online.find(|(_, directory)| directory.path() == path) else {
         return ErrorCode::KafkaStorageError;
     };
     let index = PartitionIndex(index);

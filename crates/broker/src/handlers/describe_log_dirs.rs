@@ -15,7 +15,6 @@ use crate::access::{Operation, Resource};
 use crate::broker::Broker;
 use crate::request::Request;
 use replicas::context::Context;
-use replicas::locked;
 
 pub(crate) fn describe_log_dirs(
     broker: &Broker,
@@ -40,33 +39,29 @@ pub(crate) fn describe_log_dirs(
         pairs.collect()
     });
     let mut by_directory = sizes_by_directory(broker, asked.as_ref());
-    let directories = locked(&broker.replicas.directories);
-    let results = directories
-        .iter()
-        .enumerate()
-        .filter_map(|(place, directory)| {
-            let directory = directory.as_ref()?;
-            let usage = directory.usage().unwrap_or_default();
-            // What is kept for metadata is free, but no record can use it.
-            let usable = match broker.replicas.full_disks.contains(place) {
-                true => 0,
-                false => usage.available,
-            };
-            let topics = by_directory.remove(&place).unwrap_or_default();
-            let topics = topics
-                .into_iter()
-                .map(|(name, partitions)| DescribeLogDirsTopic {
-                    name: Text::from(name),
-                    partitions,
-                });
-            Some(DescribeLogDirsResult {
-                log_dir: Text::from(directory.path().display().to_string()),
-                topics: topics.collect(),
-                total_bytes: i64::try_from(usage.total).unwrap_or(i64::MAX),
-                usable_bytes: i64::try_from(usable).unwrap_or(i64::MAX),
-                ..DescribeLogDirsResult::default()
-            })
-        });
+    let directories = broker.replicas.online_directories();
+    let results = directories.into_iter().map(|(place, directory)| {
+        let usage = directory.usage().unwrap_or_default();
+        // What is kept for metadata is free, but no record can use it.
+        let usable = match broker.replicas.full_disks.contains(place) {
+            true => 0,
+            false => usage.available,
+        };
+        let topics = by_directory.remove(&place).unwrap_or_default();
+        let topics = topics
+            .into_iter()
+            .map(|(name, partitions)| DescribeLogDirsTopic {
+                name: Text::from(name),
+                partitions,
+            });
+        DescribeLogDirsResult {
+            log_dir: Text::from(directory.path().display().to_string()),
+            topics: topics.collect(),
+            total_bytes: i64::try_from(usage.total).unwrap_or(i64::MAX),
+            usable_bytes: i64::try_from(usable).unwrap_or(i64::MAX),
+            ..DescribeLogDirsResult::default()
+        }
+    });
     // Nobody knows what was in a directory that failed.
     let offline = broker.replicas.offline.paths().into_iter();
     let offline = offline.map(|path| DescribeLogDirsResult {
@@ -92,7 +87,9 @@ fn sizes_by_directory(
         if asked.is_some_and(|asked| !asked.contains(&(name, index))) {
             continue;
         }
-        let state = hosted.lock();
+        let Some(state) = hosted.lock_unless_hung() else {
+            continue;
+        };
         let offsets = state.replica.offsets();
         let lag = match state.replica.role() {
             Role::Leader(_) => 0,

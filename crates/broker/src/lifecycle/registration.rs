@@ -79,7 +79,7 @@ fn note_asked(broker: &Broker) {
     if std::mem::replace(&mut locked(&life.state).asked, true) {
         return;
     }
-    for directory in locked(&broker.replicas.directories).iter().flatten() {
+    for directory in broker.replicas.directories.lock().iter().flatten() {
         if let Err(error) = directory.note_asked(&life.run.asks) {
             tracing::warn!(
                 %error,

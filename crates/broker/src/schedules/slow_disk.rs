@@ -2,11 +2,17 @@
 
 use std::io::ErrorKind;
 use std::sync::Arc;
+use std::time::Duration;
 
+use environment::{Call, Lane, Output};
 use environment_sim::{DiskFault, DiskOperation};
-use replicas::deadlines::Task;
+use protocol::ApiKey;
+use protocol::messages::broker_heartbeat::BrokerHeartbeatResponse;
+use protocol::messages::broker_registration::BrokerRegistrationResponse;
+use replicas::context::Context;
+use replicas::deadlines::{Due, Task};
 use replicas::partitions::HostedPartition;
-use types::{PartitionIndex, Uuid};
+use types::{Instant, Now, PartitionIndex, Timestamp, Uuid};
 
 use super::in_one_order;
 use super::maintenance::checkpointed;
@@ -117,5 +123,71 @@ fn cleaning_and_scrubbing_resume_after_a_stall_at_any_step() {
         assert_eq!(consume(&stage, 0), [(1, b'a'), (2, b'b')]);
         stage.fire(Task::Scrub);
         assert_eq!(stage.pending().jobs.len(), 1, "the postponed slice");
+    });
+}
+
+#[test]
+fn maintenance_does_not_run_on_the_timer_thread() {
+    in_one_order(|| {
+        let (stage, mut out) = (Stage::new(), Vec::new());
+        let (instant, wall) = (Instant(0), Timestamp(0));
+        // Removing deleted logs needs this lock.
+        let _busy = stage.broker.replicas.directories.lock();
+        let mut cx = Context::new(Now { instant, wall }, &mut out);
+        crate::broker::fire(&stage.broker, &mut cx, Due::DeletedLogs);
+        assert!(matches!(out[..], [Output::Defer(_)]), "{out:?}");
+    });
+}
+
+#[test]
+fn metrics_do_not_wait_for_a_hung_disk() {
+    in_one_order(|| {
+        let stage = with_records(&[], b"a");
+        let partition = hosted(&stage, "topic");
+        let _hung = (partition.lock(), stage.broker.replicas.directories.lock());
+        stage.broker.expose(&mut metrics::Exposition::default());
+    });
+}
+
+fn take_heartbeat(stage: &Stage) -> Option<Call> {
+    let mut calls = std::iter::from_fn(|| stage.take_call(Lane::Control));
+    calls.find(|call| call.question.api() == ApiKey::BrokerHeartbeat.code())
+}
+
+/// Returns whether a heartbeat is sent after the previous one, with `checks` disk checks in between.
+fn sends_next_heartbeat(stage: &Stage, checks: u32) -> bool {
+    let previous = take_heartbeat(stage).expect("a heartbeat");
+    for _ in 0..checks {
+        stage.fire(Task::Lag);
+    }
+    let unfenced = BrokerHeartbeatResponse {
+        is_fenced: false,
+        ..Default::default()
+    };
+    stage.respond(&previous, ApiKey::BrokerHeartbeat, &unfenced);
+    stage.tick(Duration::from_millis(600));
+    let next = take_heartbeat(stage);
+    let is_sent = next.is_some();
+    stage.pending().calls.extend(next);
+    is_sent
+}
+
+#[test]
+fn heartbeats_are_suspended_while_a_disk_operation_hangs() {
+    in_one_order(|| {
+        let stage = Stage::new();
+        let call = stage.take_call(Lane::Control).expect("a registration");
+        let registered = BrokerRegistrationResponse {
+            broker_epoch: 101,
+            ..Default::default()
+        };
+        stage.respond(&call, ApiKey::BrokerRegistration, &registered);
+        let partition = hosted(&stage, "topic");
+        let hung = partition.lock();
+        assert!(sends_next_heartbeat(&stage, 3));
+        assert!(!sends_next_heartbeat(&stage, 1));
+        drop(hung);
+        stage.fire(Task::Lag);
+        assert!(take_heartbeat(&stage).is_some());
     });
 }

@@ -244,7 +244,7 @@ impl Stage {
             }
         }
         self.broker.carry_out(&mut cx);
-        self.take(out);
+        self.take_at(LATE, out);
     }
 
     /// Makes a request, on the thread of the caller.
@@ -301,6 +301,11 @@ impl Stage {
 
     /// Does as a driver would with what the broker wants done.
     fn take(&self, out: Vec<Output>) {
+        self.take_at(Duration::ZERO, out);
+    }
+
+    /// Like [`Self::take`], and runs deferred tasks at `elapsed` after the start of the test.
+    fn take_at(&self, elapsed: Duration, out: Vec<Output>) {
         for output in out {
             match output {
                 Output::Reply(id, reply) => self.answered(id, reply),
@@ -308,7 +313,7 @@ impl Stage {
                 Output::Call(call) => self.pending().calls.push(call),
                 Output::Flush(id, files) => self.pending().flushes.push_back((id, files)),
                 Output::Run(id, job) => self.pending().jobs.push_back((id, job)),
-                Output::Defer(id) => self.deliver(Event::Ran(id, Ok(()))),
+                Output::Defer(id) => self.deliver_at(elapsed, Event::Ran(id, Ok(()))),
                 Output::Stopped => self.pending().has_stopped = true,
                 Output::Exit(why) => panic!("{why}"),
                 _ => {}
@@ -358,9 +363,13 @@ impl Stage {
 
     /// Delivers an event on the calling thread.
     pub(super) fn deliver(&self, event: Event) {
+        self.deliver_at(Duration::ZERO, event);
+    }
+
+    fn deliver_at(&self, elapsed: Duration, event: Event) {
         let mut out = Vec::new();
-        self.broker.on(at(Duration::ZERO), event, &mut out);
-        self.take(out);
+        self.broker.on(at(elapsed), event, &mut out);
+        self.take_at(elapsed, out);
     }
 
     /// Removes the oldest pending call on `lane`.
@@ -387,7 +396,7 @@ impl Stage {
     pub(super) fn tick(&self, elapsed: Duration) {
         let mut out = Vec::new();
         self.broker.tick(at(elapsed), &mut out);
-        self.take(out);
+        self.take_at(elapsed, out);
     }
 
     /// Completes all pending flushes.

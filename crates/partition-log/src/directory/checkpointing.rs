@@ -2,7 +2,7 @@
 
 use std::fmt;
 use std::io;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
 use environment::{File, Job, OpenMode};
 use types::Offset;
@@ -17,15 +17,14 @@ use crate::log::PartitionLog;
 pub struct Checkpoint {
     environment: Arc<Environment>,
     file: Arc<dyn File>,
-    error: Mutex<Option<LogError>>,
 }
 
 impl Checkpoint {
-    /// Returns the error of the job, if it failed. [`Job::run`] itself always succeeds, because not
-    /// every error means that the disk has failed.
-    pub fn take_error(&self) -> Option<LogError> {
-        let mut error = self.error.lock().unwrap_or_else(PoisonError::into_inner);
-        error.take()
+    /// Converts the error of [`Job::run`] back. Not every error means that the disk has failed.
+    #[must_use]
+    pub fn log_error(error: io::Error) -> LogError {
+        let other = |error| LogError::storage("writing the checkpoint files", error);
+        error.downcast().unwrap_or_else(other)
     }
 }
 
@@ -42,9 +41,8 @@ impl Job for Checkpoint {
     }
 
     fn run(&self) -> io::Result<()> {
-        let error = self.environment.write_periodic_checkpoints().err();
-        *self.error.lock().unwrap_or_else(PoisonError::into_inner) = error;
-        Ok(())
+        let written = self.environment.write_periodic_checkpoints();
+        written.map_err(io::Error::other)
     }
 }
 
@@ -66,7 +64,6 @@ impl LogDirectory {
         Ok(Checkpoint {
             environment: Arc::clone(&self.environment),
             file: Arc::clone(file),
-            error: Mutex::default(),
         })
     }
 

@@ -1,17 +1,18 @@
 //! What replicas had to give up, kept for people: a line for each loss, beside the logs.
 
 use std::path::PathBuf;
+use std::sync::PoisonError;
 
 use environment::OpenMode;
 
-use super::{LogDirectory, read_if_present};
+use super::{DirectoryHandle, read_if_present};
 use crate::error::{Doing, LogError};
 
 const LOSSES: &str = ".highwater-losses";
 /// Older lines go when the file grows beyond this.
 const BYTES_MAX: usize = 256 << 10;
 
-impl LogDirectory {
+impl DirectoryHandle {
     fn losses_path(&self) -> PathBuf {
         self.path().join(LOSSES)
     }
@@ -32,6 +33,8 @@ impl LogDirectory {
     /// The disk failed or is full.
     pub fn add_loss(&self, line: &str) -> Result<(), LogError> {
         debug_assert!(!line.contains('\n'), "one line for each");
+        let writer = &self.environment.loss_writer;
+        let _writer = writer.lock().unwrap_or_else(PoisonError::into_inner);
         let path = self.losses_path();
         let mut lines = self.losses()?;
         let mut bytes: usize = lines.iter().map(|line| line.len() + 1).sum();

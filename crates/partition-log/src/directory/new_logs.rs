@@ -13,9 +13,8 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use environment::{Disk, File, OpenMode};
 use types::{PartitionIndex, TopicId, TopicName, TopicPartition};
 
-use super::read_if_present;
 use super::restart::Restart;
-use crate::environment::Environment;
+use super::{DirectoryHandle, read_if_present};
 use crate::error::{Doing, LogError};
 use crate::files::allow_missing;
 use crate::names::PARTITION_METADATA;
@@ -36,19 +35,15 @@ struct State {
     named: BTreeMap<TopicPartition, TopicId>,
 }
 
-/// Announces the new logs of one directory.
-#[derive(Debug)]
-pub struct NewLogWriter(pub(super) Arc<Environment>);
-
-impl NewLogWriter {
+impl DirectoryHandle {
     /// Durably records the topic ids of logs that are about to be created (blocking), so that
     /// creating them needs no flush for each.
     ///
     /// # Errors
     /// The disk failed or is full. Each log then flushes its own topic id.
-    pub fn name(&self, logs: &[(TopicPartition, TopicId)]) -> Result<(), LogError> {
-        let (disk, path) = (&**self.0.files.disk(), &self.0.path);
-        let written = self.0.new_logs.state().write(disk, path, logs);
+    pub fn name_new_logs(&self, logs: &[(TopicPartition, TopicId)]) -> Result<(), LogError> {
+        let (disk, path) = (self.disk(), self.path());
+        let written = self.environment.new_logs.state().write(disk, path, logs);
         written.doing(|| format!("writing {}", path.join(FILE).display()))
     }
 }

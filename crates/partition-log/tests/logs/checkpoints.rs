@@ -23,7 +23,6 @@ fn with_pending_checkpoint() -> (Stage, Checkpoint) {
 
 fn run(checkpoint: &Checkpoint) {
     checkpoint.run().unwrap();
-    assert!(checkpoint.take_error().is_none());
 }
 
 fn entry(stage: &Stage, file: &str) -> Option<i64> {

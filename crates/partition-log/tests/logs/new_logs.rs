@@ -34,7 +34,7 @@ fn logs_that_are_named_together_are_made_without_a_flush() {
     let stage = Stage::new(small_config());
     let named: Vec<_> = (1..50).map(|it| (numbered(it), ID)).collect();
     let before = stage.disk.sync_count();
-    stage.directory().new_logs().name(&named).unwrap();
+    stage.directory().handle().name_new_logs(&named).unwrap();
     let flushes = stage.disk.sync_count() - before;
     assert!(flushes <= 2, "{flushes} flushes for the names");
     let mut logs: Vec<_> = (1..50).map(|it| open(&stage, it, ID)).collect();
@@ -55,8 +55,8 @@ fn a_crash_of_the_machine_does_not_make_a_log_forget_whose_it_is() {
         let mut stage = Stage::new(small_config());
         stage
             .directory()
-            .new_logs()
-            .name(&[(numbered(1), ID)])
+            .handle()
+            .name_new_logs(&[(numbered(1), ID)])
             .unwrap();
         let mut log = open(&stage, 1, ID);
         append(&stage, &mut log);
@@ -92,8 +92,8 @@ fn what_is_flushed_by_itself_needs_no_name_any_more() {
         let mut stage = Stage::new(small_config());
         stage
             .directory()
-            .new_logs()
-            .name(&[(numbered(1), ID)])
+            .handle()
+            .name_new_logs(&[(numbered(1), ID)])
             .unwrap();
         let mut log = open(&stage, 1, ID);
         append(&stage, &mut log);

@@ -101,7 +101,12 @@ impl HostedPartition {
         self.change(now, effects, |hosted| {
             let (written, consequences) = match append(hosted) {
                 Ok((written, consequences)) => (Ok(written), consequences),
-                Err(failure) => (Err(failure), Consequences::default()),
+                Err(failure) => {
+                    if let AppendFailure::Log(error) = &failure {
+                        self.disk_flags.note_append_error(error);
+                    }
+                    (Err(failure), Consequences::default())
+                }
             };
             let appended = written.map(|(appended, terms, until)| {
                 let written_under = appended.leader_epoch;

@@ -99,6 +99,9 @@ impl HostedPartition {
         brokers: &dyn BrokerView,
         effects: &mut Effects,
     ) -> Outcome {
+        if fetched.diverging.is_some() && self.disk_flags.defers_truncation() {
+            return Outcome::Retry;
+        }
         let mut needs_copy = false;
         let (outcome, cut) = self.change(now, effects, |hosted| {
             let mut consequences = Consequences::default();
@@ -106,6 +109,9 @@ impl HostedPartition {
             needs_copy = hosted.needs_copy();
             (hosted.concluded(taken, generations), consequences)
         });
+        if let Outcome::Failed(error) = &outcome {
+            self.disk_flags.note_append_error(error);
+        }
         if needs_copy {
             effects.damaged.push(Arc::clone(self));
         }
@@ -252,10 +258,18 @@ impl PartitionState {
         if !self.may_append(now, fetched)? {
             return Ok(Taken::Again);
         }
+        let start_before = self.log.log_start_offset();
+        let mut rejection = None;
         if !fetched.batches.is_empty() {
-            self.log.append_as_follower(&fetched.batches, now)?;
-            let end = self.log.log_end_offset();
-            *consequences = self.replica.on_appended(now.instant, end, brokers);
+            match self.log.append_as_follower(&fetched.batches, now) {
+                Ok(_) => {
+                    let end = self.log.log_end_offset();
+                    *consequences = self.replica.on_appended(now.instant, end, brokers);
+                }
+                // A full follower frees space only by adopting the leader's log start offset.
+                Err(error @ LogError::DiskFull { .. }) => rejection = Some(error),
+                Err(error) => return Err(error),
+            }
         }
         let log_start = self.compare_with_leader(now, fetched)?;
         consequences.high_watermark = self
@@ -263,7 +277,11 @@ impl PartitionState {
             .on_leader_watermark(fetched.high_watermark, log_start);
         let log_start = self.replica.offsets().log_start;
         self.log.advance_log_start(log_start, now)?;
-        Ok(Taken::Done(None))
+        match rejection {
+            Some(error) if log_start == start_before => Err(error),
+            // The next fetch must report a new log start offset, because DeleteRecords waits for it.
+            _ => Ok(Taken::Done(None)),
+        }
     }
 
     fn carry_out(

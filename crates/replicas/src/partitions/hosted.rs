@@ -8,17 +8,17 @@ use std::sync::{Arc, OnceLock, Weak};
 use log_state::Verifications;
 use partition_log::{FlushScope, LogConfig, LogError, PartitionLog};
 use replica_core::{
-    AckOutcome, AppendTerms, Assignment, BrokerView, Consequences, Durability, Replica,
-    ReplicaSettings, Role,
+    AckOutcome, AppendTerms, Assignment, BrokerView, Consequences, Replica, ReplicaSettings, Role,
 };
 use types::{BrokerId, LeaderEpoch, Now, Offset, TopicId, TopicPartition};
 
 use super::Completeness;
-use super::lock::PartitionLock;
 use crate::context::Effects;
 use crate::counters::TopicCounters;
 use crate::sync::MutexGuard;
 use crate::waiting::{AckWait, FetchSession, SessionKey, Waiter};
+use crate::watched_lock::WatchedLock;
+use crate::withdrawals::DiskFlags;
 
 /// The settings of one partition, resolved from its topic's.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -39,8 +39,9 @@ pub struct HostedPartition {
     pub directory: usize,
     /// Tells this hosting from an earlier one of the same partition; never zero.
     pub serial: u64,
+    pub(crate) disk_flags: DiskFlags,
     counters: OnceLock<Arc<TopicCounters>>,
-    state: PartitionLock<PartitionState>,
+    state: WatchedLock<PartitionState>,
 }
 
 /// What is under the lock.
@@ -99,8 +100,9 @@ impl HostedPartition {
             name,
             directory,
             serial,
+            disk_flags: DiskFlags::default(),
             counters: OnceLock::new(),
-            state: PartitionLock::new(state),
+            state: WatchedLock::new(state),
         })
     }
 
@@ -128,6 +130,17 @@ impl HostedPartition {
     /// disk. For work that other partitions wait for, and that can be repeated later.
     pub fn lock_unless_stalled(&self) -> Option<MutexGuard<'_, PartitionState>> {
         self.state.lock_unless_stalled()
+    }
+
+    /// Like [`Self::lock_unless_stalled`], but waits longer. For reports to operators, which should
+    /// omit a partition only if its disk hangs.
+    pub fn lock_unless_hung(&self) -> Option<MutexGuard<'_, PartitionState>> {
+        self.state.lock_unless_hung()
+    }
+
+    /// See [`WatchedLock::check_holder`].
+    pub(crate) fn check_lock_holder(&self) -> u32 {
+        self.state.check_holder()
     }
 
     /// Whether this broker has stopped hosting the partition, for example because its topic was deleted.
@@ -248,12 +261,6 @@ impl HostedPartition {
             hosted.log.finish_flush(up_to);
             ((), hosted.replica.on_flushed(now.instant, up_to, brokers))
         });
-    }
-
-    /// Whether acknowledgements wait until records are flushed. False while the lock is stalled.
-    pub(crate) fn awaits_flushes(&self) -> bool {
-        self.lock_unless_stalled()
-            .is_some_and(|hosted| hosted.replica.settings().durability == Durability::Flushed)
     }
 
     /// No longer marks `session`.
@@ -400,7 +407,10 @@ impl PartitionState {
         effects: &mut Effects,
     ) {
         match self.log.begin_flush(scope) {
-            Ok(Some(flush)) => effects.flushes.push((this.clone(), flush)),
+            Ok(Some(flush)) => {
+                let durability = self.replica.settings().durability;
+                effects.flushes.push((this.clone(), flush, durability));
+            }
             Ok(None) => {}
             // A small file does not fit on a full disk. Nothing counts as flushed, and it is tried again.
             Err(error) => {

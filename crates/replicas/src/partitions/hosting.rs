@@ -44,7 +44,7 @@ impl Replicas {
     ) -> Result<Arc<HostedPartition>, NotHosted> {
         let place = self.directory_for(now.wall, topic_id, &name, registration)?;
         let failed = |error| NotHosted::Log(place, error);
-        let directories = locked(&self.directories);
+        let directories = self.directories.lock();
         let Some(Some(directory)) = directories.get(place) else {
             let why = format!("the log directory of {name} is closed");
             return Err(failed(LogError::Inconsistent(why)));
@@ -87,14 +87,10 @@ impl Replicas {
             }
         }
         for (place, logs) in new {
-            let directories = locked(&self.directories);
-            let Some(Some(directory)) = directories.get(place) else {
+            let Some(directory) = self.online_directory(place) else {
                 continue;
             };
-            let writer = directory.new_logs();
-            // Other directories must stay usable during the flush.
-            drop(directories);
-            if let Err(error) = writer.name(&logs) {
+            if let Err(error) = directory.name_new_logs(&logs) {
                 tracing::debug!(%error, "cannot name new logs together: each is made by itself");
             }
         }
@@ -150,7 +146,7 @@ impl Replicas {
                 }
             }
         }
-        for directory in locked(&self.directories).iter().flatten() {
+        for directory in self.directories.lock().iter().flatten() {
             let kept_ms = self.shared.config.log.stray_retention_ms;
             match directory.delete_strays(cx.now.wall, kept_ms) {
                 Ok(0) => {}
@@ -174,7 +170,7 @@ impl Replicas {
 
     /// Removes the directories of deleted partitions whose `file.delete.delay.ms` is over.
     pub fn remove_deleted_logs(&self, now: Now) {
-        for directory in locked(&self.directories).iter().flatten() {
+        for directory in self.directories.lock().iter().flatten() {
             if let Err(error) = directory.delete_due(now.instant) {
                 tracing::warn!(%error, "cannot remove the files of deleted partitions");
             }
@@ -232,7 +228,7 @@ impl Replicas {
 
     /// Writes down the registration under which the broker runs: what a later start reports.
     pub fn write_broker_epoch(&self, epoch: types::BrokerEpoch) {
-        for directory in locked(&self.directories).iter().flatten() {
+        for directory in self.directories.lock().iter().flatten() {
             if let Err(error) = directory.set_broker_epoch(epoch) {
                 tracing::warn!(%error, "cannot save the broker epoch: the next restart counts as unclean");
             }
@@ -242,7 +238,7 @@ impl Replicas {
     /// Writes down the newest controller that was heard of: no older one is followed after a restart.
     pub fn write_controller_epoch(&self, epoch: types::ControllerEpoch) {
         // Under one lock, so that of two that are heard of at once the newer one stays.
-        for directory in locked(&self.directories).iter().flatten() {
+        for directory in self.directories.lock().iter().flatten() {
             if let Err(error) = directory.set_controller_epoch(epoch) {
                 tracing::warn!(%error, "cannot save the controller epoch");
             }
@@ -266,7 +262,8 @@ impl Replicas {
         for hosted in self.partitions.all() {
             hosted.lock().note_high_watermark();
         }
-        for (place, directory) in locked(&self.directories).iter_mut().enumerate() {
+        locked(&self.directory_handles).fill(None);
+        for (place, directory) in self.directories.lock().iter_mut().enumerate() {
             let Some(open) = directory.take() else {
                 continue;
             };
@@ -297,7 +294,7 @@ impl Replicas {
             .into_iter()
             .partition(|hosted| hosted.begin_close(now).is_ok());
         let mut flushed = Vec::new();
-        for (place, directory) in locked(&self.directories).iter().enumerate() {
+        for (place, directory) in self.directories.lock().iter().enumerate() {
             match directory.as_ref().map(LogDirectory::flush_volume) {
                 Some(Ok(true)) => flushed.push(place),
                 Some(Err(error)) => {

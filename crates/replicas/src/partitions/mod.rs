@@ -5,7 +5,6 @@ mod completeness;
 mod follow;
 mod hosted;
 mod hosting;
-mod lock;
 mod proposals;
 mod read;
 mod table;

@@ -5,6 +5,7 @@ mod asking;
 mod compacted;
 mod deleting;
 mod directories;
+mod disk_handover;
 mod duplicates;
 mod failover;
 mod follower_reads;

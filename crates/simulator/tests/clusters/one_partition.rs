@@ -63,11 +63,20 @@ impl Fixture {
 
     pub(crate) fn with_replicas(replicas: &[i32], configs: &[(&str, &str)]) -> Self {
         let simulation = SimulationSettings::default();
-        let mut cluster = Cluster::new(&ClusterSettings {
+        let cluster = Cluster::new(&ClusterSettings {
             nodes: 3,
             properties: PROPERTIES.into(),
             simulation,
         });
+        Self::in_cluster(cluster, replicas, configs)
+    }
+
+    /// Starts the three nodes of `cluster` and creates the topic.
+    pub(crate) fn in_cluster(
+        mut cluster: Cluster,
+        replicas: &[i32],
+        configs: &[(&str, &str)],
+    ) -> Self {
         for member in 0..3 {
             cluster.start(member).expect("the node starts");
         }
@@ -148,7 +157,8 @@ impl Fixture {
             }],
             timeout_ms: 5000,
         };
-        let response = ask(&mut self.cluster, 0, 2, &request);
+        let leader = member(self.partition().leader);
+        let response = ask(&mut self.cluster, leader, 2, &request);
         assert_eq!(response.topics[0].partitions[0].error_code, 0);
     }
 
@@ -189,6 +199,11 @@ impl Fixture {
 
     /// Writes one record, and lets enough time pass that the next one begins a segment.
     pub(crate) fn put(&mut self, key: &str, value: Option<&str>) {
+        assert_eq!(self.try_put(key, value), 0);
+    }
+
+    /// Like [`Self::put`], but returns the error code.
+    pub(crate) fn try_put(&mut self, key: &str, value: Option<&str>) -> i16 {
         let elapsed = self.cluster.simulation.now().since(types::Instant(0));
         let time = Timestamp(WALL_START_MS + elapsed.as_millis() as i64);
         let mut batch = BatchBuilder::new(Offset::ZERO);
@@ -210,8 +225,8 @@ impl Fixture {
         };
         let leader = member(self.partition().leader);
         let response = ask(&mut self.cluster, leader, 9, &request);
-        assert_eq!(response.responses[0].partition_responses[0].error_code, 0);
         self.cluster.simulation.run_for(Duration::from_millis(300));
+        response.responses[0].partition_responses[0].error_code
     }
 
     pub(crate) fn churn(&mut self) {

@@ -1,0 +1,51 @@
+//! Shared access to a log directory, for threads that must not wait for its owner.
+
+use std::path::Path;
+use std::sync::Arc;
+
+use environment::{Disk, DiskUsage};
+use types::DirectoryId;
+
+use crate::environment::Environment;
+use crate::error::{Doing, LogError};
+
+/// A handle to a log directory. It does not keep the directory open or locked.
+#[derive(Clone, Debug)]
+pub struct DirectoryHandle {
+    pub(super) environment: Arc<Environment>,
+    pub(super) id: DirectoryId,
+}
+
+impl DirectoryHandle {
+    /// Returns the path of the directory.
+    #[must_use]
+    pub fn path(&self) -> &Path {
+        &self.environment.path
+    }
+
+    /// Returns the directory id (KIP-858).
+    #[must_use]
+    pub fn id(&self) -> DirectoryId {
+        self.id
+    }
+
+    /// Returns the size and the free space of the volume.
+    ///
+    /// # Errors
+    /// The disk failed.
+    pub fn usage(&self) -> Result<DiskUsage, LogError> {
+        self.disk()
+            .usage(self.path())
+            .doing(|| format!("reading the free space of {}", self.path().display()))
+    }
+
+    /// Returns whether an append was rejected and the volume still reports too little free space.
+    #[must_use]
+    pub fn is_full(&self) -> bool {
+        self.environment.is_full()
+    }
+
+    pub(super) fn disk(&self) -> &dyn Disk {
+        &**self.environment.files.disk()
+    }
+}

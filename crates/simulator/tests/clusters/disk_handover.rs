@@ -1,0 +1,185 @@
+//! Replicas on full, slow or hung disks give way to replicas that can write.
+
+use std::io::ErrorKind;
+use std::path::Path;
+use std::time::Duration;
+
+use environment_sim::{DiskDelay, DiskFault, DiskOperation, EnsembleModel, SimulationSettings};
+use protocol::ErrorCode;
+use simulator::{Cluster, ClusterSettings};
+use types::{BrokerId, Offset};
+
+use crate::asking::{ask, fetch_of};
+use crate::one_partition::{FOLLOWER, Fixture};
+use crate::story::member;
+
+const LEADER: usize = 0;
+const HUNG: Duration = Duration::from_secs(3600);
+const UNFLUSHED: (&str, &str) = ("flush.messages", "1000000");
+const MIN_ISR_2: (&str, &str) = ("min.insync.replicas", "2");
+const MIN_ISR_1: (&str, &str) = ("min.insync.replicas", "1");
+
+fn settings() -> ClusterSettings {
+    ClusterSettings {
+        nodes: 3,
+        properties: "highwater.disk.reserve.bytes=100000\n".into(),
+        simulation: SimulationSettings::default(),
+    }
+}
+
+/// Creates a topic with one record, led by broker 1.
+fn fixture_in(cluster: Cluster, replicas: &[i32], configs: &[(&str, &str)]) -> Fixture {
+    let plain = [("cleanup.policy", "delete"), ("segment.ms", "3600000")];
+    let mut fixture = Fixture::in_cluster(cluster, replicas, &[&plain, configs].concat());
+    fixture.put("first", Some("1"));
+    fixture
+}
+
+fn fixture(configs: &[(&str, &str)]) -> Fixture {
+    fixture_in(Cluster::new(&settings()), &[1, 2, 3], configs)
+}
+
+/// Leaves less than the reserve, so that only the metadata log can grow.
+fn fill_disk(fixture: &Fixture, member: usize) {
+    // The reserve is limited to a fraction of the volume.
+    fixture.write_file(member, Path::new("/data/ballast"), &vec![0; 6_000_000]);
+    fixture.disk(member).set_space(90_000);
+}
+
+/// Produces a record that is large enough to make each replica check its free space.
+fn produce(fixture: &mut Fixture) -> Option<ErrorCode> {
+    ErrorCode::from_code(fixture.try_put("large", Some(&"x".repeat(30_000))))
+}
+
+fn assert_writes_resume(fixture: &mut Fixture, seconds: u64) {
+    let deadline = fixture.cluster.simulation.now() + Duration::from_secs(seconds);
+    loop {
+        let result = produce(fixture);
+        let is_in_time = fixture.cluster.simulation.now() <= deadline;
+        assert!(is_in_time, "{result:?}, {:?}", fixture.partition());
+        if result == Some(ErrorCode::None) {
+            return;
+        }
+    }
+}
+
+fn assert_readable(fixture: &mut Fixture) {
+    let leader = member(fixture.partition().leader);
+    let response = ask(&mut fixture.cluster, leader, 12, &fetch_of("users", 0, 0));
+    let partition = &response.responses[0].partitions[0];
+    assert_eq!(partition.error_code, 0);
+    assert!(partition.records.as_ref().is_some_and(|it| !it.is_empty()));
+}
+
+fn delay_flushes(fixture: &mut Fixture, member: usize, flush: Duration) {
+    let (process, operation) = (fixture.cluster.process(member), Duration::ZERO);
+    let simulation = &mut fixture.cluster.simulation;
+    simulation.set_disk_delay(process, DiskDelay { operation, flush });
+}
+
+#[test]
+fn full_leader_hands_over_until_it_has_had_space_for_a_while() {
+    let zookeeper = Cluster::on_zookeeper(&settings(), EnsembleModel::default());
+    for cluster in [Cluster::new(&settings()), zookeeper] {
+        let mut fixture = fixture_in(cluster, &[1, 2, 3], &[UNFLUSHED, MIN_ISR_2]);
+        fill_disk(&fixture, LEADER);
+        assert_eq!(produce(&mut fixture), Some(ErrorCode::KafkaStorageError));
+        assert_writes_resume(&mut fixture, 4);
+        fixture.run(30);
+        assert!(fixture.is_blocked(LEADER));
+        fixture.disk(LEADER).set_space(1 << 30);
+        fixture.run(5);
+        assert!(fixture.is_blocked(LEADER));
+        fixture.run(10);
+        fixture.assert_replicas_serve(&["first", "large"]);
+    }
+}
+
+#[test]
+fn leader_without_any_space_hands_over() {
+    let mut fixture = fixture(&[UNFLUSHED, MIN_ISR_2]);
+    fixture.disk(LEADER).set_space(0);
+    assert_writes_resume(&mut fixture, 6);
+}
+
+#[test]
+fn exceeded_quota_counts_as_a_full_volume() {
+    let mut fixture = fixture(&[UNFLUSHED, MIN_ISR_2]);
+    fixture.disk(LEADER).inject(DiskFault {
+        operation: DiskOperation::Write,
+        path_contains: "users-0".into(),
+        error: ErrorKind::QuotaExceeded,
+        times: 1,
+    });
+    assert_eq!(produce(&mut fixture), Some(ErrorCode::KafkaStorageError));
+    fixture.run(2);
+    assert_eq!(fixture.partition().leader, BrokerId(2));
+    fixture.run(15);
+    fixture.assert_replicas_serve(&["first"]);
+}
+
+#[test]
+fn full_follower_leaves_the_isr_and_still_deletes_records() {
+    let mut fixture = fixture(&[UNFLUSHED, MIN_ISR_2]);
+    fill_disk(&fixture, FOLLOWER);
+    assert_writes_resume(&mut fixture, 3);
+    fixture.delete_records(1);
+    fixture.run(2);
+    let follower = fixture.cluster.broker(FOLLOWER).expect("a running broker");
+    assert_eq!(follower.replica_views()[0].log_start, Offset(1));
+}
+
+#[test]
+fn partition_stays_readable_and_deletable_when_all_replicas_are_full() {
+    for min_isr in [MIN_ISR_1, MIN_ISR_2] {
+        let mut fixture = fixture(&[UNFLUSHED, min_isr]);
+        (0..3).for_each(|member| fill_disk(&fixture, member));
+        for _ in 0..10 {
+            assert_ne!(produce(&mut fixture), Some(ErrorCode::None));
+            fixture.run(1);
+        }
+        let settled = fixture.partition();
+        assert_eq!(settled.in_sync.len(), 3, "{settled:?}");
+        fixture.run(30);
+        assert_eq!(fixture.partition(), settled);
+        assert_readable(&mut fixture);
+        fixture.delete_records(1);
+    }
+}
+
+#[test]
+fn full_replica_leads_again_when_no_other_can() {
+    let mut fixture = fixture_in(Cluster::new(&settings()), &[1, 2], &[UNFLUSHED, MIN_ISR_1]);
+    fill_disk(&fixture, LEADER);
+    assert_eq!(produce(&mut fixture), Some(ErrorCode::KafkaStorageError));
+    fixture.run(5);
+    assert_eq!(fixture.partition().leader, BrokerId(2));
+    fixture.kill(1);
+    assert_eq!(fixture.partition().leader, BrokerId(1));
+    assert_readable(&mut fixture);
+}
+
+#[test]
+fn writes_resume_within_ten_seconds_when_an_awaited_flush_hangs() {
+    for hung in [LEADER, FOLLOWER] {
+        let mut fixture = fixture(&[MIN_ISR_2]);
+        delay_flushes(&mut fixture, hung, HUNG);
+        assert_writes_resume(&mut fixture, 9);
+    }
+}
+
+#[test]
+fn background_flushes_cause_a_handover_only_when_they_hang() {
+    let mut fixture = fixture(&[UNFLUSHED, MIN_ISR_2]);
+    let before = fixture.partition();
+    delay_flushes(&mut fixture, LEADER, Duration::from_secs(20));
+    for _ in 0..12 {
+        fixture.put("first", Some("2"));
+        fixture.run(5);
+    }
+    assert_eq!(fixture.partition(), before);
+    delay_flushes(&mut fixture, LEADER, HUNG);
+    fixture.run(60);
+    assert_eq!(fixture.partition().leader, BrokerId(2));
+    fixture.put("first", Some("3"));
+}
