@@ -8,7 +8,8 @@ use types::{BrokerId, Instant, Offset};
 use crate::follower::Follower;
 use crate::leader::Leader;
 use crate::quorum::{Asked, RANK_STAGGER, Role};
-use crate::{Action, ElectionState, LogFacts, Quorum, Request, VoteRequest, VoteResponse};
+use crate::timeouts::{PRE_VOTE_DOUBLINGS_MAX, VOTE_DOUBLINGS_MAX};
+use crate::{Action, ElectionState, Failure, LogFacts, Quorum, Request, VoteRequest, VoteResponse};
 
 /// Pauses after lost elections double no more often than this.
 const DOUBLINGS_MAX: u32 = 10;
@@ -21,7 +22,9 @@ pub(crate) struct Election {
     /// Who did not answer, and when to ask again.
     ask_again: BTreeMap<BrokerId, Instant>,
     /// When the round ends without a result.
-    deadline: Instant,
+    pub(crate) deadline: Instant,
+    /// Whether a request of this round has timed out.
+    has_timed_out: bool,
     /// How the member followed before it lost its belief. While it asks for pre-votes it goes on fetching: an answer
     /// restores the belief.
     pub(crate) follower: Option<Follower>,
@@ -69,12 +72,13 @@ impl Quorum {
     }
 
     fn new_round(&mut self, now: Instant) -> Election {
-        let timeout = self.settings.election_timeout;
+        let timeout = self.election_timeout(now);
         Election {
             granted: BTreeSet::from([self.settings.node]),
             refused: BTreeSet::new(),
             ask_again: BTreeMap::new(),
             deadline: now + timeout + self.random.below(timeout / 2),
+            has_timed_out: false,
             follower: None,
         }
     }
@@ -112,7 +116,13 @@ impl Quorum {
         };
         if election.deadline <= now {
             // Nobody was elected in this epoch. The next try begins with a pre-vote again.
-            self.lost_elections += u32::from(matches!(self.role, Role::Candidate(_)));
+            let has_timed_out = election.has_timed_out;
+            if matches!(self.role, Role::Candidate(_)) {
+                self.lost_elections += 1;
+                self.backoff.grow(now, VOTE_DOUBLINGS_MAX);
+            } else if has_timed_out {
+                self.backoff.grow(now, PRE_VOTE_DOUBLINGS_MAX);
+            }
             return self.stand(now, log, out);
         }
         let is_due = |(voter, at): (&BrokerId, &Instant)| (*at <= now).then_some(*voter);
@@ -123,8 +133,9 @@ impl Quorum {
         }
     }
 
-    pub(crate) fn vote_failed(&mut self, now: Instant, voter: BrokerId) {
+    pub(crate) fn vote_failed(&mut self, now: Instant, voter: BrokerId, failure: Failure) {
         if let Role::Prospective(election) | Role::Candidate(election) = &mut self.role {
+            election.has_timed_out |= failure == Failure::TimedOut;
             election
                 .ask_again
                 .insert(voter, now + self.settings.retry_backoff);
@@ -144,7 +155,7 @@ impl Quorum {
                 election.granted.insert(voter);
                 self.count_votes(now, log, out);
             }
-            _ => self.vote_failed(now, voter),
+            _ => self.vote_failed(now, voter, Failure::Unsupported),
         }
     }
 

@@ -1,5 +1,7 @@
 //! Following: fetching, belief in the leader, truncation, snapshots, and catching up after a lost directory.
 
+use std::time::Duration;
+
 use types::{BrokerId, Instant, LeaderEpoch, Offset};
 
 use crate::quorum::{Asked, RANK_STAGGER, Role};
@@ -59,9 +61,19 @@ impl Follower {
         self.stand_at.is_none()
     }
 
-    /// When the member loses its belief, or having lost it, stands.
+    /// When the member loses its belief, or having lost it, stands. The leader cannot respond while
+    /// this member waits for its own disk, so that time does not count.
     pub(crate) fn stand_deadline(&self, settings: &QuorumSettings) -> Instant {
-        self.stand_at.unwrap_or(self.heard + settings.fetch_timeout)
+        match self.stand_at {
+            Some(at) => at,
+            None if self.awaits_flush => Instant::NEVER,
+            None => self.heard + settings.fetch_timeout,
+        }
+    }
+
+    pub(crate) fn extend_timeout(&mut self, by: Duration) {
+        self.heard = self.heard + by;
+        self.stand_at = self.stand_at.map(|at| at + by);
     }
 
     /// The leader has given a sign of life.
@@ -110,11 +122,10 @@ impl Quorum {
         log: &dyn LogFacts,
         out: &mut Vec<Action>,
     ) {
-        let fetch_timeout = self.settings.fetch_timeout;
-        let Role::Follower(follower) = &mut self.role else {
+        let Role::Follower(follower) = &self.role else {
             return;
         };
-        if follower.stand_at.is_none() && follower.heard + fetch_timeout <= now {
+        if follower.believes() && follower.stand_deadline(&self.settings) <= now {
             self.doubt(now, out);
         }
         if let Role::Follower(Follower {
@@ -167,6 +178,9 @@ impl Quorum {
         let Some(follower) = self.follower_mut() else {
             return;
         };
+        if follower.awaits_flush && flushed {
+            follower.heard = follower.heard.max(now);
+        }
         follower.awaits_flush = !flushed;
         let ready = flushed && !follower.awaits_log && follower.retry_at <= now;
         let (leader, download) = (follower.leader, follower.download);

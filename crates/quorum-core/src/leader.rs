@@ -96,6 +96,12 @@ impl Leader {
             .min(self.majority_heard(settings) + majority_timeout(settings))
     }
 
+    pub(crate) fn extend_timeout(&mut self, by: Duration) {
+        for progress in self.progress.values_mut() {
+            progress.heard = progress.heard + by;
+        }
+    }
+
     /// The latest moment by which a majority, this member included, had fetched.
     fn majority_heard(&self, settings: &QuorumSettings) -> Instant {
         let mut heard: Vec<_> = self

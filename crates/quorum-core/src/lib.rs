@@ -18,6 +18,7 @@ mod message;
 mod quorum;
 mod random;
 mod settings;
+mod timeouts;
 mod vote;
 
 pub use action::Action;

@@ -9,6 +9,7 @@ use crate::election::Election;
 use crate::follower::Follower;
 use crate::leader::Leader;
 use crate::random::Random;
+use crate::timeouts::Backoff;
 use crate::{
     Action, ElectionState, Failure, LogFacts, Membership, QuorumSettings, Request, RequestTag,
     Response,
@@ -101,6 +102,7 @@ pub struct Quorum {
     pub(crate) random: Random,
     /// Elections in a row in which this member was a candidate and nobody won.
     pub(crate) lost_elections: u32,
+    pub(crate) backoff: Backoff,
     /// After a lost pre-vote the next one waits at least until then.
     pub(crate) stand_not_before: Instant,
     next_tag: u64,
@@ -139,6 +141,7 @@ impl Quorum {
             high_watermark: None,
             random,
             lost_elections: 0,
+            backoff: Backoff::default(),
             stand_not_before: now,
             next_tag: 0,
             in_flight: BTreeMap::new(),
@@ -373,7 +376,7 @@ impl Quorum {
             Asked::Vote if failure == Failure::Unsupported => {
                 self.pre_vote_unsupported(now, from, log, out);
             }
-            Asked::Vote => self.vote_failed(now, from),
+            Asked::Vote => self.vote_failed(now, from, failure),
             Asked::Fetch | Asked::Snapshot => self.fetch_failed(now, failure, log, out),
             // The leader presents itself again when the voter has not fetched for a while.
             Asked::BeginEpoch | Asked::EndEpoch => {}
@@ -579,12 +582,6 @@ impl Quorum {
             .values()
             .find(|(_, asked)| *asked == what)
             .map(|(peer, _)| *peer)
-    }
-
-    /// When to stand after an election that went to nobody, or to somebody unknown.
-    pub(crate) fn later(&mut self, now: Instant) -> Instant {
-        let timeout = self.settings.election_timeout;
-        now + timeout + self.random.below(timeout)
     }
 
     /// This voter's place among those that could take over, from zero.

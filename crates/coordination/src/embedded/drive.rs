@@ -30,7 +30,7 @@ impl Embedded {
                     Err(error) => return self.fail(&error, effects),
                 }
             }
-            if let Err(error) = self.save() {
+            if let Err(error) = self.save(now) {
                 return self.fail(&error, effects);
             }
             let mut more = Vec::new();
@@ -65,7 +65,7 @@ impl Embedded {
             }
             Action::PersistMembership(membership) => self.unsaved_membership = Some(membership),
             Action::Send { tag, to, request } => {
-                self.save()?;
+                self.save(now)?;
                 self.send(now, tag, to, &request, effects);
             }
             Action::AppendLeaderChange {
@@ -73,18 +73,18 @@ impl Embedded {
                 voters,
                 granting,
             } => {
-                self.save()?;
+                self.save(now)?;
                 let leader = self.settings.node;
                 self.log
                     .append_leader_change(epoch, leader, &voters, &granting, now)?;
                 return Ok(Changed::Appended);
             }
             Action::AppendFetched => {
-                self.save()?;
+                self.save(now)?;
                 return self.append_fetched(now);
             }
             Action::Truncate(to) => {
-                self.save()?;
+                self.save(now)?;
                 self.log.truncate(to, now)?;
                 self.limit_flush(to);
                 return Ok(Changed::Truncated);
@@ -94,7 +94,7 @@ impl Embedded {
                 position,
                 last,
             } => {
-                self.save()?;
+                self.save(now)?;
                 return self.keep_chunk(now, snapshot, position, last, effects);
             }
             Action::HighWatermark(high_watermark) => self.report_committed(high_watermark, effects),
@@ -116,7 +116,10 @@ impl Embedded {
     }
 
     /// Stores what must be durable before anything that rests on it leaves. Several changes in a row are one write.
-    fn save(&mut self) -> Result<(), EmbeddedError> {
+    fn save(&mut self, now: Now) -> Result<(), EmbeddedError> {
+        if self.unsaved_election.is_some() || self.unsaved_membership.is_some() {
+            self.store_began_at.get_or_insert(now.instant);
+        }
         let disk = Arc::clone(&self.log.disk);
         if let Some(election) = self.unsaved_election.take() {
             let voters = self.settings.voters.keys().copied();
@@ -129,6 +132,21 @@ impl Embedded {
             self.files.store_membership(&*disk, &membership)?;
         }
         Ok(())
+    }
+
+    /// Measures the last [`Self::save`]. It blocks, and is followed by a tick as soon as it returns.
+    pub(super) fn measure_store(&mut self, now: Now) {
+        let Some(began_at) = self.store_began_at.take() else {
+            return;
+        };
+        let store_time = now.instant.since(began_at);
+        self.quorum.on_stored(store_time);
+        if store_time > self.settings.election_timeout / 2 {
+            tracing::warn!(
+                name: "the metadata disk is slow", path = %self.settings.directory.display(), took_ms = store_time.as_millis(),
+                "storing the quorum state is slow, which delays elections: check the disk, or put metadata.log.dir on a faster one"
+            );
+        }
     }
 
     fn append_fetched(&mut self, now: Now) -> Result<Changed, EmbeddedError> {
@@ -273,14 +291,9 @@ impl Embedded {
             }
         };
         let wait = self.settings.fetch_timeout / 2;
-        let patience = if lane == Lane::Metadata {
-            self.settings.fetch_timeout
-        } else {
-            wait
-        };
         let question = wire::question(request, to, wait, &self.settings, self.level);
         self.calls.insert(id, Asked { tag, what });
-        let deadline = now.instant + patience;
+        let deadline = now.instant + self.quorum.request_timeout(now.instant, request);
         effects.outputs.push(Output::Call(Call {
             id,
             peer: to,

@@ -191,6 +191,8 @@ pub struct Embedded {
     /// What is to be stored before anything leaves.
     pub(crate) unsaved_election: Option<ElectionState>,
     pub(crate) unsaved_membership: Option<Membership>,
+    /// When the quorum state was last stored, until the next tick has measured how long that took.
+    pub(crate) store_began_at: Option<Instant>,
     /// The flush under way, and how far it reaches; less when the log was cut meanwhile.
     pub(crate) flush: Option<(JobId, Offset)>,
     pub(crate) next_job: u64,
@@ -271,6 +273,7 @@ impl Embedded {
             pending: VecDeque::new(),
             unsaved_election: None,
             unsaved_membership: None,
+            store_began_at: None,
             flush: None,
             next_job: 0,
             missing: MissingVoters::default(),
@@ -553,6 +556,7 @@ impl Store for Embedded {
         if let Err(error) = self.log.remove_dropped(now.instant) {
             return self.fail(&error, effects);
         }
+        self.measure_store(now);
         self.scrub_when_due(now, effects);
         let mut actions = Vec::new();
         self.quorum.tick(now.instant, &self.log, &mut actions);
@@ -563,7 +567,8 @@ impl Store for Embedded {
     fn next_deadline(&self) -> Instant {
         if self.contesting && !self.failed {
             let deadline = self.quorum.next_deadline().min(self.log.removal_due);
-            deadline.min(self.scrubbing.due)
+            let measure_at = self.store_began_at.unwrap_or(Instant::NEVER);
+            deadline.min(self.scrubbing.due).min(measure_at)
         } else {
             Instant::NEVER
         }

@@ -1,6 +1,7 @@
 //! The contract, kept by a quorum of one and of three, over simulated disks and a network that only delays and cuts.
 
 mod damage;
+mod slow;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;

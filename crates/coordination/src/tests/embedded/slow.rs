@@ -1,0 +1,141 @@
+//! Elections with slow disks and slow links.
+
+use std::time::Duration;
+
+use environment::{CallError, Disk};
+use types::Instant;
+
+use super::{Happening, Quorum, directory};
+use crate::Store;
+use crate::tests::{contest_all, winner};
+
+const fn ms(milliseconds: u64) -> Duration {
+    Duration::from_millis(milliseconds)
+}
+
+/// Runs a quorum whose members block while they store a vote, and whose requests time out.
+struct SlowQuorum {
+    quorum: Quorum,
+    /// Duration of one flush, by member. Storing a vote takes two.
+    flush: [Duration; 3],
+    /// One-way delay of the network.
+    delay: Duration,
+    blocked_until: [Instant; 3],
+}
+
+fn receiver(happening: &Happening) -> usize {
+    match happening {
+        Happening::Flush(member, ..)
+        | Happening::Run(member, ..)
+        | Happening::Request(member, ..)
+        | Happening::Answer(member, ..) => *member,
+    }
+}
+
+impl SlowQuorum {
+    fn stored_vote(&self, member: usize) -> Option<Vec<u8>> {
+        let disk = &self.quorum.members[member].disk;
+        disk.read(&directory().join("quorum-state")).ok()
+    }
+
+    /// Runs the next timer or event.
+    fn step(&mut self) {
+        let quorum = &self.quorum;
+        let timers = quorum.members.iter().enumerate().map(|(index, member)| {
+            let parked = member.parked.iter().map(|parked| parked.deadline);
+            let at = parked.fold(member.store.next_deadline(), Instant::min);
+            (at, index, None)
+        });
+        let events = quorum.happenings.iter();
+        let events = events.map(|(key, happening)| (key.0, receiver(happening), Some(*key)));
+        let unblocked = |(at, member, key): (Instant, usize, _)| {
+            (at.max(self.blocked_until[member]), member, key)
+        };
+        let next = timers.chain(events).map(unblocked).min();
+        let (at, member, key) = next.expect("a member");
+        self.quorum.now.instant = self.quorum.now.instant.max(at);
+        let (vote, order) = (self.stored_vote(member), self.quorum.order);
+        match key.and_then(|key| self.quorum.happenings.remove(&key)) {
+            Some(happening) => self.quorum.happen(happening),
+            None => self
+                .quorum
+                .with(member, |store, now, effects| store.tick(now, effects)),
+        }
+        let stores = u32::from(self.stored_vote(member) != vote);
+        let blocked = self.flush[member] * 2 * stores;
+        self.blocked_until[member] = self.quorum.now.instant + blocked;
+        self.delay_events_after(order, member, blocked);
+    }
+
+    /// Delays the events that `member` has just caused.
+    fn delay_events_after(&mut self, order: u64, member: usize, blocked: Duration) {
+        let keys = self.quorum.happenings.keys().copied();
+        for key in keys.filter(|key| key.1 > order).collect::<Vec<_>>() {
+            let happening = self.quorum.happenings.remove(&key).expect("it exists");
+            let takes = match &happening {
+                Happening::Flush(..) | Happening::Run(..) => self.flush[member],
+                Happening::Request(..) | Happening::Answer(..) => self.delay,
+            };
+            if let Happening::Request(_, from, call) = &happening {
+                let timeout = Happening::Answer(*from, call.id, Err(CallError::TimedOut));
+                let after = call.deadline.since(self.quorum.now.instant);
+                self.quorum.schedule(after, timeout);
+            }
+            let delayed = (key.0 + blocked + takes, key.1);
+            self.quorum.happenings.insert(delayed, happening);
+        }
+    }
+}
+
+/// Cuts the leader off, and asserts that a successor commits within `limit` and keeps its epoch.
+/// `flush` lists the two remaining members.
+fn assert_fails_over(flush: [Duration; 2], delay: Duration, limit: Duration) {
+    for seed in 0..10 {
+        let mut quorum = Quorum::new(3, seed);
+        contest_all(&mut quorum);
+        let (old, _) = winner(&mut quorum);
+        quorum.cut.insert(old, Instant::NEVER);
+        let deadline = quorum.now.instant + limit;
+        let mut slow = SlowQuorum {
+            quorum,
+            flush: [Duration::ZERO; 3],
+            delay,
+            blocked_until: [Instant(0); 3],
+        };
+        let others = [(old + 1) % 3, (old + 2) % 3];
+        (slow.flush[others[0]], slow.flush[others[1]]) = flush.into();
+        let won = |slow: &SlowQuorum| {
+            let mut others = others.iter();
+            others.find_map(|&member| slow.quorum.members[member].store.won)
+        };
+        while won(&slow).is_none() {
+            assert!(slow.quorum.now.instant < deadline, "seed {seed}: no leader");
+            slow.step();
+        }
+        let epoch = won(&slow);
+        while slow.quorum.now.instant < deadline + ms(10_000) {
+            slow.step();
+        }
+        assert_eq!(won(&slow), epoch, "seed {seed}: the leader was replaced");
+    }
+}
+
+#[test]
+fn election_succeeds_when_flushes_take_300_ms() {
+    assert_fails_over([ms(300); 2], ms(1), ms(5_000));
+}
+
+#[test]
+fn election_succeeds_when_flushes_take_one_second() {
+    assert_fails_over([ms(1_000); 2], ms(1), ms(12_000));
+}
+
+#[test]
+fn election_succeeds_when_one_voter_has_a_slow_disk() {
+    assert_fails_over([ms(1), ms(500)], ms(1), ms(8_000));
+}
+
+#[test]
+fn election_succeeds_when_a_round_trip_takes_800_ms() {
+    assert_fails_over([ms(1); 2], ms(400), ms(10_000));
+}

@@ -1,0 +1,104 @@
+//! Election timeouts that adapt to slow disks and links.
+//!
+//! A member that measures its own disk as slow extends the running timeout at once. Slowness
+//! elsewhere shows only as a round without a result, which doubles the timeout of the next rounds.
+
+use std::time::Duration;
+
+use types::Instant;
+
+use crate::quorum::Role;
+use crate::{Quorum, Request};
+
+/// Maximum number of doublings after votes without a result.
+pub(crate) const VOTE_DOUBLINGS_MAX: u32 = 3;
+/// Lower, because the pre-votes of a member that is cut off time out too, and it must rejoin quickly.
+pub(crate) const PRE_VOTE_DOUBLINGS_MAX: u32 = 2;
+/// The timeout halves each time that this long passes without a failed round.
+const HALVED_AFTER: Duration = Duration::from_secs(60);
+/// A stall that is longer than this is no guide to the speed of other disks.
+const STORE_TIME_MAX: Duration = Duration::from_secs(5);
+
+/// How often the election timeout is doubled.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Backoff {
+    doublings: u32,
+    failed_at: Instant,
+}
+
+impl Backoff {
+    fn doublings(self, now: Instant) -> u32 {
+        let halvings = now.since(self.failed_at).as_secs() / HALVED_AFTER.as_secs();
+        self.doublings
+            .saturating_sub(u32::try_from(halvings).unwrap_or(u32::MAX))
+    }
+
+    /// Records a round without a result. Doubles the timeout unless it has `limit` doublings.
+    pub(crate) fn grow(&mut self, now: Instant, limit: u32) {
+        let doublings = self.doublings(now);
+        self.doublings = doublings + u32::from(doublings < limit);
+        self.failed_at = now;
+    }
+}
+
+impl Quorum {
+    pub(crate) fn election_timeout(&self, now: Instant) -> Duration {
+        self.settings.election_timeout * 2_u32.pow(self.backoff.doublings(now))
+    }
+
+    /// When to stand if the election in progress produces no leader.
+    pub(crate) fn later(&mut self, now: Instant) -> Instant {
+        let timeout = self.election_timeout(now);
+        now + timeout + self.random.below(timeout)
+    }
+
+    /// How long to wait for the response to a request.
+    #[must_use]
+    pub fn request_timeout(&self, now: Instant, request: &Request) -> Duration {
+        let shortest = self.settings.fetch_timeout / 2;
+        match request {
+            Request::Fetch(_) | Request::FetchSnapshot(_) => self.settings.fetch_timeout,
+            // Both sides store the vote first. The round has its own deadline.
+            Request::Vote(vote) if !vote.pre_vote => {
+                let longest_round = self.settings.election_timeout * 2_u32.pow(VOTE_DOUBLINGS_MAX);
+                longest_round.max(shortest)
+            }
+            Request::Vote(_) | Request::BeginQuorumEpoch(_) | Request::EndQuorumEpoch(_) => {
+                self.election_timeout(now).max(shortest)
+            }
+        }
+    }
+
+    /// Reports how long this member was blocked storing its vote or membership. The running timeout
+    /// is extended by that time, and by twice as much for the peer, which stores its state next.
+    pub fn on_stored(&mut self, store_time: Duration) {
+        let by = store_time.min(STORE_TIME_MAX) * 3;
+        match &mut self.role {
+            Role::Unattached { stand_at } | Role::Resigned { stand_at } => {
+                *stand_at = *stand_at + by
+            }
+            Role::Prospective(election) | Role::Candidate(election) => {
+                election.deadline = election.deadline + by;
+            }
+            Role::Follower(follower) => follower.extend_timeout(by),
+            Role::Leader(leader) => leader.extend_timeout(by),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn backoff_grows_to_its_limit_and_shrinks_with_time() {
+        let mut backoff = Backoff::default();
+        let at = |seconds| Instant(0) + Duration::from_secs(seconds);
+        for (limit, doublings) in [(2, 1), (2, 2), (2, 2), (3, 3), (2, 3)] {
+            backoff.grow(at(100), limit);
+            assert_eq!(backoff.doublings(at(100)), doublings);
+        }
+        let later = [159, 160, 220, 280, 1_000].map(|seconds| backoff.doublings(at(seconds)));
+        assert_eq!(later, [3, 2, 1, 0, 0]);
+    }
+}
