@@ -276,6 +276,7 @@ impl Broker {
             Due::Task(Task::Proposals) => self.replicas.send_proposals(cx),
             Due::Task(Task::DirectoryAssignments) => self.replicas.send_directory_assignments(cx),
             Due::Task(Task::Lag) => {
+                self.replicas.review_contact(cx);
                 self.replicas.review_in_sync_sets(cx);
                 if self.replicas.check_for_hangs() {
                     lifecycle::heartbeat_now(self, cx);

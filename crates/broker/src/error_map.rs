@@ -32,6 +32,13 @@ fn append_refusal(partition: &TopicPartition, refusal: &AppendRefusal) -> (Error
             ErrorCode::NotLeaderOrFollower,
             format!("this broker does not lead {partition}"),
         ),
+        AppendRefusal::Isolated => (
+            ErrorCode::NotLeaderOrFollower,
+            format!(
+                "this broker hears neither a controller nor the followers of {partition}, which may have another leader by now: \
+                 use another broker, or restore the connections of this one"
+            ),
+        ),
         AppendRefusal::NotEnoughInSync { in_sync, required } => (
             ErrorCode::NotEnoughReplicas,
             format!(

@@ -223,6 +223,7 @@ fn send_heartbeat(broker: &Broker, cx: &mut Context<'_>) {
         true => broker.replicas.log_reports.next_batch(&image),
         false => (Vec::new(), false),
     };
+    let unreachable = broker.replicas.leader_probes.unreachable();
     let request = {
         let mut state = locked(&life.state);
         state.heartbeat_again |= has_more_reports;
@@ -236,6 +237,7 @@ fn send_heartbeat(broker: &Broker, cx: &mut Context<'_>) {
             want_shut_down: state.stopping,
             offline_log_dirs,
             log_ends,
+            unreachable_brokers: unreachable.iter().map(|id| id.0).collect(),
             ..BrokerHeartbeatRequest::default()
         }
     };
@@ -266,6 +268,10 @@ fn on_heartbeat_answered(
         if let (Some(ErrorCode::None), Ok(response)) = (error, &answer) {
             state.answered_at = cx.now.instant;
             broker.shared.controllers.note_active();
+            broker
+                .replicas
+                .leader_isolation
+                .note_heartbeat(cx.now.instant);
             state.obstacles.end();
             state.directories_reported = state.directories_named;
             if state.running == response.is_fenced {

@@ -4,7 +4,7 @@ use std::fmt::{Debug, Display};
 use std::sync::{Arc, LazyLock};
 
 use authorizer_core::{AUDIT, Access, AuditLine, Authorizer, Operation, Requester, Resource};
-use controller_core::{Cluster, ClusterSettings, Recoveries, RegistrationError};
+use controller_core::{Cluster, ClusterSettings, Connectivity, Recoveries, RegistrationError};
 use coordination::Store;
 use environment::{Entropy, Reply};
 use metadata::{Image, Record};
@@ -102,6 +102,16 @@ impl<'a> DecisionContext<'a> {
             image: self.image,
             settings: self.settings,
         }
+    }
+
+    /// Which brokers cannot reach each other. Reports are confirmed after a session, or sooner if
+    /// the leader would otherwise shrink the ISR first.
+    pub(crate) fn connectivity(&self) -> Connectivity {
+        let session = self.sessions.timeout();
+        let window = self
+            .node
+            .map_or(session, |node| session.min(node.replica.lag_time_max / 3));
+        self.sessions.connectivity(window, self.now.instant)
     }
 
     /// Eight unpredictable bytes.

@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use controller_core::RegisteredProcess;
+use controller_core::{Connectivity, RegisteredProcess, Suspicion};
 use environment::ConnectionId;
 use metadata::Image;
 use types::{BrokerEpoch, BrokerId, Instant, Offset};
@@ -21,6 +21,10 @@ pub(crate) struct Session {
     touched: Instant,
     /// Whether a heartbeat of this registration has arrived at this controller.
     heard: bool,
+    /// The last heartbeat, or when the session began. Unlike `touched`, it is never extended.
+    heard_at: Instant,
+    /// The brokers that this one reports as unreachable, and since when it does.
+    unreachable: BTreeMap<BrokerId, Instant>,
     /// The usual interval between two heartbeats; zero while unknown.
     interval: Duration,
     /// How far the broker has applied the metadata.
@@ -47,6 +51,8 @@ impl Session {
             epoch,
             touched: now,
             heard: false,
+            heard_at: now,
+            unreachable: BTreeMap::new(),
             interval: Duration::ZERO,
             metadata_offset: Offset::NONE,
             connection: None,
@@ -120,9 +126,49 @@ impl BrokerSessions {
         }
         session.has_ended = false;
         session.heard = true;
+        session.heard_at = now;
         session.touched = now;
         session.metadata_offset = session.metadata_offset.max(metadata_offset);
         session.connection = Some(connection);
+    }
+
+    /// Replaces the brokers that `broker` reports as unreachable.
+    pub(crate) fn set_unreachable(
+        &mut self,
+        broker: BrokerId,
+        unreachable: impl Iterator<Item = BrokerId>,
+        now: Instant,
+    ) {
+        if let Some(session) = self.sessions.get_mut(&broker) {
+            let since = |id| (id, session.unreachable.get(&id).copied().unwrap_or(now));
+            session.unreachable = unreachable.map(since).collect();
+        }
+    }
+
+    /// The reports of the brokers that were heard within `window`. A report is confirmed once it
+    /// has lasted that long, so a dead broker drops out before any report about it is confirmed.
+    pub(crate) fn connectivity(&self, window: Duration, now: Instant) -> Connectivity {
+        let is_alive = |session: &Session| session.heard && now.since(session.heard_at) < window;
+        let reports = |session: &Session| {
+            let suspicion = |since| match session.heard_at.since(since) >= window {
+                true => Suspicion::Confirmed,
+                false => Suspicion::Recent,
+            };
+            let reports = session.unreachable.iter();
+            reports
+                .map(|(id, since)| (*id, suspicion(*since)))
+                .collect()
+        };
+        let alive = self
+            .sessions
+            .iter()
+            .filter(|(_, session)| is_alive(session));
+        Connectivity(alive.map(|(id, session)| (*id, reports(session))).collect())
+    }
+
+    /// How long a session lasts without a heartbeat.
+    pub(crate) fn timeout(&self) -> Duration {
+        self.timeout
     }
 
     /// A connection has ended: whose last heartbeat came on it.

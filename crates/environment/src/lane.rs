@@ -29,6 +29,8 @@ pub enum Lane {
     ControllerRegistration,
     /// Probes that check whether a broker process is running.
     Probe,
+    /// Probes that check whether a follower can reach its leader.
+    LeaderProbe,
     /// One of the connections of a client.
     Client(u8),
 }
@@ -39,7 +41,7 @@ impl Lane {
     #[must_use]
     pub const fn uses_control_thread(self) -> bool {
         match self {
-            Self::Control | Self::ControllerRegistration | Self::Probe => true,
+            Self::Control | Self::ControllerRegistration | Self::Probe | Self::LeaderProbe => true,
             Self::Metadata
             | Self::Forward
             | Self::Fetch

@@ -69,6 +69,10 @@ pub struct Replica {
     pub(crate) leader_epoch: LeaderEpoch,
     pub(crate) partition_epoch: PartitionEpoch,
     pub(crate) role: Role,
+    /// Whether the metadata lists this replica in the ISR.
+    is_in_isr: bool,
+    /// See [`Replica::set_cut_off`].
+    pub(crate) is_cut_off: bool,
 }
 
 impl Replica {
@@ -93,6 +97,8 @@ impl Replica {
             leader_epoch,
             partition_epoch,
             role: Role::Leaderless,
+            is_in_isr: false,
+            is_cut_off: false,
         }
     }
 
@@ -144,6 +150,18 @@ impl Replica {
         }
     }
 
+    /// Records whether a follower has lost contact with its leader, or a leader with both the
+    /// controllers and its followers. A new leader epoch clears the flag.
+    pub fn set_cut_off(&mut self, is_cut_off: bool) {
+        self.is_cut_off = is_cut_off;
+    }
+
+    /// Whether records may be committed without this replica learning of them.
+    #[must_use]
+    pub fn may_be_stale(&self) -> bool {
+        self.is_cut_off || (self.follower().is_some() && !self.is_in_isr)
+    }
+
     /// The settings in force.
     #[must_use]
     pub fn settings(&self) -> ReplicaSettings {
@@ -180,6 +198,8 @@ impl Replica {
         let is_known = !new_leadership && assignment.partition_epoch == self.partition_epoch;
         self.leader_epoch = assignment.leader_epoch;
         self.partition_epoch = assignment.partition_epoch;
+        self.is_in_isr = assignment.in_sync.contains(&self.local);
+        self.is_cut_off &= !new_leadership;
         match assignment.leader {
             Some(leader) if leader == self.local => {
                 self.lead(now, assignment, new_leadership, is_known)

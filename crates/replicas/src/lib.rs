@@ -19,6 +19,8 @@ pub mod disk_jobs;
 pub mod fetcher;
 pub mod full_disks;
 mod hung_disks;
+pub mod leader_isolation;
+pub mod leader_probes;
 pub mod log_reports;
 pub mod losses;
 pub mod partitions;

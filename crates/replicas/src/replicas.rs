@@ -11,6 +11,8 @@ use crate::directory_assignments::DirectoryAssignments;
 use crate::disk_jobs::DiskJobs;
 use crate::fetcher::ReplicaFetcher;
 use crate::hung_disks::HungDisks;
+use crate::leader_isolation::LeaderIsolation;
+use crate::leader_probes::LeaderProbes;
 use crate::log_reports::LogReports;
 use crate::losses::Losses;
 use crate::partitions::{Proposals, Table};
@@ -53,6 +55,10 @@ pub struct Replicas {
     pub throttles: ReplicationThrottles,
     /// Leaders that do not answer.
     pub unreachable: UnreachableLeaders,
+    /// Leaders that respond to neither fetches nor probes.
+    pub leader_probes: LeaderProbes,
+    /// Whether this broker still hears a controller or its followers.
+    pub leader_isolation: LeaderIsolation,
     /// Committed records that replicas had to give up.
     pub losses: Losses,
     /// Log ends that the controller needs for unclean recovery.
@@ -90,6 +96,8 @@ impl Replicas {
             fetcher: ReplicaFetcher::default(),
             throttles: ReplicationThrottles::default(),
             unreachable: UnreachableLeaders::default(),
+            leader_probes: LeaderProbes::default(),
+            leader_isolation: LeaderIsolation::default(),
             losses: Losses::default(),
             log_reports: LogReports::default(),
             disk_jobs: DiskJobs::default(),

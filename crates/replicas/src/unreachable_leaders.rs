@@ -92,6 +92,7 @@ impl Replicas {
 
     /// A leader answers.
     pub(crate) fn note_reachable(&self, cx: &mut Context<'_>, leader: BrokerId) {
+        self.leader_probes.note_fetch_response(leader);
         cx.effects.leader_is_back |= self.unreachable.remove(leader);
     }
 }

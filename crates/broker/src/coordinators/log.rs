@@ -141,7 +141,9 @@ pub(super) fn is_committed(outcome: AckOutcome) -> bool {
 fn not_committed(failure: &AppendFailure) -> NotCommitted {
     match failure {
         AppendFailure::Refused(AppendRefusal::NotLeader) => NotCommitted::NotCoordinator,
-        AppendFailure::Refused(AppendRefusal::NotEnoughInSync { .. }) => NotCommitted::NotAvailable,
+        AppendFailure::Refused(AppendRefusal::NotEnoughInSync { .. } | AppendRefusal::Isolated) => {
+            NotCommitted::NotAvailable
+        }
         AppendFailure::Sequence(error) => match error {
             SequenceError::InvalidProducerEpoch { .. } => NotCommitted::ProducerFenced,
             SequenceError::NotVerified { .. } | SequenceError::NotInTransaction { .. } => {

@@ -12,7 +12,7 @@ use protocol::messages::metadata::{
     MetadataRequest, MetadataRequestTopic, MetadataResponse, MetadataResponseBroker,
     MetadataResponsePartition, MetadataResponseTopic,
 };
-use types::{BrokerId, Now, TopicName, Uuid};
+use types::{BrokerId, Now, PartitionIndex, TopicName, Uuid};
 
 use super::operations;
 use crate::access::{Access, Operation, Resource};
@@ -106,8 +106,14 @@ pub(crate) fn metadata_response(
     if body.include_topic_authorized_operations {
         add_operations(access, &mut topics);
     }
+    let mut brokers: Vec<_> = brokers.collect();
+    let is_useless = disown_isolated_partitions(broker, &image, &mut topics);
+    // Clients keep asking a broker that they are connected to for as long as it is listed.
+    if is_useless && body.topics.is_some() {
+        brokers.retain(|listed| listed.node_id != broker.shared.id.0);
+    }
     MetadataResponse {
-        brokers: brokers.collect(),
+        brokers,
         cluster_id: broker.shared.cluster_id().map(Text::from),
         controller_id: shown_controller(broker, &image).0,
         topics,
@@ -118,6 +124,31 @@ pub(crate) fn metadata_response(
         },
         ..MetadataResponse::default()
     }
+}
+
+/// Names no leader for partitions that this broker may have lost without learning of it. Returns
+/// whether there are such partitions, and this broker leads none of the others in `topics`.
+fn disown_isolated_partitions(
+    broker: &Broker,
+    image: &Image,
+    topics: &mut [MetadataResponseTopic],
+) -> bool {
+    let (mut disowns, mut leads) = (false, false);
+    for topic in topics {
+        let partitions = topic.partitions.iter_mut();
+        for partition in partitions.filter(|it| it.leader_id == broker.shared.id.0) {
+            let registered =
+                image.partition(topic.topic_id, PartitionIndex(partition.partition_index));
+            if registered.is_some_and(|it| broker.replicas.is_isolated_leader(image, it)) {
+                partition.error_code = ErrorCode::LeaderNotAvailable.code();
+                partition.leader_id = BrokerId::NONE.0;
+                disowns = true;
+            } else {
+                leads = true;
+            }
+        }
+    }
+    disowns && !leads
 }
 
 /// Adds what the client may do with each topic. As in Kafka, an unknown topic id has none, nor has a topic that the client may not

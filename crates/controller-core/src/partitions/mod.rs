@@ -1,6 +1,7 @@
 //! Partitions: who is in sync, who may lead, who leads, who keeps a copy.
 
 pub(crate) mod change;
+pub(crate) mod connectivity;
 pub(crate) mod elect;
 pub(crate) mod election;
 pub(crate) mod invariants;

@@ -4,6 +4,7 @@
 use metadata::Record;
 
 use super::change::{PartitionChange, new_leader};
+use super::connectivity::Connectivity;
 use super::election::Election;
 use crate::decision::Decision;
 use crate::policy::Cluster;
@@ -18,9 +19,13 @@ pub struct Swept {
 }
 
 /// Gives leadership back to first replicas that are in sync and up, for at most `elections_max`
-/// partitions (`auto.leader.rebalance.enable`).
-pub fn decide_preferred_leaders(cluster: Cluster<'_>, elections_max: usize) -> Decision<Swept> {
-    sweep(cluster, elections_max, Need::PreferredLeader)
+/// partitions (`auto.leader.rebalance.enable`). Skips a replica that another one cannot reach.
+pub fn decide_preferred_leaders(
+    cluster: Cluster<'_>,
+    connectivity: &Connectivity,
+    elections_max: usize,
+) -> Decision<Swept> {
+    sweep(cluster, elections_max, Need::PreferredLeader(connectivity))
 }
 
 /// Finds leaders for partitions that have none, as far as each topic allows, for at most
@@ -33,22 +38,26 @@ pub fn decide_leaders_for_leaderless(
     sweep(cluster, elections_max, Need::AnyLeader)
 }
 
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Need {
-    PreferredLeader,
+#[derive(Clone, Copy)]
+enum Need<'a> {
+    PreferredLeader(&'a Connectivity),
     AnyLeader,
 }
 
-fn sweep(cluster: Cluster<'_>, elections_max: usize, need: Need) -> Decision<Swept> {
+fn sweep(cluster: Cluster<'_>, elections_max: usize, need: Need<'_>) -> Decision<Swept> {
     let mut records: Vec<Record> = Vec::new();
     for topic in cluster.image.topics().iter() {
         let mut policy = None;
         for (&index, partition) in topic.partitions.iter() {
             let concerned = match need {
-                Need::PreferredLeader => {
+                Need::PreferredLeader(connectivity) => {
                     let preferred = partition.preferred_leader();
                     partition.leader != preferred
                         && cluster.may_host_leader(preferred, partition.directory(preferred), None)
+                        && !partition
+                            .replicas
+                            .iter()
+                            .any(|&id| connectivity.is_cut(id, preferred))
                 }
                 Need::AnyLeader => !partition.has_leader(),
             };
@@ -57,14 +66,16 @@ fn sweep(cluster: Cluster<'_>, elections_max: usize, need: Need) -> Decision<Swe
             }
             let policy = *policy.get_or_insert_with(|| cluster.topic_policy(topic));
             let mut change = PartitionChange::new(cluster, policy, topic.id, index, partition);
-            if need == Need::PreferredLeader {
+            if matches!(need, Need::PreferredLeader(_)) {
                 change.election = Election::Preferred;
             }
             let Some(record) = change.build() else {
                 continue;
             };
             let wanted = match need {
-                Need::PreferredLeader => new_leader(&record) == Some(partition.preferred_leader()),
+                Need::PreferredLeader(_) => {
+                    new_leader(&record) == Some(partition.preferred_leader())
+                }
                 Need::AnyLeader => new_leader(&record).is_some(),
             };
             if !wanted {

@@ -3,9 +3,10 @@
 
 use crate::cluster::{Simulation, alive, id, ids};
 use controller_core::{
-    AlterPartitionError, BrokerState, ElectionTarget, ElectionType, Liveness, PartitionsToElect,
-    decide_alter_partitions, decide_elect_leaders, decide_fence, decide_leaders_for_leaderless,
-    decide_preferred_leaders, decide_register_broker, decide_unregister_broker,
+    AlterPartitionError, BrokerState, Connectivity, ElectionTarget, ElectionType, Liveness,
+    PartitionsToElect, decide_alter_partitions, decide_elect_leaders, decide_fence,
+    decide_leaders_for_leaderless, decide_preferred_leaders, decide_register_broker,
+    decide_unregister_broker,
 };
 use metadata::LeaderRecoveryState;
 use types::{BrokerEpoch, LeaderEpoch, Offset, PartitionEpoch, PartitionIndex, Uuid};
@@ -389,7 +390,7 @@ fn preferred_leaders_are_restored_when_asked_and_by_the_sweep() {
     simulation.restart_cleanly(1);
     // Not in sync yet: nothing to give back.
     assert_eq!(
-        decide_preferred_leaders(simulation.cluster(), 10)
+        decide_preferred_leaders(simulation.cluster(), &Connectivity::default(), 10)
             .outcome
             .elected,
         0
@@ -415,10 +416,10 @@ fn preferred_leaders_are_restored_when_asked_and_by_the_sweep() {
         decide_alter_partitions(simulation.cluster(), id(2), simulation.epoch(2), &proposals)
             .expect("its epoch");
     assert!(simulation.apply(decision).iter().all(Result::is_ok));
-    let swept = decide_preferred_leaders(simulation.cluster(), 3);
+    let swept = decide_preferred_leaders(simulation.cluster(), &Connectivity::default(), 3);
     assert_eq!((swept.outcome.elected, swept.outcome.more), (3, true));
     simulation.apply(swept);
-    let swept = decide_preferred_leaders(simulation.cluster(), 3);
+    let swept = decide_preferred_leaders(simulation.cluster(), &Connectivity::default(), 3);
     assert_eq!((swept.outcome.elected, swept.outcome.more), (2, false));
     simulation.apply(swept);
     assert_eq!(simulation.leaderships().get(&1), Some(&5));
@@ -432,7 +433,7 @@ fn an_eligible_replica_does_not_lead_while_anybody_is_in_sync() {
     simulation.restart_cleanly(1);
     assert_eq!(simulation.state("t"), "leader 2 in sync [2] eligible [1]");
     assert!(
-        decide_preferred_leaders(simulation.cluster(), 10)
+        decide_preferred_leaders(simulation.cluster(), &Connectivity::default(), 10)
             .records
             .is_empty()
     );

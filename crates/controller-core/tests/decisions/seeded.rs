@@ -7,10 +7,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::cluster::{Dice, Simulation, alive, id};
 use controller_core::{
-    ConfigAlteration, ConfigOperation, ElectionType, NewPartitions, NewTopic, PartitionsToElect,
-    ReassignmentTarget, decide_alter_reassignments, decide_create_partitions, decide_create_topics,
-    decide_delete_topics, decide_elect_leaders, decide_incremental_alter_configs,
-    decide_leaders_for_leaderless, decide_preferred_leaders,
+    ConfigAlteration, ConfigOperation, Connectivity, ElectionType, NewPartitions, NewTopic,
+    PartitionsToElect, ReassignmentTarget, decide_alter_reassignments, decide_create_partitions,
+    decide_create_topics, decide_delete_topics, decide_elect_leaders,
+    decide_incremental_alter_configs, decide_leaders_for_leaderless, decide_preferred_leaders,
 };
 use metadata::{ConfigResource, LeaderRecoveryState, PartitionRegistration};
 use types::{BrokerId, PartitionIndex, Uuid};
@@ -322,7 +322,9 @@ impl History {
             }),
             _ => self.step(|simulation, dice| {
                 let decision = match dice.below(4) {
-                    0 => decide_preferred_leaders(simulation.cluster(), 3),
+                    0 => {
+                        decide_preferred_leaders(simulation.cluster(), &Connectivity::default(), 3)
+                    }
                     1 => decide_leaders_for_leaderless(simulation.cluster(), 3),
                     2 => {
                         let all = PartitionsToElect::All;

@@ -193,6 +193,7 @@ pub(super) fn heartbeat(state: &mut State, incoming: Incoming<'_>) -> Reply {
         state.store_log_reports(now, &job.request);
         let sessions = &mut state.sessions;
         sessions.touch(broker, epoch, offset, connection, now.instant);
+        state.store_unreachable_brokers(now, &job.request);
         let decided = job.decide(&state.context(now));
         if decided.records.is_empty() {
             let reached = state.image().position().offset;

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use controller_core::{
     ControllerRegistrationRequest, decide_activation, decide_fence, decide_leaders_for_leaderless,
     decide_preferred_leaders, decide_recoveries, decide_register_controller,
-    decide_remove_expired_delegation_tokens, supported_features,
+    decide_remove_expired_delegation_tokens, decide_unreachable_leaders, supported_features,
 };
 use coordination::SessionEpoch;
 use environment::Reply;
@@ -110,6 +110,30 @@ impl Job for SessionEnded {
     silent!();
 }
 
+/// A broker has reported leaders that it cannot reach.
+#[derive(Debug)]
+pub(crate) struct UnreachableLeaders(pub(crate) BrokerId);
+
+impl Job for UnreachableLeaders {
+    fn decide(&self, context: &DecisionContext<'_>) -> Decided {
+        let (follower, connectivity) = (self.0, context.connectivity());
+        let decision = decide_unreachable_leaders(context.cluster(), &connectivity, follower);
+        if !decision.records.is_empty() {
+            let reports = connectivity.0.get(&follower).into_iter().flatten();
+            let unreachable: Vec<i32> = reports.map(|(id, _)| id.0).collect();
+            tracing::warn!(
+                name: "followers cannot reach their leader", ?unreachable,
+                "broker {follower} cannot reach brokers that are alive: shrinking the ISR of {} partitions, and transferring the \
+                 leadership of {}. Check the links between these brokers",
+                decision.outcome.shrunk, decision.outcome.transferred
+            );
+        }
+        Decided::silent(decision.records, After::Nothing)
+    }
+
+    silent!();
+}
+
 /// Delegation tokens expire.
 #[derive(Debug)]
 pub(crate) struct RemoveExpiredTokens;
@@ -136,7 +160,9 @@ impl Job for SweepPartitions {
         let cluster = context.cluster();
         let decision = match self.0 {
             Sweep::Leaderless => decide_leaders_for_leaderless(cluster, ELECTIONS_PER_SWEEP),
-            Sweep::Preferred => decide_preferred_leaders(cluster, ELECTIONS_PER_SWEEP),
+            Sweep::Preferred => {
+                decide_preferred_leaders(cluster, &context.connectivity(), ELECTIONS_PER_SWEEP)
+            }
             Sweep::Recoveries => {
                 let now = context.now.instant;
                 decide_recoveries(cluster, context.recoveries, now, ELECTIONS_PER_SWEEP)

@@ -8,11 +8,12 @@ use coordination::Effects;
 use environment::{CallError, CallId, Endpoint, Response};
 use metadata::BrokerRegistration;
 use protocol::ErrorCode;
+use protocol::messages::broker_heartbeat::BrokerHeartbeatRequest;
 use types::{BrokerEpoch, BrokerId, ControllerEpoch, Instant, Now, Offset};
 
 use super::{State, authorizer};
 use crate::handlers::internal::{
-    Activation, Fencing, OwnRegistration, RemoveExpiredTokens, SweepPartitions,
+    Activation, Fencing, OwnRegistration, RemoveExpiredTokens, SweepPartitions, UnreachableLeaders,
 };
 use crate::job::{After, DecisionInputs, Sweep};
 
@@ -236,6 +237,22 @@ impl State {
         }
         if self.refusals.is_news(broker, &error, now.instant) {
             tracing::warn!("rejected the registration of broker {broker}: {error}");
+        }
+    }
+
+    /// Stores which brokers the sender of a heartbeat cannot reach, and queues a decision if there are any.
+    pub(crate) fn store_unreachable_brokers(
+        &mut self,
+        now: Now,
+        heartbeat: &BrokerHeartbeatRequest,
+    ) {
+        let broker = BrokerId(heartbeat.broker_id);
+        let reported = heartbeat.unreachable_brokers.iter().copied().map(BrokerId);
+        let known = reported.filter(|&id| id != broker && self.image.broker(id).is_some());
+        self.sessions.set_unreachable(broker, known, now.instant);
+        if !heartbeat.unreachable_brokers.is_empty() {
+            self.driver
+                .push(Box::new(UnreachableLeaders(broker)), now.instant);
         }
     }
 

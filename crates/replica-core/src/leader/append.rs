@@ -20,6 +20,8 @@ pub enum Acks {
 pub enum AppendRefusal {
     /// Another broker leads, or none.
     NotLeader,
+    /// This broker hears neither a controller nor its followers, so another may lead by now.
+    Isolated,
     /// The in-sync set is smaller than `min.insync.replicas`.
     NotEnoughInSync {
         /// Members now.
@@ -64,11 +66,14 @@ impl Replica {
     /// Decides whether a producer may append, and what it then waits for.
     ///
     /// # Errors
-    /// Not the leader, or too few in-sync replicas for [`Acks::AllInSync`]: in both cases nothing may be appended.
+    /// Not the leader, an isolated leader, or too few in-sync replicas for [`Acks::AllInSync`]. Nothing may be appended.
     pub fn decide_append(&self, acks: Acks) -> Result<AppendTerms, AppendRefusal> {
         let Role::Leader(leader) = &self.role else {
             return Err(AppendRefusal::NotLeader);
         };
+        if self.is_cut_off {
+            return Err(AppendRefusal::Isolated);
+        }
         let flushed = self.settings.durability == crate::Durability::Flushed;
         match acks {
             Acks::None => Ok(AppendTerms::Written),

@@ -10,12 +10,14 @@ use crate::{
 
 impl Leader {
     /// Whether the metadata lets `broker` join: alive, and the one that has fetched is the one that is registered.
+    /// A follower that the controller has removed must fetch again first, because it may be unable to reach this leader.
     pub(crate) fn may_join(&self, broker: BrokerId, brokers: &dyn BrokerView) -> bool {
         let (Some(progress), Some(epoch)) = (self.followers.get(&broker), brokers.eligible(broker))
         else {
             return false;
         };
-        progress.broker_epoch() == BrokerEpoch::NONE || progress.broker_epoch() == epoch
+        !progress.was_removed
+            && (progress.broker_epoch() == BrokerEpoch::NONE || progress.broker_epoch() == epoch)
     }
 
     /// A follower joins when it has everything committed and everything older than this leadership, and nothing that was

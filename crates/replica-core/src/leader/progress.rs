@@ -15,6 +15,8 @@ pub struct FollowerProgress {
     broker_epoch: BrokerEpoch,
     last_fetch: Option<(Instant, Offset)>,
     caught_up_at: Option<Instant>,
+    /// The controller has removed the follower from the ISR since its last fetch.
+    pub(super) was_removed: bool,
 }
 
 impl Default for FollowerProgress {
@@ -25,6 +27,7 @@ impl Default for FollowerProgress {
             broker_epoch: BrokerEpoch::NONE,
             last_fetch: None,
             caught_up_at: None,
+            was_removed: false,
         }
     }
 }
@@ -100,6 +103,7 @@ impl FollowerProgress {
         self.log_start = fetch.log_start;
         self.broker_epoch = fetch.broker_epoch;
         self.last_fetch = Some((now, leader_end));
+        self.was_removed = false;
     }
 }
 

@@ -189,6 +189,16 @@ impl ReplicaFetcher {
         locked(&self.state).sessions.get_mut(&id).map(act)
     }
 
+    /// Returns the brokers that this one follows, possibly with duplicates.
+    pub(crate) fn leaders(&self) -> Vec<BrokerId> {
+        let state = locked(&self.state);
+        let in_use = state
+            .sessions
+            .iter()
+            .filter(|(_, session)| !session.is_empty());
+        in_use.map(|(id, _)| id.leader).collect()
+    }
+
     /// Returns all sessions, after dropping empty ones. A catch-up session ends with its connection instead.
     fn ids(&self) -> Vec<SessionId> {
         let mut state = locked(&self.state);

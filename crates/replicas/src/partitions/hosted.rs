@@ -10,7 +10,7 @@ use partition_log::{FlushScope, LogConfig, LogError, PartitionLog};
 use replica_core::{
     AckOutcome, AppendTerms, Assignment, BrokerView, Consequences, Replica, ReplicaSettings, Role,
 };
-use types::{BrokerId, LeaderEpoch, Now, Offset, TopicId, TopicPartition};
+use types::{BrokerId, LeaderEpoch, Now, Offset, PartitionEpoch, TopicId, TopicPartition};
 
 use super::Completeness;
 use crate::context::Effects;
@@ -281,6 +281,9 @@ pub(crate) struct Visible {
     last_stable: Offset,
     /// Requests that wait at a replica which lost the leadership, or leads in another epoch, must be answered.
     leader_epoch: LeaderEpoch,
+    /// A follower that has left the ISR rejoins only after its fetch session has read the partition again.
+    partition_epoch: PartitionEpoch,
+    may_be_stale: bool,
 }
 
 impl PartitionState {
@@ -303,6 +306,8 @@ impl PartitionState {
             log_start: offsets.log_start,
             last_stable: self.last_stable_offset(),
             leader_epoch: self.replica.leader_epoch(),
+            partition_epoch: self.replica.partition_epoch(),
+            may_be_stale: self.replica.may_be_stale(),
         }
     }
 

@@ -44,10 +44,28 @@ impl Replicas {
         proposal: &IsrProposal,
     ) {
         let key = (partition.topic_id, partition.name.partition);
+        self.log_shrink(partition, proposal);
         locked(&self.proposals.state)
             .queued
             .insert(key, (partition.clone(), proposal.clone()));
         self.send_proposals(cx);
+    }
+
+    /// Logs a proposal that removes followers from the ISR.
+    fn log_shrink(&self, partition: &HostedPartition, proposal: &IsrProposal) {
+        let image = self.shared.image.load();
+        let Some(current) = image.partition(partition.topic_id, partition.name.partition) else {
+            return;
+        };
+        let isr: Vec<i32> = proposal.members.iter().map(|(id, _)| id.0).collect();
+        let members = current.in_sync.iter().map(|id| id.0);
+        let removed: Vec<i32> = members.filter(|id| !isr.contains(id)).collect();
+        if !removed.is_empty() {
+            tracing::warn!(
+                name: "a leader shrinks the ISR", partition = %partition.name, ?removed, ?isr,
+                "shrinking the ISR: followers have lagged for longer than replica.lag.time.max.ms. Check their disks, load and links"
+            );
+        }
     }
 
     /// Sends what is queued, unless a request is under way or the broker has no epoch yet.

@@ -173,6 +173,13 @@ impl PartitionState {
             });
         }
         let readable = request.offset < end;
+        // An empty response would keep the consumer here while records are committed elsewhere.
+        // A follower only sends back consumers that were sent to it because of their rack.
+        let is_redirectable =
+            matches!(request.reader, Reader::Consumer(_)) && (leads || near.is_some());
+        if !readable && is_redirectable && self.replica.may_be_stale() {
+            return Err(ReadFailure::NotLeader);
+        }
         let (records, aborted, cut) = match readable {
             true => self.records(request, end, isolation)?,
             false => Default::default(),

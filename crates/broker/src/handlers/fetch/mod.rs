@@ -104,7 +104,13 @@ pub(crate) fn fetch(
     }
     let counters = &broker.shared.counters;
     match replica {
-        Some(_) => counters.requests_of_followers.one(),
+        Some((id, _)) => {
+            counters.requests_of_followers.one();
+            broker
+                .replicas
+                .leader_isolation
+                .note_fetch(id, cx.now.instant);
+        }
         None => counters.requests_of_consumers.one(),
     }
     let is_limited = request.takes_time.get() && replica.is_none();

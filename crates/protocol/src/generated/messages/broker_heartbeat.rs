@@ -38,6 +38,8 @@ pub mod request {
         pub cordoned_log_dirs: Option<Vec<Uuid>>,
         /// `LogEnds`, array of LogEnd, versions 0+, tag 18519.
         pub log_ends: Vec<LogEnd>,
+        /// `UnreachableBrokers`, array of int32, versions 0+, tag 18520.
+        pub unreachable_brokers: Vec<i32>,
     }
 
     impl Default for BrokerHeartbeatRequest {
@@ -51,6 +53,7 @@ pub mod request {
                 offline_log_dirs: Default::default(),
                 cordoned_log_dirs: None,
                 log_ends: Default::default(),
+                unreachable_brokers: Default::default(),
             }
         }
     }
@@ -78,6 +81,10 @@ pub mod request {
                     18519 => {
                         value.log_ends =
                             reader.structs("BrokerHeartbeatRequest.LogEnds", true, 37, version)?
+                    }
+                    18520 => {
+                        value.unreachable_brokers =
+                            reader.values("BrokerHeartbeatRequest.UnreachableBrokers", true)?
                     }
                     _ => tags.skip(reader)?,
                 }
@@ -129,6 +136,15 @@ pub mod request {
                     true,
                     &self.log_ends,
                     version,
+                )?;
+                writer.end_tag(start);
+            }
+            if !self.unreachable_brokers.is_empty() {
+                let start = writer.begin_tag(&count, 18520);
+                writer.values(
+                    "BrokerHeartbeatRequest.UnreachableBrokers",
+                    true,
+                    &self.unreachable_brokers,
                 )?;
                 writer.end_tag(start);
             }

@@ -1,0 +1,144 @@
+//! Partitions whose followers cannot reach a leader that is alive.
+//!
+//! Such followers leave the ISR if `min.insync.replicas` members remain. Otherwise one of them
+//! takes over, provided that enough replicas may reach it. The old leader leaves the ISR and can
+//! rejoin only by fetching from its successor, so the leadership cannot move in a circle.
+
+use std::collections::BTreeMap;
+
+use metadata::PartitionRegistration;
+use types::BrokerId;
+
+use super::change::{PartitionChange, new_leader};
+use crate::decision::Decision;
+use crate::policy::Cluster;
+
+/// The age of a report that a broker is unreachable.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Suspicion {
+    /// Too recent to act on.
+    Recent,
+    /// The fault has lasted, and both brokers have sent heartbeats during it.
+    Confirmed,
+}
+
+/// The brokers that have sent a heartbeat recently, each with the brokers that it cannot reach.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub struct Connectivity(pub BTreeMap<BrokerId, BTreeMap<BrokerId, Suspicion>>);
+
+impl Connectivity {
+    fn is_alive(&self, broker: BrokerId) -> bool {
+        self.0.contains_key(&broker)
+    }
+
+    fn suspicion(&self, from: BrokerId, to: BrokerId) -> Option<Suspicion> {
+        self.0.get(&from)?.get(&to).copied()
+    }
+
+    /// Whether `from` reports that it cannot reach `to`.
+    pub(super) fn is_cut(&self, from: BrokerId, to: BrokerId) -> bool {
+        self.suspicion(from, to).is_some()
+    }
+}
+
+/// The number of partitions that a decision changes.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub struct Rerouted {
+    /// Followers were removed from the ISR.
+    pub shrunk: usize,
+    /// The leadership was transferred.
+    pub transferred: usize,
+}
+
+enum Remedy {
+    RemoveFollowers(Vec<BrokerId>),
+    TransferTo(BrokerId),
+}
+
+/// Changes the partitions in whose ISR `follower` is although it cannot reach the leader.
+pub fn decide_unreachable_leaders(
+    cluster: Cluster<'_>,
+    connectivity: &Connectivity,
+    follower: BrokerId,
+) -> Decision<Rerouted> {
+    let (mut records, mut rerouted) = (Vec::new(), Rerouted::default());
+    for topic in cluster.image.topics().iter() {
+        for (&index, partition) in topic.partitions.iter() {
+            let leader = partition.leader;
+            let is_affected = connectivity.is_cut(follower, leader)
+                && connectivity.is_alive(leader)
+                && partition.in_sync.contains(&follower);
+            if !is_affected {
+                continue;
+            }
+            let policy = cluster.topic_policy(topic);
+            let min_isr = policy.min_in_sync_replicas.min(partition.replicas.len());
+            let mut change = PartitionChange::new(cluster, policy, topic.id, index, partition);
+            let (wanted, count) = match choose_remedy(cluster, connectivity, partition, min_isr) {
+                Some(Remedy::RemoveFollowers(cut)) => {
+                    change.in_sync.retain(|id| !cut.contains(id));
+                    (leader, &mut rerouted.shrunk)
+                }
+                Some(Remedy::TransferTo(successor)) => {
+                    change.in_sync.retain(|&id| id != leader);
+                    let others = partition.replicas.iter().filter(|&&id| id != successor);
+                    change.not_leading.extend(others);
+                    (successor, &mut rerouted.transferred)
+                }
+                None => continue,
+            };
+            let record = change.build();
+            if let Some(record) = record.filter(|it| new_leader(it).unwrap_or(leader) == wanted) {
+                records.push(record.into());
+                *count += 1;
+            }
+        }
+    }
+    Decision::in_parts(records, rerouted)
+}
+
+fn choose_remedy(
+    cluster: Cluster<'_>,
+    connectivity: &Connectivity,
+    partition: &PartitionRegistration,
+    min_isr: usize,
+) -> Option<Remedy> {
+    let leader = partition.leader;
+    let is_cut_member =
+        |id: &BrokerId| partition.in_sync.contains(id) && connectivity.is_cut(*id, leader);
+    let cut: Vec<BrokerId> = partition
+        .replicas
+        .iter()
+        .copied()
+        .filter(is_cut_member)
+        .collect();
+    // The reports of one fault arrive at different times, and are decided together.
+    if cut
+        .iter()
+        .any(|&id| connectivity.suspicion(id, leader) == Some(Suspicion::Recent))
+    {
+        return None;
+    }
+    let are_enough = |brokers: &[BrokerId], is_connected: &dyn Fn(BrokerId) -> bool| {
+        let is_healthy = |id: BrokerId| connectivity.is_alive(id) && cluster.image.is_active(id);
+        let usable = brokers
+            .iter()
+            .filter(|&&id| is_healthy(id) && is_connected(id));
+        usable.count() >= min_isr
+    };
+    let reaches_leader = |id| !connectivity.is_cut(id, leader);
+    if are_enough(&partition.in_sync, &reaches_leader) {
+        return Some(Remedy::RemoveFollowers(cut));
+    }
+    // A replica outside the ISR can catch up with this leader as well as with a successor.
+    if are_enough(&partition.replicas, &reaches_leader) {
+        return None;
+    }
+    let can_take_over = |&successor: &BrokerId| {
+        let is_linked =
+            |id| !connectivity.is_cut(id, successor) && !connectivity.is_cut(successor, id);
+        cluster.may_host_leader(successor, partition.directory(successor), None)
+            && are_enough(&partition.replicas, &is_linked)
+    };
+    cut.into_iter().find(can_take_over).map(Remedy::TransferTo)
+}
