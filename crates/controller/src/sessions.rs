@@ -74,6 +74,17 @@ impl Session {
 pub(crate) struct BrokerSessions {
     timeout: Duration,
     sessions: BTreeMap<BrokerId, Session>,
+    /// Sessions that expire before this time fence no broker until then.
+    fence_not_before: Instant,
+}
+
+/// The active controller hears no broker of another node.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Silence {
+    /// The last heartbeat, or when this controller became active.
+    pub(crate) since: Instant,
+    /// Whether this controller heard any of them before.
+    pub(crate) had_contact: bool,
 }
 
 impl BrokerSessions {
@@ -81,12 +92,14 @@ impl BrokerSessions {
         Self {
             timeout,
             sessions: BTreeMap::new(),
+            fence_not_before: Instant(0),
         }
     }
 
     /// Begins again: every broker in service gets a whole session.
     pub(crate) fn begin(&mut self, image: &Image, now: Instant) {
         self.sessions.clear();
+        self.fence_not_before = now;
         for broker in image.brokers().values().filter(|broker| !broker.fenced) {
             self.sessions
                 .insert(broker.id, Session::new(broker.epoch, now));
@@ -292,6 +305,23 @@ impl BrokerSessions {
         }
     }
 
+    /// Returns `Some` if at least two brokers other than `own` are unfenced, and no broker other
+    /// than `own` was heard for half a session.
+    pub(crate) fn silence(&self, image: &Image, own: BrokerId, now: Instant) -> Option<Silence> {
+        let others = || self.sessions.iter().filter(|(id, _)| **id != own);
+        let is_unfenced = |id| image.broker(id).is_some_and(|broker| !broker.fenced);
+        let may_run = others().filter(|(id, session)| is_unfenced(**id) && !session.fencing);
+        let since = others().map(|(_, session)| session.heard_at).max()?;
+        let had_contact = others().any(|(_, session)| session.heard);
+        let is_silent = may_run.count() >= 2 && now.since(since) >= self.timeout / 2;
+        is_silent.then_some(Silence { since, had_contact })
+    }
+
+    /// Delays [`Self::next_deadline`]. Sessions still expire, so a restarted broker can register.
+    pub(crate) fn postpone_fencing(&mut self, until: Instant) {
+        self.fence_not_before = until;
+    }
+
     /// Brokers in service whose session is over; each is named once.
     pub(crate) fn take_expired(&mut self, image: &Image, now: Instant) -> Vec<BrokerId> {
         let mut expired = Vec::new();
@@ -305,7 +335,7 @@ impl BrokerSessions {
         expired
     }
 
-    /// When the next session of a broker in service ends.
+    /// When the next broker is due to be fenced.
     pub(crate) fn next_deadline(&self, image: &Image) -> Instant {
         let in_service = |id: &BrokerId| image.broker(*id).is_some_and(|broker| !broker.fenced);
         let ends = self
@@ -313,7 +343,8 @@ impl BrokerSessions {
             .iter()
             .filter(|(id, session)| !session.fencing && in_service(id))
             .map(|(_, session)| session.ends(self.timeout));
-        ends.min().unwrap_or(Instant::NEVER)
+        let first = ends.min().unwrap_or(Instant::NEVER);
+        first.max(self.fence_not_before)
     }
 }
 

@@ -52,6 +52,7 @@ impl State {
         tracing::info!("this node is no longer the active controller");
         self.active = None;
         self.sessions.end();
+        self.isolation.is_withholding = false;
         self.recoveries = Recoveries::default();
         self.probes.cancel_all();
         self.next_leaderless = Instant::NEVER;
@@ -105,10 +106,7 @@ impl State {
                 .refuse_older(moment, ErrorCode::NotController, effects);
             return;
         }
-        let expired = self.sessions.take_expired(&self.image, now.instant);
-        if !expired.is_empty() {
-            self.driver.push(Box::new(Fencing(expired)), now.instant);
-        }
+        self.fence_expired_brokers(now, effects);
         if self.next_leaderless <= now.instant {
             self.next_leaderless = now.instant + self.settings.leaderless_check_interval;
             self.driver

@@ -1,5 +1,6 @@
 //! All that a controller holds, and the order in which things follow from each other.
 
+mod isolation;
 mod leading;
 mod recovery;
 mod refusals;
@@ -28,6 +29,7 @@ use crate::publisher::Publisher;
 use crate::refusal_probes::RefusalProbes;
 use crate::sessions::BrokerSessions;
 use crate::settings::{ControllerError, ControllerSettings, ControllerStore};
+use crate::state::isolation::Isolation;
 use crate::state::leading::REFUSE_AFTER;
 use crate::state::refusals::Refusals;
 use crate::state::registration::Registration;
@@ -64,7 +66,9 @@ pub(crate) struct State {
     next_recovery_check: Instant,
     next_token_check: Instant,
     next_snapshot: Instant,
-    contesting: bool,
+    /// When to enter the contest for controllership; never while this node is in it.
+    contest_at: Instant,
+    isolation: Isolation,
     /// When the next call was asked for at the latest.
     asked_for: Instant,
     /// The time of the latest call. Metrics use it, because a scrape has no clock.
@@ -143,7 +147,8 @@ impl State {
             next_recovery_check: Instant::NEVER,
             next_token_check: Instant::NEVER,
             next_snapshot: Instant::NEVER,
-            contesting: false,
+            contest_at: Instant(0),
+            isolation: Isolation::default(),
             asked_for: Instant::NEVER,
             last_call: None,
             stopping: None,
@@ -172,7 +177,8 @@ impl State {
         if now.instant.since(self.asked_for) > HELD_UP_AFTER {
             self.sessions.grant(SESSION_AFTER_STALL, now.instant);
         }
-        if !std::mem::replace(&mut self.contesting, true) {
+        if self.contest_at <= now.instant {
+            self.contest_at = Instant::NEVER;
             self.store.port().contest(now, effects);
         }
     }
@@ -471,6 +477,7 @@ impl State {
             .store
             .port()
             .next_deadline()
+            .min(self.contest_at)
             .min(self.publisher.next_deadline())
             .min(self.probes.next_deadline());
         if self.active.is_some() {

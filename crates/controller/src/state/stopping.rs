@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use coordination::Effects;
 use environment::Output;
-use types::Now;
+use types::{Instant, Now};
 
 use super::State;
 use crate::settings::ControllerStore;
@@ -16,6 +16,7 @@ impl State {
     /// Resigns as active controller; the rest follows when the others know.
     pub(super) fn begin_stop(&mut self, now: Now, effects: &mut Effects) {
         self.stopping = Some(now.instant + TRANSFER_MAX);
+        self.contest_at = Instant::NEVER;
         if let Some(epoch) = self.active {
             self.store.port().resign(now, epoch, effects);
         }

@@ -1,0 +1,96 @@
+//! Fences brokers whose sessions have expired, unless this controller may be the one that is cut off.
+//!
+//! When all other brokers go silent at once, a fault at the controller is the likelier cause.
+//! Fencing them would empty every ISR, or give all partitions to the broker of this node.
+
+use std::time::Duration;
+
+use coordination::Effects;
+use types::{Instant, Now};
+
+use super::State;
+use crate::handlers::internal::Fencing;
+use crate::sessions::Silence;
+use crate::settings::ControllerStore;
+
+/// How long a controller that has resigned leaves the election to the others.
+const CONTEST_AGAIN_AFTER: Duration = Duration::from_secs(2);
+/// Number of session timeouts for which a controller does not resign a second time.
+const SESSIONS_BETWEEN_RESIGNATIONS: u32 = 20;
+/// Number of session timeouts after which silent brokers are fenced even if none is left.
+const SESSIONS_WITHHELD_MAX: u32 = 10;
+
+/// What this controller has done about silent brokers.
+#[derive(Debug, Default)]
+pub(super) struct Isolation {
+    resign_not_before: Instant,
+    /// Whether expired sessions are waiting for contact with any broker.
+    pub(super) is_withholding: bool,
+}
+
+impl State {
+    pub(super) fn fence_expired_brokers(&mut self, now: Now, effects: &mut Effects) {
+        if self.sessions.next_deadline(&self.image) > now.instant {
+            return;
+        }
+        let timeout = self.sessions.timeout();
+        let was_withholding = std::mem::take(&mut self.isolation.is_withholding);
+        match self
+            .sessions
+            .silence(&self.image, self.settings.node_id, now.instant)
+        {
+            Some(silence) if self.should_resign(silence, now.instant) => {
+                self.resign_isolated(now, effects)
+            }
+            Some(silence) if self.should_withhold(silence, now.instant) => {
+                if !was_withholding {
+                    tracing::warn!(
+                        name: "a controller hears no broker",
+                        "no broker has sent a heartbeat for broker.session.timeout.ms: not fencing them yet, because this \
+                         controller may be cut off. Check its network"
+                    );
+                }
+                self.isolation.is_withholding = true;
+                self.sessions.postpone_fencing(now.instant + timeout / 3);
+            }
+            // One broker is back. The others get time to reconnect too.
+            None if was_withholding => self.sessions.postpone_fencing(now.instant + timeout),
+            Some(_) | None => {
+                let expired = self.sessions.take_expired(&self.image, now.instant);
+                self.driver.push(Box::new(Fencing(expired)), now.instant);
+            }
+        }
+    }
+
+    fn should_resign(&self, silence: Silence, now: Instant) -> bool {
+        let has_successor = match &self.store {
+            // An unfenced broker has a ZooKeeper session, and can become the controller.
+            ControllerStore::Zookeeper(_) => true,
+            // Without earlier contact the brokers may simply not have started yet.
+            ControllerStore::Embedded(store) => store.voters().len() > 1 && silence.had_contact,
+            ControllerStore::Memory(_) => false,
+        };
+        has_successor && self.isolation.resign_not_before <= now
+    }
+
+    /// Fencing every broker elects no leader. It only makes metrics report the outage, which can wait.
+    fn should_withhold(&self, silence: Silence, now: Instant) -> bool {
+        let limit = self.sessions.timeout() * SESSIONS_WITHHELD_MAX;
+        !self.image.is_active(self.settings.node_id) && now.since(silence.since) < limit
+    }
+
+    fn resign_isolated(&mut self, now: Now, effects: &mut Effects) {
+        let Some(epoch) = self.active else { return };
+        tracing::warn!(
+            name: "an isolated controller resigns",
+            "no other broker has sent a heartbeat for broker.session.timeout.ms: resigning as the active controller, because this \
+             node may be cut off. Check its network"
+        );
+        let timeout = self.sessions.timeout();
+        self.isolation.resign_not_before = now.instant + timeout * SESSIONS_BETWEEN_RESIGNATIONS;
+        // The store ends the term only when the commits in flight have completed.
+        self.sessions.postpone_fencing(now.instant + timeout);
+        self.contest_at = now.instant + CONTEST_AGAIN_AFTER;
+        self.store.port().resign(now, epoch, effects);
+    }
+}
