@@ -2,6 +2,7 @@
 
 mod cluster;
 mod configs;
+mod connectivity;
 mod controllers;
 mod features;
 mod reassignments;

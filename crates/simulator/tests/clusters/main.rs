@@ -26,6 +26,7 @@ mod reading;
 mod releases;
 mod replication;
 mod secure;
+mod stepping_down;
 mod storage_faults;
 mod story;
 mod unclean;

@@ -1,0 +1,112 @@
+//! Followers that cannot reach a leader that is alive.
+
+use controller_core::{
+    Connectivity, DirectoryAssignment, Suspicion, decide_assign_replicas_to_directories,
+    decide_preferred_leaders, decide_unreachable_leaders,
+};
+use types::PartitionIndex;
+
+use crate::cluster::{Simulation, id};
+
+const UNCHANGED: &str = "leader 1 in sync [1,2,3] eligible []";
+
+fn three_replicas(min_isr: usize) -> Simulation {
+    let mut simulation = Simulation::with_brokers(3);
+    simulation.topic("t", &[1, 2, 3], min_isr);
+    simulation
+}
+
+/// `cuts` lists confirmed reports as pairs of the reporter and the unreachable broker.
+fn connectivity(alive: &[i32], cuts: &[(i32, i32)]) -> Connectivity {
+    let reports = |&broker: &i32| {
+        let own = cuts.iter().filter(|(from, _)| *from == broker);
+        (
+            id(broker),
+            own.map(|(_, to)| (id(*to), Suspicion::Confirmed)).collect(),
+        )
+    };
+    Connectivity(alive.iter().map(reports).collect())
+}
+
+/// Handles a heartbeat of broker 2, and returns the state of the partition.
+fn decide(simulation: &mut Simulation, connectivity: &Connectivity) -> String {
+    let decision = decide_unreachable_leaders(simulation.cluster(), connectivity, id(2));
+    simulation.apply(decision);
+    simulation.state("t")
+}
+
+#[test]
+fn leadership_moves_only_if_the_isr_would_fall_below_the_minimum() {
+    let both = connectivity(&[1, 2, 3], &[(2, 1), (3, 1)]);
+    let states = [1, 2, 3].map(|min_isr| decide(&mut three_replicas(min_isr), &both));
+    let expected = [
+        "leader 1 in sync [1] eligible []",
+        "leader 2 in sync [2,3] eligible []",
+        UNCHANGED,
+    ];
+    assert_eq!(states, expected);
+}
+
+#[test]
+fn nothing_changes_without_evidence_that_a_transfer_helps() {
+    let mut unconfirmed = connectivity(&[1, 2, 3], &[(2, 1)]);
+    unconfirmed
+        .0
+        .insert(id(3), [(id(1), Suspicion::Recent)].into());
+    let dead_leader = connectivity(&[2, 3], &[(2, 1)]);
+    let dead_follower = connectivity(&[1, 2], &[(2, 1)]);
+    let no_links = connectivity(&[1, 2, 3], &[(2, 1), (3, 1), (3, 2)]);
+    for reports in [unconfirmed, dead_leader, dead_follower, no_links] {
+        assert_eq!(
+            decide(&mut three_replicas(2), &reports),
+            UNCHANGED,
+            "{reports:?}"
+        );
+    }
+}
+
+#[test]
+fn successor_comes_from_the_isr_and_the_old_leader_stays_eligible() {
+    let mut simulation = Simulation::with_brokers(3);
+    simulation.topic("t", &[1, 3, 2], 2);
+    simulation.alter("t", &[1, 2]);
+    let reports = connectivity(&[1, 2, 3], &[(2, 1), (3, 1)]);
+    assert_eq!(
+        decide(&mut simulation, &reports),
+        "leader 2 in sync [2] eligible [1]"
+    );
+}
+
+#[test]
+fn replica_that_is_blocked_from_leading_is_not_the_successor() {
+    let mut simulation = three_replicas(2);
+    let blocked = DirectoryAssignment {
+        directory: metadata::LOST_DIRECTORY,
+        topic: simulation.image.topic("t").expect("it exists").id,
+        partition: PartitionIndex(0),
+    };
+    let (cluster, epoch) = (simulation.cluster(), simulation.epoch(2));
+    let decision = decide_assign_replicas_to_directories(cluster, id(2), epoch, &[blocked]);
+    simulation.apply(decision.expect("the current epoch"));
+    simulation.alter("t", &[1, 2, 3]);
+    let reports = connectivity(&[1, 2, 3], &[(2, 1), (3, 1)]);
+    assert_eq!(
+        decide(&mut simulation, &reports),
+        "leader 3 in sync [2,3] eligible []"
+    );
+}
+
+#[test]
+fn unreachable_preferred_leader_is_not_restored() {
+    let mut simulation = three_replicas(2);
+    let reports = connectivity(&[1, 2, 3], &[(2, 1), (3, 1)]);
+    decide(&mut simulation, &reports);
+    simulation.alter("t", &[1, 2, 3]);
+    let elected = |reports| {
+        decide_preferred_leaders(simulation.cluster(), reports, 10)
+            .outcome
+            .elected
+    };
+    let healed = connectivity(&[1, 2, 3], &[]);
+    assert_eq!((elected(&reports), elected(&healed)), (0, 1));
+}

@@ -1,0 +1,426 @@
+//! Leaders, followers and controllers that lose contact with some of their peers.
+
+use std::time::Duration;
+
+use codec::{Piece, Records};
+use environment_sim::{DiskDelay, EnsembleModel, SimulationSettings};
+use metadata::{Image, PartitionRegistration};
+use protocol::ErrorCode;
+use protocol::messages::create_topics::{
+    CreatableReplicaAssignment, CreatableTopic, CreatableTopicConfig, CreateTopicsRequest,
+};
+use protocol::messages::fetch::FetchRequest;
+use protocol::messages::metadata::{MetadataRequest, MetadataRequestTopic, MetadataResponse};
+use protocol::messages::produce::{PartitionProduceData, ProduceRequest, TopicProduceData};
+use records::BatchBuilder;
+use simulator::{Cluster, ClusterSettings};
+use types::{BrokerId, Offset, PartitionIndex};
+
+use crate::asking::{ask, fetch_of};
+use crate::story::member;
+
+const TOPIC: &str = "orders";
+const ACKS_ALL: i16 = -1;
+const BY_RACK: &str =
+    "replica.selector.class=org.apache.kafka.common.replica.RackAwareReplicaSelector\n";
+
+/// A cluster with one partition and `min.insync.replicas=2`. Nodes are named by their ids.
+struct Fixture {
+    cluster: Cluster,
+}
+
+fn settings(nodes: usize, properties: &str) -> ClusterSettings {
+    ClusterSettings {
+        nodes,
+        properties: properties.into(),
+        simulation: SimulationSettings::default(),
+    }
+}
+
+fn index(node: i32) -> usize {
+    member(BrokerId(node))
+}
+
+impl Fixture {
+    /// Node 1 is the only controller, and the replicas are on brokers 2, 3 and 4.
+    fn new(properties: &str) -> Self {
+        let mut fixture = Self::start(Cluster::with_controllers(&settings(4, properties), 1));
+        fixture.create_topic(&[2, 3, 4]);
+        fixture
+    }
+
+    /// The first `controllers` nodes are not brokers, and the replicas are on the next three.
+    fn with_dedicated_controllers(controllers: usize) -> Self {
+        let mut cluster = Cluster::with_controllers(&settings(controllers + 3, ""), controllers);
+        let voters: Vec<_> = (1..=controllers)
+            .map(|id| format!("{id}@n{id}:9093"))
+            .collect();
+        for id in 1..=controllers {
+            let properties = format!(
+                "node.id={id}\nprocess.roles=controller\nlisteners=CONTROLLER://n{id}:9093\nlog.dirs=/data\n\
+                 controller.listener.names=CONTROLLER\ncontroller.quorum.voters={}\n",
+                voters.join(",")
+            );
+            cluster.replace_properties(id - 1, &properties);
+        }
+        let mut fixture = Self::start(cluster);
+        let first = i32::try_from(controllers).expect("a small number") + 1;
+        fixture.create_topic(&[first, first + 1, first + 2]);
+        fixture
+    }
+
+    /// Three brokers, of which the controller is the last replica. Returns the replicas too.
+    fn on_zookeeper() -> (Self, [i32; 3]) {
+        let cluster = Cluster::on_zookeeper(&settings(3, ""), EnsembleModel::default());
+        let mut fixture = Self::start(cluster);
+        let active = fixture.active();
+        let replicas = [active % 3 + 1, (active + 1) % 3 + 1, active];
+        fixture.create_topic(&replicas);
+        (fixture, replicas)
+    }
+
+    fn start(mut cluster: Cluster) -> Self {
+        for member in 0..cluster.len() {
+            cluster.start(member).expect("the node starts");
+        }
+        let mut fixture = Self { cluster };
+        fixture.run(5);
+        fixture
+    }
+
+    fn create_topic(&mut self, replicas: &[i32]) {
+        let request = CreateTopicsRequest {
+            topics: vec![CreatableTopic {
+                name: TOPIC.into(),
+                num_partitions: -1,
+                replication_factor: -1,
+                assignments: vec![CreatableReplicaAssignment {
+                    partition_index: 0,
+                    broker_ids: replicas.to_vec(),
+                }],
+                configs: vec![CreatableTopicConfig {
+                    name: "min.insync.replicas".into(),
+                    value: Some("2".into()),
+                }],
+            }],
+            timeout_ms: 5000,
+            ..CreateTopicsRequest::default()
+        };
+        let response = ask(&mut self.cluster, index(replicas[0]), 7, &request);
+        assert_eq!(response.topics[0].error_code, 0);
+        self.run(1);
+        assert_eq!(self.produce(replicas[0], ACKS_ALL), ErrorCode::None);
+        self.run(1);
+    }
+
+    fn run(&mut self, seconds: u64) {
+        let duration = Duration::from_secs(seconds);
+        self.cluster.simulation.run_for(duration);
+    }
+
+    fn cut(&mut self, node: i32, others: &[i32]) {
+        for &other in others {
+            let [one, other] = [node, other].map(|id| self.cluster.process(index(id)));
+            self.cluster.simulation.cut(one, other);
+            self.cluster.simulation.cut(other, one);
+        }
+    }
+
+    fn active(&self) -> i32 {
+        let is_active = |node: &i32| {
+            let controller = self.cluster.controller(index(*node));
+            controller.is_some_and(|controller| controller.is_active())
+        };
+        let nodes = (1..).take(self.cluster.len());
+        nodes.filter(is_active).last().expect("a controller")
+    }
+
+    fn image(&self) -> Image {
+        let controller = self.cluster.controller(index(self.active()));
+        controller.expect("a running controller").image()
+    }
+
+    fn partition(&self) -> PartitionRegistration {
+        let image = self.image();
+        let topic = image.topic(TOPIC).expect("the topic exists");
+        let partition = topic.partition(PartitionIndex(0));
+        (**partition.expect("the partition exists")).clone()
+    }
+
+    /// The leader and the sorted ISR.
+    fn state(&self) -> (i32, Vec<i32>) {
+        let partition = self.partition();
+        let mut isr: Vec<_> = partition.in_sync.iter().map(|id| id.0).collect();
+        isr.sort_unstable();
+        (partition.leader.0, isr)
+    }
+
+    fn produce(&mut self, node: i32, acks: i16) -> ErrorCode {
+        let mut batch = BatchBuilder::new(Offset::ZERO);
+        batch.append(self.cluster.simulation.wall(), None, Some(b"value"), &[]);
+        let request = ProduceRequest {
+            acks,
+            timeout_ms: 200,
+            topic_data: vec![TopicProduceData {
+                name: TOPIC.into(),
+                partition_data: vec![PartitionProduceData {
+                    index: 0,
+                    records: Some(Records {
+                        pieces: vec![Piece::Bytes(batch.build())],
+                    }),
+                }],
+                ..TopicProduceData::default()
+            }],
+            ..ProduceRequest::default()
+        };
+        let response = ask(&mut self.cluster, index(node), 9, &request);
+        let code = response.responses[0].partition_responses[0].error_code;
+        ErrorCode::from_code(code).expect("a known error")
+    }
+
+    /// Fetches as a consumer in the rack of `node`.
+    fn fetch(&mut self, node: i32, offset: i64) -> ErrorCode {
+        let broker = self.image().broker(BrokerId(node)).cloned();
+        let rack = broker.and_then(|broker| broker.rack.clone());
+        let request = FetchRequest {
+            rack_id: (&*rack.expect("a broker with a rack")).into(),
+            ..fetch_of(TOPIC, 0, offset)
+        };
+        let response = ask(&mut self.cluster, index(node), 12, &request);
+        let code = response.responses[0].partitions[0].error_code;
+        ErrorCode::from_code(code).expect("a known error")
+    }
+
+    fn metadata(&mut self, node: i32) -> MetadataResponse {
+        let topic = MetadataRequestTopic {
+            name: Some(TOPIC.into()),
+            ..MetadataRequestTopic::default()
+        };
+        let request = MetadataRequest {
+            topics: Some(vec![topic]),
+            ..MetadataRequest::default()
+        };
+        ask(&mut self.cluster, index(node), 12, &request)
+    }
+
+    /// Asserts that one of `nodes` acknowledges a write within 8 s, which leaves clients 2 s to find it.
+    fn assert_writes_resume(&mut self, nodes: &[i32]) {
+        let deadline = self.cluster.simulation.now() + Duration::from_secs(8);
+        while self.cluster.simulation.now() < deadline {
+            let mut nodes = nodes.iter();
+            if nodes.any(|&node| self.produce(node, ACKS_ALL) == ErrorCode::None) {
+                return;
+            }
+            self.cluster.simulation.run_for(Duration::from_millis(100));
+        }
+        panic!("writes did not resume: {:?}", self.partition());
+    }
+
+    fn fenced(&self) -> Vec<i32> {
+        let image = self.image();
+        let fenced = image.brokers().values().filter(|broker| broker.fenced);
+        fenced.map(|broker| broker.id.0).collect()
+    }
+}
+
+#[test]
+fn leader_without_followers_hands_over_and_rejoins() {
+    let mut fixture = Fixture::new("");
+    fixture.cut(2, &[3, 4]);
+    fixture.assert_writes_resume(&[2, 3, 4]);
+    assert_eq!(fixture.state(), (3, vec![3, 4]));
+    assert_eq!(fixture.partition().partition_epoch.0, 1, "one change");
+    assert_eq!(fixture.fetch(3, 0), ErrorCode::None);
+    fixture.cluster.simulation.heal();
+    // A connection attempt that was lost may take replica.socket.timeout.ms to fail.
+    fixture.run(35);
+    assert_eq!(fixture.state(), (3, vec![2, 3, 4]));
+}
+
+#[test]
+fn follower_of_an_idle_partition_stays_out_of_the_isr_until_it_fetches() {
+    let mut fixture = Fixture::new("");
+    fixture.cut(2, &[3]);
+    fixture.run(20);
+    assert_eq!(fixture.state(), (2, vec![2, 4]));
+    assert_eq!(fixture.partition().partition_epoch.0, 1, "one change");
+    fixture.cluster.simulation.heal();
+    fixture.run(5);
+    assert_eq!(fixture.state(), (2, vec![2, 3, 4]));
+}
+
+#[test]
+fn fenced_follower_of_an_idle_partition_rejoins_with_its_old_fetch_session() {
+    let mut fixture = Fixture::new("");
+    fixture.cut(3, &[1]);
+    fixture.run(6);
+    assert_eq!(fixture.state(), (2, vec![2, 4]));
+    fixture.cluster.simulation.heal();
+    fixture.run(5);
+    assert_eq!(fixture.state(), (2, vec![2, 3, 4]));
+}
+
+#[test]
+fn short_cut_changes_nothing() {
+    let mut fixture = Fixture::new("");
+    fixture.cut(2, &[3, 4]);
+    fixture.run(3);
+    fixture.cluster.simulation.heal();
+    fixture.run(10);
+    assert_eq!(fixture.partition().partition_epoch.0, 0);
+}
+
+#[test]
+fn follower_that_cannot_reach_its_leader_leaves_the_isr_early() {
+    let mut fixture = Fixture::new("");
+    fixture.cut(2, &[3]);
+    fixture.assert_writes_resume(&[2]);
+    assert_eq!(fixture.state(), (2, vec![2, 4]));
+}
+
+#[test]
+fn leader_that_loses_its_followers_one_by_one_hands_over_to_the_last() {
+    let mut fixture = Fixture::new("");
+    fixture.cut(2, &[3]);
+    fixture.assert_writes_resume(&[2]);
+    fixture.cut(2, &[4]);
+    fixture.assert_writes_resume(&[2, 3, 4]);
+    assert_eq!(fixture.state(), (4, vec![3, 4]));
+}
+
+#[test]
+fn leadership_moves_at_most_once_when_all_links_are_cut() {
+    let mut fixture = Fixture::new("leader.imbalance.check.interval.seconds=5\n");
+    fixture.cut(2, &[3, 4]);
+    fixture.cut(3, &[4]);
+    for _ in 0..20 {
+        let leader = fixture.state().0;
+        assert_ne!(fixture.produce(leader, ACKS_ALL), ErrorCode::None);
+        fixture.run(3);
+    }
+    let partition = fixture.partition();
+    assert!(partition.leader_epoch.0 <= 1, "{partition:?}");
+    assert!(!partition.eligible_leaders.is_empty(), "{partition:?}");
+}
+
+#[test]
+fn leader_keeps_its_partition_when_its_followers_hang() {
+    let mut fixture = Fixture::new("");
+    for follower in [3, 4] {
+        let process = fixture.cluster.process(index(follower));
+        let simulation = &mut fixture.cluster.simulation;
+        simulation.pause(process, Duration::from_secs(60));
+    }
+    fixture.run(20);
+    assert_eq!(fixture.state(), (2, vec![2]));
+    assert_eq!(fixture.produce(2, 1), ErrorCode::None);
+}
+
+#[test]
+fn leader_keeps_its_partition_when_its_followers_flush_slowly() {
+    let mut fixture = Fixture::new("log.flush.interval.messages=1\n");
+    for follower in [3, 4] {
+        let process = fixture.cluster.process(index(follower));
+        let delay = DiskDelay {
+            flush: Duration::from_secs(8),
+            ..DiskDelay::default()
+        };
+        fixture.cluster.simulation.set_disk_delay(process, delay);
+    }
+    for _ in 0..3 {
+        assert_eq!(fixture.produce(2, ACKS_ALL), ErrorCode::RequestTimedOut);
+        fixture.run(9);
+    }
+    assert_eq!(fixture.partition().partition_epoch.0, 0);
+}
+
+#[test]
+fn isolated_leader_rejects_writes_and_sends_clients_elsewhere() {
+    let mut fixture = Fixture::new("");
+    fixture.cut(2, &[1, 3, 4]);
+    fixture.run(6);
+    assert_eq!(fixture.state().0, 3);
+    assert_eq!(fixture.produce(2, 1), ErrorCode::NotLeaderOrFollower);
+    assert_eq!(fixture.fetch(2, 0), ErrorCode::None);
+    assert_eq!(fixture.fetch(2, 1), ErrorCode::NotLeaderOrFollower);
+    let metadata = fixture.metadata(2);
+    assert_eq!(metadata.topics[0].partitions[0].leader_id, -1);
+    assert!(metadata.brokers.iter().all(|broker| broker.node_id != 2));
+}
+
+#[test]
+fn leader_without_a_controller_serves_while_a_follower_fetches() {
+    let mut fixture = Fixture::new("");
+    let controller = fixture.cluster.process(0);
+    let simulation = &mut fixture.cluster.simulation;
+    simulation.pause(controller, Duration::from_secs(120));
+    fixture.run(20);
+    assert_eq!(fixture.produce(2, ACKS_ALL), ErrorCode::None);
+    fixture.cut(2, &[3, 4]);
+    fixture.run(6);
+    assert_eq!(fixture.produce(2, 1), ErrorCode::NotLeaderOrFollower);
+    fixture.cluster.simulation.heal();
+    fixture.run(3);
+    assert_eq!(fixture.produce(2, ACKS_ALL), ErrorCode::None);
+    assert_eq!(fixture.metadata(2).topics[0].partitions[0].leader_id, 2);
+}
+
+#[test]
+fn cut_off_follower_sends_consumers_back_until_it_is_in_sync() {
+    // In the second case the follower does not learn that it has left the ISR.
+    for unreachable in [&[2][..], &[1, 2]] {
+        let mut fixture = Fixture::new(BY_RACK);
+        assert_eq!(fixture.fetch(3, 1), ErrorCode::None);
+        fixture.cut(3, unreachable);
+        fixture.run(8);
+        assert_eq!(fixture.fetch(3, 0), ErrorCode::None);
+        assert_eq!(fixture.fetch(3, 1), ErrorCode::NotLeaderOrFollower);
+        fixture.cluster.simulation.heal();
+        fixture.run(5);
+        assert_eq!(fixture.fetch(3, 1), ErrorCode::None);
+    }
+}
+
+#[test]
+fn zookeeper_controller_without_peers_resigns() {
+    let (mut fixture, [leader, follower, controller]) = Fixture::on_zookeeper();
+    fixture.cut(controller, &[leader, follower]);
+    fixture.assert_writes_resume(&[leader]);
+    assert_eq!(fixture.fenced(), [controller]);
+    assert_eq!(fixture.partition().leader_epoch.0, 0);
+}
+
+#[test]
+fn zookeeper_controllers_stop_resigning_when_all_links_are_cut() {
+    let (mut fixture, [one, two, three]) = Fixture::on_zookeeper();
+    fixture.cut(one, &[two, three]);
+    fixture.cut(two, &[three]);
+    fixture.run(20);
+    let epoch = fixture.image().position().epoch;
+    fixture.run(100);
+    assert_eq!(fixture.image().position().epoch, epoch);
+    assert_eq!(fixture.fenced().len(), 2);
+}
+
+#[test]
+fn only_controller_fences_no_broker_during_a_short_isolation() {
+    let mut fixture = Fixture::with_dedicated_controllers(1);
+    fixture.cut(1, &[2, 3, 4]);
+    fixture.run(8);
+    fixture.cluster.simulation.heal();
+    fixture.run(5);
+    assert_eq!(fixture.partition().partition_epoch.0, 0);
+    fixture.cut(1, &[2, 3, 4]);
+    fixture.run(40);
+    assert_eq!(fixture.fenced(), [2, 3, 4]);
+}
+
+#[test]
+fn quorum_leader_without_brokers_resigns() {
+    let mut fixture = Fixture::with_dedicated_controllers(3);
+    let isolated = fixture.active();
+    fixture.cut(isolated, &[4, 5, 6]);
+    fixture.run(15);
+    assert_ne!(fixture.active(), isolated);
+    assert_eq!(fixture.partition().partition_epoch.0, 0);
+}
