@@ -42,11 +42,6 @@ impl LeaderIsolation {
         locked(&self.state).last_heartbeat = Some(now);
     }
 
-    /// Records a fetch request of a follower.
-    pub fn note_fetch(&self, follower: BrokerId, now: Instant) {
-        locked(&self.state).last_fetch.insert(follower, now);
-    }
-
     /// Forgets silent followers, and returns whether the controllers are silent.
     fn review(&self, now: Instant, timeout: Duration) -> bool {
         let mut state = locked(&self.state);
@@ -73,6 +68,14 @@ impl LeaderIsolation {
 }
 
 impl Replicas {
+    /// Counts a fetch request of a follower, and records that the follower was heard.
+    pub fn note_follower_fetch(&self, follower: BrokerId, now: Instant) {
+        self.shared.counters.requests_of_followers.one();
+        locked(&self.leader_isolation.state)
+            .last_fetch
+            .insert(follower, now);
+    }
+
     /// Whether `image` names this broker as the leader of a partition that may have another one by now.
     pub fn is_isolated_leader(&self, image: &Image, partition: &PartitionRegistration) -> bool {
         let (isolation, own) = (&self.leader_isolation, self.shared.id);

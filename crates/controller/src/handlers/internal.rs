@@ -120,9 +120,9 @@ impl Job for UnreachableLeaders {
         let decision = decide_unreachable_leaders(context.cluster(), &connectivity, follower);
         if !decision.records.is_empty() {
             let reports = connectivity.0.get(&follower).into_iter().flatten();
-            let unreachable: Vec<i32> = reports.map(|(id, _)| id.0).collect();
+            let unreachable: Vec<String> = reports.map(|(id, _)| id.to_string()).collect();
             tracing::warn!(
-                name: "followers cannot reach their leader", ?unreachable,
+                name: "followers cannot reach their leader", unreachable = %unreachable.join(","),
                 "broker {follower} cannot reach brokers that are alive: shrinking the ISR of {} partitions, and transferring the \
                  leadership of {}. Check the links between these brokers",
                 decision.outcome.shrunk, decision.outcome.transferred

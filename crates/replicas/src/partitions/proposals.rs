@@ -57,12 +57,16 @@ impl Replicas {
         let Some(current) = image.partition(partition.topic_id, partition.name.partition) else {
             return;
         };
-        let isr: Vec<i32> = proposal.members.iter().map(|(id, _)| id.0).collect();
-        let members = current.in_sync.iter().map(|id| id.0);
-        let removed: Vec<i32> = members.filter(|id| !isr.contains(id)).collect();
+        let isr: Vec<String> = proposal
+            .members
+            .iter()
+            .map(|(id, _)| id.to_string())
+            .collect();
+        let members = current.in_sync.iter().map(ToString::to_string);
+        let removed: Vec<String> = members.filter(|id| !isr.contains(id)).collect();
         if !removed.is_empty() {
             tracing::warn!(
-                name: "a leader shrinks the ISR", partition = %partition.name, ?removed, ?isr,
+                name: "a leader shrinks the ISR", partition = %partition.name, removed = %removed.join(","), isr = %isr.join(","),
                 "shrinking the ISR: followers have lagged for longer than replica.lag.time.max.ms. Check their disks, load and links"
             );
         }

@@ -232,8 +232,7 @@ fn leader_without_followers_hands_over_and_rejoins() {
     assert_eq!(fixture.partition().partition_epoch.0, 1, "one change");
     assert_eq!(fixture.fetch(3, 0), ErrorCode::None);
     fixture.cluster.simulation.heal();
-    // A connection attempt that was lost may take replica.socket.timeout.ms to fail.
-    fixture.run(35);
+    fixture.run(10);
     assert_eq!(fixture.state(), (3, vec![2, 3, 4]));
 }
 

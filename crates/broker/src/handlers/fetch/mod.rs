@@ -104,13 +104,7 @@ pub(crate) fn fetch(
     }
     let counters = &broker.shared.counters;
     match replica {
-        Some((id, _)) => {
-            counters.requests_of_followers.one();
-            broker
-                .replicas
-                .leader_isolation
-                .note_fetch(id, cx.now.instant);
-        }
+        Some((id, _)) => broker.replicas.note_follower_fetch(id, cx.now.instant),
         None => counters.requests_of_consumers.one(),
     }
     let is_limited = request.takes_time.get() && replica.is_none();
