@@ -67,10 +67,6 @@ impl Leader {
         is_known: bool,
     ) {
         let open = is_known.then(|| self.in_sync.clone());
-        for (id, progress) in &mut self.followers {
-            let was_member = self.in_sync.committed().contains(*id);
-            progress.was_removed |= was_member && !assignment.in_sync.contains(id);
-        }
         self.take(local, assignment);
         if let Some(open) = open {
             self.in_sync = open;

@@ -54,9 +54,11 @@ impl FollowerProgress {
     }
 
     /// Stops the high watermark from waiting for a follower that the controller has removed from
-    /// the ISR. It may be unable to write, although it was caught up a moment ago.
+    /// the ISR. It may be unable to write, although it was caught up a moment ago. It rejoins
+    /// only after another fetch.
     pub(super) fn forget_caught_up(&mut self) {
         (self.caught_up_at, self.last_fetch) = (None, None);
+        self.was_removed = true;
     }
 
     /// The follower's end offset; none before its first fetch under this leadership.
