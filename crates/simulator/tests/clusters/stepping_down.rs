@@ -317,7 +317,9 @@ fn leader_keeps_its_partition_when_its_followers_hang() {
 
 #[test]
 fn leader_keeps_its_partition_when_its_followers_flush_slowly() {
-    let mut fixture = Fixture::new("log.flush.interval.messages=1\n");
+    // With this lag time the followers do not withdraw because of their disks.
+    let mut fixture =
+        Fixture::new("log.flush.interval.messages=1\nreplica.lag.time.max.ms=30000\n");
     for follower in [3, 4] {
         let process = fixture.cluster.process(index(follower));
         let delay = DiskDelay {
