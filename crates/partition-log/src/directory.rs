@@ -425,14 +425,6 @@ impl LogDirectory {
         PartitionLog::open(environment, partition, Some(topic_id), config, restart, now)
     }
 
-    /// Removes directories whose delay is over; when the next are due.
-    ///
-    /// # Errors
-    /// The disk failed.
-    pub fn delete_due(&self, now: Instant) -> Result<Option<Instant>, LogError> {
-        self.environment.remove_due(now)
-    }
-
     /// Writes the checkpoints and the marker of a clean stop, and lets go of the directory. Whether
     /// the marker was written: it is not where a log was not closed with
     /// [`PartitionLog::close_clean`], or never recovered, and the next start scans.

@@ -35,6 +35,7 @@ mod open;
 mod previous_segments;
 mod read;
 mod recovery;
+mod removal;
 mod repair;
 mod replay;
 mod reservation;
@@ -63,5 +64,6 @@ pub use log::{
     Flush, FlushScope, FoundTimestamp, PartitionLog, ReadOutcome, ReadRequest, Recovery, Retained,
 };
 pub use names::DirectoryKind;
+pub use removal::Removal;
 pub use repair::Repair;
 pub use scrub::{Scrub, ScrubPlace, Scrubbed};

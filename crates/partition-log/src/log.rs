@@ -371,22 +371,7 @@ impl PartitionLog {
         }
     }
 
-    /// Removes the files of dropped segments whose delay is over; when the next are due.
-    ///
-    /// # Errors
-    /// The disk failed.
-    pub fn delete_due(&mut self, now: Instant) -> Result<Option<Instant>, LogError> {
-        while let Some(&(due, base)) = self.dropped.front() {
-            if due > now {
-                return Ok(Some(due));
-            }
-            self.files.remove_deleted(base)?;
-            self.dropped.pop_front();
-        }
-        Ok(None)
-    }
-
-    /// Renames the directory so that it is removed at [`crate::LogDirectory::delete_due`], also
+    /// Renames the directory so that it is removed at [`crate::DirectoryHandle::delete_due`], also
     /// after a restart. The log is empty and without a directory after.
     ///
     /// # Errors

@@ -131,11 +131,22 @@ fn maintenance_does_not_run_on_the_timer_thread() {
     in_one_order(|| {
         let (stage, mut out) = (Stage::new(), Vec::new());
         let (instant, wall) = (Instant(0), Timestamp(0));
-        // Removing deleted logs needs this lock.
-        let _busy = stage.broker.replicas.directories.lock();
         let mut cx = Context::new(Now { instant, wall }, &mut out);
         crate::broker::fire(&stage.broker, &mut cx, Due::DeletedLogs);
         assert!(matches!(out[..], [Output::Defer(_)]), "{out:?}");
+    });
+}
+
+/// Removing a large topic takes long on all its brokers at once, which must not count as a hang.
+#[test]
+fn deleted_logs_are_removed_without_the_watched_lock() {
+    in_one_order(|| {
+        let stage = Stage::new();
+        let (instant, wall) = (Instant(0), Timestamp(0));
+        let replicas = &stage.broker.replicas;
+        let _watched = replicas.directories.lock();
+        replicas.remove_deleted_logs(Now { instant, wall });
+        assert!(!replicas.check_for_hangs());
     });
 }
 

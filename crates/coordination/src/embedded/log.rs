@@ -449,7 +449,7 @@ impl MetadataLog {
     /// Removes the files of dropped segments whose time has come.
     pub(crate) fn remove_dropped(&mut self, now: Instant) -> Result<(), LogError> {
         if self.removal_due <= now {
-            self.removal_due = self.log.delete_due(now)?.unwrap_or(Instant::NEVER);
+            self.removal_due = self.log.take_removal(now).run()?.unwrap_or(Instant::NEVER);
         }
         Ok(())
     }

@@ -4,7 +4,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use environment::{Disk, DiskUsage};
-use types::DirectoryId;
+use types::{DirectoryId, Instant};
 
 use crate::environment::Environment;
 use crate::error::{Doing, LogError};
@@ -43,6 +43,15 @@ impl DirectoryHandle {
     #[must_use]
     pub fn is_full(&self) -> bool {
         self.environment.is_full()
+    }
+
+    /// Removes the directories of deleted logs whose delay has passed, and returns when the next
+    /// ones are due.
+    ///
+    /// # Errors
+    /// The disk failed.
+    pub fn delete_due(&self, now: Instant) -> Result<Option<Instant>, LogError> {
+        self.environment.remove_due(now)
     }
 
     pub(super) fn disk(&self) -> &dyn Disk {

@@ -313,7 +313,7 @@ fn of_each_key_the_newest_record_stays() {
             assert!(end == 0 || !bench.has_leftovers());
             bench.pass(Duration::from_secs(dice.roll(40) * 3600));
             let instant = bench.now.instant;
-            bench.log().delete_due(instant).unwrap();
+            bench.log().take_removal(instant).run().unwrap();
         }
     }
 }

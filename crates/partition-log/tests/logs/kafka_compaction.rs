@@ -265,7 +265,8 @@ fn the_same_records_stay_as_with_kafka_s_cleaner() {
             };
             let (directory, mut log) = open(&ours, &config, then);
             let (from, below) = clean(&mut log, keys, then);
-            log.delete_due(then.instant + Duration::from_secs(1))
+            log.take_removal(then.instant + Duration::from_secs(1))
+                .run()
                 .unwrap();
             close(directory, log);
             let bytes = config.segment_bytes;

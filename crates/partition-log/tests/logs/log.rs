@@ -257,8 +257,13 @@ fn delete_records_drops_whole_segments_and_is_remembered() {
             .count()
     };
     assert!(deleted(&stage) > 0);
-    let due = stage.log().delete_due(now.instant).unwrap().unwrap();
-    stage.log().delete_due(due).unwrap();
+    let due = stage
+        .log()
+        .take_removal(now.instant)
+        .run()
+        .unwrap()
+        .unwrap();
+    stage.log().take_removal(due).run().unwrap();
     assert_eq!(deleted(&stage), 0);
     stage.restart_clean();
     assert_eq!(stage.log().log_start_offset(), Offset(51));
@@ -503,7 +508,7 @@ fn a_deleted_log_goes_after_its_delay_and_leaves_nothing_to_its_successor() {
     assert!(!stage.log().exists());
     assert_eq!(stage.log().log_end_offset(), Offset(0));
     assert_eq!(
-        stage.directory().delete_due(now.instant).unwrap(),
+        stage.directory().handle().delete_due(now.instant).unwrap(),
         Some(now.instant + Duration::from_secs(60))
     );
     fill(&mut stage, 2);
@@ -523,7 +528,7 @@ fn a_deleted_log_goes_after_its_delay_and_leaves_nothing_to_its_successor() {
             .any(|name| name.ends_with("-delete"))
     };
     assert!(marked(&stage));
-    stage.directory().delete_due(now.instant).unwrap();
+    stage.directory().handle().delete_due(now.instant).unwrap();
     assert!(!marked(&stage), "a new start finishes the removal");
 }
 
@@ -783,7 +788,10 @@ fn a_stray_log_goes_when_a_record_removed_it_and_it_was_kept() {
     let later = |ms: i64| Timestamp(marked.0 + ms);
     let delete = |directory: &partition_log::LogDirectory, wall: Timestamp| {
         let deleted = directory.delete_strays(wall, KEPT_MS).unwrap();
-        directory.delete_due(Instant(u64::MAX - 1)).unwrap();
+        directory
+            .handle()
+            .delete_due(Instant(u64::MAX - 1))
+            .unwrap();
         deleted
     };
 

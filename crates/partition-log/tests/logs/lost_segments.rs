@@ -87,7 +87,7 @@ fn checkpoints_of_a_deleted_log_are_not_held_against_its_successor() {
     stage.die();
     stage.open();
     assert_eq!(stage.recovery.missing, None);
-    stage.directory().delete_due(now).unwrap();
+    stage.directory().handle().delete_due(now).unwrap();
     stage.restart_clean();
     assert_eq!(stage.recovery.missing, None);
 }

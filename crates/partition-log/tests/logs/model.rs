@@ -299,7 +299,7 @@ impl Run {
             }
             22 => {
                 let instant = self.stage.now.instant;
-                self.stage.log().delete_due(instant).unwrap();
+                self.stage.log().take_removal(instant).run().unwrap();
             }
             _ => {
                 let now = self.stage.now;

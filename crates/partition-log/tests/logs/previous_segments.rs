@@ -86,7 +86,7 @@ fn finished_copy_leaves_no_previous_segments() {
     let now = stage.now;
     stage.log().finish_copy(now).unwrap();
     let later = now.instant + Duration::from_secs(3600);
-    stage.log().delete_due(later).unwrap();
+    stage.log().take_removal(later).run().unwrap();
     let names = stage.disk.names(&log_path());
     assert!(
         !names.iter().any(|name| name.contains(".log.")),

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use metadata::PartitionRegistration;
-use partition_log::{LogDirectory, LogError, PartitionLog, Recovery};
+use partition_log::{LogDirectory, LogError, PartitionLog, Recovery, Removal};
 use replica_core::{Replica, ReplicaOffsets, Role};
 use types::{Now, Offset, PartitionIndex, TopicId, TopicPartition};
 
@@ -170,7 +170,7 @@ impl Replicas {
 
     /// Removes the directories of deleted partitions whose `file.delete.delay.ms` is over.
     pub fn remove_deleted_logs(&self, now: Now) {
-        for directory in self.directories.lock().iter().flatten() {
+        for (_, directory) in self.online_directories() {
             if let Err(error) = directory.delete_due(now.instant) {
                 tracing::warn!(%error, "cannot remove the files of deleted partitions");
             }
@@ -378,11 +378,14 @@ impl HostedPartition {
                     .expire_producers(now.wall, producer_expiration_ms);
                 let verifications = &mut hosted.verifications;
                 verifications.expire(now.wall, producer_expiration_ms);
-                hosted.log.delete_due(now.instant)
+                Ok(hosted.log.take_removal(now.instant))
             };
             (work(), replica_core::Consequences::default())
         });
-        maintained.unwrap_or(Ok(Some(now.instant + RETENTION_RETRY)))
+        match maintained {
+            Some(removal) => removal.and_then(Removal::run),
+            None => Ok(Some(now.instant + RETENTION_RETRY)),
+        }
     }
 
     /// Writes what is left to write; nothing is appended to the log any more.

@@ -1,0 +1,40 @@
+//! Removes the files of dropped segments once `file.delete.delay.ms` has passed.
+
+use types::{Instant, Offset};
+
+use crate::error::LogError;
+use crate::files::LogFiles;
+use crate::log::PartitionLog;
+
+/// Dropped segments that are due. Removing many of them takes long, and needs no partition lock.
+#[derive(Debug)]
+pub struct Removal {
+    files: LogFiles,
+    bases: Vec<Offset>,
+    next_due: Option<Instant>,
+}
+
+impl Removal {
+    /// Removes the files, and returns when the next ones of the log are due.
+    ///
+    /// # Errors
+    /// The disk failed. The remaining files are removed when the log is next opened.
+    pub fn run(self) -> Result<Option<Instant>, LogError> {
+        for base in self.bases {
+            self.files.remove_deleted(base)?;
+        }
+        Ok(self.next_due)
+    }
+}
+
+impl PartitionLog {
+    /// Takes the dropped segments whose delay has passed.
+    pub fn take_removal(&mut self, now: Instant) -> Removal {
+        let count = self.dropped.iter().take_while(|it| it.0 <= now).count();
+        Removal {
+            files: self.files.clone(),
+            bases: self.dropped.drain(..count).map(|(_, base)| base).collect(),
+            next_due: self.dropped.front().map(|(due, _)| *due),
+        }
+    }
+}
