@@ -3,6 +3,7 @@
 use std::collections::VecDeque;
 use std::fmt::Display;
 use std::sync::Arc;
+use std::time::Duration;
 
 use environment::{Call, CallError, CallId, JobId, Lane, Output, Response};
 use metadata::{Level, METADATA_VERSION, Record};
@@ -290,7 +291,8 @@ impl Embedded {
                 Lane::Control
             }
         };
-        let wait = self.settings.fetch_timeout / 2;
+        // Limited as in Kafka: health checks treat a voter that has not fetched for seconds as missing.
+        let wait = (self.settings.fetch_timeout / 2).min(Duration::from_millis(500));
         let question = wire::question(request, to, wait, &self.settings, self.level);
         self.calls.insert(id, Asked { tag, what });
         let deadline = now.instant + self.quorum.request_timeout(now.instant, request);
