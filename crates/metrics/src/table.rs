@@ -61,7 +61,7 @@ metrics! {
         "Replicas of this broker in failed log directories", "above 0";
     PROBLEM_REPLICAS: Gauge "highwater_replicamanager_problem_replicas" ["problem"]
         "Replicas of this broker by problem: corrupt (also a lost segment), incomplete, disk_full, disk_slow, stalled (blocked in \
-         I/O), not_open, rejects_writes", "above 0";
+         I/O), leader_unreachable, not_open, rejects_writes", "above 0";
     LOG_DIRECTORY_FULL: Gauge "highwater_log_directory_full" ["directory"]
         "1 while partitions in this log directory reject records because its volume is full", "1";
     LOG_DIRECTORY_FREE_BYTES: Gauge "highwater_log_directory_free_bytes" ["directory"]

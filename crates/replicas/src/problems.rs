@@ -6,7 +6,7 @@ use std::ops::Range;
 
 use metadata::{Image, Topic};
 use metrics::{Exposition, metric};
-use types::{Offset, PartitionIndex};
+use types::{BrokerId, Offset, PartitionIndex};
 
 use crate::Replicas;
 use crate::partitions::HostedPartition;
@@ -15,11 +15,12 @@ use crate::partitions::HostedPartition;
 const RANGES_LISTED_MAX: usize = 5;
 
 /// All values of [`ReplicaProblem::kind`].
-const KINDS: [&str; 7] = [
+const KINDS: [&str; 8] = [
     "corrupt",
     "disk_full",
     "disk_slow",
     "incomplete",
+    "leader_unreachable",
     "not_open",
     "rejects_writes",
     "stalled",
@@ -36,6 +37,8 @@ pub enum ReplicaProblem {
     DiskSlow,
     /// It lacks committed records, and must copy them from the leader.
     Incomplete,
+    /// It is a follower, and this leader responds to neither fetches nor probes.
+    LeaderUnreachable(BrokerId),
     /// The replica is assigned to this broker, but its log is not open.
     NotOpen,
     /// It is the leader, and its last append failed with this error.
@@ -53,6 +56,7 @@ impl ReplicaProblem {
             Self::DiskFull => "disk_full",
             Self::DiskSlow => "disk_slow",
             Self::Incomplete => "incomplete",
+            Self::LeaderUnreachable(_) => "leader_unreachable",
             Self::NotOpen => "not_open",
             Self::RejectsWrites(_) => "rejects_writes",
             Self::Stalled => "stalled",
@@ -75,6 +79,9 @@ impl fmt::Display for ReplicaProblem {
             Self::DiskFull => f.write_str("its volume is full, so it rejects writes"),
             Self::DiskSlow => f.write_str("its disk is too slow"),
             Self::Incomplete => f.write_str("it lacks records, and must copy them from the leader"),
+            Self::LeaderUnreachable(leader) => {
+                write!(f, "it cannot reach its leader, broker {leader}")
+            }
             Self::NotOpen => f.write_str("its log is not open, so it rejects all requests"),
             Self::RejectsWrites(error) => write!(f, "it rejects writes: {error}"),
             Self::Stalled => f.write_str("it is blocked, probably by a hung disk"),
@@ -87,9 +94,16 @@ impl Replicas {
     /// directory are omitted, because the directory is reported. Never waits for a stalled lock.
     pub fn problems(&self, topic: &Topic) -> Vec<(PartitionIndex, ReplicaProblem)> {
         let mut problems = Vec::new();
+        let unreachable = self.leader_probes.unreachable();
         for (&index, registration) in topic.partitions.iter() {
             if !registration.replicas.contains(&self.shared.id) {
                 continue;
+            }
+            if unreachable.contains(&registration.leader) {
+                problems.push((
+                    index,
+                    ReplicaProblem::LeaderUnreachable(registration.leader),
+                ));
             }
             match self.partitions.get(topic.id, index) {
                 Some(hosted) => {

@@ -11,6 +11,7 @@ mod failover;
 mod follower_reads;
 mod forming;
 mod groups;
+mod health;
 mod histories;
 mod in_sync;
 mod isolation;

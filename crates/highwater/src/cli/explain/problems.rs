@@ -76,6 +76,9 @@ fn remedy(broker: i32, kind: &str) -> String {
         "disk_slow" | "stalled" => {
             format!("Check the disk of broker {broker}, or reassign its replicas.")
         }
+        "leader_unreachable" => {
+            format!("Check the network between broker {broker} and the leader.")
+        }
         _ => format!("See the log of broker {broker} for the cause and the remedy."),
     }
 }
