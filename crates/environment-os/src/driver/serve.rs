@@ -238,7 +238,8 @@ impl Serving {
             if !is_due && self.machine.deadline() < self.sleeps_until {
                 let now = self.shared.now().instant;
                 let wait = self.machine.deadline().since(now).min(SLEEP_MAX);
-                self.sleeps_until = now + wait;
+                // Not later than a deadline in the past, which would reset the timer on every wakeup.
+                self.sleeps_until = self.machine.deadline().min(now + wait);
                 self.sleep
                     .as_mut()
                     .reset(tokio::time::Instant::now() + wait);
