@@ -110,7 +110,7 @@ fn dead_controllers_are_reported() {
     assert_eq!(code, 1, "{text}");
     let (code, text) = run(&broker, "cluster describe", "");
     assert!(text.contains("there is no active controller"), "{text}");
-    assert_eq!(code, 1, "{text}");
+    assert_eq!(code, 0, "{text}");
 
     controllers.extend([(2, ports[1]), (3, ports[2])].map(controller));
     let (code, text) = until_printed(&broker, "cluster health", "is healthy");

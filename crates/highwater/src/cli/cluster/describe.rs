@@ -8,26 +8,19 @@ use super::status::{Status, Verdict};
 use super::tally::troubles;
 use crate::cli::ensemble::Ensemble;
 use crate::cli::output::{self, Output};
-use crate::cli::{Failure, failure, shown};
+use crate::cli::{Failure, shown};
 use crate::client::{Cluster, Member, Quorum, QuorumReplica, TopicState};
 
 const BROKER_COLUMNS: [&str; 6] = ["broker", "address", "rack", "state", "leads", "replicas"];
 
-/// Prints the description, and then fails if no active controller could be found.
+/// Prints the description. Unlike `health`, it succeeds whatever it finds.
 pub(super) fn run(cluster: &mut Cluster, output: &Output) -> Result<(), Failure> {
     let status = Status::collect(cluster)?;
     let ensemble = Ensemble::of(&status.members, cluster);
     let (id, ensemble) = (cluster.cluster_id(), ensemble.as_ref());
     match output.is_json() {
-        true => output.object(&as_json(id, &status, ensemble))?,
-        false => output::text(&as_text(id, &status, ensemble))?,
-    }
-    match &status.quorum {
-        QuorumStatus::Active(_) | QuorumStatus::NotSupported(_) => Ok(()),
-        QuorumStatus::Unknown(error) if error.is_denied() => Err(Failure::silent(failure::REFUSED)),
-        QuorumStatus::NoController | QuorumStatus::Unknown(_) => {
-            Err(Failure::silent(failure::FAILED))
-        }
+        true => output.object(&as_json(id, &status, ensemble)),
+        false => output::text(&as_text(id, &status, ensemble)),
     }
 }
 
