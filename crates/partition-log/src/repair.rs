@@ -67,18 +67,19 @@ impl PartitionLog {
             true => written.end == damage.bytes.end,
             false => written.end < damage.bytes.end,
         };
+        // Checked before widening: compaction explains the mismatch, and its gaps are no damage.
+        let is_exact = fits && end == damage.offsets.end;
+        if !is_exact && self.may_be_compacted_differently(from..end, &batches) {
+            return Err(refused(format!(
+                "offsets {from} to {end} are compacted differently on the other replica"
+            )));
+        }
         let is_rest = self.is_rest(&damage);
         // Records that were lost without a byte do not cast doubt on the batch before them.
         let is_lost = is_rest && damage.bytes.is_empty();
         if !fits && !is_lost && self.widen(&damage)? {
             return Err(refused(format!(
                 "offsets {from} to {end} take {len} bytes on the other replica: the records next to them are damaged too"
-            )));
-        }
-        let is_exact = fits && end == damage.offsets.end;
-        if !is_exact && self.may_be_compacted_differently(from..end, &batches) {
-            return Err(refused(format!(
-                "offsets {from} to {end} are compacted differently on the other replica"
             )));
         }
         if !fits && !is_rest {

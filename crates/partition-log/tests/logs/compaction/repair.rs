@@ -32,15 +32,18 @@ fn read(bench: &mut Bench, from: Offset) -> Vec<Batch> {
 }
 
 fn assert_rejected(bench: &mut Bench, batches: impl Fn(Offset) -> Vec<Batch>) {
-    // An attempt may widen the range for the next one.
-    for _ in 0..5 {
-        let from = bench.log().damaged()[0].start;
-        let repair = bench.log().repair(from, &batches(from));
-        assert!(
-            matches!(repair, Err(LogError::InvalidBatch(_))),
-            "{from}: {repair:?}"
-        );
-    }
+    let before = bench.log().damaged();
+    let from = before[0].start;
+    let repair = bench.log().repair(from, &batches(from));
+    assert!(
+        matches!(repair, Err(LogError::InvalidBatch(_))),
+        "{repair:?}"
+    );
+    assert_eq!(
+        bench.log().damaged(),
+        before,
+        "intact records stay readable"
+    );
 }
 
 #[test]
