@@ -9,12 +9,12 @@ use crate::names::{INCOMPLETE, LOST_FILES, START_ADVANCED};
 
 impl PartitionLog {
     /// Notes which markers are among the files of the log.
-    pub(crate) fn load_markers(&mut self, entries: &[Entry]) -> Result<(), LogError> {
+    pub(crate) fn load_markers(&mut self, entries: &[Entry]) {
         let exists = |name: &str| entries.iter().any(|entry| entry.name == name);
         self.is_incomplete = exists(INCOMPLETE);
         self.has_lost_files = exists(LOST_FILES);
         self.was_start_advanced = exists(START_ADVANCED);
-        self.load_previous_segments(entries)
+        self.load_previous_segments(entries);
     }
 
     /// Empties the log, and marks it as incomplete until [`PartitionLog::finish_copy`]. The mark is
@@ -26,17 +26,15 @@ impl PartitionLog {
         self.ensure_directory()?;
         self.write_marker(INCOMPLETE)?;
         self.is_incomplete = true;
-        // If a copy starts over, the segments from before it cover the higher offsets.
-        let kept = self.previous_segments.first().copied();
-        self.start_over(Offset::ZERO, kept.unwrap_or(Offset::MAX), now)
+        let keep_below = self.begin_keeping_segments()?;
+        self.start_over(Offset::ZERO, keep_below, now)
     }
 
     /// Records that the log has all committed records again.
     ///
     /// # Errors
     /// The disk failed.
-    pub fn finish_copy(&mut self, now: Now) -> Result<(), LogError> {
-        self.drop_previous_segments(self.previous_segments.len(), now)?;
+    pub fn finish_copy(&mut self) -> Result<(), LogError> {
         self.files.remove(INCOMPLETE)?;
         self.is_incomplete = false;
         Ok(())

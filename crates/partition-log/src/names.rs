@@ -56,6 +56,8 @@ pub(crate) const CLEANED: &str = ".cleaned";
 pub(crate) const SWAP: &str = ".swap";
 /// Appended to a segment that is kept while its log is copied again; ignored by Kafka.
 pub(crate) const PREVIOUS: &str = ".previous";
+/// Appended to such a segment if the leader may have lost its records; ignored by Kafka.
+pub(crate) const ORPHANED: &str = ".orphaned";
 /// Of a file that was being replaced.
 pub(crate) const TEMPORARY: &str = ".tmp";
 /// Epochs of leaders and their first offsets, per partition.

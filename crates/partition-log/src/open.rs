@@ -46,7 +46,7 @@ impl PartitionLog {
             return Ok((log, Recovery::default()));
         };
         log.exists = true;
-        log.load_markers(&entries)?;
+        log.load_markers(&entries);
         log.flush.id_written = log.is_named();
         let orphans = log.find_segments(&entries, now.wall);
         log.found_snapshots = Some(snapshots_among(entries.iter().map(|it| &it.name)).into());
@@ -275,7 +275,18 @@ impl PartitionLog {
 
     /// Reads where the last batch of a segment ends.
     pub(crate) fn find_end_of(&mut self, index: usize) -> Result<Offset, LogError> {
-        let mut position = self.floor(index, Offset::MAX)?;
+        self.find_end_before(index, u64::MAX, Offset::MAX)
+    }
+
+    /// Reads where the last batch of a segment before byte `limit` ends, given that it ends at or
+    /// below `offset`.
+    pub(crate) fn find_end_before(
+        &mut self,
+        index: usize,
+        limit: u64,
+        offset: Offset,
+    ) -> Result<Offset, LogError> {
+        let mut position = self.floor(index, offset)?;
         let Some(segment) = self.segments.get(index) else {
             return Ok(self.log_end);
         };
@@ -284,7 +295,7 @@ impl PartitionLog {
         }
         let mut scan = HeaderScan::new(self.files.open(segment.base, FileKind::Log)?, segment.size);
         let mut end = segment.base;
-        while position < segment.size {
+        while position < segment.size.min(limit) {
             if let Some(damage) = self.damage_from(segment.base, position)
                 && damage.bytes.contains(&position)
             {

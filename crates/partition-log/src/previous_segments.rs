@@ -2,9 +2,10 @@
 //!
 //! The leader may have corruption that it has not found yet. The copy then stops there, and the
 //! leader repairs its log from these segments. They are not part of the log, and are read for no
-//! other purpose.
+//! other purpose. The last one is empty, and marks where the old log ended.
 
 use std::io::ErrorKind;
+use std::ops::Range;
 use std::sync::Arc;
 
 use codec::{Piece, Records};
@@ -14,7 +15,7 @@ use types::{Now, Offset};
 use crate::error::{Doing as _, LogError};
 use crate::files::allow_missing;
 use crate::log::PartitionLog;
-use crate::names::{DELETED, FileKind, PREVIOUS, file_name, parse_file_name};
+use crate::names::{DELETED, FileKind, ORPHANED, PREVIOUS, file_name, parse_file_name};
 use crate::scan::{BatchScan, HeaderScan};
 
 fn log_name(base: Offset, suffix: &str) -> String {
@@ -22,21 +23,26 @@ fn log_name(base: Offset, suffix: &str) -> String {
 }
 
 impl PartitionLog {
-    /// Finds the previous segments among the files of the log. A crash can leave some behind after
-    /// the copy has finished, and these are removed.
-    pub(crate) fn load_previous_segments(&mut self, entries: &[Entry]) -> Result<(), LogError> {
-        for entry in entries {
-            let name = entry.name.strip_suffix(PREVIOUS);
-            match name.and_then(parse_file_name) {
-                Some((base, FileKind::Log)) if self.is_incomplete => {
-                    self.previous_segments.push(base);
-                }
-                Some(_) => self.files.remove(&entry.name)?,
-                None => {}
-            }
-        }
+    /// Finds the previous segments among the files of the log.
+    pub(crate) fn load_previous_segments(&mut self, entries: &[Entry]) {
+        let names = entries
+            .iter()
+            .filter_map(|it| it.name.strip_suffix(PREVIOUS));
+        let bases = names.filter_map(parse_file_name).map(|(base, _)| base);
+        self.previous_segments = bases.collect();
         self.previous_segments.sort_unstable();
-        Ok(())
+    }
+
+    /// Returns the offset below which segments are to be kept. If a copy starts over, the segments
+    /// from before it already cover the higher offsets.
+    pub(crate) fn begin_keeping_segments(&mut self) -> Result<Offset, LogError> {
+        if self.previous_segments.is_empty() && self.size_bytes() > 0 {
+            let path = self.files.path(&log_name(self.log_end, PREVIOUS));
+            let created = self.files.disk().open(&path, OpenMode::Create);
+            created.doing(|| format!("creating {}", path.display()))?;
+            self.previous_segments.push(self.log_end);
+        }
+        Ok(self.previous_segments.first().copied().unwrap_or_default())
     }
 
     /// Keeps the records of a segment that has just been taken out of the log.
@@ -49,47 +55,59 @@ impl PartitionLog {
         Ok(())
     }
 
-    /// Deletes the previous segments that the new copy has passed, after `file.delete.delay.ms`.
+    /// Deletes the previous segments that end at or below `offset`, after `file.delete.delay.ms`.
     ///
     /// # Errors
     /// The disk failed.
-    pub fn drop_passed_segments(&mut self, now: Now) -> Result<(), LogError> {
-        let reached = self
-            .previous_segments
-            .partition_point(|base| *base <= self.log_end);
-        self.drop_previous_segments(reached.saturating_sub(1), now)
-    }
-
-    /// Deletes the first `count` previous segments, after `file.delete.delay.ms`.
-    pub(crate) fn drop_previous_segments(
-        &mut self,
-        count: usize,
-        now: Now,
-    ) -> Result<(), LogError> {
-        for _ in 0..count {
-            let base = self.previous_segments.remove(0);
-            let from = self.files.path(&log_name(base, PREVIOUS));
-            let to = self.files.path(&log_name(base, DELETED));
-            allow_missing(self.files.disk().rename(&from, &to))
-                .doing(|| format!("renaming {}", from.display()))?;
+    pub fn drop_previous_below(&mut self, offset: Offset, now: Now) -> Result<(), LogError> {
+        while let Some(&base) = self.previous_segments.first()
+            && *self.previous_segments.get(1).unwrap_or(&base) <= offset
+        {
+            self.release_first_previous(&log_name(base, DELETED))?;
             self.drop_later(base, &[], now)?;
         }
         Ok(())
     }
 
+    /// Gives the previous segments names under which they are never read or deleted. Returns the
+    /// offsets that they cover, if there are any.
+    ///
+    /// # Errors
+    /// The disk failed.
+    pub fn orphan_previous_segments(
+        &mut self,
+        now: Now,
+    ) -> Result<Option<Range<Offset>>, LogError> {
+        let (first, last) = (
+            self.previous_segments.first(),
+            self.previous_segments.last(),
+        );
+        let offsets = first.zip(last).map(|(first, last)| *first..*last);
+        while let Some(&base) = self.previous_segments.first() {
+            self.release_first_previous(&log_name(base, &format!(".{}{ORPHANED}", now.wall.0)))?;
+        }
+        Ok(offsets)
+    }
+
+    fn release_first_previous(&mut self, new_name: &str) -> Result<(), LogError> {
+        let base = self.previous_segments.remove(0);
+        let from = self.files.path(&log_name(base, PREVIOUS));
+        allow_missing(self.files.disk().rename(&from, &self.files.path(new_name)))
+            .doing(|| format!("renaming {}", from.display()))
+    }
+
     /// Reads valid batches from the previous segments, beginning with the one that contains `from`
-    /// or the next. Returns at least one batch, or nothing if there is none or it is corrupt.
+    /// or the next. Returns nothing if they do not cover `from`, or if that batch is corrupt.
     ///
     /// # Errors
     /// The disk failed.
     pub fn read_previous(&self, from: Offset, bytes_max: u64) -> Result<Records, LogError> {
         let reached = self.previous_segments.partition_point(|base| *base <= from);
         let mut records = Records::default();
-        for &base in self
-            .previous_segments
-            .iter()
-            .skip(reached.saturating_sub(1))
-        {
+        let Some(first) = reached.checked_sub(1) else {
+            return Ok(records);
+        };
+        for &base in self.previous_segments.iter().skip(first) {
             let Some(mut scan) = self.seek_previous(base, from)? else {
                 continue;
             };

@@ -11,7 +11,7 @@ use crate::files::LogFiles;
 use crate::index::OffsetEntry;
 use crate::log::{PartitionLog, ReadOutcome, ReadRequest};
 use crate::names::FileKind;
-use crate::scan::HeaderScan;
+use crate::scan::{Bad, HeaderScan};
 use crate::segment::Segment;
 
 /// Places at which batches were seen to begin lately: where readers at the end of the log and
@@ -95,6 +95,9 @@ impl PartitionLog {
             return nothing(true);
         };
         let first_offset = located.header.map_or(from, |header| header.base_offset);
+        if first_offset > from {
+            self.verify_gap(&located, from)?;
+        }
         if first_offset >= up_to {
             return nothing(true);
         }
@@ -133,6 +136,10 @@ impl PartitionLog {
                 expected: cursor.expected,
             };
         }
+        // A read of the newest records at a known position does not look at their headers.
+        if !reached_end && located.header.is_none() {
+            self.verify_gap(&located, from)?;
+        }
         if let Some(segment) = self.segments.get(cursor.segment) {
             let base = segment.base;
             self.positions.note(cursor.expected, base, cursor.position);
@@ -143,6 +150,36 @@ impl PartitionLog {
             next_offset: cursor.expected,
             reached_end,
         })
+    }
+
+    /// Fails if a batch begins above `expected` and overlaps what follows it. No checksum covers
+    /// the base offset, and a reader would skip the records in between.
+    fn verify_gap(&self, located: &Located, expected: Offset) -> Result<(), LogError> {
+        let header = self.header_of(located)?;
+        let Some(segment) = self.segments.get(located.segment) else {
+            return Ok(());
+        };
+        if header.base_offset <= expected {
+            return Ok(());
+        }
+        let next = located.position + header.size_in_bytes() as u64;
+        let mut limit = self.segment_end(located.segment);
+        if next < segment.size {
+            let file = self.files.open(segment.base, FileKind::Log)?;
+            let following = HeaderScan::new(file, segment.size).at(next, segment.base, expected)?;
+            limit = following.map_or(limit, |following| following.base_offset);
+        }
+        if header.next_offset() <= limit {
+            return Ok(());
+        }
+        let bad = Bad {
+            position: located.position,
+            why: format!(
+                "a batch ends at offset {}, but offset {limit} follows",
+                header.last_offset()
+            ),
+        };
+        Err(self.damaged_here(located.segment, expected, &bad))
     }
 
     pub(crate) fn out_of_range(&self, offset: Offset) -> LogError {

@@ -51,6 +51,7 @@ pub struct Scrub {
     from: ScrubPlace,
     /// Where the segment ends.
     end: u64,
+    end_offset: Offset,
     bytes_max: u64,
     /// What is known to be damaged, in places of the file and offsets.
     damaged: Vec<(Range<u64>, Offset)>,
@@ -133,7 +134,8 @@ impl Scrub {
         scan: &BatchScan,
     ) -> Result<bool, LogError> {
         let noted = self.epochs.epoch_for_offset(header.base_offset);
-        if noted.is_some_and(|noted| noted != header.leader_epoch) {
+        let has_wrong_epoch = noted.is_some_and(|noted| noted != header.leader_epoch);
+        if has_wrong_epoch || header.next_offset() > self.end_offset {
             return Ok(false);
         }
         if header.base_offset == expected || self.compacted {
@@ -225,6 +227,7 @@ impl PartitionLog {
             file: self.files.open(base, FileKind::Log)?,
             from,
             end,
+            end_offset: self.segment_end(index),
             bytes_max: bytes_max.max(1),
             damaged: damaged
                 .map(|damage| (damage.bytes.clone(), damage.offsets.end))

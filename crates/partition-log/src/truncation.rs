@@ -102,7 +102,12 @@ impl PartitionLog {
                 let base = self
                     .header_of(&located)
                     .map_or(offset, |header| header.base_offset);
-                (located.segment, located.position, base.min(offset))
+                let end = match base > offset && self.damage_at(offset).is_none() {
+                    // The gap may stem from a corrupt base offset, so it is fetched again.
+                    true => self.find_end_before(located.segment, located.position, offset)?,
+                    false => base,
+                };
+                (located.segment, located.position, end.min(offset))
             }
             None => {
                 let last = self.segments.len().saturating_sub(1);

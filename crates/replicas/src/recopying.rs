@@ -10,6 +10,7 @@ use std::sync::Arc;
 use metadata::{Image, LOST_DIRECTORY, PartitionRegistration};
 use partition_log::LogError;
 use replica_core::Consequences;
+use types::Offset;
 
 use crate::Replicas;
 use crate::context::Context;
@@ -28,7 +29,19 @@ impl Replicas {
         let is_blocked = registration.directory(id) == Some(INCOMPLETE_DIRECTORY);
         let can_block = self.can_block(&self.shared.image.load(), registration);
         let has_source = registration.has_leader() && registration.leader != id;
+        let intact_copies = self.count_successors(&self.shared.image.load(), registration);
         let mut state = hosted.lock();
+        // A corrupt leader can repair itself from the other one, and the copy may need the space.
+        if intact_copies >= 2
+            && state.log.is_incomplete()
+            && self
+                .losses
+                .last_unclean_election(hosted.topic_id, hosted.name.partition)
+                <= state.copy_epoch
+            && let Err(error) = state.log.drop_previous_below(Offset::MAX, cx.now)
+        {
+            cx.effects.note_disk_failure(hosted, &error);
+        }
         let is_incomplete = state.is_incomplete();
         let copies = registration.in_sync.iter().filter(|it| **it != id).count();
         let is_new_copy = state.log.is_incomplete() || registration.adding_replicas.contains(&id);
@@ -109,6 +122,7 @@ impl Replicas {
     fn begin_copy(&self, cx: &mut Context<'_>, hosted: &Arc<HostedPartition>, why: Difference) {
         let begun = hosted.change(cx.now, &mut cx.effects, |state| {
             let begun = state.replica.follower().is_some().then(|| {
+                state.copy_epoch = state.replica.leader_epoch();
                 let emptied = state.log.begin_copy(cx.now);
                 let (start, end) = (state.log.log_start_offset(), state.log.log_end_offset());
                 state.replica.on_truncated(start, end);

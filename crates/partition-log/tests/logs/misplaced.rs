@@ -1,5 +1,8 @@
 //! Bytes that were written to another place than theirs: whole batches, which no checksum tells from those that belong there.
 
+use partition_log::{LogError, ReadRequest};
+use types::Offset;
+
 use crate::support::scrubbing::*;
 use crate::support::*;
 
@@ -226,4 +229,46 @@ fn a_batch_of_another_place_behind_a_base_offset_of_this_one_is_informed_from_it
         }
     }
     assert!(reported > 150, "{reported}");
+}
+
+#[test]
+fn corrupt_base_offset_of_the_last_batch_of_a_segment_is_found_and_repaired() {
+    let mut whole = filled(40);
+    let ends = logs(&whole).into_iter().skip(1).chain([80]);
+    for (base, end) in logs(&whole).into_iter().zip(ends) {
+        for raised_by in [1, 2, 16, 1000] {
+            let mut stage = filled(40);
+            let path = segment_path(base, "log");
+            let mut content = stage.disk.content(&path);
+            let places = batch_places(&content);
+            let last = places[places.len() - 2];
+            content[last..last + 8].copy_from_slice(&(end - 2 + raised_by).to_be_bytes());
+            stage.disk.set_content(&path, content);
+            let request = ReadRequest {
+                from: Offset(end - 2),
+                up_to: Offset::MAX,
+                bytes_max: 1,
+                at_least_one: true,
+            };
+            let read = stage.log().read(&request);
+            assert!(
+                matches!(read, Err(LogError::Damaged { .. })),
+                "{end}: {read:?}"
+            );
+            let (found, _) = scrub(&mut stage, 1 << 20);
+            assert_eq!(found, [Offset(end - 2)..Offset(end)], "{raised_by}");
+            repair_all(&mut stage, &mut whole, 1);
+            assert_eq!(stage.values(), whole.values());
+        }
+    }
+}
+
+#[test]
+fn truncation_into_a_gap_within_a_segment_ends_before_it() {
+    let mut stage = filled(2);
+    let now = stage.now;
+    let later = batches_of(&mut filled(40), Offset(40), Offset(42));
+    stage.log().append_as_follower(&later, now).unwrap();
+    stage.log().truncate_to(Offset(10), now).unwrap();
+    assert_eq!(stage.log().log_end_offset(), Offset(4));
 }

@@ -30,7 +30,7 @@ fn copy_up_to(stage: &mut Stage, end: i64) {
     let (from, now) = (stage.log().log_end_offset(), stage.now);
     let batches = batches_of(&mut filled(40), from, Offset(end));
     stage.log().append_as_follower(&batches, now).unwrap();
-    stage.log().drop_passed_segments(now).unwrap();
+    stage.log().drop_previous_below(Offset(end), now).unwrap();
 }
 
 fn emptied() -> (Stage, Vec<i64>) {
@@ -45,7 +45,7 @@ fn records_stay_readable_for_repairs_until_the_copy_has_passed_them() {
     let (mut stage, bases) = emptied();
     copy_up_to(&mut stage, bases[2] + 2);
     stage.restart_clean();
-    assert_eq!(previous(&stage), bases[2..]);
+    assert_eq!(previous(&stage), [&bases[2..], &[80]].concat());
     for offset in bases[2]..80 {
         assert_eq!(read_previous(&mut stage, offset, 1), [offset / 2 * 2]);
     }
@@ -84,7 +84,7 @@ fn finished_copy_leaves_no_previous_segments() {
     let (mut stage, _) = emptied();
     copy_up_to(&mut stage, 80);
     let now = stage.now;
-    stage.log().finish_copy(now).unwrap();
+    stage.log().finish_copy().unwrap();
     let later = now.instant + Duration::from_secs(3600);
     stage.log().take_removal(later).run().unwrap();
     let names = stage.disk.names(&log_path());
@@ -95,12 +95,12 @@ fn finished_copy_leaves_no_previous_segments() {
     assert_eq!(stage.values(), filled(40).values());
 }
 
+/// A leader that has restarted can report a high watermark far below its committed records.
 #[test]
-fn previous_segments_without_an_unfinished_copy_are_removed_at_startup() {
-    let (mut stage, _) = emptied();
-    stage.close_clean();
-    let marker = log_path().join("incomplete-copy");
-    stage.disk.remove_file(&marker).unwrap();
-    stage.open();
-    assert_eq!(previous(&stage), [0; 0]);
+fn copy_that_finishes_early_keeps_the_segments_that_it_has_not_passed() {
+    let (mut stage, bases) = emptied();
+    copy_up_to(&mut stage, bases[2] + 2);
+    stage.log().finish_copy().unwrap();
+    stage.restart_clean();
+    assert_eq!(read_previous(&mut stage, 78, 1), [78]);
 }

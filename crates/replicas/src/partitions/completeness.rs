@@ -4,7 +4,7 @@
 use partition_log::LogError;
 use records::Batch;
 use replica_core::Follower;
-use types::{Now, Offset};
+use types::{LeaderEpoch, Now, Offset};
 
 use super::{Fetched, PartitionState};
 
@@ -91,14 +91,37 @@ impl PartitionState {
         Ok(newest.is_some_and(|newest| newest.0 < expired || newest > now.wall))
     }
 
-    /// Compares the log with the leader's after an append, and returns the log start offset that
-    /// this replica adopts.
-    pub(super) fn compare_with_leader(
+    /// Releases the segments from before a copy whose records the leader has sent again. After an
+    /// unclean election the leader may have other records at their offsets, so they are kept.
+    pub(super) fn release_previous_segments(
         &mut self,
         now: Now,
         fetched: &Fetched,
-    ) -> Result<Offset, LogError> {
-        self.log.drop_passed_segments(now)?;
+        last_unclean: LeaderEpoch,
+    ) -> Result<(), LogError> {
+        if last_unclean > self.copy_epoch
+            && let Some(offsets) = self.log.orphan_previous_segments(now)?
+        {
+            tracing::error!(
+                name: "an unclean election interrupted a copy", partition = %self.log.partition(), from = %offsets.start,
+                below = %offsets.end, path = %self.log.path().display(),
+                "the new leader may lack records that this replica had before it was copied again: keeping them in files named \
+                 *.orphaned. Recover what you need with kafka-dump-log.sh, and delete those files"
+            );
+        }
+        // The leader confirms the epoch of the last batch only with its next response, which an
+        // idle partition does not get.
+        let end = self.log.log_end_offset();
+        let confirmed = match end >= fetched.high_watermark {
+            true => end,
+            false => fetched.fetched_at,
+        };
+        self.log.drop_previous_below(confirmed, now)
+    }
+
+    /// Compares the log with the leader's after an append, and returns the log start offset that
+    /// this replica adopts.
+    pub(super) fn compare_with_leader(&mut self, fetched: &Fetched) -> Result<Offset, LogError> {
         let own_start = self.log.log_start_offset();
         let starts_later = (Offset::ZERO..own_start).contains(&fetched.log_start);
         if self.log.has_lost_files() && starts_later {
@@ -106,7 +129,7 @@ impl PartitionState {
         } else if self.log.log_end_offset() >= fetched.high_watermark {
             self.log.forget_lost_files()?;
             if self.log.is_incomplete() {
-                self.log.finish_copy(now)?;
+                self.log.finish_copy()?;
             }
             if self.completeness == Completeness::Stale {
                 self.completeness = Completeness::Complete;

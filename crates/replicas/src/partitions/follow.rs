@@ -56,6 +56,28 @@ pub(crate) struct Fetched {
     pub(crate) log_start: Offset,
 }
 
+impl Fetched {
+    /// Returns the batches to append, after checking the fields that no checksum covers. A last
+    /// batch that follows a gap is left for the next fetch, in which the leader verifies the gap.
+    fn plausible_batches(&self) -> Result<&[Batch], LogError> {
+        let mut headers = self.batches.iter().map(Batch::header);
+        if let Some(header) = headers.find(|it| it.leader_epoch > self.fetched_under) {
+            return Err(LogError::InvalidBatch(format!(
+                "the batch at offset {} has leader epoch {}, but the leader is in epoch {}",
+                header.base_offset, header.leader_epoch, self.fetched_under
+            )));
+        }
+        Ok(match self.batches.split_last() {
+            Some((last, before @ [.., previous]))
+                if last.header().base_offset > previous.header().next_offset() =>
+            {
+                before
+            }
+            _ => &self.batches,
+        })
+    }
+}
+
 /// A leader's refusal of a fetch at `fetched_at` under `fetched_under`.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Refused {
@@ -260,8 +282,9 @@ impl PartitionState {
         }
         let start_before = self.log.log_start_offset();
         let mut rejection = None;
-        if !fetched.batches.is_empty() {
-            match self.log.append_as_follower(&fetched.batches, now) {
+        let batches = fetched.plausible_batches()?;
+        if !batches.is_empty() {
+            match self.log.append_as_follower(batches, now) {
                 Ok(_) => {
                     let end = self.log.log_end_offset();
                     *consequences = self.replica.on_appended(now.instant, end, brokers);
@@ -271,7 +294,8 @@ impl PartitionState {
                 Err(error) => return Err(error),
             }
         }
-        let log_start = self.compare_with_leader(now, fetched)?;
+        self.release_previous_segments(now, fetched, last_unclean)?;
+        let log_start = self.compare_with_leader(fetched)?;
         consequences.high_watermark = self
             .replica
             .on_leader_watermark(fetched.high_watermark, log_start);

@@ -61,6 +61,8 @@ pub struct PartitionState {
     pub(crate) completeness: Completeness,
     /// The leader that `completeness` refers to.
     pub(super) checked_against: Option<BrokerId>,
+    /// The leader epoch in which the log was last emptied to be copied again, if that is known.
+    pub(crate) copy_epoch: LeaderEpoch,
     /// Whether a replica that lost files offers itself to a partition without a leader.
     pub(crate) is_last_resort: bool,
     /// The leader's log start offset, where this replica has kept the records below it.
@@ -88,6 +90,7 @@ impl HostedPartition {
             verifications: Verifications::default(),
             retired: false,
             checked_against: None,
+            copy_epoch: LeaderEpoch::NONE,
             is_last_resort: false,
             ignored_log_start: None,
             completeness: Completeness::Unchecked,

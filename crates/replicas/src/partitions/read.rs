@@ -141,12 +141,13 @@ impl PartitionState {
             return Err(ReadFailure::NotLeader);
         }
         let offsets = self.replica.offsets();
-        let is_repair = matches!(request.reader, Reader::Consumer(c) if c.is_repair);
-        if is_repair && self.log.is_incomplete() && request.offset >= offsets.log_end {
-            let records = self
-                .log
-                .read_previous(request.offset, request.max_bytes as u64);
-            return Ok(self.outcome(records.map_err(ReadFailure::Log)?, None, Vec::new()));
+        if matches!(request.reader, Reader::Consumer(c) if c.is_repair) {
+            let bytes_max = request.max_bytes as u64;
+            let read = self.log.read_previous(request.offset, bytes_max);
+            let records = read.map_err(ReadFailure::Log)?;
+            if !records.is_empty() {
+                return Ok(self.outcome(records, None, Vec::new()));
+            }
         }
         if let Some(diverging) = self.diverging(request)? {
             return Ok(self.outcome(Records::default(), Some(diverging), Vec::new()));

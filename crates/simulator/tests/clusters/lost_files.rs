@@ -7,12 +7,12 @@ use protocol::messages::update_features::{FeatureUpdateKey, UpdateFeaturesReques
 use types::BrokerId;
 
 use crate::asking::ask;
-use crate::one_partition::{Fixture, LIMIT, directory, marker};
+use crate::one_partition::{Fixture, LIMIT, directory};
 
-const KEYS: [&str; 5] = ["a", "b", "c", "d", "e"];
+pub(crate) const KEYS: [&str; 5] = ["a", "b", "c", "d", "e"];
 
 /// Writes each key into a segment of its own, and waits for a checkpoint.
-fn filled(replicas: &[i32], configs: &[(&str, &str)]) -> Fixture {
+pub(crate) fn filled(replicas: &[i32], configs: &[(&str, &str)]) -> Fixture {
     let mut fixture = Fixture::with_replicas(replicas, configs);
     for key in KEYS {
         fixture.put(key, Some("1"));
@@ -22,7 +22,7 @@ fn filled(replicas: &[i32], configs: &[(&str, &str)]) -> Fixture {
 }
 
 /// Stops broker 1 last, so that it is the first choice as leader after a restart.
-fn stop_all(fixture: &mut Fixture) {
+pub(crate) fn stop_all(fixture: &mut Fixture) {
     assert!(fixture.cluster.stop(2, LIMIT));
     fixture.run(5);
     assert!(fixture.cluster.stop(1, LIMIT));
@@ -36,7 +36,7 @@ fn start_all(fixture: &mut Fixture) {
     fixture.run(40);
 }
 
-fn remove_segment(fixture: &Fixture, member: usize, base: i64) {
+pub(crate) fn remove_segment(fixture: &Fixture, member: usize, base: i64) {
     let path = directory().join(format!("{base:020}.log"));
     let removed = fixture.disk(member).remove_file(&path);
     removed.expect("the segment exists");
@@ -140,37 +140,6 @@ fn intact_log_wins_the_recovery_against_one_without_its_first_segment() {
     fixture.start(2);
     fixture.start(0);
     fixture.assert_replicas_serve(&KEYS);
-}
-
-#[test]
-fn corrupt_leader_is_repaired_from_followers_that_are_being_copied() {
-    for policy in ["delete", "compact"] {
-        let configs = [
-            ("cleanup.policy", policy),
-            ("min.insync.replicas", "1"),
-            ("min.compaction.lag.ms", "600000"),
-        ];
-        let mut fixture = filled(&[1, 2, 3], &configs);
-        fixture
-            .cluster
-            .configure(0, "highwater.scrub.interval.ms=200000\n");
-        stop_all(&mut fixture);
-        remove_segment(&fixture, 1, 0);
-        remove_segment(&fixture, 2, 0);
-        fixture.cluster.start(0).unwrap();
-        fixture.run(5);
-        fixture.corrupt_segment(0, 2);
-        for follower in [1, 2] {
-            fixture.start(follower);
-        }
-        for follower in [1, 2] {
-            assert!(fixture.disk(follower).exists(&marker()), "{policy}");
-            fixture.cluster.crash(follower, Crash::Process);
-            fixture.start(follower);
-        }
-        fixture.run(150);
-        fixture.assert_replicas_serve(&KEYS);
-    }
 }
 
 #[test]

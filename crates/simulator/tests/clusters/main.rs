@@ -3,6 +3,7 @@
 mod answers;
 mod asking;
 mod compacted;
+mod corrupt_leader;
 mod deleting;
 mod directories;
 mod disk_handover;

@@ -1,0 +1,117 @@
+//! No record is lost when replicas copy the log of a leader that is corrupt, or that fails.
+
+use environment::Disk;
+use environment_sim::Crash;
+
+use crate::lost_files::{KEYS, filled, remove_segment, stop_all};
+use crate::one_partition::{FOLLOWER, Fixture, LIMIT, directory, marker};
+
+const BASE_OFFSET_BYTE: u64 = 7;
+const LEADER_EPOCH_BYTE: u64 = 14;
+const RECORD_BYTE: u64 = 65;
+
+/// Returns a stopped cluster in which both followers have lost their first segment. Every fetch
+/// returns one batch, and the leader starts scrubbing 60 s after it has started.
+fn without_first_segments(policy: &str) -> Fixture {
+    let configs = [
+        ("cleanup.policy", policy),
+        ("min.insync.replicas", "1"),
+        ("min.compaction.lag.ms", "600000"),
+    ];
+    let mut fixture = filled(&[1, 2, 3], &configs);
+    stop_all(&mut fixture);
+    let cluster = &mut fixture.cluster;
+    cluster.configure(0, "highwater.scrub.interval.ms=120000\n");
+    for follower in [1, 2] {
+        fixture
+            .cluster
+            .configure(follower, "replica.fetch.max.bytes=1\n");
+        remove_segment(&fixture, follower, 0);
+    }
+    fixture
+}
+
+/// Starts the leader, flips a bit in one of its segments, and starts the followers.
+fn start_with_corrupt_leader(fixture: &mut Fixture, base: i64, (byte, bit): (u64, u8)) {
+    fixture.cluster.start(0).expect("the node starts");
+    fixture.run(5);
+    let path = directory().join(format!("{base:020}.log"));
+    let flipped = fixture.disk(0).flip_bit(&path, byte, bit);
+    flipped.expect("the segment exists");
+    for follower in [1, 2] {
+        fixture.cluster.start(follower).expect("the node starts");
+    }
+    fixture.run(20);
+}
+
+fn assert_heals(fixture: &mut Fixture) {
+    fixture.run(130);
+    fixture.assert_replicas_serve(&KEYS);
+    for member in 0..3 {
+        assert_eq!(count_files(fixture, member, "previous"), 0, "node {member}");
+    }
+}
+
+fn count_files(fixture: &Fixture, member: usize, extension: &str) -> usize {
+    let paths = fixture.files(member).into_keys();
+    let matching = paths.filter(|path| path.extension().is_some_and(|it| it == extension));
+    matching.count()
+}
+
+#[test]
+fn corrupt_record_is_repaired_from_followers_that_are_being_copied() {
+    for policy in ["delete", "compact"] {
+        let mut fixture = without_first_segments(policy);
+        start_with_corrupt_leader(&mut fixture, 2, (RECORD_BYTE, 0));
+        for follower in [1, 2] {
+            assert!(fixture.disk(follower).exists(&marker()), "{policy}");
+            fixture.cluster.crash(follower, Crash::Process);
+            fixture.cluster.start(follower).unwrap();
+        }
+        assert_heals(&mut fixture);
+    }
+}
+
+#[test]
+fn corrupt_base_offset_leaves_no_gap_on_followers() {
+    for (base, bit) in [(2, 0), (2, 4), (4, 4)] {
+        let mut fixture = without_first_segments("delete");
+        start_with_corrupt_leader(&mut fixture, base, (BASE_OFFSET_BYTE, bit));
+        assert_heals(&mut fixture);
+    }
+}
+
+#[test]
+fn corrupt_leader_epoch_is_not_copied() {
+    let mut fixture = without_first_segments("delete");
+    start_with_corrupt_leader(&mut fixture, 2, (LEADER_EPOCH_BYTE, 0));
+    assert_heals(&mut fixture);
+}
+
+#[test]
+fn previous_segments_are_kept_after_an_unclean_election() {
+    let mut fixture = without_first_segments("delete");
+    start_with_corrupt_leader(&mut fixture, 2, (RECORD_BYTE, 0));
+    fixture.cluster.crash(0, Crash::Machine);
+    fixture.disk(0).wipe();
+    fixture.run(15);
+    fixture.start(0);
+    for key in KEYS {
+        fixture.put(key, Some("new"));
+    }
+    for follower in [1, 2] {
+        assert!(count_files(&fixture, follower, "orphaned") >= 3);
+    }
+}
+
+#[test]
+fn previous_segments_take_no_space_while_two_other_replicas_are_in_sync() {
+    let mut fixture = filled(&[1, 2, 3], &[("cleanup.policy", "delete")]);
+    assert!(fixture.cluster.stop(FOLLOWER, LIMIT));
+    remove_segment(&fixture, FOLLOWER, 0);
+    // The copy cannot get past this record.
+    fixture.corrupt_segment(0, 2);
+    fixture.start(FOLLOWER);
+    assert!(fixture.disk(FOLLOWER).exists(&marker()));
+    assert_eq!(count_files(&fixture, FOLLOWER, "previous"), 0);
+}
