@@ -101,6 +101,22 @@ impl PartitionLog {
         if first_offset >= up_to {
             return nothing(true);
         }
+        let outcome = self.read_spans(&located, first_offset, request)?;
+        // A read of the newest records at a known position does not look at their headers.
+        if !outcome.reached_end && located.header.is_none() {
+            self.verify_gap(&located, from)?;
+        }
+        Ok(outcome)
+    }
+
+    /// Collects whole batches from `located` on, across segments.
+    fn read_spans(
+        &mut self,
+        located: &Located,
+        first_offset: Offset,
+        request: &ReadRequest,
+    ) -> Result<ReadOutcome, LogError> {
+        let up_to = request.up_to.min(self.log_end);
         let mut cursor = Cursor {
             segment: located.segment,
             position: located.position,
@@ -135,10 +151,6 @@ impl PartitionLog {
                 position: 0,
                 expected: cursor.expected,
             };
-        }
-        // A read of the newest records at a known position does not look at their headers.
-        if !reached_end && located.header.is_none() {
-            self.verify_gap(&located, from)?;
         }
         if let Some(segment) = self.segments.get(cursor.segment) {
             let base = segment.base;

@@ -141,13 +141,8 @@ impl PartitionState {
             return Err(ReadFailure::NotLeader);
         }
         let offsets = self.replica.offsets();
-        if matches!(request.reader, Reader::Consumer(c) if c.is_repair) {
-            let bytes_max = request.max_bytes as u64;
-            let read = self.log.read_previous(request.offset, bytes_max);
-            let records = read.map_err(ReadFailure::Log)?;
-            if !records.is_empty() {
-                return Ok(self.outcome(records, None, Vec::new()));
-            }
+        if let Some(records) = self.previous_records(request)? {
+            return Ok(self.outcome(records, None, Vec::new()));
         }
         if let Some(diverging) = self.diverging(request)? {
             return Ok(self.outcome(Records::default(), Some(diverging), Vec::new()));
@@ -195,6 +190,18 @@ impl PartitionState {
             cut,
             ..self.outcome(records, None, aborted)
         })
+    }
+
+    /// Returns the records from before a copy of this log, if a repair requests them.
+    fn previous_records(&self, request: &ReadRequest) -> Result<Option<Records>, ReadFailure> {
+        if !matches!(request.reader, Reader::Consumer(c) if c.is_repair) {
+            return Ok(None);
+        }
+        let read = self
+            .log
+            .read_previous(request.offset, request.max_bytes as u64);
+        let records = read.map_err(ReadFailure::Log)?;
+        Ok((!records.is_empty()).then_some(records))
     }
 
     /// Whole batches from where the request begins, the aborted transactions in them for who has to know, and whether they are
