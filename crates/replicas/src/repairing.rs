@@ -167,6 +167,10 @@ impl Replicas {
         if let Some(case) = locked(&self.repairs.state).get_mut(&key) {
             case.tries = case.tries.saturating_add(1);
         }
+        // The successors may have failed since, and they serve no repair until there is a leader.
+        if !registration.has_leader() {
+            self.unblock_leadership(hosted, LeadershipBlock::Damaged);
+        }
         if leads && self.can_transfer_leadership(&image, registration) {
             if self.block_leadership(hosted, LeadershipBlock::Damaged) {
                 tracing::warn!(
