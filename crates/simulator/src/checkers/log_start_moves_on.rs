@@ -3,7 +3,7 @@
 //!
 //! Not promised, as in Kafka: a process that ends may forget where its logs start, as far back as it wrote that down last. So a
 //! run of a process is held to what it knew itself, and an acknowledgement to those who were in sync and up since before it was
-//! asked for.
+//! asked for. A log that is emptied to be copied again starts over at zero.
 
 mod retention_has_reasons;
 
@@ -13,7 +13,7 @@ use metadata::{Image, Position};
 use types::{BrokerId, IncarnationId, Instant, LeaderEpoch, PartitionIndex, TopicId};
 
 use super::committed_never_changes::CommittedNeverChanges;
-use super::{NodeSight, Sight};
+use super::{NodeSight, Sight, is_being_copied};
 use crate::clients::Deletion;
 use retention_has_reasons::RetentionHasReasons;
 
@@ -155,7 +155,10 @@ fn see(
         let before = before.filter(|seen| seen.run == node.incarnation);
         let held = before.as_ref().filter(|seen| !seen.is_empty);
         let lowest = held.map_or(0, |seen| seen.start);
-        if start < lowest && !committed.is_unclean(replica.topic_id, partition) {
+        if start < lowest
+            && !committed.is_unclean(replica.topic_id, partition)
+            && !is_being_copied(node.disk, &replica.name.to_string())
+        {
             found.push(format!(
                 "a log start never goes back: {} on broker {} starts at {start}, and started at {lowest} before",
                 replica.name, node.id.0

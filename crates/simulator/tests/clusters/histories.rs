@@ -54,6 +54,12 @@ fn a_topic_that_is_made_again_while_a_broker_is_away() {
     holds(4, 183);
 }
 
+/// A corrupt leader gave up its partition just before its successors failed.
+#[test]
+fn corrupt_replica_leads_again_if_no_other_can() {
+    holds(14, 108_627_864_804_072);
+}
+
 /// Damage where a leader epoch began; a write that went to another place, and one that was lost.
 #[test]
 fn damage_is_repaired_wherever_it_is() {

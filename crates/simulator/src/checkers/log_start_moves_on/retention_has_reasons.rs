@@ -17,6 +17,7 @@ pub(super) struct RetentionHasReasons {
     /// All below was deleted for a reason.
     start: i64,
     newest: Option<Position>,
+    partition: Option<(TopicId, TopicPartition)>,
 }
 
 /// Where a leader was cut, others may have taken the place of a batch: the largest counts.
@@ -34,6 +35,10 @@ impl RetentionHasReasons {
         committed: &CommittedNeverChanges,
         found: &mut Vec<String>,
     ) {
+        // Logs grow and are truncated also while no controller is active.
+        if let Some((topic, name)) = self.partition.clone() {
+            self.learn(sight, topic, &name);
+        }
         let image = sight.active_image();
         let (Some(retention), Some(image)) = (&sight.retention, image) else {
             return;
@@ -51,7 +56,9 @@ impl RetentionHasReasons {
             topic: topic.name.clone(),
             partition,
         };
-        self.learn(sight, topic.id, &name);
+        if self.partition.replace((topic.id, name.clone())).is_none() {
+            self.learn(sight, topic.id, &name);
+        }
         self.look_for_reasons(sight, retention, (topic.id, &name), found);
         let Some((_, known)) = topic.partitions.iter().next() else {
             return;
