@@ -167,17 +167,7 @@ impl Replicas {
         if let Some(case) = locked(&self.repairs.state).get_mut(&key) {
             case.tries = case.tries.saturating_add(1);
         }
-        // The successors may have failed since, and they serve no repair until there is a leader.
-        if !registration.has_leader() {
-            self.unblock_leadership(hosted, LeadershipBlock::Damaged);
-        }
-        if leads && self.can_transfer_leadership(&image, registration) {
-            if self.block_leadership(hosted, LeadershipBlock::Damaged) {
-                tracing::warn!(
-                    name: "a damaged leader transfers leadership", partition = %hosted.name,
-                    "transferring leadership to a replica that is not damaged"
-                );
-            }
+        if self.hand_over_leadership(hosted, (&image, registration), leads) {
             return true;
         }
         let sources = self.sources(&image, registration);
@@ -209,6 +199,29 @@ impl Replicas {
             .ask(cx, to, request, move |replicas, cx, answer| {
                 replicas.on_repair_fetched(cx, wanted, answer);
             });
+        false
+    }
+
+    /// Lets an intact replica lead instead of a corrupt one. Returns whether the repair waits for that.
+    fn hand_over_leadership(
+        &self,
+        hosted: &HostedPartition,
+        (image, registration): (&Image, &PartitionRegistration),
+        leads: bool,
+    ) -> bool {
+        // The successors may have failed since, and they serve no repair until there is a leader.
+        if !registration.has_leader() {
+            self.unblock_leadership(hosted, LeadershipBlock::Damaged);
+        }
+        if leads && self.can_transfer_leadership(image, registration) {
+            if self.block_leadership(hosted, LeadershipBlock::Damaged) {
+                tracing::warn!(
+                    name: "a damaged leader transfers leadership", partition = %hosted.name,
+                    "transferring leadership to a replica that is not damaged"
+                );
+            }
+            return true;
+        }
         false
     }
 
