@@ -11,6 +11,7 @@
 //! not: see [`BatchScan::may_be_torn_at`]. What was written since goes on where they end, behind bytes
 //! that are none of it: see [`BatchScan::find_from`].
 
+mod header_checks;
 mod rebuilt;
 
 use std::sync::Arc;
@@ -188,7 +189,7 @@ impl PartitionLog {
         let mut scan = BatchScan::new(file, 0, len);
         while let Some(next) = scan.next(base, self.log_end)? {
             let placed = match next {
-                Ok(batch) => self.check_place(index, batch, &scan, warm)?,
+                Ok(batch) => self.check_header(index, batch, &scan, warm, rebuilt)?,
                 bad => bad,
             };
             let batch = match placed {
@@ -261,42 +262,6 @@ impl PartitionLog {
             }
         }
         Ok(())
-    }
-
-    /// Whether a batch may be where it is. Its checksum does not cover its base offset: one that leaves a gap must be borne out
-    /// by what follows or by where what was flushed ends, or the log be one that compaction touched.
-    fn check_place(
-        &self,
-        index: usize,
-        batch: Batch,
-        scan: &BatchScan,
-        warm: bool,
-    ) -> Result<Result<Batch, Bad>, LogError> {
-        let header = batch.header();
-        let segment = self.segments.get(index);
-        let (position, base) = segment.map_or((0, self.log_end), |found| (found.size, found.base));
-        let bad = |why: &str| {
-            Ok(Err(Bad {
-                position,
-                why: why.into(),
-            }))
-        };
-        if header.base_offset > self.log_end {
-            let follows = match scan.peek(base, self.log_end)? {
-                Some(next) => next.base_offset >= header.next_offset(),
-                None => self.may_have_holes() || header.base_offset == self.recovery_point,
-            };
-            if !follows {
-                return bad("the base offset of a batch contradicts the one after it");
-            }
-        }
-        let next = self.segments.get(index + 1).map(|next| next.base);
-        if next.is_some_and(|next| {
-            header.last_offset() >= next && (warm || next < self.recovery_point)
-        }) {
-            return bad("the offsets of a batch overlap with the next segment");
-        }
-        Ok(Ok(batch))
     }
 
     /// A segment that ends at a whole batch, but before the next one begins, lost its end: what was

@@ -126,14 +126,18 @@ impl BatchScan {
         }
     }
 
+    /// Returns an independent scan that starts at the current position.
+    pub(crate) fn fork(&self) -> Self {
+        Self::new(Arc::clone(&self.file), self.position, self.end)
+    }
+
     /// The header of the next batch, if that is whole and valid.
     pub(crate) fn peek(
         &self,
         base: Offset,
         expected: Offset,
     ) -> Result<Option<BatchHeader>, LogError> {
-        let mut ahead = Self::new(Arc::clone(&self.file), self.position, self.end);
-        Ok(match ahead.next(base, expected)? {
+        Ok(match self.fork().next(base, expected)? {
             Some(Ok(batch)) => Some(*batch.header()),
             _ => None,
         })

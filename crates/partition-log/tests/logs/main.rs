@@ -4,6 +4,7 @@
 
 mod checkpoints;
 mod compaction;
+mod corrupt_epochs;
 mod cuts;
 mod derived_state;
 mod kafka;

@@ -1,0 +1,126 @@
+//! Checks the two header fields that the checksum of a batch does not cover: the base offset and
+//! the leader epoch.
+
+use records::{Batch, BatchHeader};
+use types::LeaderEpoch;
+
+use super::rebuilt::Rebuilt;
+use crate::error::LogError;
+use crate::log::PartitionLog;
+use crate::names::FileKind;
+use crate::scan::{Bad, BatchScan};
+
+/// How many batches may confirm a new leader epoch. With only one, a lowered epoch in that batch
+/// would be blamed on the intact batch before it.
+const WITNESSES: usize = 2;
+
+impl PartitionLog {
+    /// Returns `batch` unless its surroundings contradict its header. `scan` is positioned after it.
+    pub(super) fn check_header(
+        &self,
+        index: usize,
+        batch: Batch,
+        scan: &BatchScan,
+        warm: bool,
+        rebuilt: &Rebuilt,
+    ) -> Result<Result<Batch, Bad>, LogError> {
+        let header = batch.header();
+        let why = if self.leaves_unconfirmed_gap(index, header, scan)? {
+            "the base offset of a batch contradicts the one after it"
+        } else if self.overlaps_intact_segment(index + 1, header, warm) {
+            "the offsets of a batch overlap with the next segment"
+        } else if self.has_corrupt_epoch(index, header, scan, warm, rebuilt)? {
+            "the leader epoch of a batch is higher than those after it"
+        } else {
+            return Ok(Ok(batch));
+        };
+        Ok(Err(Bad {
+            position: self.segments.get(index).map_or(0, |segment| segment.size),
+            why: why.into(),
+        }))
+    }
+
+    /// A gap must be confirmed by the next batch. Without one, the log must be compacted or the gap
+    /// must end at the recovery point.
+    fn leaves_unconfirmed_gap(
+        &self,
+        index: usize,
+        header: &BatchHeader,
+        scan: &BatchScan,
+    ) -> Result<bool, LogError> {
+        if header.base_offset <= self.log_end {
+            return Ok(false);
+        }
+        let is_confirmed = match scan.peek(self.base_of(index), self.log_end)? {
+            Some(next) => next.base_offset >= header.next_offset(),
+            None => self.may_have_holes() || header.base_offset == self.recovery_point,
+        };
+        Ok(!is_confirmed)
+    }
+
+    /// Whether the batch reaches into a segment that no crash can have brought back.
+    fn overlaps_intact_segment(&self, index: usize, header: &BatchHeader, warm: bool) -> bool {
+        self.segments.get(index).is_some_and(|segment| {
+            header.last_offset() >= segment.base && (warm || segment.base < self.recovery_point)
+        })
+    }
+
+    /// Whether the batch starts a leader epoch that neither the epoch file nor a later batch confirms.
+    ///
+    /// Such an epoch would make this log look newer than all others, and its followers would
+    /// truncate every record from this batch on.
+    fn has_corrupt_epoch(
+        &self,
+        index: usize,
+        header: &BatchHeader,
+        scan: &BatchScan,
+        warm: bool,
+        rebuilt: &Rebuilt,
+    ) -> Result<bool, LogError> {
+        let epoch = header.leader_epoch;
+        let previous = rebuilt.epochs.latest();
+        let previous = previous.map_or(LeaderEpoch::NONE, |entry| entry.epoch);
+        let written = rebuilt.written.entries();
+        if epoch <= previous || written.iter().any(|entry| entry.epoch == epoch) {
+            return Ok(false);
+        }
+        // The epoch file is flushed together with the batches.
+        let contradicts_file = header.base_offset < self.recovery_point
+            && written.last().is_some_and(|entry| entry.epoch < epoch);
+        // After a machine crash, truncated batches of an older epoch can reappear above the recovery point.
+        if !warm && header.next_offset() >= self.recovery_point {
+            return Ok(contradicts_file);
+        }
+        let mut following = self.following_epochs(index, header, scan)?;
+        following.retain(|following| *following >= previous);
+        let highest = following.into_iter().max();
+        Ok(highest.map_or(contradicts_file, |highest| highest < epoch))
+    }
+
+    /// Returns the leader epochs of up to [`WITNESSES`] valid batches that directly follow `header`.
+    fn following_epochs(
+        &self,
+        mut index: usize,
+        header: &BatchHeader,
+        scan: &BatchScan,
+    ) -> Result<Vec<LeaderEpoch>, LogError> {
+        let (mut scan, mut epochs) = (scan.fork(), Vec::new());
+        while epochs.len() < WITNESSES {
+            match scan.next(self.base_of(index), header.next_offset())? {
+                Some(Ok(batch)) if !batch.is_old_format() => {
+                    epochs.push(batch.header().leader_epoch);
+                }
+                Some(_) => break,
+                None => {
+                    index += 1;
+                    let Some(segment) = self.segments.get(index) else {
+                        break;
+                    };
+                    let file = self.files.open(segment.base, FileKind::Log)?;
+                    scan = BatchScan::new(file, 0, segment.size);
+                }
+            }
+        }
+        Ok(epochs)
+    }
+}
