@@ -72,6 +72,22 @@ pub(super) fn single<T>(elements: impl IntoIterator<Item = T>) -> Result<T, Erro
     first.ok_or_else(|| Error::NoResponse("the response is empty".to_owned()))
 }
 
+/// The newest leader epoch that a client has seen for each partition.
+///
+/// Kafka's clients ignore metadata with an older epoch (KIP-320). A broker that was paused can still
+/// name itself as the leader, and would check sequence numbers against its outdated log.
+#[derive(Default)]
+struct LeaderEpochs(BTreeMap<Partition, i32>);
+
+impl LeaderEpochs {
+    /// Records `epoch`, and returns whether it is at least as new as all epochs seen before.
+    fn accept(&mut self, partition: Partition, epoch: i32) -> bool {
+        let newest = self.0.entry(partition).or_insert(epoch);
+        *newest = epoch.max(*newest);
+        epoch == *newest
+    }
+}
+
 /// The connections of one thread.
 pub(super) struct Client<'a> {
     context: &'a Context,
@@ -79,6 +95,7 @@ pub(super) struct Client<'a> {
     user: Option<&'static str>,
     connections: BTreeMap<i32, Connection>,
     routes: BTreeMap<Route, i32>,
+    leader_epochs: LeaderEpochs,
     lookups: usize,
     /// How long a request is retried.
     pub(super) retry_limit: Duration,
@@ -93,6 +110,7 @@ impl<'a> Client<'a> {
             user,
             connections: BTreeMap::new(),
             routes: BTreeMap::new(),
+            leader_epochs: LeaderEpochs::default(),
             lookups: 0,
             retry_limit: LIMIT,
             lost_responses: 0,
@@ -182,6 +200,7 @@ impl<'a> Client<'a> {
         let found = partitions
             .find(|found| found.partition_index == partition.index && found.leader_id >= 0);
         found
+            .filter(|found| self.leader_epochs.accept(partition, found.leader_epoch))
             .map(|found| found.leader_id)
             .ok_or(Error::Rejected(ErrorCode::LeaderNotAvailable))
     }
@@ -230,4 +249,22 @@ fn connect(context: &Context, node: i32, user: Option<&str>) -> Result<Connectio
         )?;
     }
     Ok(connection)
+}
+
+#[cfg(test)]
+mod tests {
+    use protocol::Uuid;
+
+    use super::super::topics::TABLE;
+    use super::*;
+
+    #[test]
+    fn metadata_with_an_older_leader_epoch_is_ignored() {
+        let partitions: Vec<_> = TABLE.partitions(Uuid::default()).collect();
+        let mut epochs = LeaderEpochs::default();
+        assert!(epochs.accept(partitions[0], 14));
+        assert!(!epochs.accept(partitions[0], 13));
+        assert!(epochs.accept(partitions[0], 14));
+        assert!(epochs.accept(partitions[1], 13));
+    }
 }
