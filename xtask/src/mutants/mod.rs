@@ -23,7 +23,7 @@ use table::{MUTANTS, Mutant};
 use transactions::TRANSACTIONS;
 
 const SWITCH: &str = "HIGHWATER_MUTANT";
-/// Histories for each: most bugs are found within ten, and the two that hide best need about 200.
+/// Histories for each: most bugs are found within ten, and the one that hides best needs about 200.
 const HISTORIES: &str = "400";
 /// Histories of the code as it is.
 const HISTORIES_WITHOUT: &str = "50";
@@ -39,6 +39,8 @@ const TRANSACTIONS_EDITION: &str = "12";
 const PERMISSIONS_EDITION: &str = "13";
 /// The first edition of plans with transactions in a compacted topic.
 const CONSISTENCY_EDITION: &str = "14";
+/// The first edition of plans that reliably delay an ISR expansion past a restart of the new member.
+const STALE_EXPANSION_EDITION: &str = "15";
 
 /// All bugs, with their numbers.
 fn all() -> impl Iterator<Item = (usize, &'static Mutant)> {
@@ -105,6 +107,9 @@ fn edition(mutant: &Mutant) -> &'static str {
     }
     if is_in(CONSISTENCY) {
         return CONSISTENCY_EDITION;
+    }
+    if mutant.name.starts_with("KIP-903") {
+        return STALE_EXPANSION_EDITION;
     }
     let is_of = |edit: &table::Edit| {
         let file = edit.file;

@@ -115,6 +115,9 @@ pub enum Fault {
     BadNetwork(Duration),
     /// Changes of in-sync sets that were proposed to the controller some time ago come once more.
     LateProposals,
+    /// A follower loses its unflushed records and registers again before the controller receives
+    /// the request to add it to the ISR (KIP-903).
+    StaleExpansion,
     /// The wall clock jumps by so many milliseconds.
     ClockStep(Target, i64),
     /// Both clocks gain so much in a million.
@@ -163,6 +166,7 @@ impl Fault {
             Self::CutFollowers(_) => "cut: followers from each other",
             Self::Unheard(..) => "cut: one way to the controller",
             Self::LateProposals => "late proposals",
+            Self::StaleExpansion => "stale ISR expansion",
             Self::Bridge(_) => "cut: bridge",
             Self::Reset(_) => "connections reset",
             Self::BadNetwork(_) => "bad network",
@@ -241,6 +245,7 @@ impl Fault {
             Self::CutFollowers(zero),
             Self::Unheard(target, zero),
             Self::LateProposals,
+            Self::StaleExpansion,
             Self::Bridge(zero),
             Self::Reset(target),
             Self::BadNetwork(zero),

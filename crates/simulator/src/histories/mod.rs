@@ -8,6 +8,7 @@ mod combination;
 mod compaction;
 mod ensembles;
 mod fault;
+mod lost_members;
 mod memory;
 mod permissions;
 mod plan;

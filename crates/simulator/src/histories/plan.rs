@@ -5,9 +5,7 @@ use std::time::Duration;
 use coordination::MemoryFaults;
 use environment_sim::{Crash, DiskOperation, EnsembleModel, NetworkSettings, Random};
 
-use super::combination::{
-    combination, deleting_combination, lost_while_proposed, rare_combination,
-};
+use super::combination::{combination, deleting_combination, rare_combination};
 use super::fault::{DiskTrouble, Fault, Target, any_target};
 use super::retention::RetainedTopic;
 use super::table::TablePlan;
@@ -66,7 +64,7 @@ pub struct TopicAgain {
 }
 
 /// The newest edition of plans. A seed stands for its plan in this one where no other is given.
-pub const EDITION: u32 = 14;
+pub const EDITION: u32 = 15;
 
 /// A history before it is lived.
 #[derive(Clone, PartialEq, Debug)]
@@ -189,6 +187,9 @@ impl Plan {
             plan.restrict_brokers(random);
             plan.add_table(random);
             plan.add_recreation();
+        }
+        if edition >= 15 {
+            plan.add_stale_expansions(random);
         }
         plan.faults.sort_by_key(|(at, _)| *at);
         plan
@@ -349,28 +350,6 @@ impl Plan {
             let at = random.between(Duration::from_secs(5), last);
             let together = deleting_combination(random, self.durability);
             let together = together.into_iter();
-            self.faults
-                .extend(together.map(|(after, fault)| (at + after, fault)));
-        }
-    }
-}
-
-/// Who loses everything while it is proposed.
-impl Plan {
-    /// Members that are lost between their proposal and the word of the controller, and what they need to be proposed late.
-    fn add_lost_members(&mut self, random: &mut Random) {
-        let may_lose = self.durability == Durability::PageCache && self.controllers > 1;
-        if !may_lose || random.below(2) == 0 {
-            return;
-        }
-        let one_by_one = "replica.fetch.max.bytes=1".to_owned();
-        if !self.properties.contains(&one_by_one) {
-            self.properties.push(one_by_one);
-        }
-        for _ in 0..2 {
-            let last = self.faulty_for - Duration::from_secs(12);
-            let at = random.between(Duration::from_secs(2), last);
-            let together = lost_while_proposed(random).into_iter();
             self.faults
                 .extend(together.map(|(after, fault)| (at + after, fault)));
         }

@@ -7,6 +7,7 @@ mod phases;
 mod pulse;
 mod recreation;
 mod restarts;
+mod stale_expansion;
 mod table;
 
 use std::collections::{BTreeMap, BTreeSet};

@@ -165,6 +165,7 @@ impl Run {
                 from != to
             }
             Fault::LateProposals => self.cluster.simulation.repeat_requests() > 0,
+            Fault::StaleExpansion => self.delay_expansion(),
             Fault::Bridge(time) => self.bridge(*time),
             Fault::Reset(target) => {
                 let member = self.target(*target);
