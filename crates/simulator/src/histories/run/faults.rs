@@ -125,12 +125,7 @@ impl Run {
                 let member = self.target(*target);
                 self.crash(member, *crash, *down)
             }
-            Fault::AllCrash(crash, down) => {
-                let crashes: Vec<bool> = (0..self.plan.nodes)
-                    .map(|member| self.crash(member, *crash, *down))
-                    .collect();
-                crashes.contains(&true)
-            }
+            Fault::AllCrash(crash, down) => self.crash_all(*crash, *down),
             Fault::Stop(target, down) => {
                 let member = self.target(*target);
                 self.stop(member, *down, false)
@@ -188,6 +183,14 @@ impl Run {
         if done {
             self.count(fault.class());
         }
+    }
+
+    /// Returns whether any node crashed.
+    fn crash_all(&mut self, crash: Crash, down: Duration) -> bool {
+        let crashes: Vec<bool> = (0..self.plan.nodes)
+            .map(|member| self.crash(member, crash, down))
+            .collect();
+        crashes.contains(&true)
     }
 
     fn put_clocks_wrong(&mut self, fault: &Fault) -> bool {
