@@ -3,38 +3,37 @@
 use std::time::Duration;
 
 use environment_sim::Crash;
-use types::PartitionIndex;
+use types::BrokerId;
 
 use super::{Action, Run};
-use crate::histories::fault::{Fault, Target};
+use crate::histories::fault::{DiskTrouble, Fault, Target};
 
 /// The follower has registered and is unfenced by then, and the leader knows it.
 const CATCHES_UP_AT: Duration = Duration::from_millis(2_000);
 /// The leader has requested the expansion by then.
-const LOSES_RECORDS_AT: Duration = Duration::from_millis(2_600);
+const LOSES_RECORDS_AT: Duration = Duration::from_millis(2_400);
 /// Long enough for the follower to register again, and shorter than the leader's session.
-const DELAY: Duration = Duration::from_millis(1_800);
+const DELAY: Duration = Duration::from_millis(1_400);
 const DOWNTIME: Duration = Duration::from_millis(50);
 
 impl Run {
-    /// Schedules the steps of [`Fault::StaleExpansion`]. Returns `false` unless the leader, an
-    /// in-sync follower and the active controller are three different nodes.
+    /// Schedules the steps of [`Fault::StaleExpansion`]. Returns `false` if no partition suits.
     pub(super) fn delay_expansion(&mut self) -> bool {
-        let (leader, controller) = (self.target(Target::Leader), self.target(Target::Controller));
-        let follower = self.in_sync_member_other_than([leader, controller]);
-        let Some(follower) = follower.filter(|_| leader != controller) else {
+        let controller = self.target(Target::Controller);
+        let Some((leader, follower)) = self.leader_and_follower_other_than(controller) else {
             return false;
         };
-        let crash = |kind| Fault::Crash(Target::Node(follower), kind, DOWNTIME);
+        let (leader_node, follower_node) = (Target::Node(leader), Target::Node(follower));
+        let restart = Fault::Crash(follower_node, Crash::Process, DOWNTIME);
+        // After a machine crash the follower could not register before its old session expires.
+        let remount = Fault::Disk(follower_node, DiskTrouble::Remounted(DOWNTIME));
+        let cut = |time| Fault::CutPair(follower, leader, time);
         let steps = [
-            (Duration::ZERO, crash(Crash::Process)),
-            (
-                Duration::ZERO,
-                Fault::CutPair(follower, leader, CATCHES_UP_AT),
-            ),
-            (CATCHES_UP_AT, Fault::Unheard(Target::Node(leader), DELAY)),
-            (LOSES_RECORDS_AT, crash(Crash::Machine)),
-            (LOSES_RECORDS_AT, Fault::CutPair(follower, leader, DELAY)),
+            (Duration::ZERO, restart),
+            (Duration::ZERO, cut(CATCHES_UP_AT)),
+            (CATCHES_UP_AT, Fault::Unheard(leader_node, DELAY)),
+            (LOSES_RECORDS_AT, remount),
+            (LOSES_RECORDS_AT, cut(DELAY)),
         ];
         for (after, fault) in steps {
             self.at(after, Action::Retry(fault));
@@ -42,11 +41,24 @@ impl Run {
         true
     }
 
-    fn in_sync_member_other_than(&self, excluded: [usize; 2]) -> Option<usize> {
+    /// Returns the leader and an in-sync follower of some partition, neither of which is `excluded`.
+    fn leader_and_follower_other_than(&self, excluded: usize) -> Option<(usize, usize)> {
         let sight = self.sight();
-        let topic = sight.newest_image()?.topic(&self.plan.topics[0].name)?;
-        let in_sync = &topic.partition(PartitionIndex(0))?.in_sync;
-        (0..self.plan.nodes)
-            .find(|member| !excluded.contains(member) && in_sync.contains(&sight.nodes[*member].id))
+        let member = |id: BrokerId| {
+            let found = sight.nodes.iter().position(|node| node.id == id);
+            found.filter(|member| *member != excluded)
+        };
+        let topics = sight.newest_image()?.topics().iter();
+        let mut partitions = topics.flat_map(|topic| topic.partitions.iter());
+        partitions.find_map(|(_, partition)| {
+            let mut followers = partition
+                .in_sync
+                .iter()
+                .filter(|id| **id != partition.leader);
+            Some((
+                member(partition.leader)?,
+                followers.find_map(|id| member(*id))?,
+            ))
+        })
     }
 }
