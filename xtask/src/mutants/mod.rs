@@ -39,7 +39,7 @@ const TRANSACTIONS_EDITION: &str = "12";
 const PERMISSIONS_EDITION: &str = "13";
 /// The first edition of plans with transactions in a compacted topic.
 const CONSISTENCY_EDITION: &str = "14";
-/// The first edition of plans that reliably delay an ISR expansion past a restart of the new member.
+/// The first edition of plans that delay an ISR expansion past a restart of the new member.
 const STALE_EXPANSION_EDITION: &str = "15";
 
 /// All bugs, with their numbers.
@@ -68,7 +68,7 @@ pub(crate) fn run(only: &[String]) -> Result<(), String> {
         let (found, line) = hunt(
             &simulator,
             (0, none),
-            CONSISTENCY_EDITION,
+            STALE_EXPANSION_EDITION,
             HISTORIES_WITHOUT,
         )?;
         println!("{line}");

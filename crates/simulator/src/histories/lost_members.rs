@@ -26,7 +26,7 @@ impl Plan {
         }
     }
 
-    /// Adds faults that control when the leader requests the expansion, and so hit it reliably.
+    /// Adds faults that control when the leader requests the expansion, and so hit it more often.
     pub(super) fn add_stale_expansions(&mut self, random: &mut Random) {
         if !self.may_lose_members() {
             return;
