@@ -23,5 +23,5 @@ pub use ensemble::{Ensemble, EnsembleClient, EnsembleModel};
 pub use network::NetworkSettings;
 pub use process::{NodeSpec, Ports, ProcessId, SimListener};
 pub use random::Random;
-pub use simulation::{Simulation, SimulationSettings};
+pub use simulation::{BlockingFlush, DiskLatency, Simulation, SimulationSettings, Thread, Trigger};
 pub use trace::Trace;

@@ -11,7 +11,7 @@ use server::{Budget, Connection};
 use types::Instant;
 
 use crate::network::Direction;
-use crate::simulation::Happening;
+use crate::simulation::{Happening, Threads};
 use crate::{SimClock, SimDisk, SimEntropy};
 
 /// A process with a machine of its own. It may crash and start again.
@@ -50,7 +50,7 @@ pub struct SimListener {
 
 /// One node of a process.
 pub struct NodeSpec {
-    /// What it is called in the trace.
+    /// The name in the trace. A node named `controller` runs on the control thread.
     pub name: &'static str,
     /// The node.
     pub node: Arc<dyn Node>,
@@ -72,6 +72,7 @@ pub(crate) struct RunningNode {
     pub(crate) ticked: (Instant, u32),
     pub(crate) peers: BTreeMap<PeerKey, Outgoing>,
     pub(crate) versions: KnownVersions,
+    pub(crate) is_stopping: bool,
     pub(crate) stopped: bool,
 }
 
@@ -98,6 +99,7 @@ pub(crate) struct Process {
     pub(crate) held: VecDeque<Happening>,
     /// Whether its end of being busy is scheduled.
     pub(crate) resumes: bool,
+    pub(crate) threads: Threads,
     /// How long it takes over everything that happens to it.
     pub(crate) slowness: Duration,
     pub(crate) budget: Arc<Budget>,

@@ -7,9 +7,10 @@ mod jobs;
 mod links;
 mod processes;
 mod repeats;
+mod threads;
 
 use std::cmp::Reverse;
-use std::collections::{BTreeMap, BinaryHeap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, BinaryHeap, VecDeque};
 use std::fmt;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -24,6 +25,8 @@ use crate::process::{Link, LinkId, NodeId, Process, RunningNode};
 use crate::{Crash, NetworkSettings, ProcessId, Random, SimDisk, Trace};
 use jobs::DiskWork;
 use repeats::Arrived;
+pub(crate) use threads::Threads;
+pub use threads::{BlockingFlush, DiskLatency, Thread, Trigger};
 
 /// How a simulation behaves.
 #[derive(Clone, Debug)]
@@ -66,6 +69,12 @@ pub(crate) enum Happening {
     Tick(NodeId),
     /// A flush or another job is done.
     Ran(NodeId, JobId, DiskWork),
+    /// The disk operations of the wait with this number have completed.
+    DiskWaitEnded(ProcessId, u64),
+    /// An event that has waited for a disk or for its thread.
+    Deliver(NodeId, Thread, Trigger, Event),
+    /// The outputs of a call that has waited for its disk.
+    Execute(NodeId, Vec<Output>),
     /// A dial arrives where it was meant to.
     Dialled(NodeId, PeerKey, u64),
     /// The dialling side hears how it went.
@@ -134,6 +143,7 @@ pub struct Simulation {
     arrived: VecDeque<Arrived>,
     trace: Trace,
     happened: u64,
+    blocking_flushes: BTreeSet<BlockingFlush>,
 }
 
 /// Ticks of a node at one moment, after which it would never let time go on.
@@ -160,6 +170,7 @@ impl Simulation {
             arrived: VecDeque::new(),
             trace: Trace::new(settings.keeps_trace),
             happened: 0,
+            blocking_flushes: BTreeSet::new(),
             connection_limits: Arc::new(settings.connection_limits.clone()),
             peer_limits: Arc::new(settings.peer_limits.clone()),
             settings,
@@ -287,6 +298,11 @@ impl Simulation {
         match happening {
             Happening::Tick(id) => self.tick(id),
             Happening::Ran(id, job, work) => self.end_disk_work(id, job, work),
+            Happening::DiskWaitEnded(id, number) => self.end_disk_wait(id, number),
+            Happening::Deliver(id, thread, trigger, event) => {
+                self.deliver(id, thread, trigger, event)
+            }
+            Happening::Execute(id, out) => self.execute(id, out),
             Happening::Dialled(id, key, dial) => self.on_dialled(id, key, dial),
             Happening::DialEnded(id, key, dial, link) => self.on_dial_ended(id, &key, dial, link),
             Happening::ToServer(link, parcel) => self.on_to_server(link, parcel),
@@ -347,9 +363,12 @@ impl Simulation {
             Happening::Tick(id)
             | Happening::Stop(id)
             | Happening::Ran(id, ..)
+            | Happening::Deliver(id, ..)
+            | Happening::Execute(id, _)
             | Happening::DialEnded(id, ..)
             | Happening::Reported(id, _)
             | Happening::LookAtPeer(id, _) => id.process,
+            Happening::DiskWaitEnded(id, _) => *id,
             Happening::ToServer(link, _) | Happening::LookAtLink(link) => {
                 self.links.get(link)?.server.process
             }
@@ -363,6 +382,7 @@ impl Simulation {
     fn settle(&mut self) {
         while let Some(stirred) = self.stirred.pop_front() {
             match stirred {
+                _ if self.queue_if_blocked(&stirred) => {}
                 Stirred::Peer(id, key) => self.look_at_peer(id, &key),
                 Stirred::Link(link) => self.look_at_link(link),
             }
@@ -401,7 +421,10 @@ impl Simulation {
     }
 
     fn tick(&mut self, id: NodeId) {
-        let (now, at) = (self.local_now(id), self.now);
+        if let Some(queue) = self.blocked_queue(id, Thread::Timer) {
+            return queue.push(Happening::Tick(id));
+        }
+        let at = self.now;
         let Some(running) = self.node(id) else { return };
         if running.due > at && running.due != Instant::NEVER {
             return;
@@ -419,19 +442,20 @@ impl Simulation {
             running.name,
             id.process
         );
-        let node = running.node.clone();
-        let mut out = Vec::new();
-        node.tick(now, &mut out);
-        self.execute(id, out);
+        self.enter(id, Thread::Timer, Trigger::Tick, |node, now, out| {
+            node.tick(now, out);
+        });
     }
 
+    /// Delivers an event that is not the outcome of a call or a job.
     fn on(&mut self, id: NodeId, event: Event) {
-        let now = self.local_now(id);
-        let Some(running) = self.node(id) else { return };
-        let node = running.node.clone();
-        let mut out = Vec::new();
-        node.on(now, event, &mut out);
-        self.execute(id, out);
+        let (thread, trigger) = match event {
+            Event::Disconnected(_) => (Thread::Request, Trigger::Disconnect),
+            Event::Ensemble(_) => (Thread::Control, Trigger::Zookeeper),
+            Event::Stop => (Thread::Main, Trigger::Stop),
+            Event::Called(..) | Event::Ran(..) => unreachable!("{event:?} needs a thread"),
+        };
+        self.deliver(id, thread, trigger, event);
     }
 
     /// Carries out what a node wants done. What that stirs is looked at by [`Simulation::settle`].

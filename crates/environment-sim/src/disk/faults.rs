@@ -54,6 +54,9 @@ impl State {
     /// Has an operation take its time, and fail if it is to.
     pub(super) fn check(&mut self, operation: DiskOperation, path: &str) -> io::Result<()> {
         self.owed += self.delay.operation;
+        if let (DiskOperation::Write, Some(activity)) = (operation, &mut self.activity) {
+            activity.writes += 1;
+        }
         let place = self
             .faults
             .iter()

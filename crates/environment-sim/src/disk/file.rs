@@ -142,6 +142,7 @@ impl File for SimFile {
     }
 
     fn sync_data(&self) -> io::Result<()> {
+        self.state().record_flush(&self.path);
         let flushing = self.begin_flush();
         self.end_flush(flushing)
     }

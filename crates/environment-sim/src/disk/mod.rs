@@ -57,6 +57,14 @@ pub struct DiskFault {
     pub times: u32,
 }
 
+/// The synchronous operations that [`SimDisk::observe`] has seen.
+#[derive(Debug, Default)]
+pub(crate) struct Activity {
+    pub(crate) writes: usize,
+    /// The paths of the flushed files and directories.
+    pub(crate) flushed: Vec<String>,
+}
+
 #[derive(Debug)]
 pub(crate) struct State {
     pub(crate) tree: Tree,
@@ -65,6 +73,8 @@ pub(crate) struct State {
     delay: DiskDelay,
     /// What was done in line took so long, and nobody has waited for it yet.
     owed: Duration,
+    /// `Some` during [`SimDisk::observe`].
+    activity: Option<Activity>,
     /// Tells a torn write where to tear.
     random: Random,
     capacity: u64,
@@ -95,6 +105,12 @@ impl State {
             self.contents[file].crash(random);
         }
         self.recount();
+    }
+
+    fn record_flush(&mut self, path: &str) {
+        if let Some(activity) = &mut self.activity {
+            activity.flushed.push(path.to_owned());
+        }
     }
 
     fn note_shortened(&mut self, path: &Path) {
@@ -150,6 +166,7 @@ impl SimDisk {
             faults: Vec::new(),
             delay: DiskDelay::default(),
             owed: Duration::ZERO,
+            activity: None,
             random,
             capacity: CAPACITY,
             used: 0,
@@ -166,6 +183,13 @@ impl SimDisk {
 
     fn state(&self) -> MutexGuard<'_, State> {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Runs `work`, and returns its result with the writes and flushes that it made.
+    pub(crate) fn observe<T>(&self, work: impl FnOnce() -> T) -> (T, Activity) {
+        self.state().activity = Some(Activity::default());
+        let result = work();
+        (result, self.state().activity.take().unwrap_or_default())
     }
 
     /// Ends the process that used it, or the whole machine. Files that are still open must not be used any more.
@@ -334,6 +358,7 @@ impl Disk for SimDisk {
 
     fn sync_dir(&self, path: &Path) -> io::Result<()> {
         let mut state = self.state();
+        state.record_flush(&text(path));
         state.check(DiskOperation::Directory, &text(path))?;
         state.tree.sync(&parts(path))
     }

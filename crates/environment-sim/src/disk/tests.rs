@@ -96,6 +96,7 @@ fn a_flush_covers_what_was_written_before_it_began() {
             tree: state.tree.clone(),
             contents: state.contents.clone(),
             faults: Vec::new(),
+            activity: None,
             locks: Vec::new(),
             random: state.random.clone(),
             ..*state

@@ -128,7 +128,7 @@ impl Simulation {
             let name = self.name(id);
             self.trace
                 .line(at, &format_args!("{name} call {} {line}", call.0));
-            self.on(id, Event::Called(call, outcome));
+            self.deliver_response(id, key.lane, Event::Called(call, outcome));
         }
         self.send_from_peer(id, key);
         let Some(peer) = self.peer(id, key) else {

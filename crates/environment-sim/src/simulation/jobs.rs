@@ -5,7 +5,8 @@ use std::sync::Arc;
 
 use environment::{Event, File, Job, JobId};
 
-use super::{Happening, Simulation};
+use super::threads::Operations;
+use super::{Happening, Simulation, Thread, Trigger};
 use crate::SimFile;
 use crate::disk::Flushing;
 use crate::process::NodeId;
@@ -14,10 +15,31 @@ use crate::process::NodeId;
 pub(crate) enum DiskWork {
     Flush(Vec<(Arc<dyn File>, Option<Flushing>)>),
     Job(Arc<dyn Job>),
+    /// The continuation of an [`environment::Output::Defer`].
+    Deferred,
+}
+
+impl DiskWork {
+    fn run(self) -> io::Result<()> {
+        match self {
+            Self::Flush(files) => files.into_iter().try_for_each(|(file, begun)| {
+                match (file.as_any().downcast_ref::<SimFile>(), begun) {
+                    (Some(file), Some(begun)) => file.end_flush(begun),
+                    _ => file.sync_data(),
+                }
+            }),
+            Self::Job(job) => job.run(),
+            Self::Deferred => Ok(()),
+        }
+    }
 }
 
 impl Simulation {
     pub(super) fn begin_flush(&mut self, id: NodeId, job: JobId, files: Vec<Arc<dyn File>>) {
+        let operations = Operations {
+            writes: 0,
+            flushes: files.len(),
+        };
         let flushing = files
             .into_iter()
             .map(|file| {
@@ -25,13 +47,17 @@ impl Simulation {
                 (file, begun)
             })
             .collect();
-        self.begin_disk_work(id, job, DiskWork::Flush(flushing));
+        let work = DiskWork::Flush(flushing);
+        if self.takes_time(id, operations) {
+            self.wait_for_disk(id, operations, None, Happening::Ran(id, job, work));
+        } else {
+            self.begin_disk_work(id, job, work);
+        }
     }
 
-    /// Completes an [`environment::Output::Defer`] at the current time, like a flush of no files.
+    /// Completes an [`environment::Output::Defer`] at the current time.
     pub(super) fn defer(&mut self, id: NodeId, job: JobId) {
-        let no_files = DiskWork::Flush(Vec::new());
-        self.schedule(self.now, Happening::Ran(id, job, no_files));
+        self.schedule(self.now, Happening::Ran(id, job, DiskWork::Deferred));
     }
 
     pub(super) fn begin_disk_work(&mut self, id: NodeId, job: JobId, work: DiskWork) {
@@ -46,19 +72,28 @@ impl Simulation {
             // The machine may be up: whether a flush went on is as uncertain as the rest.
             return;
         }
-        let result: io::Result<()> = match work {
-            DiskWork::Flush(files) => files.into_iter().try_for_each(|(file, begun)| {
-                match (file.as_any().downcast_ref::<SimFile>(), begun) {
-                    (Some(file), Some(begun)) => file.end_flush(begun),
-                    _ => file.sync_data(),
-                }
-            }),
-            DiskWork::Job(job) => job.run(),
+        let thread = match work {
+            DiskWork::Flush(_) => Thread::Flush,
+            DiskWork::Job(_) => Thread::Job,
+            DiskWork::Deferred => Thread::Background,
         };
+        if thread == Thread::Job
+            && let Some(queue) = self.job_queue(id)
+        {
+            return queue.push(Happening::Ran(id, job, work));
+        }
+        let (result, activity) = self.process(id.process).disk.observe(|| work.run());
         let name = self.name(id);
         let went = if result.is_ok() { "" } else { ", in vain" };
         self.trace
             .line(self.now, &format_args!("{name} flushed {}{went}", job.0));
-        self.on(id, Event::Ran(job, result));
+        let (event, operations) = (Event::Ran(job, result), Operations::of(&activity));
+        // A flush has waited for the disk before it took effect.
+        if thread == Thread::Job && self.takes_time(id, operations) {
+            let completion = Happening::Deliver(id, thread, Trigger::Completion, event);
+            self.wait_for_disk(id, operations, Some(thread), completion);
+        } else {
+            self.deliver(id, thread, Trigger::Completion, event);
+        }
     }
 }

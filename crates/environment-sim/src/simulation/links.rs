@@ -295,7 +295,6 @@ impl Simulation {
             if let Some((request, bytes)) = link.machine.next_request() {
                 progress = true;
                 let info = link.machine.info().clone();
-                let local_now = self.local_now(server);
                 let name = self.name(server);
                 let digest = self.remember(id, &bytes);
                 self.trace.line(
@@ -306,16 +305,13 @@ impl Simulation {
                         bytes.len()
                     ),
                 );
-                let Some(running) = self.node(server) else {
+                if self.node(server).is_none() {
                     return;
-                };
-                let node = running.node.clone();
-                let mut out = Vec::new();
-                let reply = node.handle(local_now, &info, request, bytes, &mut out);
-                if let Some(link) = self.links.get_mut(&id) {
-                    link.machine.complete(request.sequence, reply);
                 }
-                self.execute(server, out);
+                self.handle_request(server, &info, request, bytes);
+                if self.queue_if_blocked(&Stirred::Link(id)) {
+                    return;
+                }
             }
             progress |= self.send_from_link(id);
             let Some(link) = self.links.get_mut(&id) else {

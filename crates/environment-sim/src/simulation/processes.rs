@@ -8,7 +8,7 @@ use peers::{KnownVersions, NodeLogins};
 use server::Budget;
 use types::Instant;
 
-use super::{Happening, Simulation};
+use super::{Happening, Simulation, Threads};
 use crate::process::{LinkId, NodeId, Process, RunningNode};
 use crate::{Crash, NodeSpec, Ports, ProcessId, SimClock, SimDisk, SimEntropy};
 
@@ -26,6 +26,7 @@ impl Simulation {
             busy_until: Instant(0),
             held: VecDeque::new(),
             resumes: false,
+            threads: Threads::default(),
             slowness: Duration::ZERO,
             budget: Arc::new(Budget::new(self.settings.request_bytes_in_flight_max)),
             exited: None,
@@ -77,6 +78,7 @@ impl Simulation {
                 ticked: (Instant(0), 0),
                 peers: BTreeMap::new(),
                 versions: KnownVersions::default(),
+                is_stopping: false,
                 stopped: false,
             })
             .collect();
@@ -120,6 +122,7 @@ impl Simulation {
         let now = self.now;
         let process = self.process_mut(id);
         process.nodes.clear();
+        process.threads.clear();
         process.busy_until = now;
         process.machine_is_up = crash == Crash::Process;
         process.disk.crash(crash, &mut random);
