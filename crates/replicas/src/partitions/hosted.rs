@@ -364,7 +364,14 @@ impl PartitionState {
     fn settle_waits(&mut self, this: &Arc<HostedPartition>, effects: &mut Effects) {
         let replica = &self.replica;
         self.waits.retain(|wait| {
-            match replica.ack_outcome(wait.terms, wait.until, wait.written_under) {
+            let mut outcome = replica.ack_outcome(wait.terms, wait.until, wait.written_under);
+            // An isolated leader sends its producers elsewhere. A coordinator keeps waiting, because
+            // it must learn of the commit if this leadership turns out to continue.
+            let is_producer = matches!(wait.waiter, Waiter::Produce(..));
+            if outcome == AckOutcome::Waiting && is_producer && replica.may_be_stale() {
+                outcome = AckOutcome::LeadershipEnded;
+            }
+            match outcome {
                 AckOutcome::Waiting => !wait.waiter.is_gone(),
                 outcome => {
                     effects

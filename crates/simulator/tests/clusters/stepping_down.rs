@@ -156,11 +156,15 @@ impl Fixture {
     }
 
     fn produce(&mut self, node: i32, acks: i16) -> ErrorCode {
+        self.produce_with_timeout(node, acks, 200)
+    }
+
+    fn produce_with_timeout(&mut self, node: i32, acks: i16, timeout_ms: i32) -> ErrorCode {
         let mut batch = BatchBuilder::new(Offset::ZERO);
         batch.append(self.cluster.simulation.wall(), None, Some(b"value"), &[]);
         let request = ProduceRequest {
             acks,
-            timeout_ms: 200,
+            timeout_ms,
             topic_data: vec![TopicProduceData {
                 name: TOPIC.into(),
                 partition_data: vec![PartitionProduceData {
@@ -347,6 +351,14 @@ fn isolated_leader_rejects_writes_and_sends_clients_elsewhere() {
     let metadata = fixture.metadata(2);
     assert_eq!(metadata.topics[0].partitions[0].leader_id, -1);
     assert!(metadata.brokers.iter().all(|broker| broker.node_id != 2));
+}
+
+#[test]
+fn isolated_leader_fails_the_produce_requests_that_are_waiting() {
+    let mut fixture = Fixture::new("");
+    fixture.cut(2, &[1, 3, 4]);
+    let error = fixture.produce_with_timeout(2, ACKS_ALL, 6000);
+    assert_eq!(error, ErrorCode::NotLeaderOrFollower);
 }
 
 #[test]
