@@ -257,8 +257,8 @@ impl Replicas {
         is_new || !is_counted
     }
 
-    /// A disk whose content is no longer known serves nothing any more. Returns the partitions that are closed with it; none
-    /// when it had failed before, or the process ends.
+    /// A disk whose content is no longer known serves nothing any more. Returns the partitions that are closed with it, or `None`
+    /// if it had failed before.
     pub fn fail_directory(
         &self,
         cx: &mut Context<'_>,
@@ -283,6 +283,8 @@ impl Replicas {
             });
         }
         failed.abandon();
+        // Also if the process ends: a replica that kept fetching would rejoin the ISR and block the shutdown.
+        let closed = self.retire_directory(cx, place);
         let of_controller =
             self.shared.config.roles.controller && path == self.shared.config.metadata_log_dir;
         if left == 0 || of_controller {
@@ -296,9 +298,8 @@ impl Replicas {
             );
             tracing::error!(name: "the last log directory fails", "{message}");
             cx.out.push(Output::Exit(message));
-            return None;
+            return Some(closed);
         }
-        let closed = self.retire_directory(cx, place);
         tracing::error!(
             path = %shown, %why, replicas = closed.len(),
             "a log directory failed, and its replicas are offline; the other log directories stay in use. Replace the disk, or \

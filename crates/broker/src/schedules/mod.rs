@@ -4,6 +4,7 @@
 //! memory. Whatever the order, every request must be answered once, by what woke it and not by its deadline, and from what the
 //! cluster says now. What is looked for are the gaps between two steps of a thread into which another fits.
 
+mod failed_directory;
 mod maintenance;
 mod ownership;
 mod partition;
