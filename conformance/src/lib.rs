@@ -31,6 +31,7 @@ pub mod ride;
 pub mod riders;
 pub mod smoke;
 pub mod soak;
+mod stream;
 pub mod takeover;
 pub mod third_party;
 pub mod tools;

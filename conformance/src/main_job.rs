@@ -6,7 +6,6 @@ use std::collections::BTreeSet;
 use std::fs::File;
 use std::io::Read;
 use std::path::{Path, PathBuf};
-use std::process::ChildStdin;
 use std::time::{Duration, Instant};
 
 use crate::brokers::Kind;
@@ -14,10 +13,10 @@ use crate::checks::Clients;
 use crate::cluster::{Cluster, Layout, NewTopic, Security, until};
 use crate::goal::{Goal, Verdict};
 use crate::mission::Store;
-use crate::process::Running;
 use crate::real_data::Digest;
 use crate::ride::now_us;
-use crate::{Failure, target, tools};
+use crate::stream::{Reported, Stream};
+use crate::{Failure, target};
 
 const TOPIC: &str = "real-data";
 /// How long the fastest rate is measured.
@@ -83,80 +82,6 @@ struct Fault {
     hurt: Hurt,
     at_us: u64,
     over_us: u64,
-}
-
-/// What the producer said.
-#[derive(Debug, Default)]
-struct Reported {
-    /// Unix second, bytes offered and acknowledged in it.
-    seconds: Vec<(u64, u64, u64)>,
-    gaps: Vec<(u64, u64)>,
-    errors: Vec<String>,
-    sent: Option<Digest>,
-}
-
-impl Reported {
-    fn parse(text: &str) -> Self {
-        let mut reported = Self::default();
-        for line in text.lines() {
-            let words: Vec<&str> = line.split(' ').collect();
-            let number = |at: usize| {
-                words
-                    .get(at)
-                    .and_then(|word| word.parse().ok())
-                    .unwrap_or(0)
-            };
-            match words.first() {
-                Some(&"S") => reported.seconds.push((number(1), number(2), number(3))),
-                Some(&"G") => reported.gaps.push((number(1), number(2))),
-                Some(&"E") => reported.errors.push(line.chars().skip(2).collect()),
-                Some(&"DONE") => {
-                    let hash = words
-                        .get(3)
-                        .and_then(|word| u64::from_str_radix(word, 16).ok());
-                    reported.sent = Some(Digest::reported(number(1), number(2), hash.unwrap_or(0)));
-                }
-                _ => {}
-            }
-        }
-        reported
-    }
-}
-
-/// A producer on its way.
-struct Stream {
-    running: Running,
-    input: Option<ChildStdin>,
-}
-
-impl Stream {
-    fn start(cluster: &Cluster, clients: &Clients, rate: u64, name: &str) -> Result<Self, Failure> {
-        let go = clients.go.as_ref().map_err(ToString::to_string)?;
-        let texts = tools::data_set().map_err(|missing| missing.to_string())?;
-        let run = cluster
-            .client(go.run().args(["stream"]))
-            .args([name, &rate.to_string()])
-            .args(texts);
-        let (running, input) =
-            run.start_fed(&cluster.folder().join(format!("stream-{name}.log")))?;
-        Ok(Self {
-            running,
-            input: Some(input),
-        })
-    }
-
-    fn finish(mut self) -> Result<Reported, Failure> {
-        drop(self.input.take());
-        let code = self.running.wait(Duration::from_secs(180));
-        let reported = Reported::parse(&self.running.log_text());
-        match (code, &reported.sent) {
-            (Some(0), Some(_)) => Ok(reported),
-            (code, _) => Err(format!(
-                "the producer ended with {code:?}: {:?}",
-                reported.errors.first()
-            )),
-        }
-    }
 }
 
 /// Does it, for `time`, at `rate` bytes in a second or at half of what is measured first.

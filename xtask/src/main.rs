@@ -9,6 +9,7 @@ mod fault_table;
 mod fuzz;
 mod layers;
 mod mutants;
+mod overload;
 mod simulate;
 mod steps;
 mod structure;
@@ -60,8 +61,10 @@ const USAGE: &str = "usage: cargo xtask COMMAND
                          our znodes beside those of a Kafka 3.9, and a Kafka 3.9 that is taken over
   failover [--store quorum|zookeeper] [--secure] [--with-kafka | --only-kafka] [--times N] [ROW …]
                          how long a producer waits when something breaks
-  failover --all [--store quorum|zookeeper] [--without-kafka] [FAULT …]
+  failover --all [--store quorum|zookeeper] [--without-kafka | --only-kafka] [FAULT …]
                          write gaps and lost records under partial failures, beside Kafka (needs root)
+  overload [--store quorum|zookeeper] [--seconds N]
+                         full CPU and disk load without a fault, which must cause no election and no ISR shrink
   mutants [NUMBER | WORD …]
                          bugs planted in a copy of the tree, and what of the simulation finds each
   fuzz [--seconds N | --inputs N | --for-ever] [--from N] [TARGET …]
@@ -88,6 +91,7 @@ fn main() -> ExitCode {
         "bench" => bench::run(rest),
         "failover" if rest.iter().any(|word| word == "--all") => fault_table::run(rest),
         "failover" => failover::run(rest),
+        "overload" => overload::run(rest),
         "fuzz" => fuzz::run(rest),
         "evidence" => evidence::run(rest),
         _ => Err(USAGE.into()),

@@ -4,6 +4,7 @@ pub mod availability;
 mod cases;
 pub(crate) mod judge;
 pub(crate) mod load;
+pub mod overload;
 pub(crate) mod scene;
 mod several;
 mod table;
