@@ -7,7 +7,7 @@
 //	client checks BOOTSTRAP PREFIX           prints PASS or FAIL for each check
 //	client touch BOOTSTRAP PREFIX TOPICS PARTITIONS COUNT
 //	                                         writes a record to COUNT random partitions of each topic PREFIX-N
-//	client ride BOOTSTRAP TOPIC PACE_US eager|patient|default consume|produce
+//	client ride BOOTSTRAP TOPIC PACE_US eager|fast|patient|default consume|produce
 //	                                         writes at a steady pace over whatever happens, and prints what became of it
 //	client ride-sarama BOOTSTRAP TOPIC PACE_US patient|default
 //	                                         the same over sarama

@@ -35,6 +35,12 @@ func tuned(settings string) []kgo.Opt {
 			kgo.RequestTimeoutOverhead(100*time.Millisecond), kgo.MetadataMaxAge(100*time.Millisecond),
 			kgo.MaxProduceRequestsInflightPerBroker(1))
 	}
+	// The manual's fast-failover settings. The client must learn of the new leader before a produce request times out: after
+	// that, its metadata requests queue behind the reconnects of five produce requests.
+	if settings == "fast" {
+		return append(options, kgo.MetadataMaxAge(500*time.Millisecond), kgo.DialTimeout(500*time.Millisecond),
+			kgo.ProduceRequestTimeout(8*time.Second), kgo.RequestTimeoutOverhead(500*time.Millisecond))
+	}
 	return append(options, kgo.DialTimeout(time.Second), kgo.ProduceRequestTimeout(3*time.Second),
 		kgo.RequestTimeoutOverhead(time.Second))
 }
@@ -77,7 +83,7 @@ func (l *lines) close() {
 //	DONE SENT ACKED READ             the end
 func ride(arguments []string) error {
 	if len(arguments) < 5 {
-		return fmt.Errorf("usage: client ride BOOTSTRAP TOPIC PACE_US eager|patient|default consume|produce [all|1|0]")
+		return fmt.Errorf("usage: client ride BOOTSTRAP TOPIC PACE_US eager|fast|patient|default consume|produce [all|1|0]")
 	}
 	bootstrap, topic, settings, consume := arguments[0], arguments[1], arguments[3], arguments[4] == "consume"
 	pace, err := strconv.Atoi(arguments[2])

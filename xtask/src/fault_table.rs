@@ -16,6 +16,7 @@ type Measured = Result<Outage, String>;
 /// What to measure.
 struct Choice {
     stores: Vec<Store>,
+    with_highwater: bool,
     with_kafka: bool,
     faults: Vec<Case>,
 }
@@ -23,7 +24,8 @@ struct Choice {
 /// Measures the chosen faults and writes the table.
 pub(crate) fn run(arguments: &[String]) -> Result<(), String> {
     let choice = choose(arguments)?;
-    let (highwater, clients) = (released()?, Clients::find());
+    let highwater = choice.with_highwater.then(released).transpose()?;
+    let clients = Clients::find();
     let mut report = String::from("# Write gaps under faults\n");
     let mut missed = 0;
     for &store in &choice.stores {
@@ -38,12 +40,11 @@ pub(crate) fn run(arguments: &[String]) -> Result<(), String> {
             "\n| fault ({name}) | Highwater | Kafka |\n|---|---|---|\n"
         );
         for fault in &choice.faults {
-            let ours = measure(fault, (&highwater, store), &clients);
-            let theirs = kafka.as_ref();
-            let theirs = theirs.map(|kafka| measure(fault, (kafka, store), &clients));
-            let verdict = judge(&ours, theirs.as_ref());
+            let [ours, theirs] = [highwater.as_ref(), kafka.as_ref()]
+                .map(|kind| kind.map(|kind| measure(fault, (kind, store), &clients)));
+            let verdict = judge(ours.as_ref(), theirs.as_ref());
             missed += usize::from(verdict != Verdict::Met);
-            let (ours, theirs) = (cell(Some(&ours)), cell(theirs.as_ref()));
+            let (ours, theirs) = (cell(ours.as_ref()), cell(theirs.as_ref()));
             let _ = writeln!(report, "| {} | {ours} | {theirs} |", describe(fault));
             let figure = format!("{} ({name})", fault.name);
             let goal = format!("at most {} s and Kafka's gap, no loss", GAP_MAX.as_secs());
@@ -61,13 +62,13 @@ pub(crate) fn run(arguments: &[String]) -> Result<(), String> {
 }
 
 /// Gaps are compared as they are printed, in tenths of a second.
-fn judge(ours: &Measured, kafka: Option<&Measured>) -> Verdict {
+fn judge(ours: Option<&Measured>, kafka: Option<&Measured>) -> Verdict {
     let tenths = |outage: &Outage| (outage.gap.as_millis() + 50) / 100;
     match (ours, kafka) {
-        (Ok(ours), _) if !ours.keeps_promise() => Verdict::Missed,
-        (Err(_), _) | (_, Some(Err(_))) => Verdict::Missing,
-        (Ok(ours), Some(Ok(kafka))) => Verdict::of(tenths(ours) <= tenths(kafka)),
-        (Ok(_), None) => Verdict::Met,
+        (Some(Ok(ours)), _) if !ours.keeps_promise() => Verdict::Missed,
+        (Some(Err(_)), _) | (_, Some(Err(_))) => Verdict::Missing,
+        (Some(Ok(ours)), Some(Ok(kafka))) => Verdict::of(tenths(ours) <= tenths(kafka)),
+        (None, _) | (_, None) => Verdict::Met,
     }
 }
 
@@ -83,11 +84,12 @@ fn choose(arguments: &[String]) -> Result<Choice, String> {
     let all = faults();
     let names: Vec<&str> = all.iter().map(|fault| fault.name).collect();
     let usage = format!(
-        "usage: cargo xtask failover --all [--store quorum|zookeeper] [--without-kafka] [FAULT …]\nfaults: {}",
+        "usage: cargo xtask failover --all [--store quorum|zookeeper] [--without-kafka | --only-kafka] [FAULT …]\nfaults: {}",
         names.join(" ")
     );
     let mut choice = Choice {
         stores: vec![Store::Quorum, Store::Zookeeper],
+        with_highwater: true,
         with_kafka: true,
         faults: Vec::new(),
     };
@@ -96,6 +98,7 @@ fn choose(arguments: &[String]) -> Result<Choice, String> {
         match word {
             "--all" => {}
             "--without-kafka" => choice.with_kafka = false,
+            "--only-kafka" => choice.with_highwater = false,
             "--store" => match words.next() {
                 Some("quorum") => choice.stores = vec![Store::Quorum],
                 Some("zookeeper") => choice.stores = vec![Store::Zookeeper],
@@ -106,6 +109,9 @@ fn choose(arguments: &[String]) -> Result<Choice, String> {
                 None => return Err(usage),
             },
         }
+    }
+    if !choice.with_highwater && !choice.with_kafka {
+        return Err(usage);
     }
     if choice.faults.is_empty() {
         choice.faults = all;
@@ -139,7 +145,7 @@ mod tests {
                 Verdict::Missing,
             ),
         ] {
-            assert_eq!(judge(&Ok(ours), kafka), expected, "{ours}");
+            assert_eq!(judge(Some(&Ok(ours)), kafka), expected, "{ours}");
         }
     }
 }

@@ -137,7 +137,7 @@ pub fn measure(
     let layout = store.keeps(Layout::combined(3)).networked();
     let mut scene = Scene::with_layout(fault, kind, &layout)?;
     let run = scene.cluster.client(go.run().args(["ride"]));
-    let run = run.args([TOPIC, PACE_US, "patient", "produce"]);
+    let run = run.args([TOPIC, PACE_US, "fast", "produce"]);
     let mut rider = Rider::start(run, &scene.cluster.folder().join("producer.log"))?;
     rider.acknowledged_more(RECORDS_AROUND)?;
     let (begun, begun_us) = (Instant::now(), now_us());

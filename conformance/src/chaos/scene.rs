@@ -4,7 +4,7 @@ use std::fs::{self, File};
 use std::io::{ErrorKind, Write};
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use super::Case;
 use super::cases::{Hurt, Setup, Step, Who};
@@ -153,10 +153,11 @@ impl Scene {
 
     /// Injects the faults of a case at their times. Calls `mark` before and after each.
     pub(super) fn inject(&mut self, case: &Case, mut mark: impl FnMut()) -> Result<(), Failure> {
-        let begun = Instant::now();
+        let mut previous = 0;
         for step in case.steps {
-            let due = Duration::from_millis(step.tenths * 100);
-            std::thread::sleep(due.saturating_sub(begun.elapsed()));
+            // The delay starts when the previous fault is in effect: filling a disk takes seconds.
+            std::thread::sleep(Duration::from_millis((step.tenths - previous) * 100));
+            previous = step.tenths;
             mark();
             self.hurt(*step)?;
             mark();
