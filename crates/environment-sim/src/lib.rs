@@ -9,6 +9,8 @@
 mod clock;
 mod disk;
 mod ensemble;
+mod memory_waiters;
+mod names;
 mod network;
 mod process;
 mod random;
@@ -20,6 +22,7 @@ pub use disk::{
     Crash, DiskCopy, DiskDamage, DiskDelay, DiskFault, DiskOperation, SimDisk, SimFile,
 };
 pub use ensemble::{Ensemble, EnsembleClient, EnsembleModel};
+pub use names::NameServer;
 pub use network::NetworkSettings;
 pub use process::{NodeSpec, Ports, ProcessId, SimListener};
 pub use random::Random;

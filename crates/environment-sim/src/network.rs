@@ -1,6 +1,7 @@
 //! How bytes travel between processes.
 
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::num::NonZeroU32;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -97,12 +98,27 @@ impl Direction {
         self.last_arrival = self.last_arrival.max(at);
         self.last_arrival
     }
+
+    /// Returns whether data is in flight.
+    pub(crate) fn is_busy(&self, now: Instant) -> bool {
+        self.last_arrival > now
+    }
+
+    /// Delays everything that is sent from now on by the time that a transmission takes.
+    pub(crate) fn occupy(&mut self, now: Instant, duration: Duration) {
+        self.last_arrival = self.last_arrival.max(now) + duration;
+    }
 }
 
-/// Which ways are cut.
+/// The faults of the routes between processes.
 #[derive(Debug, Default)]
 pub(crate) struct Cuts {
+    /// Senders and receivers between which nothing passes.
     ways: BTreeSet<(ProcessId, ProcessId)>,
+    /// Clients and servers whose connections pass nothing in either direction.
+    blocked: BTreeSet<(ProcessId, ProcessId)>,
+    /// Bytes per second, by sender and receiver.
+    bandwidths: BTreeMap<(ProcessId, ProcessId), NonZeroU32>,
 }
 
 impl Cuts {
@@ -110,15 +126,42 @@ impl Cuts {
         self.ways.insert((from, to));
     }
 
+    pub(crate) fn block(&mut self, client: ProcessId, server: ProcessId) {
+        self.blocked.insert((client, server));
+    }
+
+    pub(crate) fn limit(&mut self, from: ProcessId, to: ProcessId, bytes_per_second: NonZeroU32) {
+        self.bandwidths.insert((from, to), bytes_per_second);
+    }
+
     pub(crate) fn heal(&mut self) {
-        self.ways.clear();
+        *self = Self::default();
     }
 
     pub(crate) fn heal_way(&mut self, from: ProcessId, to: ProcessId) {
         self.ways.remove(&(from, to));
     }
 
-    pub(crate) fn is_cut(&self, from: ProcessId, to: ProcessId) -> bool {
-        self.ways.contains(&(from, to))
+    /// Returns whether one direction of a connection from `client` to `server` passes nothing.
+    pub(crate) fn holds(&self, client: ProcessId, server: ProcessId, to_server: bool) -> bool {
+        self.ways.contains(&route(client, server, to_server))
+            || self.blocked.contains(&(client, server))
+    }
+
+    pub(crate) fn bandwidth(&self, route: (ProcessId, ProcessId)) -> Option<NonZeroU32> {
+        self.bandwidths.get(&route).copied()
+    }
+}
+
+/// Returns the sender and the receiver of one direction of a connection.
+pub(crate) fn route(
+    client: ProcessId,
+    server: ProcessId,
+    to_server: bool,
+) -> (ProcessId, ProcessId) {
+    if to_server {
+        (client, server)
+    } else {
+        (server, client)
     }
 }

@@ -10,6 +10,7 @@ use peers::{KnownVersions, NodeLogins, Peer, PeerKey};
 use server::{Budget, Connection};
 use types::Instant;
 
+use crate::names::Address;
 use crate::network::Direction;
 use crate::simulation::{Happening, Threads};
 use crate::{SimClock, SimDisk, SimEntropy};
@@ -81,6 +82,8 @@ pub(crate) struct Outgoing {
     pub(crate) link: Option<LinkId>,
     /// Counts dials, so that the outcome of one that was given up is not taken for a later one's.
     pub(crate) dial: u64,
+    /// The address of the last dial.
+    pub(crate) address: Address,
     pub(crate) looks_at: Instant,
 }
 

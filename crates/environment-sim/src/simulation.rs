@@ -20,6 +20,8 @@ use environment::{Clock, EnsembleEvent, Event, JobId, Output};
 use peers::PeerKey;
 use types::{Instant, Now, Timestamp};
 
+use crate::memory_waiters::MemoryWaiters;
+use crate::names::Names;
 use crate::network::{Cuts, Parcel};
 use crate::process::{Link, LinkId, NodeId, Process, RunningNode};
 use crate::{Crash, NetworkSettings, ProcessId, Random, SimDisk, Trace};
@@ -138,6 +140,8 @@ pub struct Simulation {
     links: BTreeMap<LinkId, Link>,
     next_link: LinkId,
     cuts: Cuts,
+    names: Names,
+    memory_waiters: MemoryWaiters,
     stirred: VecDeque<Stirred>,
     ensemble: Option<ensembles::Attached>,
     arrived: VecDeque<Arrived>,
@@ -165,6 +169,8 @@ impl Simulation {
             links: BTreeMap::new(),
             next_link: 0,
             cuts: Cuts::default(),
+            names: Names::default(),
+            memory_waiters: MemoryWaiters::default(),
             stirred: VecDeque::new(),
             ensemble: None,
             arrived: VecDeque::new(),
@@ -387,6 +393,7 @@ impl Simulation {
                 Stirred::Link(link) => self.look_at_link(link),
             }
         }
+        self.wake_memory_waiters();
     }
 
     fn node(&mut self, id: NodeId) -> Option<&mut RunningNode> {
@@ -471,6 +478,7 @@ impl Simulation {
                 }
                 Output::Call(call) => self.call(id, call),
                 Output::Disconnect(connections) => self.disconnect(id, connections),
+                Output::Resolve(host) => self.prefetch(id, &host),
                 Output::Flush(job, files) => self.begin_flush(id, job, files),
                 Output::Run(id_of_job, job) => {
                     self.begin_disk_work(id, id_of_job, DiskWork::Job(job));

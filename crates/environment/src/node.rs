@@ -169,6 +169,8 @@ pub enum Output {
     /// Close outgoing connections. Their calls end with [`CallError::Disconnected`], and later calls
     /// open new connections.
     Disconnect(Connections),
+    /// Look up a host name in the background, so that a later call does not depend on a name server.
+    Resolve(String),
     /// Flush these files off the calling thread. Ends with exactly one [`Event::Ran`].
     Flush(JobId, Vec<Arc<dyn File>>),
     /// Run a job off the calling thread; no flush waits for it. Ends with exactly one [`Event::Ran`].

@@ -8,11 +8,13 @@
 mod credentials;
 mod guaranteed;
 mod login;
+mod lookup;
 mod peer;
 mod request;
 mod versions;
 
 pub use credentials::NodeLogins;
+pub use lookup::lookup_grace;
 pub use peer::{CONNECT_RETRY_INTERVAL, Limits, Peer, PeerKey, Want};
 pub use request::{question, read_answer};
 pub use versions::KnownVersions;

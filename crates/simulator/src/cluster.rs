@@ -140,6 +140,12 @@ fn broker_listeners(member: usize, config: &BrokerConfig) -> Vec<SimListener> {
     .collect()
 }
 
+/// The name lookups that the real driver makes at startup.
+fn voter_lookups(config: &BrokerConfig) -> Vec<Output> {
+    let voters = config.quorum.voters.iter();
+    voters.map(|it| Output::Resolve(it.host.clone())).collect()
+}
+
 /// A controller on a store in memory, for the node of these settings.
 fn on_memory(
     config: &BrokerConfig,
@@ -379,6 +385,7 @@ impl Cluster {
             .log_in_with(process, node::node_logins(&config));
         let sasl = config.sasl.clone();
         let own = self.controller_on_memory(member, &config, &ports)?;
+        let lookups = voter_lookups(&config);
         let listeners = broker_listeners(member, &config);
         let assembled = node::assemble(config, &ports).map_err(|error| error.to_string())?;
         let (broker, controller) = (assembled.broker, assembled.controller.or(own));
@@ -411,6 +418,7 @@ impl Cluster {
                 listeners,
             });
         }
+        nodes[0].first.extend(lookups);
         self.watched(member, &mut nodes);
         self.members[member].parts = nodes.len();
         self.members[member].broker = broker;

@@ -477,6 +477,7 @@ impl Shared {
                 },
                 Output::Call(call) => peer::call(self, node, call),
                 Output::Disconnect(connections) => peer::disconnect(self, node, connections),
+                Output::Resolve(host) => self.connector().dialer.prefetch(&host),
                 Output::Flush(id, files) => {
                     self.run_on_disk(node, id, DiskWork::Flush(files.into()));
                 }

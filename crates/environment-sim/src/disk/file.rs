@@ -4,7 +4,7 @@ use std::any::Any;
 use std::fmt;
 use std::io;
 use std::path::Path;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 
 use codec::External;
 use environment::File;
@@ -17,6 +17,8 @@ pub struct SimFile {
     state: Arc<Mutex<State>>,
     file: usize,
     path: String,
+    /// The first injected error of a read.
+    read_failure: OnceLock<io::ErrorKind>,
 }
 
 /// A flush that began and has not ended.
@@ -33,7 +35,12 @@ impl fmt::Debug for SimFile {
 
 impl SimFile {
     pub(super) fn new(state: Arc<Mutex<State>>, file: usize, path: String) -> Self {
-        Self { state, file, path }
+        Self {
+            state,
+            file,
+            path,
+            read_failure: OnceLock::new(),
+        }
     }
 
     fn state(&self) -> MutexGuard<'_, State> {
@@ -91,7 +98,11 @@ impl SimFile {
 impl External for SimFile {
     fn read_exact_at(&self, buffer: &mut [u8], position: u64) -> io::Result<()> {
         let mut state = self.state();
-        state.check(DiskOperation::Read, &self.path)?;
+        state
+            .check(DiskOperation::Read, &self.path)
+            .inspect_err(|error| {
+                self.read_failure.get_or_init(|| error.kind());
+            })?;
         state.contents[self.file].read(buffer, position)
     }
 
@@ -145,6 +156,10 @@ impl File for SimFile {
         self.state().record_flush(&self.path);
         let flushing = self.begin_flush();
         self.end_flush(flushing)
+    }
+
+    fn read_failure(&self) -> Option<io::Error> {
+        self.read_failure.get().copied().map(io::Error::from)
     }
 
     fn as_external(self: Arc<Self>) -> Arc<dyn External> {

@@ -10,6 +10,7 @@ use peers::{CONNECT_RETRY_INTERVAL, NodeLogins, Peer, PeerKey, Want};
 use types::Instant;
 
 use super::{Happening, Simulation, Stirred};
+use crate::names::Address;
 use crate::process::{LinkId, NodeId, Outgoing};
 
 /// How a call has ended, for the trace.
@@ -54,6 +55,7 @@ impl Simulation {
                 machine: Peer::new(limits, key.endpoint.clone(), versions, now),
                 link: None,
                 dial: 0,
+                address: Address::Current,
                 looks_at: Instant::NEVER,
             });
         peer.machine.call(now, call);
@@ -106,12 +108,7 @@ impl Simulation {
                         peer.machine.log_in(now, login);
                     }
                 }
-                Want::Dial => {
-                    peer.dial += 1;
-                    let dial = peer.dial;
-                    let at = at + self.settings.network.delay(&mut self.random);
-                    self.schedule(at, Happening::Dialled(id, key.clone(), dial));
-                }
+                Want::Dial => self.dial(id, key),
                 Want::Hang => {
                     peer.dial += 1;
                     if let Some(link) = peer.link.take() {
@@ -170,6 +167,30 @@ impl Simulation {
         }
     }
 
+    pub(super) fn prefetch(&mut self, id: NodeId, host: &str) {
+        self.names.resolve(self.now, id, host);
+    }
+
+    /// Resolves the host name of a peer and connects to it. Connections within a process need no lookup.
+    fn dial(&mut self, id: NodeId, key: &PeerKey) {
+        let (resolved_at, address) = if self.process(id.process).name == key.endpoint.host {
+            (self.now, Address::Current)
+        } else {
+            self.names.resolve(self.now, id, &key.endpoint.host)
+        };
+        let Some(peer) = self.peer(id, key) else {
+            return;
+        };
+        peer.dial += 1;
+        peer.address = address;
+        let happening = match address {
+            Address::Missing => Happening::DialEnded(id, key.clone(), peer.dial, None),
+            Address::Current | Address::Cached => Happening::Dialled(id, key.clone(), peer.dial),
+        };
+        let at = resolved_at + self.settings.network.delay(&mut self.random);
+        self.schedule(at, happening);
+    }
+
     /// A dial arrives: accepted, refused, or lost with the machine or behind a cut.
     pub(super) fn on_dialled(&mut self, id: NodeId, key: PeerKey, dial: u64) {
         if self.peer(id, &key).is_none_or(|peer| peer.dial != dial) {
@@ -180,7 +201,9 @@ impl Simulation {
             .map(|there| there.process)
             .or_else(|| self.machine_of(&key));
         if let Some(host) = host {
-            let is_cut = self.cuts.is_cut(id.process, host) || self.cuts.is_cut(host, id.process);
+            let is_cut =
+                [true, false].map(|to_server| self.cuts.holds(id.process, host, to_server));
+            let is_cut = is_cut.contains(&true);
             if is_cut || !self.process(host).machine_is_up {
                 return self.retry_dial(id, key, dial);
             }
@@ -253,8 +276,11 @@ impl Simulation {
                         peer.link = alive;
                         peer.machine.on_connected(now, login);
                     }
-                    (Some(_), None) => peer.machine.on_dial_failed(&CallError::Disconnected),
-                    (None, _) => peer.machine.on_dial_failed(&CallError::Refused),
+                    // A refusal at a cached address does not prove that the peer is down.
+                    (None, _) if peer.address == Address::Current => {
+                        peer.machine.on_dial_failed(&CallError::Refused);
+                    }
+                    _ => peer.machine.on_dial_failed(&CallError::Disconnected),
                 }
                 self.stirred.push_back(Stirred::Peer(id, key.clone()));
             }

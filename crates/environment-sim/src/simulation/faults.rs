@@ -1,11 +1,12 @@
 //! What the caller may have go wrong. Each leaves a line in the trace.
 
+use std::num::NonZeroU32;
 use std::path::Path;
 use std::time::Duration;
 
 use super::Simulation;
 use crate::process::LinkId;
-use crate::{DiskCopy, DiskDamage, DiskDelay, DiskFault, NetworkSettings, ProcessId};
+use crate::{DiskCopy, DiskDamage, DiskDelay, DiskFault, NameServer, NetworkSettings, ProcessId};
 
 impl Simulation {
     /// Sets how the network behaves from now on.
@@ -57,6 +58,48 @@ impl Simulation {
         self.cuts.cut(from, to);
     }
 
+    /// Drops all traffic on the connections that `client` opens to `server`, as a firewall rule does, until [`Self::heal`].
+    /// Connections that `server` opens to `client` still work.
+    pub fn block_connections(&mut self, client: ProcessId, server: ProcessId) {
+        self.trace
+            .line(self.now, &format_args!("block {client} => {server}"));
+        self.cuts.block(client, server);
+    }
+
+    /// Limits the bandwidth from one process to another until [`Self::heal`]. Their connections share it.
+    pub fn limit_bandwidth(
+        &mut self,
+        from: ProcessId,
+        to: ProcessId,
+        bytes_per_second: NonZeroU32,
+    ) {
+        self.trace.line(
+            self.now,
+            &format_args!("limit {from} -> {to} to {bytes_per_second} B/s"),
+        );
+        self.cuts.limit(from, to, bytes_per_second);
+    }
+
+    /// Silences the open connections between a process and all others for good, as a router that loses its state does.
+    /// New connections work.
+    pub fn silence_connections(&mut self, id: ProcessId) {
+        self.trace
+            .line(self.now, &format_args!("connections of {id} go silent"));
+        for link in self.links.values_mut() {
+            if (link.client.process == id) != (link.server.process == id) {
+                link.to_server.is_silent = true;
+                link.to_client.is_silent = true;
+            }
+        }
+    }
+
+    /// Sets how the name server of a process responds to lookups that start from now on.
+    pub fn set_name_server(&mut self, id: ProcessId, server: NameServer) {
+        self.trace
+            .line(self.now, &format_args!("{id} uses {server:?}"));
+        self.names.set_server(id, server);
+    }
+
     /// Heals one way between two processes; what waited before the cut goes on.
     pub fn heal_way(&mut self, from: ProcessId, to: ProcessId) {
         self.trace
@@ -65,7 +108,7 @@ impl Simulation {
         self.release();
     }
 
-    /// Heals all cuts; what waited before them goes on.
+    /// Ends all cuts, blocks and bandwidth limits; what waited before them goes on.
     pub fn heal(&mut self) {
         self.trace.line(self.now, &format_args!("heal"));
         self.cuts.heal();

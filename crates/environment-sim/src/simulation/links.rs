@@ -1,5 +1,7 @@
 //! Established connections: what travels on them, and their accepting end.
 
+use std::time::Duration;
+
 use bytes::Bytes;
 use environment::{ConnectionId, ConnectionInfo, Event, LoginState};
 use peers::PeerKey;
@@ -9,8 +11,25 @@ use types::Instant;
 use super::calls::drain;
 use super::{Happening, Simulation, Stirred};
 use crate::ProcessId;
-use crate::network::{Direction, Parcel};
+use crate::network::{Direction, Parcel, route};
 use crate::process::{Link, LinkId, NodeId};
+
+/// The unit in which data arrives on a route with limited bandwidth.
+const PACKET_BYTES: usize = 4 << 10;
+
+impl Link {
+    fn direction(&mut self, to_server: bool) -> &mut Direction {
+        if to_server {
+            &mut self.to_server
+        } else {
+            &mut self.to_client
+        }
+    }
+
+    fn route(&self, to_server: bool) -> (ProcessId, ProcessId) {
+        route(self.client.process, self.server.process, to_server)
+    }
+}
 
 impl Simulation {
     pub(super) fn accept(&mut self, client: NodeId, key: PeerKey, server: NodeId) -> LinkId {
@@ -73,11 +92,7 @@ impl Simulation {
             return;
         }
         let stalls = !same_process && self.random.chance(network.stall_per_million);
-        let direction = if to_server {
-            &mut link.to_server
-        } else {
-            &mut link.to_client
-        };
+        let direction = link.direction(to_server);
         if stalls && !direction.is_silent {
             direction.is_silent = true;
             let way = if to_server { "to" } else { "from" };
@@ -102,16 +117,47 @@ impl Simulation {
         }
     }
 
-    /// Puts something on its way.
+    /// Puts something on its way, in packets if the bandwidth is limited.
     pub(super) fn dispatch(&mut self, id: LinkId, to_server: bool, parcel: Parcel) {
+        match (self.time_per_byte(id, to_server), parcel) {
+            (Some(time_per_byte), Parcel::Bytes(mut bytes)) => {
+                while !bytes.is_empty() {
+                    let packet = bytes.split_to(bytes.len().min(PACKET_BYTES));
+                    let duration = time_per_byte * u32::try_from(packet.len()).unwrap_or(u32::MAX);
+                    if let Some(link) = self.links.get_mut(&id) {
+                        link.direction(to_server).occupy(self.now, duration);
+                    }
+                    self.schedule_arrival(id, to_server, Parcel::Bytes(packet));
+                }
+            }
+            (_, parcel) => self.schedule_arrival(id, to_server, parcel),
+        }
+    }
+
+    /// Returns the transmission time of one byte, or `None` if the bandwidth is not limited.
+    ///
+    /// A message gets an equal share with the connections that are busy on its route when it is
+    /// sent, and keeps that share.
+    fn time_per_byte(&self, id: LinkId, to_server: bool) -> Option<Duration> {
+        let route = self.links.get(&id)?.route(to_server);
+        let bytes_per_second = self.cuts.bandwidth(route)?;
+        let is_busy = |link: &Link| {
+            (link.route(true) == route && link.to_server.is_busy(self.now))
+                || (link.route(false) == route && link.to_client.is_busy(self.now))
+        };
+        let others = self
+            .links
+            .iter()
+            .filter(|(other, link)| **other != id && is_busy(link));
+        let shares = u32::try_from(others.count() + 1).unwrap_or(u32::MAX);
+        Some(Duration::from_secs(1) * shares / bytes_per_second.get())
+    }
+
+    fn schedule_arrival(&mut self, id: LinkId, to_server: bool, parcel: Parcel) {
         let Some(link) = self.links.get_mut(&id) else {
             return;
         };
-        let direction = if to_server {
-            &mut link.to_server
-        } else {
-            &mut link.to_client
-        };
+        let direction = link.direction(to_server);
         let at = direction.arrival(self.now + self.settings.network.delay(&mut self.random));
         let happening = if to_server {
             Happening::ToServer(id, parcel)
@@ -178,14 +224,11 @@ impl Simulation {
     /// Parcels that meet a cut wait before it, in their order.
     fn hold(&mut self, id: LinkId, to_server: bool, parcel: Parcel) -> Option<Parcel> {
         let link = self.links.get_mut(&id)?;
-        let (from, to) = (link.client.process, link.server.process);
-        let (from, to) = if to_server { (from, to) } else { (to, from) };
-        let direction = if to_server {
-            &mut link.to_server
-        } else {
-            &mut link.to_client
-        };
-        if self.cuts.is_cut(from, to) || !direction.held.is_empty() {
+        let is_cut = self
+            .cuts
+            .holds(link.client.process, link.server.process, to_server);
+        let direction = link.direction(to_server);
+        if is_cut || !direction.held.is_empty() {
             direction.held.push_back(parcel);
             return None;
         }
@@ -200,16 +243,13 @@ impl Simulation {
                 let Some(link) = self.links.get_mut(&id) else {
                     continue;
                 };
-                let (from, to) = (link.client.process, link.server.process);
-                let (way, direction) = if to_server {
-                    ((from, to), &mut link.to_server)
-                } else {
-                    ((to, from), &mut link.to_client)
-                };
-                if self.cuts.is_cut(way.0, way.1) {
+                if self
+                    .cuts
+                    .holds(link.client.process, link.server.process, to_server)
+                {
                     continue;
                 }
-                for parcel in std::mem::take(&mut direction.held) {
+                for parcel in std::mem::take(&mut link.direction(to_server).held) {
                     self.dispatch(id, to_server, parcel);
                 }
             }
@@ -326,6 +366,10 @@ impl Simulation {
             }
             if !progress {
                 let deadline = link.machine.deadline();
+                if !link.unread.is_empty() && link.machine.waits_for_memory() {
+                    let waker = self.memory_waiters.waker(id);
+                    self.process(server.process).budget.wake_later(&waker);
+                }
                 let deadline = self.moment_of(server.process, deadline);
                 if let Some(link) = self.links.get_mut(&id)
                     && deadline < link.looks_at
@@ -335,6 +379,13 @@ impl Simulation {
                 }
                 return;
             }
+        }
+    }
+
+    /// Resumes reading on the links for which request memory may have become available.
+    pub(super) fn wake_memory_waiters(&mut self) {
+        while let Some(link) = self.memory_waiters.pop_woken() {
+            self.schedule(self.now, Happening::LookAtLink(link));
         }
     }
 

@@ -15,6 +15,8 @@ use types::BrokerId;
 use super::*;
 use crate::{DiskDelay, NodeSpec, SimListener};
 
+mod network_faults;
+
 const PATH: &str = "/data/register";
 
 /// The last ticket, and the answers that wait for theirs.

@@ -26,8 +26,6 @@ use tokio::time::{sleep, timeout_at};
 use race::{Failures, Race, interleave_families};
 use resolver::{Lookup, LookupFn, Resolver, format_ips, system_lookup};
 
-/// How long a lookup may take before the cached addresses are used.
-const LOOKUP_GRACE: Duration = Duration::from_millis(100);
 /// Pause between lookups while a dial gets no response, or while a connection uses an unconfirmed address.
 const LOOKUP_INTERVAL: Duration = Duration::from_secs(1);
 
@@ -182,11 +180,11 @@ impl Updates {
     async fn first(&mut self) -> Result<(Vec<SocketAddr>, bool), DialError> {
         let cached = self.resolver.cached(&self.host);
         let mut lookup = self.resolver.lookup(&self.host);
-        if cached.is_empty() {
+        let Some(grace) = peers::lookup_grace(!cached.is_empty()) else {
             let current = lookup.result().await.map_err(DialError::Unresolved)?;
             return Ok((current, false));
-        }
-        if let Ok(Ok(current)) = timeout_at(lookup.started + LOOKUP_GRACE, lookup.result()).await {
+        };
+        if let Ok(Ok(current)) = timeout_at(lookup.started + grace, lookup.result()).await {
             return Ok((current, false));
         }
         self.lookup = Some(lookup);
