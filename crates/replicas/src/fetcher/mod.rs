@@ -254,6 +254,13 @@ impl Replicas {
             if id != self.shared.id && invalidates_connections(change) {
                 cx.out.push(disconnect(id, None));
             }
+            // A broker may become a leader when the name server no longer responds.
+            if id != self.shared.id && is_new_registration(change) {
+                let endpoint = self
+                    .shared
+                    .replication_endpoint(&self.shared.image.load(), id);
+                cx.out.extend(endpoint.map(|it| Output::Resolve(it.host)));
+            }
         }
         for id in self.fetcher.ids() {
             if delta.brokers.contains_key(&id.leader) {
@@ -378,6 +385,11 @@ fn invalidates_connections(change: &BrokerChange) -> bool {
         }
         (before, _) => before.is_some(),
     }
+}
+
+fn is_new_registration(change: &BrokerChange) -> bool {
+    let [before, after] = [&change.before, &change.after].map(|it| it.as_ref().map(|it| it.epoch));
+    after.is_some() && after != before
 }
 
 fn disconnect(peer: BrokerId, lane: Option<Lane>) -> Output {
