@@ -61,7 +61,8 @@ impl FetchLimits {
 
     /// Records a response with `bytes` of records that arrived `elapsed` after its request.
     pub(super) fn on_response(&mut self, elapsed: Duration, bytes: u64) {
-        self.timeout = elapsed * 2;
+        // A response that took longer than the timeout was a long transfer, or this process was stalled.
+        self.timeout = elapsed.min(self.timeout.max(TIMEOUT_MIN)) * 2;
         // A small response may have waited for records, and does not measure the link.
         if bytes >= CATCH_UP_BYTES_MIN / 2 {
             let scaled = u128::from(bytes) * CATCH_UP_TIME.as_micros() / elapsed.as_micros().max(1);
@@ -92,10 +93,18 @@ mod tests {
     #[test]
     fn timeout_stays_high_only_while_responses_are_slow() {
         let mut limits = FetchLimits::default();
+        limits.on_timeout(RANGE);
         limits.on_response(3 * SECOND, 0);
         assert_eq!(limits.timeout(RANGE), 6 * SECOND);
         limits.on_response(SECOND / 2, 0);
         assert_eq!(limits.timeout(RANGE), TIMEOUT_MIN);
+    }
+
+    #[test]
+    fn stall_of_the_follower_only_doubles_the_timeout() {
+        let mut limits = FetchLimits::default();
+        limits.on_response(20 * SECOND, 0);
+        assert_eq!(limits.timeout(RANGE), 4 * SECOND);
     }
 
     #[test]
