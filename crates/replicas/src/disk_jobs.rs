@@ -45,6 +45,11 @@ impl DiskJob {
         }
     }
 
+    /// Returns whether acknowledgements wait for the job.
+    fn is_awaited(&self) -> bool {
+        matches!(self, Self::Flush(_, _, Durability::Flushed))
+    }
+
     /// Returns the index of the log directory that the job works in.
     fn directory(&self) -> usize {
         match self {
@@ -83,6 +88,8 @@ struct State {
     under_way: BTreeMap<JobId, (Instant, DiskJob)>,
     /// When a job last ended in each log directory.
     last_completion: BTreeMap<usize, Instant>,
+    /// The duration of the last flush that acknowledgements waited for, in each log directory.
+    last_flush_time: BTreeMap<usize, Duration>,
 }
 
 impl DiskJobs {
@@ -106,16 +113,19 @@ impl DiskJobs {
     }
 
     /// The directories in which acknowledgements have waited for a flush for `limit` or longer.
+    /// The previous flush counts too, because a record that arrives during a flush waits for two.
     pub(crate) fn directories_flushing_for(
         &self,
         now: Instant,
         limit: Duration,
     ) -> BTreeSet<usize> {
         let state = locked(&self.state);
-        let awaited = state.older_than(now, limit);
-        let awaited =
-            awaited.filter(|job| matches!(job, DiskJob::Flush(_, _, Durability::Flushed)));
-        awaited.map(DiskJob::directory).collect()
+        let awaited = state.under_way.values().filter(|(_, job)| job.is_awaited());
+        let slow = awaited.filter(|(begun, job)| {
+            let previous = state.last_flush_time.get(&job.directory());
+            now.since(*begun) + previous.copied().unwrap_or_default() >= limit
+        });
+        slow.map(|(_, job)| job.directory()).collect()
     }
 
     /// The directories that have had jobs in flight for `limit` without completing any.
@@ -151,7 +161,12 @@ impl Replicas {
     /// Removes a finished job from the jobs in flight and returns its purpose.
     pub fn take_disk_job(&self, now: Instant, job: JobId) -> Option<DiskJob> {
         let mut state = locked(&self.disk_jobs.state);
-        let (_, work) = state.under_way.remove(&job)?;
+        let (begun, work) = state.under_way.remove(&job)?;
+        if work.is_awaited() {
+            state
+                .last_flush_time
+                .insert(work.directory(), now.since(begun));
+        }
         state.last_completion.insert(work.directory(), now);
         Some(work)
     }
