@@ -13,6 +13,8 @@ pub struct ReplicaSettings {
     pub min_in_sync: usize,
     /// `replica.lag.time.max.ms`.
     pub lag_max: Duration,
+    /// How long a follower may delay commits if the ISR has enough members without it. At most `lag_max`.
+    pub commit_delay_max: Duration,
     /// What an end offset stands for.
     pub durability: Durability,
 }

@@ -37,6 +37,7 @@ impl Story {
         let settings = ReplicaSettings {
             min_in_sync,
             lag_max: LAG,
+            commit_delay_max: LAG,
             durability: Durability::PageCache,
         };
         let alive = (1..=3)
@@ -480,4 +481,26 @@ fn older_metadata_is_ignored() {
     story.assign(&[1], 2, 4, 19);
     assert!(story.replica.leader().is_some());
     assert_eq!(story.replica.leader_epoch(), LeaderEpoch(5));
+}
+
+#[test]
+fn follower_leaves_early_only_if_enough_members_remain() {
+    for (min_in_sync, leaves) in [(2, true), (3, false)] {
+        let mut story = Story::led(&[1, 2, 3], 0, min_in_sync);
+        story.set(|settings| settings.commit_delay_max = LAG / 2);
+        story.fetch(3, 0);
+        let _ = story.append(10);
+        story.now = story.now + LAG * 3 / 4;
+        story.fetch(2, 10);
+        let proposal = story.replica.decide_shrink(story.now).proposal;
+        assert_eq!(proposal.is_some(), leaves);
+        if let Some(proposal) = proposal {
+            let answered = story.committed(&proposal);
+            let fetched = story.fetch(3, 0).expect("a follower");
+            assert_eq!((answered.proposal, fetched.proposal), (None, None));
+            story.assign(&[1, 2], 1, 5, 21);
+            story.fetch(3, 0);
+            assert_eq!(story.watermark(), 10);
+        }
+    }
 }

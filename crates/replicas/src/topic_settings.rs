@@ -127,6 +127,7 @@ impl Shared {
         let replica = ReplicaSettings {
             min_in_sync: topic.min_insync_replicas as usize,
             lag_max: self.config.replica.lag_time_max,
+            commit_delay_max: self.config.replica.commit_delay_max,
             durability: if flushed {
                 Durability::Flushed
             } else {

@@ -31,6 +31,16 @@ pub(crate) fn heartbeats(read: &Read<'_, '_>, roles: Roles) -> (Duration, Durati
     }
 }
 
+/// An explicit `replica.lag.time.max.ms` applies to every follower. The default is shortened for
+/// followers that the ISR can do without, so that writes resume within that time.
+pub(crate) fn commit_delay_max(read: &Read<'_, '_>) -> Duration {
+    let lag = lag_time_max(read);
+    match read.set_text(LAG) {
+        Some(_) => lag,
+        None => (lag * 7 / 10).max(read.duration(FETCH_WAIT)).min(lag),
+    }
+}
+
 /// `replica.lag.time.max.ms`.
 pub(crate) fn lag_time_max(read: &Read<'_, '_>) -> Duration {
     let lag = read.duration(LAG);

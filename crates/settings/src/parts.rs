@@ -115,6 +115,7 @@ pub(crate) fn replica(read: &Read<'_, '_>) -> ReplicaConfig {
         leader_imbalance_check_interval: Duration::from_secs(check_seconds),
         unclean_election_interval: read.duration("unclean.leader.election.interval.ms"),
         lag_time_max: crate::follow::lag_time_max(read),
+        commit_delay_max: crate::follow::commit_delay_max(read),
         fetch_bytes_max: read.number("replica.fetch.max.bytes"),
         fetch_bytes_min: read.number("replica.fetch.min.bytes"),
         fetch_wait_max: read.duration("replica.fetch.wait.max.ms"),

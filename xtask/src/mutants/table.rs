@@ -64,8 +64,8 @@ pub(super) const MUTANTS: &[Mutant] = &[
             ),
             edit(
                 WATERMARK,
-                "progress.is_caught_up(now, own_end, settings.lag_max) && self.may_join(id, brokers)",
-                "!MUTATED && progress.is_caught_up(now, own_end, settings.lag_max) && self.may_join(id, brokers)",
+                "progress.is_caught_up(now, own_end, settings.commit_delay_max)",
+                "!MUTATED && progress.is_caught_up(now, own_end, settings.commit_delay_max)",
             ),
         ],
     },

@@ -25,7 +25,8 @@ impl Leader {
         for (&id, progress) in &self.followers {
             let member = self.in_sync.maximal_contains(id) || self.leaving.contains(&id);
             let joining = || {
-                progress.is_caught_up(now, own_end, settings.lag_max) && self.may_join(id, brokers)
+                progress.is_caught_up(now, own_end, settings.commit_delay_max)
+                    && self.may_join(id, brokers)
             };
             if member || (progress.log_end().is_some() && joining()) {
                 lowest = lowest.min(progress.log_end()?);

@@ -40,6 +40,10 @@ impl Leader {
         if committed.contains(broker) || !has_all || !has_only || !self.may_join(broker, brokers) {
             return None;
         }
+        // A follower that is leaving still holds the high watermark back, so reaching it proves nothing.
+        if self.leaving.contains(&broker) {
+            return None;
+        }
         let committed = committed.clone();
         let members = committed.members().iter().copied().chain([broker]);
         let proposal = self.propose(members, partition_epoch);
@@ -77,7 +81,7 @@ impl Leader {
         }
     }
 
-    /// Members that have been behind for longer than `replica.lag.time.max.ms`. One with the leader's own end never leaves.
+    /// Members that have been behind for longer than `lag_max`. One with the leader's own end never leaves.
     fn laggards(
         &self,
         now: Instant,
@@ -134,14 +138,19 @@ impl Replica {
 
     /// Looks for members of the in-sync set that lag; to be called regularly while anyone does.
     pub fn decide_shrink(&mut self, now: Instant) -> Consequences {
-        let (own_end, lag_max) = (self.counted_end(), self.settings.lag_max);
+        let (own_end, settings) = (self.counted_end(), self.settings);
         let Role::Leader(leader) = &mut self.role else {
             return Consequences::default();
         };
         let InSync::Committed(committed) = &leader.in_sync else {
             return Consequences::default();
         };
-        let leaving = leader.laggards(now, own_end, lag_max);
+        let mut leaving = leader.laggards(now, own_end, settings.commit_delay_max);
+        if committed.members().len() - leaving.len()
+            < leader.effective_min_in_sync(settings.min_in_sync)
+        {
+            leaving = leader.laggards(now, own_end, settings.lag_max);
+        }
         if leaving.is_empty() {
             return Consequences::default();
         }

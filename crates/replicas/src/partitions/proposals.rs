@@ -67,7 +67,7 @@ impl Replicas {
         if !removed.is_empty() {
             tracing::warn!(
                 name: "a leader shrinks the ISR", partition = %partition.name, removed = %removed.join(","), isr = %isr.join(","),
-                "shrinking the ISR: followers have lagged for longer than replica.lag.time.max.ms. Check their disks, load and links"
+                "shrinking the ISR: followers have lagged for too long (see replica.lag.time.max.ms). Check their disks, load and links"
             );
         }
     }

@@ -70,7 +70,10 @@ pub(super) const SETTINGS: &[Setting] = &[
     Setting::broker("replica.lag.time.max.ms", Kind::Long, Some("30000"))
         .ours("10000")
         .high()
-        .doc("How long a follower may be behind and still be in sync."),
+        .doc(
+            "How long a follower may be behind and still be in sync. If not set, a follower leaves after 7 s if \
+             min.insync.replicas others are in sync.",
+        ),
     Setting::broker("replica.fetch.max.bytes", Kind::Int, Some("1048576"))
         .at_least(0)
         .doc("Bytes that a follower asks for of one partition."),
