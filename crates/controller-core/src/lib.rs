@@ -52,7 +52,9 @@ pub use delegation_tokens::{
 pub use features::{
     FeatureUpdate, UpdateFeaturesError, UpgradeType, decide_update_features, supported_features,
 };
-pub use partitions::connectivity::{Connectivity, Rerouted, Suspicion, decide_unreachable_leaders};
+pub use partitions::connectivity::{
+    Connectivity, Rerouted, Suspicion, decide_unreachable_leaders, needs_silent_brokers,
+};
 pub use partitions::elect::{
     ElectLeaderError, ElectionTarget, ElectionType, PartitionsToElect, decide_elect_leaders,
 };

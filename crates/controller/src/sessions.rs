@@ -35,6 +35,8 @@ pub(crate) struct Session {
     shutdown_offset: Option<Offset>,
     /// Its fencing is being decided.
     fencing: bool,
+    /// This controller has let the session expire, and has not considered resigning because of it.
+    has_expired: bool,
     /// The process has ended, as far as is known: it was allowed to stop, or its endpoint refused a connection.
     has_ended: bool,
     /// It was taken for dead because its endpoint refused.
@@ -58,6 +60,7 @@ impl Session {
             connection: None,
             shutdown_offset: None,
             fencing: false,
+            has_expired: false,
             has_ended: false,
             proven_dead: false,
             wrong_proofs: 0,
@@ -138,6 +141,7 @@ impl BrokerSessions {
             session.wrong_proofs += 1;
         }
         session.has_ended = false;
+        session.has_expired = false;
         session.heard = true;
         session.heard_at = now;
         session.touched = now;
@@ -329,10 +333,25 @@ impl BrokerSessions {
             let in_service = image.broker(broker).is_some_and(|broker| !broker.fenced);
             if in_service && !session.fencing && session.ends(self.timeout) <= now {
                 session.fencing = true;
+                session.has_expired = true;
                 expired.push(broker);
             }
         }
         expired
+    }
+
+    /// The brokers that this controller has fenced only because it did not hear them.
+    pub(crate) fn fenced_for_silence(&self) -> Vec<BrokerId> {
+        let sessions = self.sessions.iter();
+        let silent = sessions.filter(|(_, it)| it.has_expired && !it.fencing && !it.has_ended);
+        silent.map(|(id, _)| *id).collect()
+    }
+
+    /// Empties [`Self::fenced_for_silence`].
+    pub(crate) fn forget_expirations(&mut self) {
+        self.sessions
+            .values_mut()
+            .for_each(|session| session.has_expired = false);
     }
 
     /// When the next broker is due to be fenced.

@@ -97,6 +97,34 @@ pub fn decide_unreachable_leaders(
     Decision::in_parts(records, rerouted)
 }
 
+/// Returns whether a partition with a leader lacks `min.insync.replicas` usable replicas, and would
+/// have them if the `silent` brokers were unfenced.
+pub fn needs_silent_brokers(
+    cluster: Cluster<'_>,
+    connectivity: &Connectivity,
+    silent: &[BrokerId],
+) -> bool {
+    cluster.image.topics().iter().any(|topic| {
+        topic.partitions.iter().any(|(_, partition)| {
+            let replicas = partition.replicas.iter().copied();
+            let missing = replicas.clone().filter(|id| silent.contains(id)).count();
+            if missing == 0 || !partition.has_leader() {
+                return false;
+            }
+            let is_usable = |&id: &BrokerId| {
+                !connectivity.is_cut(id, partition.leader)
+                    && cluster.may_host_leader(id, partition.directory(id), None)
+            };
+            let usable = replicas.filter(is_usable).count();
+            let min_isr = cluster
+                .topic_policy(topic)
+                .min_in_sync_replicas
+                .min(partition.replicas.len());
+            usable < min_isr && usable + missing >= min_isr
+        })
+    })
+}
+
 fn choose_remedy(
     cluster: Cluster<'_>,
     connectivity: &Connectivity,

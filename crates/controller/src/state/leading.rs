@@ -85,6 +85,7 @@ impl State {
                         self.sessions.fenced(broker);
                         self.probes.cancel(broker);
                     }
+                    self.isolation.review_at = Some(now.instant);
                 }
                 After::Again(sweep) => {
                     self.driver
@@ -107,6 +108,7 @@ impl State {
             return;
         }
         self.fence_expired_brokers(now, effects);
+        self.review_silent_brokers(now, effects);
         if self.next_leaderless <= now.instant {
             self.next_leaderless = now.instant + self.settings.leaderless_check_interval;
             self.driver

@@ -483,6 +483,7 @@ impl State {
         if self.active.is_some() {
             deadline = deadline
                 .min(self.sessions.next_deadline(&self.image))
+                .min(self.isolation.review_at.unwrap_or(Instant::NEVER))
                 .min(self.next_leaderless)
                 .min(self.next_preferred)
                 .min(self.next_recovery_check)

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use codec::{Piece, Records};
-use environment_sim::{DiskDelay, EnsembleModel, SimulationSettings};
+use environment_sim::{Crash, DiskDelay, EnsembleModel, NameServer, SimulationSettings};
 use metadata::{Image, PartitionRegistration};
 use protocol::ErrorCode;
 use protocol::messages::create_topics::{
@@ -436,4 +436,52 @@ fn quorum_leader_without_brokers_resigns() {
     fixture.run(15);
     assert_ne!(fixture.active(), isolated);
     assert_eq!(fixture.partition().partition_epoch.0, 0);
+}
+
+#[test]
+fn controller_resigns_when_a_partition_needs_a_broker_that_it_cannot_hear() {
+    let mut fixture = Fixture::with_dedicated_controllers(3);
+    let controller = fixture.active();
+    fixture.cut(controller, &[5]);
+    fixture.run(10);
+    assert_eq!((fixture.active(), fixture.fenced()), (controller, vec![5]));
+    fixture.cluster.crash(index(6), Crash::Process);
+    fixture.assert_writes_resume(&[4]);
+    assert_eq!(fixture.state(), (4, vec![4, 5]));
+}
+
+#[test]
+fn zookeeper_controller_that_loses_its_peers_one_by_one_resigns() {
+    let (mut fixture, [leader, follower, controller]) = Fixture::on_zookeeper();
+    fixture.cut(controller, &[follower]);
+    fixture.run(6);
+    fixture.cut(controller, &[leader]);
+    fixture.run(1);
+    fixture.assert_writes_resume(&[leader, follower]);
+    assert_eq!(fixture.fenced(), [controller]);
+}
+
+#[test]
+fn brokers_that_are_really_down_cause_one_controller_election() {
+    let mut fixture = Fixture::with_dedicated_controllers(3);
+    let epoch = fixture.image().position().epoch;
+    fixture.cluster.crash(index(5), Crash::Machine);
+    fixture.cluster.crash(index(6), Crash::Machine);
+    fixture.run(80);
+    assert_eq!(fixture.image().position().epoch.0, epoch.0 + 1);
+}
+
+#[test]
+fn follower_reaches_a_new_leader_without_a_name_server() {
+    let mut fixture = Fixture::new("");
+    let silent = NameServer {
+        delay: Duration::from_secs(20),
+        fails: true,
+    };
+    for node in 1..=4 {
+        let process = fixture.cluster.process(index(node));
+        fixture.cluster.simulation.set_name_server(process, silent);
+    }
+    fixture.cluster.crash(index(2), Crash::Process);
+    fixture.assert_writes_resume(&[3, 4]);
 }
