@@ -8,12 +8,13 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 use crate::branches;
-use crate::histories::{EDITION, Fault, Outcome, Plan, run, shrink};
+use crate::histories::{EDITION, Fault, LastingFault, Outcome, PREMISE_HELD, Plan, run, shrink};
 
 const USAGE: &str = "usage: sim [--minutes N] [--seconds N] [--seed S] [--from S] [--histories N] [--cores N] [--trace FILE]
-       [--digests N]
+       [--digests N] [--step N]
   --seed S      runs that one seed, and prints its plan and what clients saw last
   --from S      begins with that seed, and goes on with the ones after it; by default with one that the clock gives
+  --step N      runs only every Nth seed; `--from 4 --step 4` selects the plans with lasting faults
   --histories N ends after so many
   --broken N    ends after so many that broke a promise; 20 by default
   --trace FILE  with --seed: writes the whole trace, and beside it what clients saw as lines of JSON
@@ -28,6 +29,7 @@ struct Wanted {
     time: Duration,
     seed: Option<u64>,
     from: Option<u64>,
+    step: u64,
     histories: u64,
     digests: Option<u64>,
     broken: usize,
@@ -42,6 +44,7 @@ fn parse(arguments: &[String]) -> Result<Wanted, String> {
         time: Duration::from_secs(60),
         seed: None,
         from: None,
+        step: 1,
         histories: u64::MAX,
         digests: None,
         broken: BROKEN_MAX,
@@ -63,6 +66,7 @@ fn parse(arguments: &[String]) -> Result<Wanted, String> {
             "--seconds" => wanted.time = Duration::from_secs(number()?),
             "--seed" => wanted.seed = Some(number()?),
             "--from" => wanted.from = Some(number()?),
+            "--step" => wanted.step = number()?.max(1),
             "--digests" => wanted.digests = Some(number()?),
             "--histories" => wanted.histories = number()?,
             "--broken" => {
@@ -91,6 +95,8 @@ struct Sum {
     leaderships: Vec<u64>,
     faults: Vec<u64>,
     simulated: Duration,
+    /// The longest write wait of each history with lasting faults, and its seed.
+    write_waits: Vec<(Duration, u64)>,
     sometimes: BTreeMap<&'static str, u64>,
     broken: Vec<(u64, Vec<String>)>,
 }
@@ -102,6 +108,9 @@ impl Sum {
         self.acknowledged.push(outcome.acknowledged);
         self.leaderships.push(outcome.leaderships);
         self.simulated += outcome.simulated;
+        if outcome.sometimes.contains_key(PREMISE_HELD) {
+            self.write_waits.push((outcome.longest_write_wait, seed));
+        }
         let classes = Fault::classes();
         let faults = outcome
             .sometimes
@@ -184,7 +193,7 @@ fn new_seed() -> u64 {
 
 fn run_many(wanted: &Wanted, from: u64) -> Sum {
     let began = Instant::now();
-    let next = AtomicU64::new(from);
+    let next = AtomicU64::new(0);
     let stop = AtomicBool::new(false);
     let sum = Mutex::new(Sum::default());
     let under_way = UnderWay::watched(wanted.edition);
@@ -192,10 +201,11 @@ fn run_many(wanted: &Wanted, from: u64) -> Sum {
         for _ in 0..wanted.cores {
             scope.spawn(|| {
                 while began.elapsed() < wanted.time && !stop.load(Ordering::Relaxed) {
-                    let seed = next.fetch_add(1, Ordering::Relaxed);
-                    if seed - from >= wanted.histories {
+                    let number = next.fetch_add(1, Ordering::Relaxed);
+                    if number >= wanted.histories {
                         return;
                     }
+                    let seed = from + number * wanted.step;
                     under_way.begin(seed);
                     let outcome = run_caught(&Plan::of_edition(wanted.edition, seed), false);
                     under_way.end(seed);
@@ -255,7 +265,7 @@ fn median(numbers: &mut [u64]) -> u64 {
 }
 
 /// Says what the histories came to; returns the classes of faults and the branches of recovery that none of them had.
-fn report(sum: &mut Sum, took: Duration) -> Vec<&'static str> {
+fn report(sum: &mut Sum, edition: u32, took: Duration) -> Vec<&'static str> {
     let minutes = took.as_secs_f64() / 60.0;
     println!(
         "{} histories in {:.1} s: {:.0} a minute, {:.1} simulated hours",
@@ -271,11 +281,16 @@ fn report(sum: &mut Sum, took: Duration) -> Vec<&'static str> {
         median(&mut sum.faults),
         median(&mut sum.leaderships)
     );
+    sum.write_waits.sort_unstable();
+    for (wait, seed) in sum.write_waits.iter().rev().take(3) {
+        println!("a write waited {wait:.1?} despite a healthy majority: seed {seed}");
+    }
     for (what, count) in &sum.sometimes {
         println!("  {count:>8} x {what}");
     }
     let never: Vec<&'static str> = Fault::classes()
         .into_iter()
+        .filter(|class| edition >= LastingFault::EDITION || !LastingFault::CLASSES.contains(class))
         .chain(branches::BRANCHES)
         .filter(|class| !sum.sometimes.contains_key(class))
         .collect();
@@ -336,7 +351,7 @@ pub fn main(arguments: &[String]) -> ExitCode {
         println!("from seed {from}");
         let began = Instant::now();
         let mut sum = run_many(&wanted, from);
-        let never = report(&mut sum, began.elapsed());
+        let never = report(&mut sum, wanted.edition, began.elapsed());
         match sum.broken.len() {
             0 if wanted.time >= LONG && !never.is_empty() => {
                 Err(format!("no history had these: {}", never.join(", ")))

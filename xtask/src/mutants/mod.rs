@@ -3,6 +3,7 @@
 //! The production source knows nothing of them: they are replacements of text ([`table`]), made in a copy below the target
 //! folder. Each is switched on by a variable of the environment of the one simulator that is built there.
 
+mod availability;
 mod consistency;
 mod permissions;
 mod table;
@@ -17,6 +18,7 @@ use std::time::{Instant, SystemTime};
 use conformance::{root, target};
 
 use crate::steps::git;
+use availability::AVAILABILITY;
 use consistency::CONSISTENCY;
 use permissions::PERMISSIONS;
 use table::{MUTANTS, Mutant};
@@ -41,10 +43,18 @@ const PERMISSIONS_EDITION: &str = "13";
 const CONSISTENCY_EDITION: &str = "14";
 /// The first edition of plans that delay an ISR expansion past a restart of the new member.
 const STALE_EXPANSION_EDITION: &str = "15";
+/// The first edition of plans with lasting faults.
+const AVAILABILITY_EDITION: &str = "16";
 
 /// All bugs, with their numbers.
 fn all() -> impl Iterator<Item = (usize, &'static Mutant)> {
-    let tables = [MUTANTS, TRANSACTIONS, PERMISSIONS, CONSISTENCY];
+    let tables = [
+        MUTANTS,
+        TRANSACTIONS,
+        PERMISSIONS,
+        CONSISTENCY,
+        AVAILABILITY,
+    ];
     (1..).zip(tables.into_iter().flatten())
 }
 
@@ -107,6 +117,9 @@ fn edition(mutant: &Mutant) -> &'static str {
     }
     if is_in(CONSISTENCY) {
         return CONSISTENCY_EDITION;
+    }
+    if is_in(AVAILABILITY) {
+        return AVAILABILITY_EDITION;
     }
     if mutant.name.starts_with("KIP-903") {
         return STALE_EXPANSION_EDITION;
@@ -263,6 +276,12 @@ fn hunt(
     histories: &str,
 ) -> Result<(bool, String), String> {
     let began = Instant::now();
+    // Only every fourth seed has lasting faults.
+    let step = if edition == AVAILABILITY_EDITION {
+        "4"
+    } else {
+        "1"
+    };
     let output = Command::new(simulator)
         .env(SWITCH, number.to_string())
         .args([
@@ -271,7 +290,9 @@ fn hunt(
             "--histories",
             histories,
             "--from",
-            "1",
+            step,
+            "--step",
+            step,
             "--broken",
             "1",
             "--edition",

@@ -22,6 +22,7 @@ mod reads_never_change;
 mod replicas_agree;
 mod replicas_serve_the_same;
 mod sight;
+mod writes_resume;
 
 pub use acknowledged_never_lost::acknowledged_never_lost;
 pub use cleaner_checkpoint_is_in_the_log::RECREATED;
@@ -33,6 +34,7 @@ pub use reads_never_change::reads_never_change;
 pub use replicas_agree::{Logs, replicas_agree};
 pub(crate) use sight::is_being_copied;
 pub use sight::{BatchMark, NodeSight, ObservedLogs, Sight};
+pub(crate) use writes_resume::{Impairment, Impairments, Topology, WritesResume};
 
 use cleaner_checkpoint_is_in_the_log::cleaner_checkpoint_is_in_the_log;
 use committed_never_changes::CommittedNeverChanges;

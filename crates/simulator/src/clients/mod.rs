@@ -6,6 +6,7 @@
 mod admin;
 mod broker_acls;
 mod deleter;
+mod fast_failover;
 mod permitted;
 mod producer;
 mod reader;
@@ -27,6 +28,8 @@ use types::{BrokerId, Instant, Now};
 pub use admin::{Admin, Wish};
 use deleter::Deleter;
 pub use deleter::{Deletion, Deletions};
+pub(crate) use fast_failover::WriteWait;
+use fast_failover::{FastFailoverProducer, MetadataRefresher};
 pub use permitted::{GUARDED, Standing, is_permission};
 use permitted::{Permission, Permitted};
 pub use producer::{Producer, ProducerSettings};
@@ -97,6 +100,11 @@ pub(crate) trait Task: Send {
 
     /// What it asked last has an outcome; it acts again after the time that it returns.
     fn heard(&mut self, context: &mut Context<'_>, outcome: Result<Bytes, CallError>) -> Duration;
+
+    /// Returns whether to stop waiting for the request in flight, which then counts as disconnected.
+    fn abandons_request(&self, _shared: &Shared) -> bool {
+        false
+    }
 }
 
 /// Who leads a partition.
@@ -126,6 +134,8 @@ pub(crate) struct Shared {
     /// Completed scans that have not been checked yet.
     scans: Vec<Scan>,
     permission: Permission,
+    /// The writes of the fast-failover producers, for each partition in order.
+    write_waits: BTreeMap<Place, Vec<WriteWait>>,
 }
 
 impl Shared {
@@ -227,6 +237,22 @@ impl Clients {
     /// Adds a producer. Clients that are added while the node runs begin when it is woken next.
     pub fn produce(&self, settings: ProducerSettings) {
         self.add(Box::new(Producer::new(settings)));
+    }
+
+    /// Adds producers with the fast-failover settings of the manual, at most one per partition.
+    pub fn produce_with_fast_failover(
+        &self,
+        producers: impl IntoIterator<Item = ProducerSettings>,
+    ) {
+        self.add(Box::new(MetadataRefresher::default()));
+        for settings in producers {
+            self.add(Box::new(FastFailoverProducer::new(settings)));
+        }
+    }
+
+    /// Returns how long each write of the fast-failover producers has waited, by partition.
+    pub(crate) fn write_waits(&self) -> BTreeMap<Place, Vec<WriteWait>> {
+        self.state().shared.write_waits.clone()
     }
 
     /// Adds a reader that follows a partition for ever; with a rack, perhaps from a follower there.
@@ -394,6 +420,31 @@ impl State {
         Some(result)
     }
 
+    fn complete(
+        &mut self,
+        id: CallId,
+        outcome: Result<Bytes, CallError>,
+        recorder: &Recorder,
+        now: Now,
+    ) {
+        let Some(number) = self.under_way.remove(&id) else {
+            return;
+        };
+        let pause = self.with_task(number, recorder, now, |task, context| {
+            task.heard(context, outcome)
+        });
+        if let Some(pause) = pause {
+            self.plan(number, now.instant + pause);
+        }
+    }
+
+    fn abandoned_call(&self) -> Option<CallId> {
+        self.under_way.iter().find_map(|(id, number)| {
+            let task = self.tasks[*number].as_ref()?;
+            task.abandons_request(&self.shared).then_some(*id)
+        })
+    }
+
     fn hurry_lookup(&mut self, now: Instant) {
         if !self.shared.is_stale {
             return;
@@ -413,14 +464,9 @@ impl Node for Clients {
         let mut state = self.state();
         match event {
             Event::Called(id, outcome) => {
-                let Some(number) = state.under_way.remove(&id) else {
-                    return;
-                };
-                let pause = state.with_task(number, &self.recorder, now, |task, context| {
-                    task.heard(context, outcome.map(|answer| answer.frame))
-                });
-                if let Some(pause) = pause {
-                    state.plan(number, now.instant + pause);
+                state.complete(id, outcome.map(|answer| answer.frame), &self.recorder, now);
+                while let Some(id) = state.abandoned_call() {
+                    state.complete(id, Err(CallError::Disconnected), &self.recorder, now);
                 }
             }
             Event::Stop => out.push(Output::Stopped),

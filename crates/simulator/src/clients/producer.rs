@@ -73,6 +73,11 @@ impl Producer {
         }
     }
 
+    /// Returns the batch that has not been acknowledged yet.
+    pub(super) fn pending_batch(&self) -> Option<Bytes> {
+        self.pending.as_ref().map(|pending| pending.bytes.clone())
+    }
+
     fn begin(&mut self, context: &mut Context<'_>) {
         let settings = &self.settings;
         let count = 1 + context.random.below(settings.batch_records_max);

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use codec::Frame;
 use history::{Read, Value};
+use protocol::messages::api_versions::ApiVersionsRequest;
 use protocol::messages::delete_records::{
     DeleteRecordsPartition, DeleteRecordsRequest, DeleteRecordsTopic,
 };
@@ -59,6 +60,15 @@ pub(super) fn metadata() -> Frame {
     encode(&MetadataRequest {
         topics: None,
         ..MetadataRequest::default()
+    })
+}
+
+/// The first request on a new connection.
+pub(super) fn api_versions() -> Frame {
+    encode(&ApiVersionsRequest {
+        client_software_name: "simulator".into(),
+        client_software_version: "1".into(),
+        ..ApiVersionsRequest::default()
     })
 }
 
@@ -159,6 +169,15 @@ pub(super) fn batch(
 }
 
 pub(super) fn produce(place: &Place, acks: i16, batch: Bytes) -> Frame {
+    produce_with_timeout(place, acks, batch, 3000)
+}
+
+pub(super) fn produce_with_timeout(
+    place: &Place,
+    acks: i16,
+    batch: Bytes,
+    timeout_ms: i32,
+) -> Frame {
     let partition = PartitionProduceData {
         index: place.1,
         records: Some(batch.into()),
@@ -170,7 +189,7 @@ pub(super) fn produce(place: &Place, acks: i16, batch: Bytes) -> Frame {
     };
     encode(&ProduceRequest {
         acks,
-        timeout_ms: 3000,
+        timeout_ms,
         topic_data: vec![topic],
         ..ProduceRequest::default()
     })

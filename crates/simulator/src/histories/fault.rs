@@ -4,6 +4,8 @@ use std::time::Duration;
 
 use environment_sim::{Crash, DiskOperation, Random};
 
+use super::lasting_fault::LastingFault;
+
 /// Whom it happens to; found out when it happens.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Target {
@@ -272,7 +274,8 @@ impl Fault {
         let disk = disk.map(|trouble| Self::Disk(target, trouble).class());
         let ensemble = ensemble.map(|trouble| Self::Ensemble(trouble).class());
         let others = others.iter().map(Self::class);
-        others.chain(disk).chain(ensemble).collect()
+        let transient = others.chain(disk).chain(ensemble);
+        transient.chain(LastingFault::CLASSES).collect()
     }
 }
 

@@ -4,10 +4,12 @@
 //! two phases: with faults, in which nothing that was promised may break, and without, in which everything has to heal. The
 //! same plan gives the same history, byte for byte.
 
+mod availability;
 mod combination;
 mod compaction;
 mod ensembles;
 mod fault;
+mod lasting_fault;
 mod lost_members;
 mod memory;
 mod permissions;
@@ -19,9 +21,12 @@ mod shrink;
 mod table;
 mod transactions;
 
+pub use availability::{AvailabilityPlan, Episode};
 pub use fault::{DiskTrouble, EnsembleTrouble, Fault, Target};
+pub use lasting_fault::{Flow, LastingDiskFault, LastingFault};
 pub use plan::{Durability, EDITION, Plan, TopicAgain, TopicPlan};
 pub use retention::{RETAINED, RetainedTopic, Retention};
+pub(crate) use run::PREMISE_HELD;
 pub use run::{Outcome, Run, run};
 pub use shrink::shrink;
 pub use table::{LongTransaction, TablePlan};

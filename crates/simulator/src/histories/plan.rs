@@ -5,8 +5,10 @@ use std::time::Duration;
 use coordination::MemoryFaults;
 use environment_sim::{Crash, DiskOperation, EnsembleModel, NetworkSettings, Random};
 
+use super::availability::{self, AvailabilityPlan};
 use super::combination::{combination, deleting_combination, rare_combination};
 use super::fault::{DiskTrouble, Fault, Target, any_target};
+use super::lasting_fault::LastingFault;
 use super::retention::RetainedTopic;
 use super::table::TablePlan;
 use super::transactions::TransactorPlan;
@@ -117,6 +119,8 @@ pub struct Plan {
     pub table: Option<TablePlan>,
     /// Whether a compacted topic is deleted and recreated during a cleaning.
     pub recreates_compacted: bool,
+    /// The lasting faults during which writes must resume, if any.
+    pub availability: Option<AvailabilityPlan>,
     /// What goes wrong, and when, from the moment when the clients begin.
     pub faults: Vec<(Duration, Fault)>,
 }
@@ -142,6 +146,9 @@ impl Plan {
     pub fn of_edition(edition: u32, seed: u64) -> Self {
         let random = &mut Random::new(seed);
         let mut plan = Self::first(seed, random);
+        if edition >= LastingFault::EDITION && seed.is_multiple_of(availability::ONE_IN) {
+            return plan.with_lasting_faults(random);
+        }
         if edition >= 2 {
             plan.add_rare(random);
         }
@@ -213,7 +220,7 @@ impl Plan {
         let producers = producers(random, &topics);
         let properties = properties(random, durability);
         let network = NetworkSettings {
-            delay_max: pick(random, &[200, 500, 2_000]).micros(),
+            delay_max: Duration::from_micros(pick(random, &[200, 500, 2_000])),
             slow_per_million: pick(random, &[0, 500, 5_000]),
             slow_max: millis(random, 5, 300),
             split_per_million: pick(random, &[0, 20_000]),
@@ -253,6 +260,7 @@ impl Plan {
             restricts_brokers: false,
             table: None,
             recreates_compacted: false,
+            availability: None,
             faults,
         }
     }
@@ -373,16 +381,6 @@ impl Plan {
             };
             self.faults.push((at, Fault::Disk(target, trouble)));
         }
-    }
-}
-
-trait Micros {
-    fn micros(self) -> Duration;
-}
-
-impl Micros for u64 {
-    fn micros(self) -> Duration {
-        Duration::from_micros(self)
     }
 }
 

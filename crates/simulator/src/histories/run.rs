@@ -1,8 +1,10 @@
 //! Carries out a plan.
 
+mod availability;
 mod damage;
 mod ensemble;
 mod faults;
+mod lasting_faults;
 mod phases;
 mod pulse;
 mod recreation;
@@ -27,6 +29,7 @@ use crate::checkers::{NodeSight, ObservedLogs, ReplicasServeTheSame, Sight, Watc
 use crate::clients::{Clients, Recorder};
 use crate::group_workload::GroupWorkload;
 use crate::{Cluster, ClusterSettings};
+pub(crate) use availability::PREMISE_HELD;
 use pulse::Pulse;
 
 /// What came of a history.
@@ -42,6 +45,8 @@ pub struct Outcome {
     pub acknowledged: u64,
     /// Leaderships that were seen.
     pub leaderships: u64,
+    /// The longest time that a write waited although its partition had a healthy majority, in plans with lasting faults.
+    pub longest_write_wait: Duration,
     /// How often each fault class and each thing worth seeing was hit.
     pub sometimes: BTreeMap<&'static str, u64>,
     /// Errors that clients got, and how often.
@@ -135,13 +140,17 @@ pub fn run(plan: &Plan, keeps_trace: bool) -> Outcome {
 
 impl Run {
     fn new(plan: &Plan, keeps_trace: bool) -> Self {
+        let defaults = SimulationSettings::default();
+        let request_memory = plan.availability.as_ref().and_then(|it| it.request_memory);
         let simulation = SimulationSettings {
             seed: plan.seed,
             network: plan.network.clone(),
             flush: plan.flush,
             keeps_trace,
             repeats: &[ALTER_PARTITION],
-            ..SimulationSettings::default()
+            request_bytes_in_flight_max: request_memory
+                .unwrap_or(defaults.request_bytes_in_flight_max),
+            ..defaults
         };
         let settings = ClusterSettings {
             nodes: plan.nodes,

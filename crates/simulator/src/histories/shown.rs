@@ -49,6 +49,12 @@ impl fmt::Display for Plan {
         if let Some(table) = &self.table {
             writeln!(f, "  {table:?}")?;
         }
+        if let Some(availability) = &self.availability {
+            writeln!(f, "  request memory: {:?}", availability.request_memory)?;
+            for episode in &availability.episodes {
+                writeln!(f, "  {episode:?}")?;
+            }
+        }
         for (at, fault) in &self.faults {
             writeln!(f, "  after {at:?}: {fault:?}")?;
         }

@@ -29,6 +29,15 @@ pub fn shrink(plan: &Plan, runs_max: usize) -> Plan {
             smallest = candidate;
         }
     }
+    for number in (0..smallest.episodes().len()).rev() {
+        let mut candidate = smallest.clone();
+        if let Some(availability) = &mut candidate.availability {
+            availability.episodes.remove(number);
+        }
+        if breaks(&candidate) {
+            smallest = candidate;
+        }
+    }
     for number in (0..smallest.producers.len()).rev() {
         let mut candidate = smallest.clone();
         candidate.producers.remove(number);

@@ -2,6 +2,7 @@
 
 mod answers;
 mod asking;
+mod availability;
 mod compacted;
 mod corrupt_leader;
 mod deleting;

@@ -164,8 +164,7 @@ impl Run {
             Fault::Bridge(time) => self.bridge(*time),
             Fault::Reset(target) => {
                 let member = self.target(*target);
-                self.reset(member);
-                true
+                self.reset(member)
             }
             Fault::BadNetwork(time) => {
                 self.worsen_network(*time);
@@ -212,7 +211,7 @@ impl Run {
     }
 
     /// Whether a node may lose what it has not flushed, or its disk: not while another has not yet made up for such a loss.
-    fn may_lose(&mut self, member: usize) -> bool {
+    pub(super) fn may_lose(&mut self, member: usize) -> bool {
         if self.plan.durability == Durability::ProcessesOnly {
             return false;
         }
@@ -289,7 +288,7 @@ impl Run {
         self.lost.values().all(|loss| loss.is_informed)
     }
 
-    fn lose(&mut self, member: usize) {
+    pub(super) fn lose(&mut self, member: usize) {
         let run = self.cluster.broker(member).map(|it| it.incarnation());
         let is_informed = false;
         self.lost.insert(member, Loss { run, is_informed });
@@ -448,7 +447,7 @@ impl Run {
         true
     }
 
-    fn reset(&mut self, member: usize) {
+    fn reset(&mut self, member: usize) -> bool {
         let process = self.cluster.process(member);
         for other in 0..self.plan.nodes {
             let other = self.cluster.process(other);
@@ -459,6 +458,7 @@ impl Run {
         self.cluster
             .simulation
             .break_links(process, self.clients_process);
+        true
     }
 
     fn worsen_network(&mut self, time: Duration) {

@@ -50,6 +50,7 @@ impl Run {
         }
         self.at(Duration::from_secs(5), Action::CopyDisks);
         self.pass(self.plan.faulty_for);
+        self.run_episodes();
         self.calm_down();
         self.heal();
         self.pass(Duration::from_secs(2));
@@ -129,7 +130,7 @@ impl Run {
         }
     }
 
-    fn places(&self) -> Vec<Place> {
+    pub(super) fn places(&self) -> Vec<Place> {
         let topics = self.plan.topics.iter();
         let retained = self.plan.retained.iter().map(|_| (RETAINED.into(), 0));
         topics
@@ -260,7 +261,7 @@ impl Run {
     }
 
     /// Nothing fails from now on.
-    fn calm_down(&mut self) {
+    pub(super) fn calm_down(&mut self) {
         self.note("faults end".to_owned());
         self.actions.clear();
         self.calm();

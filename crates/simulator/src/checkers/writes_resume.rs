@@ -1,0 +1,180 @@
+//! While a partition has a healthy majority, no `acks=all` write waits longer than [`WAIT_MAX`].
+//!
+//! A partition has a healthy majority if some set of nodes meets all of these conditions:
+//!
+//! - no injected fault impairs a member, a link between two members, or a member's link to the
+//!   client or to ZooKeeper;
+//! - it contains a majority of the quorum's voters, if the cluster has a quorum;
+//! - it contains a majority of the partition's replicas, which is `min.insync.replicas`. One of
+//!   them therefore has every committed record.
+//!
+//! The view that the nodes have of each other plays no part. Faults of name servers and connections
+//! that go silent impair no node. The time limit starts again with each injected fault.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use types::Instant;
+
+use crate::clients::{Place, WriteWait};
+
+/// The longest time that a write may wait.
+const WAIT_MAX: Duration = Duration::from_secs(10);
+
+/// A part of the cluster that is not healthy. Nodes are identified by their index.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Impairment {
+    /// A node's process or disk, or its link to the client or to ZooKeeper.
+    Node(usize),
+    /// The link between two nodes, in at least one direction.
+    Link(usize, usize),
+}
+
+/// The roles of the nodes.
+#[derive(Clone, Debug)]
+pub(crate) struct Topology {
+    pub(crate) nodes: usize,
+    /// The number of nodes, starting with the first, that are voters. `None` with ZooKeeper.
+    pub(crate) voters: Option<usize>,
+    pub(crate) replicas: BTreeMap<Place, Vec<usize>>,
+}
+
+/// The impairments of all current faults.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Impairments(pub(crate) Vec<Impairment>);
+
+impl Impairments {
+    /// Returns the partitions that have a healthy majority.
+    pub(crate) fn available_partitions(&self, topology: &Topology) -> Vec<Place> {
+        let has_majority = |replicas: &[usize]| {
+            (0..1_u32 << topology.nodes).any(|set| {
+                let contains = |node: usize| set & (1 << node) != 0;
+                let is_impaired = self.0.iter().any(|impairment| match *impairment {
+                    Impairment::Node(node) => contains(node),
+                    Impairment::Link(one, other) => contains(one) && contains(other),
+                });
+                let has_quorum =
+                    |voters| (0..voters).filter(|it| contains(*it)).count() > voters / 2;
+                !is_impaired
+                    && topology.voters.is_none_or(has_quorum)
+                    && replicas.iter().filter(|it| contains(**it)).count() > replicas.len() / 2
+            })
+        };
+        let partitions = topology.replicas.iter();
+        let available = partitions.filter(|(_, replicas)| has_majority(replicas));
+        available.map(|(place, _)| place.clone()).collect()
+    }
+}
+
+/// Checks periods in which the faults do not change.
+#[derive(Debug, Default)]
+pub(crate) struct WritesResume {
+    /// The longest wait in all periods so far.
+    pub(crate) longest_wait: Duration,
+    /// The number of times that a partition was checked for long enough to find a violation.
+    pub(crate) conclusive_checks: u64,
+}
+
+impl WritesResume {
+    /// Checks the partitions that had a healthy majority from `start` to `end`, and returns the violations.
+    pub(crate) fn check(
+        &mut self,
+        (start, end): (Instant, Instant),
+        available: &[Place],
+        waits: &BTreeMap<Place, Vec<WriteWait>>,
+    ) -> Vec<String> {
+        let mut violations = Vec::new();
+        for place in available {
+            let name = format!("writes resume: {}-{}", place.0, place.1);
+            let overlap = |wait: &WriteWait| wait.until.min(end).since(wait.since.max(start));
+            let waits = waits.get(place).into_iter().flatten();
+            let in_period = waits.filter(|wait| wait.until >= start && wait.since <= end);
+            let longest = in_period.max_by_key(|wait| overlap(wait));
+            let is_conclusive = end.since(start) > WAIT_MAX;
+            self.conclusive_checks += u64::from(is_conclusive);
+            let Some(longest) = longest else {
+                violations.extend(
+                    is_conclusive.then(|| format!("{name}: the client attempted no write")),
+                );
+                continue;
+            };
+            let wait = overlap(longest);
+            self.longest_wait = self.longest_wait.max(wait);
+            if wait > WAIT_MAX {
+                let bound = if longest.until > end {
+                    "more than "
+                } else {
+                    ""
+                };
+                violations.push(format!(
+                    "{name}: a write waited {bound}{wait:.1?} despite a healthy majority"
+                ));
+            }
+        }
+        violations
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::Impairment::{Link, Node};
+    use super::*;
+
+    fn place() -> Place {
+        ("t".into(), 0)
+    }
+
+    fn at(seconds: u64) -> Instant {
+        Instant(0) + Duration::from_secs(seconds)
+    }
+
+    #[test]
+    fn healthy_majority_is_one_connected_set_of_voters_and_replicas() {
+        for (voters, impairments, expected) in [
+            (Some(3), vec![Node(2)], true),
+            (Some(3), vec![Link(2, 3), Link(2, 4)], true),
+            (Some(3), vec![Node(2), Link(3, 4)], false),
+            (Some(3), vec![Node(0), Node(1)], false),
+            (Some(5), vec![Node(0), Node(1)], true),
+            (None, vec![Node(0), Node(1)], true),
+            (None, vec![Node(3), Node(4)], false),
+            // Both majorities exist, but they do not reach each other.
+            (Some(3), vec![Node(2), Link(0, 3)], false),
+        ] {
+            let topology = Topology {
+                nodes: 5,
+                voters,
+                replicas: BTreeMap::from([(place(), vec![2, 3, 4])]),
+            };
+            let impairments = Impairments(impairments);
+            let available = impairments.available_partitions(&topology);
+            assert_eq!(
+                !available.is_empty(),
+                expected,
+                "{voters:?} {impairments:?}"
+            );
+        }
+    }
+
+    #[test]
+    fn only_the_part_of_a_wait_within_the_period_counts() {
+        for (since, until, violations) in [
+            (at(20), at(30), 0),
+            (at(20), at(31), 1),
+            (at(5), at(29), 0),
+            (at(25), Instant::NEVER, 1),
+            (at(35), Instant::NEVER, 0),
+            // The client stopped before the period began.
+            (at(5), at(6), 1),
+        ] {
+            let waits = BTreeMap::from([(place(), vec![WriteWait { since, until }])]);
+            let mut checker = WritesResume::default();
+            let found = checker.check((at(20), at(40)), &[place()], &waits);
+            assert_eq!(
+                (found.len(), checker.conclusive_checks),
+                (violations, 1),
+                "{found:?}"
+            );
+        }
+    }
+}

@@ -1,0 +1,133 @@
+//! Producers with the fast-failover settings that the manual gives for franz-go.
+//!
+//! Metadata is refreshed every 500 ms from the next broker in turn, whether that broker is healthy
+//! or not. A producer resends its batch as soon as it learns of another leader.
+
+use std::time::Duration;
+
+use bytes::Bytes;
+use environment::CallError;
+use types::{BrokerId, Instant};
+
+use super::{Ask, Context, Failure, Place, Producer, ProducerSettings, Shared, Task, Turn, wire};
+
+const METADATA_MAX_AGE: Duration = Duration::from_millis(500);
+/// The timeout of connection setup and of Metadata requests.
+const SHORT_TIMEOUT: Duration = Duration::from_millis(500);
+/// The timeout of a Produce request on the broker, and on the client.
+const BROKER_TIMEOUT_MS: i32 = 8_000;
+const CLIENT_TIMEOUT: Duration = Duration::from_millis(8_500);
+/// Longer than in the manual, which saves events.
+const RECONNECT_BACKOFF: Duration = Duration::from_millis(100);
+
+/// The time that one write waited for its acknowledgement, including all retries.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) struct WriteWait {
+    pub(crate) since: Instant,
+    /// [`Instant::NEVER`] while the write is still waiting.
+    pub(crate) until: Instant,
+}
+
+/// Refreshes the metadata that all clients share.
+#[derive(Default)]
+pub(super) struct MetadataRefresher {
+    last_broker: i32,
+}
+
+impl Task for MetadataRefresher {
+    fn turn(&mut self, context: &mut Context<'_>) -> Turn {
+        self.last_broker = self.last_broker % context.shared.brokers + 1;
+        Turn::Ask(Ask {
+            to: BrokerId(self.last_broker),
+            frame: wire::metadata(),
+            patience: SHORT_TIMEOUT,
+        })
+    }
+
+    fn heard(&mut self, context: &mut Context<'_>, outcome: Result<Bytes, CallError>) -> Duration {
+        let Ok(leaders) = outcome.map_err(Failure::Call).and_then(wire::leaders) else {
+            return RECONNECT_BACKOFF;
+        };
+        context.shared.learn(leaders);
+        METADATA_MAX_AGE
+    }
+}
+
+/// Adds connection setup and other timeouts to a [`Producer`], and records how long its writes wait.
+pub(super) struct FastFailoverProducer {
+    producer: Producer,
+    place: Place,
+    /// The leader at the time of the last request.
+    leader: Option<BrokerId>,
+    /// Whether a working connection to that leader exists.
+    is_connected: bool,
+}
+
+impl FastFailoverProducer {
+    pub(super) fn new(settings: ProducerSettings) -> Self {
+        assert_eq!(settings.acks, -1, "the promise covers acks=all");
+        Self {
+            place: settings.place.clone(),
+            producer: Producer::new(settings),
+            leader: None,
+            is_connected: false,
+        }
+    }
+
+    fn current_leader(&self, shared: &Shared) -> Option<BrokerId> {
+        shared.leader(&self.place).map(|leader| leader.broker)
+    }
+
+    fn waits<'a>(&self, shared: &'a mut Shared) -> &'a mut Vec<WriteWait> {
+        shared.write_waits.entry(self.place.clone()).or_default()
+    }
+}
+
+impl Task for FastFailoverProducer {
+    fn turn(&mut self, context: &mut Context<'_>) -> Turn {
+        let (since, until) = (context.now.instant, Instant::NEVER);
+        let waits = self.waits(context.shared);
+        if waits.last().is_none_or(|last| last.until != until) {
+            waits.push(WriteWait { since, until });
+        }
+        let Some(to) = self.current_leader(context.shared) else {
+            return Turn::Wait(RECONNECT_BACKOFF);
+        };
+        self.is_connected &= self.leader.replace(to) == Some(to);
+        if !self.is_connected {
+            let (frame, patience) = (wire::api_versions(), SHORT_TIMEOUT);
+            return Turn::Ask(Ask {
+                to,
+                frame,
+                patience,
+            });
+        }
+        match (self.producer.turn(context), self.producer.pending_batch()) {
+            (Turn::Ask(_), Some(batch)) => Turn::Ask(Ask {
+                to,
+                frame: wire::produce_with_timeout(&self.place, -1, batch, BROKER_TIMEOUT_MS),
+                patience: CLIENT_TIMEOUT,
+            }),
+            (turn, _) => turn,
+        }
+    }
+
+    fn heard(&mut self, context: &mut Context<'_>, outcome: Result<Bytes, CallError>) -> Duration {
+        let was_handshake = !std::mem::replace(&mut self.is_connected, outcome.is_ok());
+        if was_handshake {
+            return outcome.map_or(RECONNECT_BACKOFF, |_| Duration::ZERO);
+        }
+        let before = context.shared.acknowledged;
+        let pause = self.producer.heard(context, outcome);
+        if context.shared.acknowledged > before
+            && let Some(wait) = self.waits(context.shared).last_mut()
+        {
+            wait.until = context.now.instant;
+        }
+        pause
+    }
+
+    fn abandons_request(&self, shared: &Shared) -> bool {
+        self.current_leader(shared) != self.leader
+    }
+}

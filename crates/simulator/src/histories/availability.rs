@@ -1,0 +1,165 @@
+//! Plans with lasting partial faults, default broker timeouts and little traffic.
+
+use std::num::NonZeroU32;
+use std::time::Duration;
+
+use environment_sim::{Crash, DiskOperation, EnsembleModel, NameServer, Random};
+
+use super::fault::{Target, any_target};
+use super::lasting_fault::{Flow, LastingDiskFault, LastingFault};
+use super::plan::{Durability, Plan, ProducerPlan, TopicPlan, millis, pick};
+
+/// Seeds that are multiples of this number have such a plan.
+pub(super) const ONE_IN: u64 = 4;
+const EPISODES: usize = 2;
+/// A request memory that a single large batch exhausts.
+const SMALL_REQUEST_MEMORY: u64 = 20_000;
+
+/// Faults that begin in a healthy cluster and end together.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Episode {
+    /// Each fault, with the pause before it.
+    pub faults: Vec<(Duration, LastingFault)>,
+}
+
+/// The part of a plan that the liveness checker applies to.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct AvailabilityPlan {
+    /// `queued.max.request.bytes`, if it is not the default. Such plans also have producers of large batches.
+    pub request_memory: Option<u64>,
+    /// The episodes, in order.
+    pub episodes: Vec<Episode>,
+}
+
+impl AvailabilityPlan {
+    /// The bytes per second that a leader needs to replicate the writes of the plan.
+    pub(super) fn required_bandwidth(&self) -> u32 {
+        self.request_memory.map_or(2_000, |_| 200_000)
+    }
+}
+
+impl Plan {
+    pub(super) fn episodes(&self) -> &[Episode] {
+        self.availability.as_ref().map_or(&[], |it| &it.episodes)
+    }
+
+    /// Replaces the cluster, the clients and the faults of a first-edition plan.
+    pub(super) fn with_lasting_faults(self, random: &mut Random) -> Self {
+        let (nodes, voters) = pick(random, &[(3, 3), (3, 3), (4, 3), (5, 3), (5, 5)]);
+        let ensemble = (random.below(3) == 0).then(|| EnsembleModel {
+            seed: self.seed,
+            ..EnsembleModel::default()
+        });
+        let durability = pick(
+            random,
+            &[
+                Durability::PageCache,
+                Durability::PageCache,
+                Durability::Flushed,
+            ],
+        );
+        let mut configs = vec![("min.insync.replicas".to_owned(), "2".to_owned())];
+        if durability == Durability::Flushed {
+            configs.push(("flush.messages".to_owned(), "1".to_owned()));
+        }
+        let topic = TopicPlan {
+            name: "t0".to_owned(),
+            partitions: pick(random, &[1, 2, 3]),
+            replication_factor: 3,
+            configs,
+        };
+        let request_memory = (random.below(4) == 0).then_some(SMALL_REQUEST_MEMORY);
+        let large_batches = ProducerPlan {
+            topic: 0,
+            partition: 0,
+            acks: -1,
+            idempotent: true,
+            pause_max: Duration::from_secs(4),
+            padding_max: SMALL_REQUEST_MEMORY,
+        };
+        let episodes = (0..EPISODES).map(|_| episode(random, nodes, ensemble.is_some()));
+        Self {
+            availability: Some(AvailabilityPlan {
+                request_memory,
+                episodes: episodes.collect(),
+            }),
+            nodes,
+            controllers: if ensemble.is_some() { nodes } else { voters },
+            ensemble,
+            durability,
+            unclean: false,
+            properties: Vec::new(),
+            topics: vec![topic],
+            producers: vec![large_batches; if request_memory.is_some() { 3 } else { 0 }],
+            follower_reads: false,
+            group: false,
+            faulty_for: Duration::ZERO,
+            faults: Vec::new(),
+            ..self
+        }
+    }
+}
+
+fn episode(random: &mut Random, nodes: usize, has_zookeeper: bool) -> Episode {
+    let mut faults = vec![(
+        millis(random, 2_000, 4_000),
+        fault(random, nodes, has_zookeeper),
+    )];
+    // A name server matters only once another fault requires new connections.
+    if matches!(faults[0].1, LastingFault::NameServer(_)) || random.below(2) == 0 {
+        let pause_max = pick(random, &[0, 2_000, 8_000]);
+        faults.push((
+            millis(random, 0, pause_max),
+            fault(random, nodes, has_zookeeper),
+        ));
+    }
+    Episode { faults }
+}
+
+fn fault(random: &mut Random, nodes: usize, has_zookeeper: bool) -> LastingFault {
+    let target = any_target(random, nodes);
+    let flows = [
+        Flow::Both,
+        Flow::Received,
+        Flow::Sent,
+        Flow::IncomingConnections,
+        Flow::OutgoingConnections,
+    ];
+    let flow = pick(random, &flows);
+    match random.below(20) {
+        0 | 1 => LastingFault::Crash(target, pick(random, &[Crash::Process, Crash::Machine])),
+        2 => LastingFault::Pause(target),
+        3 | 4 => LastingFault::Isolate(target, flow),
+        5 | 6 => LastingFault::CutFromPeers(target, flow),
+        7 if has_zookeeper => LastingFault::CutFromZookeeper(target),
+        7..10 => LastingFault::CutLink(target, any_target(random, nodes), flow),
+        10 | 11 => LastingFault::SilentConnections(target),
+        12 => {
+            let bytes_per_second = NonZeroU32::new(pick(random, &[100, 2_000, 20_000, 200_000]));
+            LastingFault::SlowLinks(target, bytes_per_second.unwrap_or(NonZeroU32::MIN))
+        }
+        13..16 => LastingFault::NameServer(NameServer {
+            delay: Duration::from_millis(pick(random, &[5, 5_000, 20_000])),
+            fails: random.below(3) > 0,
+        }),
+        _ => disk_fault(random, target),
+    }
+}
+
+fn disk_fault(random: &mut Random, target: Target) -> LastingFault {
+    let operations = [
+        DiskOperation::Read,
+        DiskOperation::Write,
+        DiskOperation::Flush,
+    ];
+    let fault = match random.below(8) {
+        0 | 1 => LastingDiskFault::Full,
+        2 | 3 => LastingDiskFault::Errors(pick(random, &operations)),
+        4 | 5 => LastingDiskFault::HungFlushes,
+        _ => LastingDiskFault::SlowFlushes(Duration::from_millis(pick(
+            random,
+            &[300, 1_000, 2_500, 5_000],
+        ))),
+    };
+    LastingFault::Disk(target, fault)
+}

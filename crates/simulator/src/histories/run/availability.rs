@@ -1,0 +1,150 @@
+//! Runs episodes of lasting faults, and checks that writes resume during them.
+
+use std::time::Duration;
+
+use environment_sim::{DiskLatency, NameServer};
+use types::{Instant, PartitionIndex};
+
+use super::Run;
+use crate::checkers::{Impairments, Topology, WritesResume, what_is_not_healed};
+use crate::clients::{Place, ProducerSettings};
+use crate::histories::availability::Episode;
+
+/// Counts the partitions that were checked during a lasting fault for longer than a write may wait.
+pub(crate) const PREMISE_HELD: &str = "liveness checked: partition with a healthy majority";
+const TWO_FAULTS: &str = "liveness checked: two faults at once";
+const NO_MAJORITY: &str = "lasting fault skipped: it would leave no healthy majority";
+/// A known limit of the product: a leader steps down only if its followers get no response at all.
+const SLOW_LEADER: &str =
+    "lasting fault skipped: a leader's links would be too slow for its writes";
+
+/// How long the faults of an episode last after the last one has begun. This also reveals a wait that begins late.
+const FAULT_DURATION: Duration = Duration::from_secs(20);
+/// The number of the first fast-failover producer.
+const FIRST_PRODUCER: u32 = 4000;
+
+/// A time span in which no fault begins.
+struct Period {
+    start: Instant,
+    /// The partitions that have a healthy majority.
+    available: Vec<Place>,
+}
+
+impl Run {
+    pub(super) fn run_episodes(&mut self) {
+        let episodes = self.plan.episodes().to_vec();
+        if episodes.is_empty() {
+            return;
+        }
+        let places = (FIRST_PRODUCER..).zip(self.places());
+        let producers = places.map(|(number, place)| ProducerSettings {
+            number,
+            place,
+            acks: -1,
+            idempotent: true,
+            batch_records_max: 2,
+            padding_max: 100,
+            keys: None,
+            tombstones: false,
+            pause_max: Duration::from_millis(600),
+            until: Instant::NEVER,
+        });
+        self.clients.produce_with_fast_failover(producers);
+        let mut checker = WritesResume::default();
+        for episode in &episodes {
+            if !self.is_broken() {
+                self.run_episode(episode, &mut checker);
+            }
+        }
+        self.outcome.longest_write_wait = checker.longest_wait;
+        if checker.conclusive_checks == 0 && !self.is_broken() {
+            self.violate("writes resume: no partition was checked".to_owned());
+        }
+    }
+
+    fn run_episode(&mut self, episode: &Episode, checker: &mut WritesResume) {
+        let topology = self.topology();
+        let pauses = episode.faults.iter().map(|(pause, _)| *pause);
+        let end = self.now() + pauses.sum::<Duration>() + FAULT_DURATION;
+        let mut impairments = Impairments::default();
+        let mut period = Period {
+            start: self.now(),
+            available: impairments.available_partitions(&topology),
+        };
+        let mut injected = 0;
+        for &(pause, fault) in &episode.faults {
+            self.pass(pause);
+            let fault = self.resolve_targets(fault);
+            let mut combined = impairments.clone();
+            combined.0.extend(fault.impairments(self.plan.nodes));
+            let available = combined.available_partitions(&topology);
+            if available.is_empty() {
+                self.count(NO_MAJORITY);
+            } else if self.starves_leader(&fault) {
+                self.count(SLOW_LEADER);
+            } else if self.inject(&fault, end) {
+                self.check_writes(&period, checker);
+                let start = self.now();
+                (period, impairments) = (Period { start, available }, combined);
+                injected += 1;
+            }
+        }
+        self.pass(end.since(self.now()));
+        self.check_writes(&period, checker);
+        if injected > 0 {
+            period
+                .available
+                .iter()
+                .for_each(|_| self.count(PREMISE_HELD));
+        }
+        if injected > 1 {
+            self.count(TWO_FAULTS);
+        }
+        // The end of the faults must not stop writes either.
+        period.start = self.now();
+        self.end_lasting_faults();
+        self.check_writes(&period, checker);
+    }
+
+    fn end_lasting_faults(&mut self) {
+        for member in 0..self.plan.nodes {
+            let process = self.cluster.process(member);
+            self.cluster
+                .simulation
+                .set_name_server(process, NameServer::default());
+            self.cluster
+                .simulation
+                .set_disk_latency(process, DiskLatency::default());
+        }
+        self.calm_down();
+        self.pass(Duration::from_secs(2));
+        self.wait("the cluster recovers", |run| {
+            what_is_not_healed(&run.sight())
+        });
+    }
+
+    fn check_writes(&mut self, period: &Period, checker: &mut WritesResume) {
+        let span = (period.start, self.now());
+        let violations = checker.check(span, &period.available, &self.clients.write_waits());
+        self.outcome.violations.extend(violations);
+    }
+
+    fn topology(&self) -> Topology {
+        let image = self.images().0;
+        let replicas = self.places().into_iter().filter_map(|place| {
+            let topic = image.as_ref()?.topic(&place.0)?;
+            let replicas = topic.partition(PartitionIndex(place.1))?.replicas.iter();
+            let members = replicas.filter_map(|id| usize::try_from(id.0 - 1).ok());
+            Some((place, members.collect()))
+        });
+        Topology {
+            nodes: self.plan.nodes,
+            voters: self
+                .plan
+                .ensemble
+                .is_none()
+                .then_some(self.plan.controllers),
+            replicas: replicas.collect(),
+        }
+    }
+}

@@ -1,0 +1,91 @@
+//! Writes resume within 10 s during chosen lasting faults, as judged by the liveness checker.
+
+use std::num::NonZeroU32;
+use std::time::Duration;
+
+use environment_sim::{Crash, DiskOperation};
+use simulator::histories::{
+    Durability, Episode, Flow, LastingDiskFault, LastingFault, Outcome, Plan, Target, run,
+};
+
+const EDITION: u32 = 16;
+
+/// Runs one episode in a quorum of three nodes with one partition.
+fn run_episode(
+    durability: Durability,
+    has_large_batches: bool,
+    faults: &[LastingFault],
+) -> Outcome {
+    let is_suitable = |plan: &Plan| {
+        let availability = plan.availability.as_ref();
+        availability.is_some_and(|it| it.request_memory.is_some() == has_large_batches)
+            && (plan.nodes, plan.ensemble, plan.durability) == (3, None, durability)
+    };
+    let mut plans = (0..).map(|seed| Plan::of_edition(EDITION, seed));
+    let mut plan = plans.find(is_suitable).expect("a suitable plan");
+    plan.topics[0].partitions = 1;
+    let faults = faults
+        .iter()
+        .map(|fault| (Duration::from_secs(3), *fault))
+        .collect();
+    plan.availability.as_mut().expect("lasting faults").episodes = vec![Episode { faults }];
+    let outcome = run(&plan, false);
+    assert_eq!(outcome.violations, [""; 0], "{plan}");
+    outcome
+}
+
+#[test]
+fn checker_measures_the_wait_and_skips_faults_that_leave_no_majority() {
+    let faults = [
+        LastingFault::Isolate(Target::Leader, Flow::Both),
+        LastingFault::Crash(Target::Follower, Crash::Process),
+    ];
+    let outcome = run_episode(Durability::PageCache, false, &faults);
+    assert!(outcome.longest_write_wait > Duration::from_secs(2));
+    for counter in [
+        "liveness checked: partition with a healthy majority",
+        "lasting fault skipped: it would leave no healthy majority",
+    ] {
+        assert_eq!(outcome.sometimes.get(counter), Some(&1), "{counter}");
+    }
+}
+
+#[test]
+fn follower_on_a_slow_link_leaves_the_isr_in_time() {
+    let limit = NonZeroU32::new(2_000).expect("not zero");
+    run_episode(
+        Durability::PageCache,
+        true,
+        &[LastingFault::SlowLinks(Target::Follower, limit)],
+    );
+}
+
+#[test]
+fn replica_gives_way_when_two_consecutive_flushes_take_too_long() {
+    let fault = LastingDiskFault::SlowFlushes(Duration::from_millis(5_500));
+    for target in [Target::Leader, Target::Follower] {
+        run_episode(
+            Durability::Flushed,
+            true,
+            &[LastingFault::Disk(target, fault)],
+        );
+    }
+}
+
+#[test]
+fn leader_with_read_errors_is_replaced() {
+    let fault = LastingDiskFault::Errors(DiskOperation::Read);
+    let outcome = run_episode(
+        Durability::PageCache,
+        false,
+        &[LastingFault::Disk(Target::Leader, fault)],
+    );
+    assert_eq!(outcome.sometimes.get("lasting: disk errors"), Some(&1));
+}
+
+/// After a pause, a follower waited 30 s on a silent connection while another replica's disk was full.
+#[test]
+fn paused_follower_replaces_its_silent_connections() {
+    let outcome = run(&Plan::of_edition(EDITION, 4028), false);
+    assert_eq!(outcome.violations, [""; 0]);
+}

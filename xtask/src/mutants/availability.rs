@@ -1,0 +1,47 @@
+//! Bugs that stop writes during a lasting fault. They lose no record, and the cluster recovers when
+//! the fault ends, so only the liveness checker of edition 16 finds them.
+
+use super::table::{Mutant, edit};
+
+pub(super) const AVAILABILITY: &[Mutant] = &[
+    Mutant {
+        name: "a leader that its followers cannot reach does not step down",
+        edits: &[edit(
+            "controller-core/src/partitions/connectivity.rs",
+            "cut.into_iter().find(can_take_over)",
+            "cut.into_iter().filter(|_| !MUTATED).find(can_take_over)",
+        )],
+    },
+    Mutant {
+        name: "a controller that hears no broker does not resign",
+        edits: &[edit(
+            "controller/src/state/isolation.rs",
+            "has_successor && self.isolation.resign_not_before <= now",
+            "!MUTATED && has_successor && self.isolation.resign_not_before <= now",
+        )],
+    },
+    Mutant {
+        name: "a replica on a full or hung disk does not hand over",
+        edits: &[edit(
+            "replicas/src/withdrawals.rs",
+            "self.count_successors(image, registration) >= needed",
+            "!MUTATED && self.count_successors(image, registration) >= needed",
+        )],
+    },
+    Mutant {
+        name: "a follower waits 30 s on a silent connection",
+        edits: &[edit(
+            "replicas/src/fetcher/limits.rs",
+            "match replica.is_socket_timeout_set {",
+            "match MUTATED || replica.is_socket_timeout_set {",
+        )],
+    },
+    Mutant {
+        name: "a dial does not fall back to cached addresses",
+        edits: &[edit(
+            "peers/src/lookup.rs",
+            "has_cached_addresses.then_some(LOOKUP_GRACE)",
+            "(has_cached_addresses && !MUTATED).then_some(LOOKUP_GRACE)",
+        )],
+    },
+];
