@@ -27,6 +27,8 @@ pub(crate) struct Session {
     unreachable: BTreeMap<BrokerId, Instant>,
     /// The usual interval between two heartbeats; zero while unknown.
     interval: Duration,
+    /// Whether the last heartbeat arrived after the session had expired.
+    was_late: bool,
     /// How far the broker has applied the metadata.
     metadata_offset: Offset,
     /// The connection that the last heartbeat came on, while it lasts.
@@ -56,6 +58,7 @@ impl Session {
             heard_at: now,
             unreachable: BTreeMap::new(),
             interval: Duration::ZERO,
+            was_late: false,
             metadata_offset: Offset::NONE,
             connection: None,
             shutdown_offset: None,
@@ -129,7 +132,10 @@ impl BrokerSessions {
         if session.epoch != epoch {
             *session = Session::new(epoch, now);
         }
-        if session.heard {
+        // A single late heartbeat ends an outage, which must not delay the detection of the next one.
+        let is_late = session.ends(self.timeout) <= now;
+        let ends_outage = !std::mem::replace(&mut session.was_late, is_late) && is_late;
+        if session.heard && !ends_outage {
             let interval = now.since(session.touched);
             // A moving mean: one heartbeat that was held up does not make the session long.
             session.interval = session.interval - session.interval / 8 + interval / 8;
@@ -373,6 +379,24 @@ mod tests {
 
     const BROKER: BrokerId = BrokerId(4);
     const EPOCH: BrokerEpoch = BrokerEpoch(9);
+
+    /// Returns the length of a 3 s session after heartbeats at these intervals.
+    fn session_after(intervals_ms: &[u64]) -> Duration {
+        let mut sessions = BrokerSessions::new(Duration::from_secs(3));
+        let mut now = Instant(0);
+        for &interval in intervals_ms {
+            now = now + Duration::from_millis(interval);
+            sessions.touch(BROKER, EPOCH, Offset(0), ConnectionId(1), now);
+        }
+        sessions.sessions[&BROKER].ends(sessions.timeout).since(now)
+    }
+
+    #[test]
+    fn outages_do_not_extend_the_session_but_a_long_heartbeat_interval_does() {
+        let outages = [500, 500, 60_000].repeat(5);
+        assert_eq!(session_after(&outages), Duration::from_secs(3));
+        assert!(session_after(&[5000; 30]) > Duration::from_secs(5));
+    }
 
     #[test]
     fn a_process_has_ended_when_it_may_stop_or_refuses_and_not_when_it_is_disconnected() {
