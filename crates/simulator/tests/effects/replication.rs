@@ -103,7 +103,7 @@ fn a_follower_that_lags_leaves_the_in_sync_set() {
             .simulation
             .pause(follower, Duration::from_secs(30));
         stage.begin_produce(TOPIC, record(WALL_MS, b"value"));
-        stage.run(7000);
+        stage.run(5000);
         assert_eq!(state(&stage).1.len(), in_sync, "{line}");
     }
 }
