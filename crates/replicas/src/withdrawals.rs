@@ -2,8 +2,8 @@
 //!
 //! A withdrawn replica is reported in the `LOST` directory. The controller then removes it from the
 //! ISR and does not elect it, but keeps it in the ELR as usual. It keeps its log and rejoins the ISR
-//! when it has caught up. A replica withdraws only while the others can commit without it, and
-//! returns as soon as its partition has no leader.
+//! when it has caught up. A leader withdraws only if it has a successor, and a follower only if the
+//! others can commit without it. Both return as soon as the partition has no leader.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -127,7 +127,7 @@ impl ImpairedDirectories {
 pub(crate) enum Review {
     /// The replica has recovered, or its partition may need it.
     Needed,
-    /// The other replicas can commit without this one.
+    /// The other replicas can continue without this one.
     Dispensable,
     /// The replica leads, and has just been withdrawn.
     HandsOver,
@@ -174,13 +174,18 @@ impl Replicas {
     }
 
     /// Returns whether enough other ISR members could lead, and therefore also write.
+    ///
+    /// A leader needs only one, because replicas that cannot reach it may catch up with its successor.
     fn is_dispensable(
         &self,
         image: &Image,
         registration: &PartitionRegistration,
         min_in_sync: usize,
     ) -> bool {
-        let needed = min_in_sync.min(registration.replicas.len()).max(1);
+        let needed = match registration.leader == self.shared.id {
+            true => 1,
+            false => min_in_sync.min(registration.replicas.len()).max(1),
+        };
         self.count_successors(image, registration) >= needed
     }
 }

@@ -16,6 +16,21 @@ fn run_episode(
     has_large_batches: bool,
     faults: &[LastingFault],
 ) -> Outcome {
+    run_episode_with_pauses(
+        durability,
+        has_large_batches,
+        faults,
+        Duration::from_secs(3),
+    )
+}
+
+/// As [`run_episode`], with a `pause` before each fault.
+fn run_episode_with_pauses(
+    durability: Durability,
+    has_large_batches: bool,
+    faults: &[LastingFault],
+    pause: Duration,
+) -> Outcome {
     let is_suitable = |plan: &Plan| {
         let availability = plan.availability.as_ref();
         availability.is_some_and(|it| it.request_memory.is_some() == has_large_batches)
@@ -24,10 +39,7 @@ fn run_episode(
     let mut plans = (0..).map(|seed| Plan::of_edition(EDITION, seed));
     let mut plan = plans.find(is_suitable).expect("a suitable plan");
     plan.topics[0].partitions = 1;
-    let faults = faults
-        .iter()
-        .map(|fault| (Duration::from_secs(3), *fault))
-        .collect();
+    let faults = faults.iter().map(|fault| (pause, *fault)).collect();
     plan.availability.as_mut().expect("lasting faults").episodes = vec![Episode { faults }];
     let outcome = run(&plan, false);
     assert_eq!(outcome.violations, [""; 0], "{plan}");
@@ -88,4 +100,15 @@ fn leader_with_read_errors_is_replaced() {
 fn paused_follower_replaces_its_silent_connections() {
     let outcome = run(&Plan::of_edition(EDITION, 4028), false);
     assert_eq!(outcome.violations, [""; 0]);
+}
+
+#[test]
+fn full_leader_hands_over_although_a_follower_that_cannot_reach_it_has_left_the_isr() {
+    let faults = [
+        LastingFault::CutLink(Target::Follower, Target::Leader, Flow::Both),
+        LastingFault::Disk(Target::Leader, LastingDiskFault::Full),
+    ];
+    let pause = Duration::from_secs(12);
+    let outcome = run_episode_with_pauses(Durability::PageCache, true, &faults, pause);
+    assert_eq!(outcome.sometimes.get("lasting: full disk"), Some(&1));
 }

@@ -367,7 +367,8 @@ fn a_transaction_ends_although_its_coordinator_lost_the_producer_epoch() {
 #[test]
 fn a_broker_whose_session_with_the_ensemble_has_ended_joins_idle_partitions_again() {
     let in_zookeeper = |plan: &Plan| plan.ensemble.is_some();
-    let mut plan = (0..).map(Plan::of).find(in_zookeeper).expect("one of five");
+    let mut plans = (0..).map(|seed| Plan::of_edition(15, seed));
+    let mut plan = plans.find(in_zookeeper).expect("one of five");
     plan.producers.clear();
     (plan.compacted, plan.retained) = (None, None);
     plan.group = false;
