@@ -157,8 +157,9 @@ pub trait Disk: Send + Sync + fmt::Debug {
 
 /// Long work on files, such as reading a part of a log to check it. It runs on a thread of the disk that the files are on.
 pub trait Job: Send + Sync + fmt::Debug {
-    /// One of the files, which names the disk.
-    fn file(&self) -> &Arc<dyn File>;
+    /// Returns one of the files, which identifies the disk. The jobs of a disk run one at a time.
+    /// A job that returns `None` does not queue behind them: it runs in a pool of its node.
+    fn file(&self) -> Option<&Arc<dyn File>>;
 
     /// Does the work. It runs again, from its start, after a lack of file descriptors ([`is_out_of_descriptors`]).
     ///

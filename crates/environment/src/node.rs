@@ -173,7 +173,8 @@ pub enum Output {
     Resolve(String),
     /// Flush these files off the calling thread. Ends with exactly one [`Event::Ran`].
     Flush(JobId, Vec<Arc<dyn File>>),
-    /// Run a job off the calling thread; no flush waits for it. Ends with exactly one [`Event::Ran`].
+    /// Run a job off the calling thread; no flush waits for it. Ends with exactly one [`Event::Ran`],
+    /// which is delivered on the thread of the job.
     Run(JobId, Arc<dyn Job>),
     /// Continue on the node's background thread, which serves no connection, timer or flush. Ends
     /// with exactly one successful [`Event::Ran`], which is delivered on that thread.

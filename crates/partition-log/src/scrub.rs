@@ -147,8 +147,8 @@ impl Scrub {
 }
 
 impl Job for Scrub {
-    fn file(&self) -> &Arc<dyn File> {
-        &self.file
+    fn file(&self) -> Option<&Arc<dyn File>> {
+        Some(&self.file)
     }
 
     fn run(&self) -> io::Result<()> {

@@ -32,7 +32,7 @@ impl DiskWork {
         let of = |file: &Arc<dyn File>| file.as_any().downcast_ref().map(OsFile::device);
         match self {
             Self::Flush(files) => files.iter().find_map(of),
-            Self::Job(job) => of(job.file()),
+            Self::Job(job) => job.file().and_then(of),
         }
         .unwrap_or_default()
     }
@@ -56,12 +56,13 @@ impl Shared {
     /// Does disk work when its turn comes, and reports the end to the node. Flushes have threads of their own: answers to clients
     /// wait for them.
     pub(super) fn run_on_disk(self: &Arc<Self>, node: usize, id: JobId, work: DiskWork) {
-        let pools = match &work {
-            DiskWork::Flush(_) => self.flushers(),
-            DiskWork::Job(_) => self.workers(),
+        let (pools, key) = match &work {
+            DiskWork::Flush(_) => (self.flushers(), work.device()),
+            DiskWork::Job(job) if job.file().is_some() => (self.workers(), work.device()),
+            DiskWork::Job(_) => (&self.offload, node as u64),
         };
         let shared = self.clone();
-        pools.run(work.device(), move || shared.run_now(node, id, work));
+        pools.run(key, move || shared.run_now(node, id, work));
     }
 
     fn run_now(self: &Arc<Self>, node: usize, id: JobId, mut work: DiskWork) {

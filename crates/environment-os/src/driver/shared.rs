@@ -260,6 +260,8 @@ pub(super) struct Shared {
     readers: Pools,
     /// One thread per node, for [`Output::Defer`].
     background: Pools,
+    /// One pool per node, for jobs without a file.
+    pub(super) offload: Pools,
     data: Handle,
     control: Handle,
     accepting_stopped: watch::Sender<bool>,
@@ -318,6 +320,7 @@ impl Shared {
             workers: Pools::new("disk", 1),
             readers: Pools::new("read", settings.read_parallelism),
             background: Pools::new("background", 1),
+            offload: Pools::new("offload", 8),
             settings,
             stopped: Mutex::new(vec![false; nodes.len()]),
             nodes,
@@ -578,6 +581,7 @@ impl Shared {
         self.workers.stop();
         self.readers.stop();
         self.background.stop();
+        self.offload.stop();
         for hosted in &self.nodes {
             hosted.timer.stop();
         }

@@ -562,8 +562,8 @@ impl File for Unopened {
 }
 
 impl Job for Unopened {
-    fn file(&self) -> &Arc<dyn File> {
-        &self.on
+    fn file(&self) -> Option<&Arc<dyn File>> {
+        Some(&self.on)
     }
 
     fn run(&self) -> io::Result<()> {

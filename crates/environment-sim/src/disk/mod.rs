@@ -63,6 +63,7 @@ pub(crate) struct Activity {
     pub(crate) writes: usize,
     /// The paths of the flushed files and directories.
     pub(crate) flushed: Vec<String>,
+    pub(crate) created_directory: bool,
 }
 
 #[derive(Debug)]
@@ -322,7 +323,11 @@ impl Disk for SimDisk {
     }
 
     fn create_dir_all(&self, path: &Path) -> io::Result<()> {
-        self.state().tree.make_dirs(&parts(path))
+        let mut state = self.state();
+        if let Some(activity) = &mut state.activity {
+            activity.created_directory = true;
+        }
+        state.tree.make_dirs(&parts(path))
     }
 
     fn rename(&self, from: &Path, to: &Path) -> io::Result<()> {

@@ -2,6 +2,7 @@
 
 use std::io;
 use std::sync::Arc;
+use std::time::Duration;
 
 use environment::{Event, File, Job, JobId};
 
@@ -20,6 +21,15 @@ pub(crate) enum DiskWork {
 }
 
 impl DiskWork {
+    fn thread(&self) -> Thread {
+        match self {
+            Self::Flush(_) => Thread::Flush,
+            Self::Job(job) if job.file().is_some() => Thread::Job,
+            Self::Job(_) => Thread::Offload,
+            Self::Deferred => Thread::Background,
+        }
+    }
+
     fn run(self) -> io::Result<()> {
         match self {
             Self::Flush(files) => files.into_iter().try_for_each(|(file, begun)| {
@@ -62,7 +72,10 @@ impl Simulation {
 
     pub(super) fn begin_disk_work(&mut self, id: NodeId, job: JobId, work: DiskWork) {
         let (least, most) = self.settings.flush;
-        let slower = self.process(id.process).disk.delay().flush;
+        let slower = match work.thread() {
+            Thread::Offload => Duration::ZERO,
+            _ => self.process(id.process).disk.delay().flush,
+        };
         let at = self.now + slower + self.random.between(least, most);
         self.schedule(at, Happening::Ran(id, job, work));
     }
@@ -72,11 +85,7 @@ impl Simulation {
             // The machine may be up: whether a flush went on is as uncertain as the rest.
             return;
         }
-        let thread = match work {
-            DiskWork::Flush(_) => Thread::Flush,
-            DiskWork::Job(_) => Thread::Job,
-            DiskWork::Deferred => Thread::Background,
-        };
+        let thread = work.thread();
         if thread == Thread::Job
             && let Some(queue) = self.job_queue(id)
         {
@@ -89,9 +98,10 @@ impl Simulation {
             .line(self.now, &format_args!("{name} flushed {}{went}", job.0));
         let (event, operations) = (Event::Ran(job, result), Operations::of(&activity));
         // A flush has waited for the disk before it took effect.
-        if thread == Thread::Job && self.takes_time(id, operations) {
+        if thread != Thread::Flush && self.takes_time(id, operations) {
             let completion = Happening::Deliver(id, thread, Trigger::Completion, event);
-            self.wait_for_disk(id, operations, Some(thread), completion);
+            let blocks = (thread == Thread::Job).then_some(thread);
+            self.wait_for_disk(id, operations, blocks, completion);
         } else {
             self.deliver(id, thread, Trigger::Completion, event);
         }

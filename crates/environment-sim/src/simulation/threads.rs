@@ -35,6 +35,8 @@ pub enum Thread {
     Flush,
     /// Runs the jobs of [`Output::Run`], one at a time.
     Job,
+    /// Reports the completion of a job without a file. These jobs run in parallel.
+    Offload,
     /// Starts the shutdown.
     Main,
 }
@@ -86,7 +88,7 @@ pub enum Trigger {
     Stop,
 }
 
-/// The synchronous flushes of one call into a node that has not been asked to stop.
+/// The synchronous flushes of one call into a node that is neither stopping nor exiting.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct BlockingFlush {
     /// The name of the process and the node.
@@ -97,6 +99,8 @@ pub struct BlockingFlush {
     pub trigger: Trigger,
     /// The flushed files and directories, in order.
     pub paths: Vec<String>,
+    /// Whether the call created a directory.
+    pub created_directory: bool,
 }
 
 /// The disk operations that a wait consists of.
@@ -285,12 +289,14 @@ impl Simulation {
         let disk = &self.process(id.process).disk;
         let (result, activity) = disk.observe(|| call(&*node, now, &mut out));
         let operations = Operations::of(&activity);
-        if !activity.flushed.is_empty() && !is_stopping {
+        let exits = || out.iter().any(|it| matches!(it, Output::Exit(_)));
+        if !activity.flushed.is_empty() && !is_stopping && !exits() {
             self.blocking_flushes.insert(BlockingFlush {
                 node: self.name(id).to_string(),
                 thread: self.thread_of(id, thread),
                 trigger,
                 paths: activity.flushed,
+                created_directory: activity.created_directory,
             });
         }
         Some((result, out, operations))

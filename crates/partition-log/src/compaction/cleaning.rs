@@ -351,8 +351,8 @@ fn malformed(batch: &Batch, error: &BatchError) -> LogError {
 pub(super) const INFLATED_BYTES_MAX: u64 = AppendLimits::INFLATED_BYTES_MAX;
 
 impl Job for Cleaning {
-    fn file(&self) -> &Arc<dyn File> {
-        &self.file
+    fn file(&self) -> Option<&Arc<dyn File>> {
+        Some(&self.file)
     }
 
     fn run(&self) -> io::Result<()> {

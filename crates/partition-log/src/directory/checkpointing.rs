@@ -36,8 +36,8 @@ impl fmt::Debug for Checkpoint {
 }
 
 impl Job for Checkpoint {
-    fn file(&self) -> &Arc<dyn File> {
-        &self.file
+    fn file(&self) -> Option<&Arc<dyn File>> {
+        Some(&self.file)
     }
 
     fn run(&self) -> io::Result<()> {

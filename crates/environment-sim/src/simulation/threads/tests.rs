@@ -20,8 +20,8 @@ const AFTER_TICK: JobId = JobId(5);
 struct FlushJob(Arc<dyn File>);
 
 impl Job for FlushJob {
-    fn file(&self) -> &Arc<dyn File> {
-        &self.0
+    fn file(&self) -> Option<&Arc<dyn File>> {
+        Some(&self.0)
     }
 
     fn run(&self) -> io::Result<()> {
@@ -137,6 +137,7 @@ fn only_flushes_inside_a_node_are_recorded() {
         thread: Thread::Timer,
         trigger: Trigger::Tick,
         paths: vec!["/file".into()],
+        created_directory: false,
     };
     assert_eq!(simulation.blocking_flushes(), &BTreeSet::from([expected]));
 }
