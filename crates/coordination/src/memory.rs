@@ -361,6 +361,7 @@ impl Store for Memory {
         _last: LogPosition,
         _written_at: Timestamp,
         _records: &mut dyn Iterator<Item = Record>,
+        _effects: &mut Effects,
     ) -> io::Result<()> {
         // All of the log stays.
         Ok(())

@@ -177,6 +177,7 @@ pub trait Store: Send + Debug {
     fn fetch_again(&mut self, now: Now, fetch: &LogFetch, effects: &mut Effects) -> FetchedLog;
 
     /// Keeps a snapshot of all that is committed up to an offset (inclusive), and lets go of the log below where it can.
+    /// A store on a disk does that when a job has flushed the snapshot, and ignores further calls until then.
     ///
     /// # Errors
     /// As the disk reports; nothing is lost then.
@@ -186,6 +187,7 @@ pub trait Store: Send + Debug {
         last: LogPosition,
         written_at: Timestamp,
         records: &mut dyn Iterator<Item = Record>,
+        effects: &mut Effects,
     ) -> io::Result<()>;
 
     /// Bytes of log above the newest snapshot.

@@ -25,7 +25,10 @@ pub(super) fn vote(state: &mut State, incoming: Incoming<'_>, effects: &mut Effe
     let (now, to) = (incoming.now, incoming.to);
     match (read::<VoteRequest>(incoming), state.store.embedded()) {
         (Err(reply), _) => reply,
-        (Ok(request), Some(store)) => to.reply(&store.on_vote(now, &request, effects)),
+        (Ok(request), Some(store)) => {
+            let reply = to.reply(&store.on_vote(now, &request, effects));
+            store.respond_when_stored(to.request, reply)
+        }
         (Ok(_), None) => to.reply(&VoteResponse {
             error_code: ErrorCode::InconsistentVoterSet.code(),
             ..VoteResponse::default()
@@ -45,7 +48,8 @@ pub(super) fn begin_epoch(
     ) {
         (Err(reply), _) => reply,
         (Ok(request), Some(store)) => {
-            to.reply(&store.on_begin_quorum_epoch(now, &request, effects))
+            let reply = to.reply(&store.on_begin_quorum_epoch(now, &request, effects));
+            store.respond_when_stored(to.request, reply)
         }
         (Ok(_), None) => to.reply(&BeginQuorumEpochResponse {
             error_code: ErrorCode::InconsistentVoterSet.code(),
@@ -61,7 +65,10 @@ pub(super) fn end_epoch(state: &mut State, incoming: Incoming<'_>, effects: &mut
         state.store.embedded(),
     ) {
         (Err(reply), _) => reply,
-        (Ok(request), Some(store)) => to.reply(&store.on_end_quorum_epoch(now, &request, effects)),
+        (Ok(request), Some(store)) => {
+            let reply = to.reply(&store.on_end_quorum_epoch(now, &request, effects));
+            store.respond_when_stored(to.request, reply)
+        }
         (Ok(_), None) => to.reply(&EndQuorumEpochResponse {
             error_code: ErrorCode::InconsistentVoterSet.code(),
             ..EndQuorumEpochResponse::default()

@@ -254,7 +254,7 @@ impl State {
             Event::Ran(job, result) => {
                 self.store.port().on_ran(now, job, &result, &mut effects);
                 // What was read may be damaged.
-                self.keep_snapshot_when_due(now);
+                self.keep_snapshot_when_due(now, &mut effects);
             }
             Event::Disconnected(connection) => {
                 self.publisher.disconnected(connection);
@@ -275,7 +275,7 @@ impl State {
         self.begin_call(now, &mut effects);
         self.store.port().tick(now, &mut effects);
         if self.store.port().wants_snapshot() {
-            self.keep_snapshot_when_due(now);
+            self.keep_snapshot_when_due(now, &mut effects);
         }
         self.settle(now, effects, out);
     }
@@ -410,7 +410,7 @@ impl State {
         self.counters.replayed(&before, &self.image, &batch.records);
         self.check_recoveries_after(now, &batch.records);
         self.written_at = batch.written_at;
-        self.keep_snapshot_when_due(now);
+        self.keep_snapshot_when_due(now, effects);
     }
 
     /// What is committed contradicts itself: to go on would spread it.
@@ -444,7 +444,7 @@ impl State {
         }
     }
 
-    fn keep_snapshot_when_due(&mut self, now: Now) {
+    fn keep_snapshot_when_due(&mut self, now: Now, effects: &mut Effects) {
         let store = self.store.port();
         let bytes = store.bytes_since_snapshot();
         let due = store.wants_snapshot()
@@ -460,10 +460,10 @@ impl State {
             offset: position.offset,
         };
         let mut records = self.image.records();
-        let kept = self
-            .store
-            .port()
-            .keep_snapshot(now, last, self.written_at, &mut records);
+        let kept =
+            self.store
+                .port()
+                .keep_snapshot(now, last, self.written_at, &mut records, effects);
         if let Err(error) = kept {
             tracing::error!(
                 "cannot write a snapshot of the cluster's metadata: {error}. The metadata log keeps its records until a later attempt \

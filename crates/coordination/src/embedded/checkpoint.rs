@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use codec::Message as _;
-use environment::{Disk, File, OpenMode};
+use environment::{Disk, File, Job, OpenMode};
 use metadata::Record;
 use metadata::records::UserScramCredentialRecord;
 use protocol::records::control::{SnapshotFooterRecord, SnapshotHeaderRecord};
@@ -29,6 +29,31 @@ pub(crate) struct Checkpoints {
     directory: PathBuf,
     /// Ascending by offset.
     found: Vec<LogPosition>,
+}
+
+/// Makes a written snapshot durable under its final name.
+#[derive(Debug)]
+pub(crate) struct SnapshotCommit {
+    disk: Arc<dyn Disk>,
+    file: Arc<dyn File>,
+    directory: PathBuf,
+    part: PathBuf,
+    path: PathBuf,
+}
+
+impl Job for SnapshotCommit {
+    fn file(&self) -> Option<&Arc<dyn File>> {
+        None
+    }
+
+    fn run(&self) -> io::Result<()> {
+        self.file.sync_data()?;
+        // A job that is repeated for lack of file descriptors may have renamed the file already.
+        if self.disk.exists(&self.part) || !self.disk.exists(&self.path) {
+            self.disk.rename(&self.part, &self.path)?;
+        }
+        self.disk.sync_dir(&self.directory)
+    }
 }
 
 fn name(snapshot: LogPosition) -> String {
@@ -162,15 +187,15 @@ impl Checkpoints {
         records_at(disk, &self.path(snapshot))
     }
 
-    /// Writes a snapshot; it is there, and durable, when this returns.
+    /// Writes a snapshot under a temporary name, without flushing it.
     pub(crate) fn write(
-        &mut self,
-        disk: &dyn Disk,
+        &self,
+        disk: &Arc<dyn Disk>,
         snapshot: LogPosition,
         written_at: Timestamp,
         voters: &[(ControlRecordType, Bytes)],
         records: &mut dyn Iterator<Item = Record>,
-    ) -> io::Result<()> {
+    ) -> io::Result<SnapshotCommit> {
         let file = disk.open(&self.part(snapshot), OpenMode::Truncate)?;
         let mut position = 0;
         snapshot_batches(snapshot.epoch, written_at, voters, records, &mut |batch| {
@@ -178,7 +203,7 @@ impl Checkpoints {
             position += batch.len() as u64;
             Ok(())
         })?;
-        self.finish(disk, snapshot, &*file)
+        Ok(self.commit(disk, snapshot, file))
     }
 
     /// Keeps a part of a snapshot that is being fetched.
@@ -201,26 +226,35 @@ impl Checkpoints {
     /// All parts of a fetched snapshot are there.
     pub(crate) fn finish_parts(
         &mut self,
-        disk: &dyn Disk,
+        disk: &Arc<dyn Disk>,
         snapshot: LogPosition,
     ) -> io::Result<()> {
         let file = disk.open(&self.part(snapshot), OpenMode::ReadWrite)?;
-        self.finish(disk, snapshot, &*file)
+        self.commit(disk, snapshot, file).run()?;
+        self.add(snapshot);
+        Ok(())
     }
 
-    fn finish(
-        &mut self,
-        disk: &dyn Disk,
+    fn commit(
+        &self,
+        disk: &Arc<dyn Disk>,
         snapshot: LogPosition,
-        file: &dyn File,
-    ) -> io::Result<()> {
-        file.sync_data()?;
-        disk.rename(&self.part(snapshot), &self.path(snapshot))?;
-        disk.sync_dir(&self.directory)?;
+        file: Arc<dyn File>,
+    ) -> SnapshotCommit {
+        SnapshotCommit {
+            disk: Arc::clone(disk),
+            file,
+            directory: self.directory.clone(),
+            part: self.part(snapshot),
+            path: self.path(snapshot),
+        }
+    }
+
+    /// Registers a snapshot that is durable.
+    pub(crate) fn add(&mut self, snapshot: LogPosition) {
         self.found.retain(|found| *found != snapshot);
         self.found.push(snapshot);
         self.found.sort_by_key(|snapshot| snapshot.offset);
-        Ok(())
     }
 
     /// Removes all but the newest snapshot.
@@ -358,9 +392,10 @@ mod tests {
         assert_eq!(known.below(Offset(9)), voters);
         let mut records = [feature("metadata.version", 30)].into_iter();
         let kept = known.below(Offset(9));
-        checkpoints
-            .write(&disk, at(9), Timestamp(8), &kept, &mut records)
-            .expect("written");
+        let shared: Arc<dyn Disk> = Arc::new(disk.clone());
+        let commit = checkpoints.write(&shared, at(9), Timestamp(8), &kept, &mut records);
+        commit.and_then(|commit| commit.run()).expect("written");
+        checkpoints.add(at(9));
         checkpoints.remove_older(&disk).expect("removed");
         assert_eq!(checkpoints.latest(), Some(at(9)));
         let known = checkpoints.voter_records(&disk).expect("readable");

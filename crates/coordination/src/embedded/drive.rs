@@ -31,9 +31,6 @@ impl Embedded {
                     Err(error) => return self.fail(&error, effects),
                 }
             }
-            if let Err(error) = self.save(now) {
-                return self.fail(&error, effects);
-            }
             let mut more = Vec::new();
             if truncated {
                 self.quorum.on_truncated(now.instant, &self.log, &mut more);
@@ -45,6 +42,9 @@ impl Embedded {
                 break;
             }
             queue.extend(more);
+        }
+        if !self.failed {
+            self.store_when_needed(now, effects);
         }
         if let Err(error) = self.flush_when_needed(effects) {
             self.fail(&error, effects);
@@ -62,30 +62,33 @@ impl Embedded {
                 if election.voted == Some(self.settings.node) && election.leader.is_none() {
                     tracing::info!(name: "a voter becomes a candidate", "this controller stands for election at epoch {}", election.epoch);
                 }
-                self.unsaved_election = Some(election);
+                self.storing.unsaved.election = Some(election);
             }
-            Action::PersistMembership(membership) => self.unsaved_membership = Some(membership),
+            Action::PersistMembership(membership) => {
+                if let (true, Some(cluster_id)) = (membership.settled, &membership.cluster_id) {
+                    self.log.set_cluster_id(cluster_id)?;
+                }
+                self.storing.unsaved.membership = Some(membership);
+            }
             Action::Send { tag, to, request } => {
-                self.save(now)?;
-                self.send(now, tag, to, &request, effects);
+                self.send_when_stored(now, (tag, to, request), effects);
             }
             Action::AppendLeaderChange {
                 epoch,
                 voters,
                 granting,
             } => {
-                self.save(now)?;
+                // The vote was durable before it was requested from others. Changes remain only
+                // for a sole voter, and for the first leader of a cluster, which chooses its id.
+                self.store_blocking()?;
                 let leader = self.settings.node;
                 self.log
                     .append_leader_change(epoch, leader, &voters, &granting, now)?;
                 return Ok(Changed::Appended);
             }
-            Action::AppendFetched => {
-                self.save(now)?;
-                return self.append_fetched(now);
-            }
+            // A fetch is sent only when the epoch and the cluster id that it depends on are durable.
+            Action::AppendFetched => return self.append_fetched(now),
             Action::Truncate(to) => {
-                self.save(now)?;
                 self.log.truncate(to, now)?;
                 self.limit_flush(to);
                 return Ok(Changed::Truncated);
@@ -94,10 +97,7 @@ impl Embedded {
                 snapshot,
                 position,
                 last,
-            } => {
-                self.save(now)?;
-                return self.keep_chunk(now, snapshot, position, last, effects);
-            }
+            } => return self.keep_chunk(now, snapshot, position, last, effects),
             Action::HighWatermark(high_watermark) => self.report_committed(high_watermark, effects),
             Action::LeaderChanged { epoch, leader } => {
                 let epoch = ControllerEpoch(epoch.0);
@@ -114,40 +114,6 @@ impl Embedded {
             Action::Fail(why) => return Err(EmbeddedError::Damaged(why)),
         }
         Ok(Changed::Nothing)
-    }
-
-    /// Stores what must be durable before anything that rests on it leaves. Several changes in a row are one write.
-    fn save(&mut self, now: Now) -> Result<(), EmbeddedError> {
-        if self.unsaved_election.is_some() || self.unsaved_membership.is_some() {
-            self.store_began_at.get_or_insert(now.instant);
-        }
-        let disk = Arc::clone(&self.log.disk);
-        if let Some(election) = self.unsaved_election.take() {
-            let voters = self.settings.voters.keys().copied();
-            self.files.store_election(&*disk, election, voters)?;
-        }
-        if let Some(membership) = self.unsaved_membership.take() {
-            if let (true, Some(cluster_id)) = (membership.settled, &membership.cluster_id) {
-                self.log.set_cluster_id(cluster_id)?;
-            }
-            self.files.store_membership(&*disk, &membership)?;
-        }
-        Ok(())
-    }
-
-    /// Measures the last [`Self::save`]. It blocks, and is followed by a tick as soon as it returns.
-    pub(super) fn measure_store(&mut self, now: Now) {
-        let Some(began_at) = self.store_began_at.take() else {
-            return;
-        };
-        let store_time = now.instant.since(began_at);
-        self.quorum.on_stored(store_time);
-        if store_time > self.settings.election_timeout / 2 {
-            tracing::warn!(
-                name: "the metadata disk is slow", path = %self.settings.directory.display(), took_ms = store_time.as_millis(),
-                "storing the quorum state is slow, which delays elections: check the disk, or put metadata.log.dir on a faster one"
-            );
-        }
     }
 
     fn append_fetched(&mut self, now: Now) -> Result<Changed, EmbeddedError> {
@@ -271,7 +237,7 @@ impl Embedded {
         }
     }
 
-    fn send(
+    pub(super) fn send(
         &mut self,
         now: Now,
         tag: RequestTag,

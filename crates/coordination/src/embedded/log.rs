@@ -20,7 +20,7 @@ use records::{Batch, BatchBuilder, ControlRecordType};
 use types::{BrokerId, ControllerEpoch, Instant, LeaderEpoch, Now, Offset, Timestamp};
 
 use super::EmbeddedError;
-use super::checkpoint::Checkpoints;
+use super::checkpoint::{Checkpoints, SnapshotCommit};
 use super::voter_records::VoterRecords;
 use crate::{CommittedBatch, decode_batch, encode_batch};
 
@@ -328,7 +328,7 @@ impl MetadataLog {
         now: Now,
     ) -> Result<Vec<Record>, EmbeddedError> {
         let disk = Arc::clone(&self.disk);
-        self.checkpoints.finish_parts(&*disk, snapshot)?;
+        self.checkpoints.finish_parts(&disk, snapshot)?;
         let records = self.checkpoints.read(&*disk, snapshot)?;
         self.voters = self.checkpoints.voter_records(&*disk)?;
         self.log.truncate_fully_and_start_at(snapshot.offset, now)?;
@@ -416,24 +416,39 @@ impl MetadataLog {
         self.log.finish_flush(up_to);
     }
 
-    /// Keeps a snapshot and drops the log below it.
-    pub(crate) fn keep_snapshot(
-        &mut self,
+    /// Writes a snapshot without flushing it, and returns the job that makes it durable. Returns
+    /// `None` if an intact snapshot covers as much.
+    pub(crate) fn write_snapshot(
+        &self,
         snapshot: LogPosition,
         written_at: Timestamp,
         records: &mut dyn Iterator<Item = Record>,
-        now: Now,
-    ) -> io::Result<()> {
-        let disk = Arc::clone(&self.disk);
+    ) -> io::Result<Option<SnapshotCommit>> {
         let latest = self.checkpoints.latest().map(|latest| latest.offset);
         let replaces = self.snapshot_is_damaged && latest == Some(snapshot.offset);
         if latest >= Some(snapshot.offset) && !replaces {
-            return Ok(());
+            return Ok(None);
         }
         let voters = self.voters.below(snapshot.offset);
         self.checkpoints
-            .write(&*disk, snapshot, written_at, &voters, records)?;
-        self.bytes_since_snapshot = 0;
+            .write(&self.disk, snapshot, written_at, &voters, records)
+            .map(Some)
+    }
+
+    /// Starts using a durable snapshot, and drops the `bytes` of log below it.
+    pub(crate) fn adopt_snapshot(
+        &mut self,
+        snapshot: LogPosition,
+        bytes: u64,
+        now: Now,
+    ) -> io::Result<()> {
+        let disk = Arc::clone(&self.disk);
+        self.checkpoints.add(snapshot);
+        if self.checkpoints.latest() != Some(snapshot) {
+            // A newer snapshot has been fetched from the leader in the meantime.
+            return self.checkpoints.remove_older(&*disk);
+        }
+        self.bytes_since_snapshot = self.bytes_since_snapshot.saturating_sub(bytes);
         self.snapshot_is_damaged = false;
         self.log
             .advance_log_start(snapshot.offset, now)

@@ -10,7 +10,9 @@ mod log;
 mod missing;
 mod scrubbing;
 mod serve;
+mod snapshotting;
 mod state;
+mod storing;
 mod voter_records;
 pub mod wire;
 
@@ -38,7 +40,9 @@ use log::MetadataLog;
 use missing::MissingVoters;
 use scrubbing::Scrubbing;
 pub use serve::SnapshotPart;
+use snapshotting::PendingSnapshot;
 use state::StateFiles;
+use storing::Storing;
 pub use voter_records::stored_voters;
 
 /// What a member of the quorum needs to start.
@@ -188,11 +192,10 @@ pub struct Embedded {
     pub(crate) files: StateFiles,
     /// Commits under way, with the offset of their last record.
     pub(crate) pending: VecDeque<(Ticket, Offset)>,
-    /// What is to be stored before anything leaves.
-    pub(crate) unsaved_election: Option<ElectionState>,
-    pub(crate) unsaved_membership: Option<Membership>,
-    /// When the quorum state was last stored, until the next tick has measured how long that took.
-    pub(crate) store_began_at: Option<Instant>,
+    storing: Storing,
+    pending_snapshot: Option<PendingSnapshot>,
+    /// The earliest time for a snapshot after one has failed.
+    snapshot_retry_at: Instant,
     /// The flush under way, and how far it reaches; less when the log was cut meanwhile.
     pub(crate) flush: Option<(JobId, Offset)>,
     pub(crate) next_job: u64,
@@ -271,9 +274,9 @@ impl Embedded {
             formatted,
             files,
             pending: VecDeque::new(),
-            unsaved_election: None,
-            unsaved_membership: None,
-            store_began_at: None,
+            storing: Storing::default(),
+            pending_snapshot: None,
+            snapshot_retry_at: now.instant,
             flush: None,
             next_job: 0,
             missing: MissingVoters::default(),
@@ -351,9 +354,11 @@ impl Embedded {
     ///
     /// # Errors
     /// As the disk reports.
-    pub fn close(&mut self) -> Result<(), LogError> {
-        self.failed = true;
-        self.log.close()
+    pub fn close(&mut self) -> Result<(), EmbeddedError> {
+        if !std::mem::replace(&mut self.failed, true) {
+            self.store_blocking()?;
+        }
+        Ok(self.log.close()?)
     }
 }
 
@@ -491,12 +496,13 @@ impl Store for Embedded {
         last: LogPosition,
         written_at: Timestamp,
         records: &mut dyn Iterator<Item = Record>,
+        effects: &mut Effects,
     ) -> io::Result<()> {
         let snapshot = LogPosition {
             epoch: last.epoch,
             offset: last.offset.next(),
         };
-        self.log.keep_snapshot(snapshot, written_at, records, now)
+        self.begin_snapshot(now, snapshot, written_at, records, effects)
     }
 
     fn bytes_since_snapshot(&self) -> u64 {
@@ -504,7 +510,7 @@ impl Store for Embedded {
     }
 
     fn wants_snapshot(&self) -> bool {
-        self.log.is_damaged()
+        self.log.is_damaged() && self.pending_snapshot.is_none()
     }
 
     fn on_ran(
@@ -515,7 +521,9 @@ impl Store for Embedded {
         effects: &mut Effects,
     ) -> bool {
         let Some((_, up_to)) = self.flush.filter(|(pending, _)| *pending == job) else {
-            return self.on_scrubbed(now, job, result, effects);
+            return self.on_stored(now, job, result, effects)
+                || self.on_snapshot_flushed(now, job, result)
+                || self.on_scrubbed(now, job, result, effects);
         };
         self.flush = None;
         if let Err(error) = result {
@@ -556,8 +564,10 @@ impl Store for Embedded {
         if let Err(error) = self.log.remove_dropped(now.instant) {
             return self.fail(&error, effects);
         }
-        self.measure_store(now);
         self.scrub_when_due(now, effects);
+        if self.suspends_timeouts() {
+            return;
+        }
         let mut actions = Vec::new();
         self.quorum.tick(now.instant, &self.log, &mut actions);
         self.carry_out(now, actions, effects);
@@ -566,9 +576,11 @@ impl Store for Embedded {
 
     fn next_deadline(&self) -> Instant {
         if self.contesting && !self.failed {
-            let deadline = self.quorum.next_deadline().min(self.log.removal_due);
-            let measure_at = self.store_began_at.unwrap_or(Instant::NEVER);
-            deadline.min(self.scrubbing.due).min(measure_at)
+            let deadline = self.log.removal_due.min(self.scrubbing.due);
+            match self.suspends_timeouts() {
+                true => deadline,
+                false => deadline.min(self.quorum.next_deadline()),
+            }
         } else {
             Instant::NEVER
         }

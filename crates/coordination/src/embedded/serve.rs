@@ -111,7 +111,7 @@ impl Embedded {
         })
     }
 
-    /// Answers another voter's request for a vote.
+    /// Handles a vote request. Pass the response to [`Self::respond_when_stored`].
     pub fn on_vote(
         &mut self,
         now: Now,
@@ -134,7 +134,7 @@ impl Embedded {
         wire::vote_response(&answer, &self.settings.voters)
     }
 
-    /// Answers a leader that presents itself.
+    /// Handles a new leader's announcement. Pass the response to [`Self::respond_when_stored`].
     pub fn on_begin_quorum_epoch(
         &mut self,
         now: Now,
@@ -151,7 +151,7 @@ impl Embedded {
         wire::begin_response(answer, &self.settings.voters)
     }
 
-    /// Answers a leader that steps down.
+    /// Handles a leader's resignation. Pass the response to [`Self::respond_when_stored`].
     pub fn on_end_quorum_epoch(
         &mut self,
         now: Now,

@@ -1,7 +1,9 @@
 //! The contract, kept by a quorum of one and of three, over simulated disks and a network that only delays and cuts.
 
 mod damage;
+mod durability;
 mod slow;
+mod snapshots;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -9,7 +11,10 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
-use environment::{Call, CallError, CallId, Disk, Endpoint, File, Job, JobId, Output, Response};
+use environment::{
+    Call, CallError, CallId, ConnectionId, Disk, Endpoint, File, Job, JobId, Output, Reply,
+    RequestId, Response,
+};
 use environment_sim::{Random, SimDisk, SimEntropy};
 use metadata::Record;
 use metadata::internal_topics::CLUSTER_METADATA;
@@ -18,7 +23,7 @@ use protocol::messages::{begin_quorum_epoch, end_quorum_epoch, fetch, fetch_snap
 use protocol::{
     ApiKey, Message, RequestHeader, decode_request, decode_request_header, encode_response,
 };
-use quorum_core::FetchAnswer;
+use quorum_core::{FetchAnswer, LogPosition};
 use types::{
     ControllerEpoch, Instant, Now, Offset, PartitionIndex, Timestamp, TopicName, TopicPartition,
     Uuid,
@@ -68,6 +73,8 @@ struct Quorum {
     order: u64,
     /// Cut off until then.
     cut: BTreeMap<usize, Instant>,
+    /// The version of each response that waits for a vote to be stored.
+    held: BTreeMap<RequestId, i16>,
 }
 
 fn directory() -> PathBuf {
@@ -153,6 +160,7 @@ impl Quorum {
             happenings: BTreeMap::new(),
             order: 0,
             cut: BTreeMap::new(),
+            held: BTreeMap::new(),
         }
     }
 
@@ -186,6 +194,7 @@ impl Quorum {
                     let to = usize::try_from(call.peer.0 - 1).expect("a member");
                     self.schedule(WAY, Happening::Request(to, instance, call));
                 }
+                Output::Reply(request, reply) => self.send_reply(request, reply),
                 other => panic!("nobody expects {other:?}"),
             }
         }
@@ -237,13 +246,62 @@ impl Quorum {
         header: &RequestHeader,
         message: &M,
     ) {
+        let (request, reply) = self.encode(to, call, header, message);
+        self.send_reply(request, reply);
+    }
+
+    fn respond_when_stored<M: Message>(
+        &mut self,
+        instance: usize,
+        (to, call): (usize, CallId),
+        header: &RequestHeader,
+        message: &M,
+    ) {
+        let (request, reply) = self.encode(to, call, header, message);
+        let reply = self.members[instance]
+            .store
+            .respond_when_stored(request, reply);
+        self.send_reply(request, reply);
+    }
+
+    fn encode<M: Message>(
+        &mut self,
+        to: usize,
+        call: CallId,
+        header: &RequestHeader,
+        message: &M,
+    ) -> (RequestId, Reply) {
         let api = ApiKey::from_code(header.api_key).expect("known");
         let frame = encode_response(api, header.api_version, header.correlation_id, message);
-        let answer = Response {
-            version: header.api_version,
-            frame: frame.expect("a response").into_bytes().expect("readable"),
+        let request = RequestId {
+            connection: ConnectionId(to as u64),
+            sequence: call.0,
         };
-        self.schedule(WAY, Happening::Answer(to, call, Ok(answer)));
+        self.held.insert(request, header.api_version);
+        (request, Reply::Now(frame.expect("a response")))
+    }
+
+    fn send_reply(&mut self, request: RequestId, reply: Reply) {
+        let Reply::Now(frame) = reply else { return };
+        let answer = Response {
+            version: self.held.remove(&request).expect("an open request"),
+            frame: frame.into_bytes().expect("readable"),
+        };
+        let to = usize::try_from(request.connection.0).expect("a member");
+        self.schedule(
+            WAY,
+            Happening::Answer(to, CallId(request.sequence), Ok(answer)),
+        );
+    }
+
+    /// Takes a snapshot, and waits until it is durable.
+    fn keep_snapshot(&mut self, instance: usize, last: LogPosition, content: &[Record]) {
+        let kept = self.with(instance, |store, now, effects| {
+            let mut records = content.iter().cloned();
+            store.keep_snapshot(now, last, Timestamp(5), &mut records, effects)
+        });
+        kept.expect("a snapshot");
+        self.pass(FLUSH);
     }
 
     fn serve(&mut self, instance: usize, from: usize, call: Call) {
@@ -256,7 +314,7 @@ impl Quorum {
                 let answer = self.with(instance, |store, now, effects| {
                     store.on_vote(now, &request, effects)
                 });
-                self.respond(from, call.id, &header, &answer);
+                self.respond_when_stored(instance, (from, call.id), &header, &answer);
             }
             Some(ApiKey::BeginQuorumEpoch) => {
                 type Request = begin_quorum_epoch::BeginQuorumEpochRequest;
@@ -264,7 +322,7 @@ impl Quorum {
                 let answer = self.with(instance, |store, now, effects| {
                     store.on_begin_quorum_epoch(now, &request, effects)
                 });
-                self.respond(from, call.id, &header, &answer);
+                self.respond_when_stored(instance, (from, call.id), &header, &answer);
             }
             Some(ApiKey::EndQuorumEpoch) => {
                 type Request = end_quorum_epoch::EndQuorumEpochRequest;
@@ -272,7 +330,7 @@ impl Quorum {
                 let answer = self.with(instance, |store, now, effects| {
                     store.on_end_quorum_epoch(now, &request, effects)
                 });
-                self.respond(from, call.id, &header, &answer);
+                self.respond_when_stored(instance, (from, call.id), &header, &answer);
             }
             Some(ApiKey::FetchSnapshot) => {
                 type Request = fetch_snapshot::FetchSnapshotRequest;
@@ -465,115 +523,4 @@ fn all_members_of_a_fresh_quorum_take_the_id_of_its_first_leader() {
         let known = LogDirectory::cluster_id_at(&member.disk, Path::new("/data"));
         assert_eq!(known.as_deref(), Some(id), "meta.properties says so");
     }
-}
-
-#[test]
-fn a_member_that_starts_again_goes_on_from_its_snapshot_and_log() {
-    let mut quorum = Quorum::new(1, 8);
-    quorum.contest(0);
-    let (_, epoch) = winner(&mut quorum);
-    for ticket in 1..=40 {
-        quorum.commit(0, epoch, Ticket(ticket), records(Ticket(ticket), 2));
-        quorum.pass(Duration::from_millis(3));
-    }
-    let before = account(&quorum, 0).log;
-    let (at, _, _) = before[49].clone();
-    let snapshot: Vec<Record> = (0..3).flat_map(|it| records(Ticket(900 + it), 1)).collect();
-    let last = quorum_core::LogPosition {
-        epoch: types::LeaderEpoch(epoch.0),
-        offset: at,
-    };
-    let now = quorum.now;
-    let kept = quorum.members[0].store.keep_snapshot(
-        now,
-        last,
-        Timestamp(5),
-        &mut snapshot.clone().into_iter(),
-    );
-    kept.expect("a snapshot");
-    quorum.restart(0);
-    let StoreEvent::Snapshot {
-        last_offset,
-        records: kept,
-        ..
-    } = &quorum.reported(0)[0]
-    else {
-        panic!("the snapshot comes first");
-    };
-    assert_eq!((*last_offset, kept), (at, &snapshot));
-    quorum.members[0].reported.remove(0);
-    quorum.contest(0);
-    wait_for(&mut quorum, "it wins again", |quorum| {
-        quorum
-            .reported(0)
-            .iter()
-            .any(|event| matches!(event, StoreEvent::Won { .. }))
-    });
-    let names: Vec<_> = quorum
-        .reported(0)
-        .iter()
-        .filter_map(|event| match event {
-            StoreEvent::Batch(batch) => Some(batch.records.iter().map(super::name)),
-            _ => None,
-        })
-        .flatten()
-        .collect();
-    let expected: Vec<_> = before[50..]
-        .iter()
-        .map(|(_, _, name)| name.clone())
-        .collect();
-    assert_eq!(names, expected);
-}
-
-#[test]
-fn a_member_far_behind_is_given_a_snapshot() {
-    let mut quorum = Quorum::new(3, 9);
-    contest_all(&mut quorum);
-    let (leader, epoch) = winner(&mut quorum);
-    quorum.pass(Duration::from_millis(50));
-    let behind = (leader + 1) % 3;
-    quorum
-        .cut
-        .insert(behind, quorum.now.instant + Duration::from_secs(2));
-    for ticket in 1..=60 {
-        quorum.commit(leader, epoch, Ticket(ticket), records(Ticket(ticket), 2));
-        quorum.pass(Duration::from_millis(4));
-    }
-    let log = account(&quorum, leader).log;
-    let (at, epoch, _) = log[109].clone();
-    let last = quorum_core::LogPosition {
-        epoch: types::LeaderEpoch(epoch.0),
-        offset: at,
-    };
-    let content = records(Ticket(77), 30);
-    let now = quorum.now;
-    let store = &mut quorum.members[leader].store;
-    store
-        .keep_snapshot(now, last, Timestamp(5), &mut content.clone().into_iter())
-        .expect("kept");
-    wait_for(&mut quorum, "the snapshot arrives", |quorum| {
-        quorum
-            .reported(behind)
-            .iter()
-            .any(|event| matches!(event, StoreEvent::Snapshot { .. }))
-    });
-    let snapshot = quorum
-        .reported(behind)
-        .iter()
-        .find_map(|event| match event {
-            StoreEvent::Snapshot {
-                last_offset,
-                records,
-                ..
-            } => Some((*last_offset, records.clone())),
-            _ => None,
-        });
-    assert_eq!(snapshot, Some((at, content)));
-    wait_for(&mut quorum, "and what follows it", |quorum| {
-        let last = log.last().map(|(at, _, _)| *at);
-        quorum.reported(behind).iter().any(|event| match event {
-            StoreEvent::Batch(batch) => Some(batch.last_offset) == last,
-            _ => false,
-        })
-    });
 }

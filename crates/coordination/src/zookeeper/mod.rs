@@ -287,6 +287,7 @@ impl Store for Zookeeper {
         last: LogPosition,
         written_at: Timestamp,
         records: &mut dyn Iterator<Item = Record>,
+        _effects: &mut Effects,
     ) -> io::Result<()> {
         if let Role::Active(lead) = &mut self.role {
             lead.log

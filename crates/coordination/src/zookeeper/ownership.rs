@@ -11,7 +11,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use environment::{
-    Call, CallError, CallId, Disk, Endpoint, Lane, Operation, Output, Response, Stat, Write,
+    Call, CallError, CallId, Disk, Endpoint, Lane, OpenMode, Operation, Output, Response, Stat,
+    Write,
 };
 use protocol::encode_request;
 use protocol::messages::api_versions::ApiVersionsRequest;
@@ -83,9 +84,9 @@ impl SessionFiles {
                 continue;
             };
             let content = json!({ "version": 1, "run": run, "session": session }).to_string();
-            let written = self
-                .disk
-                .write_atomically(&path.join(FILE), content.as_bytes());
+            // The file counts only until the machine restarts, so it needs no flush.
+            let file = self.disk.open(&path.join(FILE), OpenMode::Truncate);
+            let written = file.and_then(|file| file.write_all_at(&[content.as_bytes()], 0));
             if let Err(error) = written {
                 tracing::warn!(
                     "cannot save the ZooKeeper session in {}: {error}. After a crash, this node waits until the session ends before it \

@@ -31,17 +31,13 @@ fn a_log_that_is_damaged_asks_for_a_snapshot_and_starts_again_with_it() {
         quorum.pass(SCRUBBED_WITHIN);
         assert!(quorum.members[0].store.wants_snapshot());
         let (offset, ..) = *account(&quorum, 0).log.last().expect("records");
-        let last = quorum_core::LogPosition {
+        let last = LogPosition {
             epoch: types::LeaderEpoch(epoch.0),
             offset,
         };
         let content = records(Ticket(77), 3);
-        let now = quorum.now;
-        let store = &mut quorum.members[0].store;
-        store
-            .keep_snapshot(now, last, Timestamp(5), &mut content.clone().into_iter())
-            .expect("kept");
-        assert!(!store.wants_snapshot(), "byte {at}");
+        quorum.keep_snapshot(0, last, &content);
+        assert!(!quorum.members[0].store.wants_snapshot(), "byte {at}");
         quorum.commit(0, epoch, Ticket(41), records(Ticket(41), 2));
         quorum.pass(SCRUBBED_WITHIN);
         assert!(!quorum.members[0].store.wants_snapshot());
@@ -62,17 +58,14 @@ fn a_snapshot_that_is_damaged_or_gone_is_written_again() {
         quorum.commit(0, epoch, Ticket(1), records(Ticket(1), 2));
         quorum.pass(Duration::from_millis(3));
         let (offset, ..) = *account(&quorum, 0).log.last().expect("records");
-        let last = quorum_core::LogPosition {
+        let last = LogPosition {
             epoch: types::LeaderEpoch(epoch.0),
             offset,
         };
         let content = records(Ticket(77), 3);
         let keep = |quorum: &mut Quorum| {
-            let (now, mut records) = (quorum.now, content.clone().into_iter());
-            let store = &mut quorum.members[0].store;
-            let kept = store.keep_snapshot(now, last, Timestamp(5), &mut records);
-            kept.expect("kept");
-            store.wants_snapshot()
+            quorum.keep_snapshot(0, last, &content);
+            quorum.members[0].store.wants_snapshot()
         };
         assert!(!keep(&mut quorum));
         let disk = quorum.members[0].disk.clone();

@@ -2,25 +2,24 @@
 
 use std::time::Duration;
 
-use environment::{CallError, Disk};
+use environment::CallError;
 use types::Instant;
 
-use super::{Happening, Quorum, directory};
+use super::{Happening, Quorum};
 use crate::Store;
-use crate::tests::{contest_all, winner};
+use crate::tests::{Cluster, contest_all, winner};
 
 const fn ms(milliseconds: u64) -> Duration {
     Duration::from_millis(milliseconds)
 }
 
-/// Runs a quorum whose members block while they store a vote, and whose requests time out.
+/// Runs a quorum whose disks and links are slow, and whose requests time out.
 struct SlowQuorum {
     quorum: Quorum,
     /// Duration of one flush, by member. Storing a vote takes two.
     flush: [Duration; 3],
     /// One-way delay of the network.
     delay: Duration,
-    blocked_until: [Instant; 3],
 }
 
 fn receiver(happening: &Happening) -> usize {
@@ -33,11 +32,6 @@ fn receiver(happening: &Happening) -> usize {
 }
 
 impl SlowQuorum {
-    fn stored_vote(&self, member: usize) -> Option<Vec<u8>> {
-        let disk = &self.quorum.members[member].disk;
-        disk.read(&directory().join("quorum-state")).ok()
-    }
-
     /// Runs the next timer or event.
     fn step(&mut self) {
         let quorum = &self.quorum;
@@ -48,32 +42,27 @@ impl SlowQuorum {
         });
         let events = quorum.happenings.iter();
         let events = events.map(|(key, happening)| (key.0, receiver(happening), Some(*key)));
-        let unblocked = |(at, member, key): (Instant, usize, _)| {
-            (at.max(self.blocked_until[member]), member, key)
-        };
-        let next = timers.chain(events).map(unblocked).min();
+        let next = timers.chain(events).min();
         let (at, member, key) = next.expect("a member");
         self.quorum.now.instant = self.quorum.now.instant.max(at);
-        let (vote, order) = (self.stored_vote(member), self.quorum.order);
+        let order = self.quorum.order;
         match key.and_then(|key| self.quorum.happenings.remove(&key)) {
             Some(happening) => self.quorum.happen(happening),
             None => self
                 .quorum
                 .with(member, |store, now, effects| store.tick(now, effects)),
         }
-        let stores = u32::from(self.stored_vote(member) != vote);
-        let blocked = self.flush[member] * 2 * stores;
-        self.blocked_until[member] = self.quorum.now.instant + blocked;
-        self.delay_events_after(order, member, blocked);
+        self.delay_events_after(order, member);
     }
 
     /// Delays the events that `member` has just caused.
-    fn delay_events_after(&mut self, order: u64, member: usize, blocked: Duration) {
+    fn delay_events_after(&mut self, order: u64, member: usize) {
         let keys = self.quorum.happenings.keys().copied();
         for key in keys.filter(|key| key.1 > order).collect::<Vec<_>>() {
             let happening = self.quorum.happenings.remove(&key).expect("it exists");
             let takes = match &happening {
-                Happening::Flush(..) | Happening::Run(..) => self.flush[member],
+                Happening::Flush(..) => self.flush[member],
+                Happening::Run(..) => self.flush[member] * 2,
                 Happening::Request(..) | Happening::Answer(..) => self.delay,
             };
             if let Happening::Request(_, from, call) = &happening {
@@ -81,7 +70,7 @@ impl SlowQuorum {
                 let after = call.deadline.since(self.quorum.now.instant);
                 self.quorum.schedule(after, timeout);
             }
-            let delayed = (key.0 + blocked + takes, key.1);
+            let delayed = (key.0 + takes, key.1);
             self.quorum.happenings.insert(delayed, happening);
         }
     }
@@ -94,13 +83,14 @@ fn assert_fails_over(flush: [Duration; 2], delay: Duration, limit: Duration) {
         let mut quorum = Quorum::new(3, seed);
         contest_all(&mut quorum);
         let (old, _) = winner(&mut quorum);
+        // The followers store the cluster id while their disks are still fast.
+        quorum.pass(ms(600));
         quorum.cut.insert(old, Instant::NEVER);
         let deadline = quorum.now.instant + limit;
         let mut slow = SlowQuorum {
             quorum,
             flush: [Duration::ZERO; 3],
             delay,
-            blocked_until: [Instant(0); 3],
         };
         let others = [(old + 1) % 3, (old + 2) % 3];
         (slow.flush[others[0]], slow.flush[others[1]]) = flush.into();

@@ -1,0 +1,73 @@
+//! Nothing depends on a vote or a snapshot before its disk job has completed.
+
+use quorum_core::{LogFacts, State};
+
+use super::*;
+
+impl Quorum {
+    /// Runs for `time`, and returns the jobs of `instance` instead of running them.
+    fn pass_with_hung_jobs(&mut self, instance: usize, time: Duration) -> Vec<Happening> {
+        let (end, mut hung) = (self.now.instant + time, Vec::new());
+        while self.now.instant < end {
+            let is_job =
+                |_: &_, it: &mut _| matches!(it, Happening::Run(of, ..) if *of == instance);
+            hung.extend(self.happenings.extract_if(.., is_job).map(|(_, job)| job));
+            self.pass(FLUSH / 2);
+        }
+        hung
+    }
+}
+
+#[test]
+fn no_leader_is_elected_while_a_required_vote_is_not_durable() {
+    // With both choices of the hung member, it is the candidate once and the voter once.
+    for distance in [1, 2] {
+        let mut quorum = Quorum::new(3, 5);
+        contest_all(&mut quorum);
+        let (old, _) = winner(&mut quorum);
+        quorum.pass(Duration::from_millis(100));
+        quorum.cut.insert(old, Instant::NEVER);
+        let others = [(old + 1) % 3, (old + 2) % 3];
+        let hung = quorum.pass_with_hung_jobs((old + distance) % 3, Duration::from_secs(5));
+        assert_eq!(hung.len(), 1, "one write is in flight at a time");
+        let states = others.map(|member| quorum.members[member].store.state());
+        assert!(!states.contains(&State::Leader), "{states:?}");
+
+        hung.into_iter().for_each(|job| quorum.happen(job));
+        quorum.pass(Duration::from_secs(30));
+        let won = others.map(|member| quorum.members[member].store.won);
+        assert!(won.iter().any(Option::is_some), "{won:?}");
+    }
+}
+
+#[test]
+fn log_is_kept_and_commits_continue_until_a_snapshot_is_durable() {
+    let mut quorum = Quorum::new(1, 8);
+    quorum.contest(0);
+    let (_, epoch) = winner(&mut quorum);
+    quorum.commit(0, epoch, Ticket(1), records(Ticket(1), 2));
+    quorum.pass(Duration::from_millis(10));
+    let (offset, ..) = *account(&quorum, 0).log.last().expect("records");
+    let epoch_and_offset = LogPosition {
+        epoch: types::LeaderEpoch(epoch.0),
+        offset,
+    };
+    for _ in 0..2 {
+        let kept = quorum.with(0, |store, now, effects| {
+            let mut content = records(Ticket(1), 2).into_iter();
+            store.keep_snapshot(now, epoch_and_offset, Timestamp(5), &mut content, effects)
+        });
+        kept.expect("a snapshot");
+    }
+    quorum.commit(0, epoch, Ticket(2), records(Ticket(2), 2));
+    let hung = quorum.pass_with_hung_jobs(0, Duration::from_millis(100));
+    assert_eq!(hung.len(), 1, "one snapshot is in flight at a time");
+    assert_eq!(account(&quorum, 0).count(Ticket(2)), 2);
+    let log = &quorum.members[0].store.log;
+    assert_eq!((log.start(), log.latest_snapshot()), (Offset::ZERO, None));
+
+    hung.into_iter().for_each(|job| quorum.happen(job));
+    let store = &quorum.members[0].store;
+    assert_eq!(store.log.start(), offset.next());
+    assert!(store.bytes_since_snapshot() > 0, "the second commit counts");
+}

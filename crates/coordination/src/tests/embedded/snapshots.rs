@@ -1,0 +1,103 @@
+//! Snapshots that a member takes or fetches.
+
+use super::*;
+
+#[test]
+fn a_member_that_starts_again_goes_on_from_its_snapshot_and_log() {
+    let mut quorum = Quorum::new(1, 8);
+    quorum.contest(0);
+    let (_, epoch) = winner(&mut quorum);
+    for ticket in 1..=40 {
+        quorum.commit(0, epoch, Ticket(ticket), records(Ticket(ticket), 2));
+        quorum.pass(Duration::from_millis(3));
+    }
+    let before = account(&quorum, 0).log;
+    let (at, _, _) = before[49].clone();
+    let snapshot: Vec<Record> = (0..3).flat_map(|it| records(Ticket(900 + it), 1)).collect();
+    let last = LogPosition {
+        epoch: types::LeaderEpoch(epoch.0),
+        offset: at,
+    };
+    quorum.keep_snapshot(0, last, &snapshot);
+    quorum.restart(0);
+    let StoreEvent::Snapshot {
+        last_offset,
+        records: kept,
+        ..
+    } = &quorum.reported(0)[0]
+    else {
+        panic!("the snapshot comes first");
+    };
+    assert_eq!((*last_offset, kept), (at, &snapshot));
+    quorum.members[0].reported.remove(0);
+    quorum.contest(0);
+    wait_for(&mut quorum, "it wins again", |quorum| {
+        quorum
+            .reported(0)
+            .iter()
+            .any(|event| matches!(event, StoreEvent::Won { .. }))
+    });
+    let names: Vec<_> = quorum
+        .reported(0)
+        .iter()
+        .filter_map(|event| match event {
+            StoreEvent::Batch(batch) => Some(batch.records.iter().map(crate::tests::name)),
+            _ => None,
+        })
+        .flatten()
+        .collect();
+    let expected: Vec<_> = before[50..]
+        .iter()
+        .map(|(_, _, name)| name.clone())
+        .collect();
+    assert_eq!(names, expected);
+}
+
+#[test]
+fn a_member_far_behind_is_given_a_snapshot() {
+    let mut quorum = Quorum::new(3, 9);
+    contest_all(&mut quorum);
+    let (leader, epoch) = winner(&mut quorum);
+    quorum.pass(Duration::from_millis(50));
+    let behind = (leader + 1) % 3;
+    quorum
+        .cut
+        .insert(behind, quorum.now.instant + Duration::from_secs(2));
+    for ticket in 1..=60 {
+        quorum.commit(leader, epoch, Ticket(ticket), records(Ticket(ticket), 2));
+        quorum.pass(Duration::from_millis(4));
+    }
+    let log = account(&quorum, leader).log;
+    let (at, epoch, _) = log[109].clone();
+    let last = LogPosition {
+        epoch: types::LeaderEpoch(epoch.0),
+        offset: at,
+    };
+    let content = records(Ticket(77), 30);
+    quorum.keep_snapshot(leader, last, &content);
+    wait_for(&mut quorum, "the snapshot arrives", |quorum| {
+        quorum
+            .reported(behind)
+            .iter()
+            .any(|event| matches!(event, StoreEvent::Snapshot { .. }))
+    });
+    let snapshot = quorum
+        .reported(behind)
+        .iter()
+        .find_map(|event| match event {
+            StoreEvent::Snapshot {
+                last_offset,
+                records,
+                ..
+            } => Some((*last_offset, records.clone())),
+            _ => None,
+        });
+    assert_eq!(snapshot, Some((at, content)));
+    wait_for(&mut quorum, "and what follows it", |quorum| {
+        let last = log.last().map(|(at, _, _)| *at);
+        quorum.reported(behind).iter().any(|event| match event {
+            StoreEvent::Batch(batch) => Some(batch.last_offset) == last,
+            _ => false,
+        })
+    });
+}
