@@ -1,11 +1,11 @@
 //! Serializes the broker's background work: maintenance timers, job completions and metadata
 //! updates.
 //!
-//! At most one thread owns the background state at a time, and no thread waits for it. A thread
-//! that finds the state free runs its own task at once. Otherwise it queues the task and returns.
-//! The owner does not run queued tasks, because it may be a thread that serves connections or sends
-//! heartbeats. It passes the ownership to the driver's background thread with [`Output::Defer`].
-//! The timer thread never becomes the owner, because maintenance tasks can wait for a disk.
+//! At most one thread owns the background state at a time, and no thread waits for it. Background
+//! tasks can wait for a disk, so the request, timer and control threads queue them with [`defer`]
+//! for the driver's background thread. A job thread that finds the state free runs its task at once
+//! with [`run`], and so does a shutdown. The owner does not run queued tasks: it passes the
+//! ownership to the background thread with [`Output::Defer`].
 
 use std::collections::VecDeque;
 

@@ -208,7 +208,7 @@ impl Broker {
                 self.replicas.begin_disk_job(cx, work, flush.files);
             }
             for partition in round.damaged {
-                background::run(self, cx, move |broker, cx| {
+                background::defer(self, cx, move |broker, cx| {
                     broker.replicas.on_damaged(cx, &partition);
                 });
             }
@@ -287,6 +287,7 @@ impl Broker {
                     broker.replicas.send_directory_assignments(cx);
                 });
             }
+            Due::Task(Task::FreeSpace) => self.replicas.sample_free_space(cx),
             Due::Task(Task::Scrub) => self.replicas.scrub_due(cx),
             Due::Task(Task::Compact) => self.replicas.compact_due(cx),
             Due::Task(Task::CompactStep) => self.replicas.compact_step_due(cx),
@@ -368,39 +369,39 @@ fn complete_call(
     call: CallId,
     response: Result<Response, CallError>,
 ) {
-    let is_background = |lane| matches!(lane, Lane::Metadata | Lane::Repair);
     if let Some((lane, then)) = broker.calls.take(call) {
-        route(is_background(lane), broker, cx, |broker, cx| {
-            then(broker, cx, response)
-        });
+        route(lane, broker, cx, |broker, cx| then(broker, cx, response));
     } else if let Some((lane, then)) = broker.replicas.calls.take(call) {
-        route(is_background(lane), broker, cx, |broker, cx| {
+        route(lane, broker, cx, |broker, cx| {
             then(&broker.replicas, cx, response)
         });
     }
 }
 
-/// Handles the result of a flush or another disk job.
-fn complete_job(broker: &Broker, cx: &mut Context<'_>, job: JobId, result: io::Result<()>) {
-    if let Some(work) = broker.replicas.take_disk_job(cx.now.instant, job) {
-        let is_background = work.completes_in_background(&result);
-        route(is_background, broker, cx, |broker, cx| {
-            broker.replicas.on_ran(cx, work, result)
-        });
-    }
-}
-
-/// Runs `task` under the background ownership if `is_background` is set, and directly otherwise.
+/// Runs a response handler directly, or on the background thread if it opens or repairs logs.
 fn route(
-    is_background: bool,
+    lane: Lane,
     broker: &Broker,
     cx: &mut Context<'_>,
     task: impl FnOnce(&Broker, &mut Context<'_>) + Send + 'static,
 ) {
-    if is_background {
-        background::run(broker, cx, task);
+    if matches!(lane, Lane::Metadata | Lane::Repair) {
+        background::defer(broker, cx, task);
     } else {
         task(broker, cx);
+    }
+}
+
+/// Handles the result of a flush or another disk job.
+fn complete_job(broker: &Broker, cx: &mut Context<'_>, job: JobId, result: io::Result<()>) {
+    match broker.replicas.take_disk_job(cx.now.instant, job) {
+        Some(work) if work.completes_in_background(&result) => {
+            background::run(broker, cx, |broker, cx| {
+                broker.replicas.on_ran(cx, work, result);
+            });
+        }
+        Some(work) => broker.replicas.on_ran(cx, work, result),
+        None => broker.replicas.run_offloaded(cx, job),
     }
 }
 

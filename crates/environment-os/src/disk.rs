@@ -1,5 +1,6 @@
 //! The file system, and open files of it.
 
+mod blocking;
 mod mount_id;
 
 use std::any::Any;
@@ -112,7 +113,8 @@ impl Disk for OsDisk {
         } else {
             path
         };
-        fs::File::open(path)?.sync_all()
+        let directory = fs::File::open(path)?;
+        blocking::wait_for(|| directory.sync_all())
     }
 
     fn sync_volume(&self, path: &Path) -> io::Result<()> {
@@ -256,7 +258,7 @@ impl File for OsFile {
     }
 
     fn sync_data(&self) -> io::Result<()> {
-        self.file.sync_data()
+        blocking::wait_for(|| self.file.sync_data())
     }
 
     fn read_failure(&self) -> Option<io::Error> {

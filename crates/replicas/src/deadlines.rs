@@ -57,6 +57,7 @@ impl Due {
                 | Task::Flush
                 | Task::Proposals
                 | Task::Lag
+                | Task::FreeSpace
                 | Task::Forward
                 | Task::Creation
                 | Task::LeaderQueries,
@@ -106,6 +107,8 @@ pub enum Task {
     DirectoryAssignments,
     /// Members of in-sync sets that lag.
     Lag,
+    /// Samples the free space of the log directories.
+    FreeSpace,
     /// Forwarded requests that found no controller.
     Forward,
     /// Topics on demand that found no controller.

@@ -95,11 +95,16 @@ struct State {
 impl DiskJobs {
     /// Remembers what a job is for.
     pub(crate) fn begin(&self, now: Instant, work: DiskJob) -> JobId {
+        let job = self.new_id();
+        locked(&self.state).under_way.insert(job, (now, work));
+        job
+    }
+
+    /// Returns an unused job id.
+    pub(crate) fn new_id(&self) -> JobId {
         let mut state = locked(&self.state);
         state.next += 1;
-        let job = JobId(state.next);
-        state.under_way.insert(job, (now, work));
-        job
+        JobId(state.next)
     }
 
     /// The directories with a checkpoint in flight.

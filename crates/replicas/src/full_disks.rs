@@ -103,10 +103,10 @@ impl Replicas {
     /// Writes the free space of each log directory, and whether it is full.
     pub(crate) fn expose_space(&self, text: &mut Exposition) {
         let online = self.online_directories();
-        for (_, directory) in &online {
-            if let Ok(usage) = directory.usage() {
+        for (index, directory) in &online {
+            if let Some(bytes) = self.free_space.get(*index) {
                 let path = directory.path().display().to_string();
-                text.labelled(&metric::LOG_DIRECTORY_FREE_BYTES, &[&path], usage.available);
+                text.labelled(&metric::LOG_DIRECTORY_FREE_BYTES, &[&path], bytes);
             }
         }
         for (index, directory) in &online {

@@ -10,11 +10,13 @@ use crate::directories::{Offline, RequestedDirectories};
 use crate::directory_assignments::DirectoryAssignments;
 use crate::disk_jobs::DiskJobs;
 use crate::fetcher::ReplicaFetcher;
+use crate::free_space::FreeSpace;
 use crate::hung_disks::HungDisks;
 use crate::leader_isolation::LeaderIsolation;
 use crate::leader_probes::LeaderProbes;
 use crate::log_reports::LogReports;
 use crate::losses::Losses;
+use crate::offload::Offloaded;
 use crate::partitions::{Proposals, Table};
 use crate::repairing::Repairs;
 use crate::scrubbing::Scrubbing;
@@ -48,6 +50,7 @@ pub struct Replicas {
     pub hung_disks: HungDisks,
     /// Directories without free space.
     pub full_disks: ImpairedDirectories,
+    pub(crate) free_space: FreeSpace,
     pub(crate) proposals: Proposals,
     /// The fetch sessions with leaders.
     pub fetcher: ReplicaFetcher,
@@ -64,6 +67,7 @@ pub struct Replicas {
     /// Log ends that the controller needs for unclean recovery.
     pub log_reports: LogReports,
     pub(crate) disk_jobs: DiskJobs,
+    pub(crate) offloaded: Offloaded,
     pub(crate) scrubbing: Scrubbing,
     pub(crate) compacting: Compacting,
     pub(crate) repairs: Repairs,
@@ -92,6 +96,7 @@ impl Replicas {
             slow_disks: ImpairedDirectories::default(),
             hung_disks: HungDisks::default(),
             full_disks: ImpairedDirectories::default(),
+            free_space: FreeSpace::default(),
             proposals: Proposals::default(),
             fetcher: ReplicaFetcher::default(),
             throttles: ReplicationThrottles::default(),
@@ -101,6 +106,7 @@ impl Replicas {
             losses: Losses::default(),
             log_reports: LogReports::default(),
             disk_jobs: DiskJobs::default(),
+            offloaded: Offloaded::default(),
             scrubbing: Scrubbing::default(),
             compacting: Compacting::default(),
             repairs: Repairs::default(),

@@ -150,12 +150,14 @@ fn on_registered(
                 state.obstacles.end();
             }
             broker.replicas.fetcher.start_again();
-            broker.replicas.write_broker_epoch(epoch);
             tracing::info!(
                 broker_epoch = epoch.0,
                 "registered with controller {controller}"
             );
-            background::run(broker, cx, lifecycle::note_applied);
+            background::defer(broker, cx, move |broker, cx| {
+                broker.replicas.write_broker_epoch(epoch);
+                lifecycle::note_applied(broker, cx);
+            });
             lifecycle::advance(broker, cx);
             // What leaders proposed while the broker had no epoch has waited for one.
             broker.replicas.send_proposals(cx);

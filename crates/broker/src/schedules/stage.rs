@@ -312,6 +312,9 @@ impl Stage {
                 Output::Call(call) if call.lane == Lane::Forward => self.is_there(&call),
                 Output::Call(call) => self.pending().calls.push(call),
                 Output::Flush(id, files) => self.pending().flushes.push_back((id, files)),
+                Output::Run(id, job) if job.file().is_none() => {
+                    self.deliver_at(elapsed, Event::Ran(id, job.run()));
+                }
                 Output::Run(id, job) => self.pending().jobs.push_back((id, job)),
                 Output::Defer(id) => self.deliver_at(elapsed, Event::Ran(id, Ok(()))),
                 Output::Stopped => self.pending().has_stopped = true,

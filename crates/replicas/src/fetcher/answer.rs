@@ -1,6 +1,6 @@
 //! What a leader's answer to a fetch does, partition by partition: none of them stops the others.
 
-use codec::Records;
+use codec::{Piece, Records};
 use environment::CallError;
 use metadata::Image;
 use protocol::ErrorCode;
@@ -18,8 +18,29 @@ use crate::shared::ImageView;
 use crate::throttles::is_in_sync;
 
 impl Replicas {
+    /// Handles a fetch response on the calling thread, or offloads it if that may flush. The fetch
+    /// counts as in flight until then, so the session continues as after a late response.
+    pub(super) fn route_fetch_response(
+        &self,
+        cx: &mut Context<'_>,
+        fetch: SentFetch,
+        answer: Result<FetchResponse, CallError>,
+    ) {
+        let may_flush = answer.as_ref().is_ok_and(|response| {
+            let check = |session: &mut Session| may_flush(session, fetch.serial, response);
+            self.fetcher.with(fetch.session, check) == Some(true)
+        });
+        if may_flush {
+            self.offload(cx, move |replicas, cx| {
+                replicas.on_fetched(cx, fetch, answer)
+            });
+        } else {
+            self.on_fetched(cx, fetch, answer);
+        }
+    }
+
     /// Handles the response to a fetch, or its failure, and sends the next fetch.
-    pub(super) fn on_fetched(
+    fn on_fetched(
         &self,
         cx: &mut Context<'_>,
         fetch: SentFetch,
@@ -255,6 +276,28 @@ impl Replicas {
                 id.leader
             );
         }
+    }
+}
+
+/// Returns whether a response may truncate, empty or create a log, or begins with a compaction gap.
+fn may_flush(session: &Session, serial: u64, response: &FetchResponse) -> bool {
+    response.responses.iter().any(|topic| {
+        topic.partitions.iter().any(|data| {
+            let key = (topic.topic_id, PartitionIndex(data.partition_index));
+            session.asked(serial, key).is_some_and(|asked| {
+                data.diverging_epoch.epoch >= 0
+                    || asked.offset <= Offset(data.log_start_offset)
+                    || first_offset(data).is_some_and(|first| first != asked.offset)
+            })
+        })
+    })
+}
+
+/// Returns the base offset of the first batch, which is not validated yet.
+fn first_offset(data: &PartitionData) -> Option<Offset> {
+    match data.records.as_ref()?.pieces.first()? {
+        Piece::Bytes(bytes) => Some(Offset(i64::from_be_bytes(*bytes.first_chunk()?))),
+        Piece::File(_) => None,
     }
 }
 

@@ -315,7 +315,7 @@ impl Replicas {
         };
         self.calls
             .ask(cx, to, request, move |replicas, cx, answer| {
-                replicas.on_fetched(cx, fetch, answer);
+                replicas.route_fetch_response(cx, fetch, answer);
             });
     }
 

@@ -96,7 +96,10 @@ impl Replicas {
         };
         self.calls
             .ask(cx, to, request, move |replicas, cx, answer| {
-                replicas.on_leader_offsets(cx, outside, answer);
+                // The response may truncate logs.
+                replicas.offload(cx, |replicas, cx| {
+                    replicas.on_leader_offsets(cx, outside, answer)
+                });
             });
     }
 

@@ -100,6 +100,7 @@ impl Replicas {
     pub fn enter_regular_tasks(&self, cx: &mut Context<'_>) {
         self.begin_scrubbing(cx);
         self.begin_compacting(cx);
+        self.sample_free_space(cx);
         let checkpoint = self
             .shared
             .config
