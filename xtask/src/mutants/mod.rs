@@ -5,6 +5,7 @@
 
 mod availability;
 mod consistency;
+mod disks;
 mod permissions;
 mod table;
 mod transactions;
@@ -20,6 +21,7 @@ use conformance::{root, target};
 use crate::steps::git;
 use availability::AVAILABILITY;
 use consistency::CONSISTENCY;
+use disks::DISKS;
 use permissions::PERMISSIONS;
 use table::{MUTANTS, Mutant};
 use transactions::TRANSACTIONS;
@@ -54,6 +56,7 @@ fn all() -> impl Iterator<Item = (usize, &'static Mutant)> {
         PERMISSIONS,
         CONSISTENCY,
         AVAILABILITY,
+        DISKS,
     ];
     (1..).zip(tables.into_iter().flatten())
 }

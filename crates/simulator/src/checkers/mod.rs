@@ -21,6 +21,7 @@ mod quorum_agrees;
 mod reads_never_change;
 mod replicas_agree;
 mod replicas_serve_the_same;
+mod serving_threads_never_flush;
 mod sight;
 mod writes_resume;
 
@@ -32,6 +33,7 @@ pub use last_stable_moves_on::open_transactions;
 pub use offsets_dense::offsets_dense;
 pub use reads_never_change::reads_never_change;
 pub use replicas_agree::{Logs, replicas_agree};
+pub use serving_threads_never_flush::serving_threads_never_flush;
 pub(crate) use sight::is_being_copied;
 pub use sight::{BatchMark, NodeSight, ObservedLogs, Sight};
 pub(crate) use writes_resume::{Impairment, Impairments, Topology, WritesResume};

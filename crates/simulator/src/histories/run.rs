@@ -25,7 +25,7 @@ use super::fault::Fault;
 use super::permissions::Applied;
 use super::plan::Plan;
 use crate::branches;
-use crate::checkers::{NodeSight, ObservedLogs, ReplicasServeTheSame, Sight, Watch};
+use crate::checkers::{self, NodeSight, ObservedLogs, ReplicasServeTheSame, Sight, Watch};
 use crate::clients::{Clients, Recorder};
 use crate::group_workload::GroupWorkload;
 use crate::{Cluster, ClusterSettings};
@@ -434,6 +434,8 @@ impl Run {
         outcome
             .violations
             .extend_from_slice(self.watch.violations());
+        let flushes = checkers::serving_threads_never_flush(&self.cluster.simulation);
+        outcome.violations.extend(flushes);
         outcome.events = self.cluster.simulation.happened();
         outcome.simulated = self.now().since(Instant(1_000_000_000));
         outcome.acknowledged = self.clients.acknowledged();

@@ -3,6 +3,7 @@
 mod answers;
 mod asking;
 mod availability;
+mod blocked_threads;
 mod compacted;
 mod corrupt_leader;
 mod deleting;

@@ -1,0 +1,141 @@
+//! The request, timer and control threads do not flush, apart from the exceptions listed here.
+
+use std::path::Path;
+
+use environment::Lane;
+use environment_sim::{BlockingFlush, Simulation, Thread, Trigger};
+
+/// Flushes that have not been moved off a serving thread.
+struct Exception {
+    applies: fn(&BlockingFlush) -> bool,
+    /// The ends of the file names, without `.tmp`. The directories of these files are included.
+    files: &'static [&'static str],
+}
+
+const EXCEPTIONS: &[Exception] = &[
+    // Startup: a broker saves its first registration before it sends it, and serves nobody yet.
+    Exception {
+        applies: |call| !is_controller(call),
+        files: &[".highwater-asked"],
+    },
+    // A new log directory joins the cluster, once.
+    Exception {
+        applies: |call| call.thread == Thread::Control,
+        files: &["meta.properties"],
+    },
+    // The first leader of a cluster stores the cluster id before the first record.
+    Exception {
+        applies: |call| is_controller(call) && call.created_directory,
+        files: &["voter-state"],
+    },
+    // Startup: a sole voter elects itself, and stores its vote before it opens the epoch. Other
+    // voters change their state only in response to a message.
+    Exception {
+        applies: |call| is_controller(call) && call.trigger == Trigger::Tick,
+        files: &["quorum-state", "voter-state"],
+    },
+    // The first append creates a log. Its topic id must be durable before any record, and the
+    // checkpoints must not contain an earlier log of that name.
+    Exception {
+        applies: |call| call.created_directory,
+        files: &[
+            "partition.metadata",
+            ".highwater-new-logs",
+            "-offset-checkpoint",
+        ],
+    },
+    // A standby controller truncates the metadata log, or replaces it with the leader's snapshot.
+    Exception {
+        applies: |call| is_controller(call) && call.trigger == Trigger::Response(Lane::Metadata),
+        files: &[
+            ".log",
+            ".checkpoint.part",
+            "leader-epoch-checkpoint",
+            "-offset-checkpoint",
+        ],
+    },
+    // A follower marks its log as compacted, once, before it appends after a gap inside a response.
+    Exception {
+        applies: |call| {
+            matches!(
+                call.trigger,
+                Trigger::Response(Lane::Fetch | Lane::FetchFlushed | Lane::CatchUp)
+            )
+        },
+        files: &["cleaner-offset-checkpoint"],
+    },
+    // Corruption: a corrupt range is recorded when it is found, and removed when it is deleted.
+    Exception {
+        applies: |_| true,
+        files: &["damaged-ranges"],
+    },
+];
+
+/// Returns a violation for each call in which a request, timer or control thread has flushed.
+/// Opening the log directories, shutdown and exit are not checked.
+#[must_use]
+pub fn serving_threads_never_flush(simulation: &Simulation) -> Vec<String> {
+    let calls = simulation.blocking_flushes().iter();
+    calls.filter_map(violation).collect()
+}
+
+fn violation(call: &BlockingFlush) -> Option<String> {
+    let BlockingFlush {
+        node,
+        thread,
+        trigger,
+        paths,
+        ..
+    } = call;
+    if !matches!(thread, Thread::Request | Thread::Timer | Thread::Control) {
+        return None;
+    }
+    let files = paths.iter().filter(|path| is_excepted(call, path));
+    let excepted: Vec<_> = files
+        .flat_map(|file| Path::new(file).ancestors().take(2))
+        .collect();
+    let other = paths
+        .iter()
+        .find(|path| !excepted.contains(&Path::new(path)))?;
+    Some(format!(
+        "serving threads never flush: {node} flushed {other} on its {thread:?} thread, after {trigger:?}"
+    ))
+}
+
+fn is_excepted(call: &BlockingFlush, path: &str) -> bool {
+    let path = path.strip_suffix(".tmp").unwrap_or(path);
+    let exceptions = EXCEPTIONS.iter().filter(|it| (it.applies)(call));
+    exceptions
+        .flat_map(|it| it.files)
+        .any(|file| path.ends_with(file))
+}
+
+fn is_controller(call: &BlockingFlush) -> bool {
+    call.node.ends_with("/controller")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn is_reported(thread: Thread, created_directory: bool, paths: &[&str]) -> bool {
+        let call = BlockingFlush {
+            node: "n1/broker".into(),
+            thread,
+            trigger: Trigger::Request(0),
+            paths: paths.iter().map(ToString::to_string).collect(),
+            created_directory,
+        };
+        violation(&call).is_some()
+    }
+
+    #[test]
+    fn exception_covers_only_its_files_and_their_directories() {
+        let (id, segment) = ("/data/t-0/partition.metadata", "/data/t-0/0.log");
+        assert!(!is_reported(Thread::Request, true, &[id, "/data/t-0"]));
+        assert!(is_reported(Thread::Request, false, &[id, "/data/t-0"]));
+        assert!(is_reported(Thread::Request, true, &[id, "/data"]));
+        assert!(is_reported(Thread::Request, true, &[id, segment]));
+        assert!(!is_reported(Thread::Background, false, &[segment]));
+    }
+}
