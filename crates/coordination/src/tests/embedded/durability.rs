@@ -1,6 +1,6 @@
 //! Nothing depends on a vote or a snapshot before its disk job has completed.
 
-use quorum_core::{LogFacts, State};
+use quorum_core::LogFacts;
 
 use super::*;
 
@@ -24,14 +24,16 @@ fn no_leader_is_elected_while_a_required_vote_is_not_durable() {
     for distance in [1, 2] {
         let mut quorum = Quorum::new(3, 5);
         contest_all(&mut quorum);
-        let (old, _) = winner(&mut quorum);
-        quorum.pass(Duration::from_millis(100));
+        let (old, epoch) = winner(&mut quorum);
+        // The followers store the cluster id first, so the job that hangs is the vote.
+        quorum.pass(Duration::from_millis(600));
         quorum.cut.insert(old, Instant::NEVER);
         let others = [(old + 1) % 3, (old + 2) % 3];
         let hung = quorum.pass_with_hung_jobs((old + distance) % 3, Duration::from_secs(5));
         assert_eq!(hung.len(), 1, "one write is in flight at a time");
-        let states = others.map(|member| quorum.members[member].store.state());
-        assert!(!states.contains(&State::Leader), "{states:?}");
+        // A leader opens its epoch with a record.
+        let written = others.map(|member| quorum.members[member].store.log.end().epoch.0);
+        assert_eq!(written, [epoch.0; 2]);
 
         hung.into_iter().for_each(|job| quorum.happen(job));
         quorum.pass(Duration::from_secs(30));
