@@ -23,9 +23,9 @@ const EXCEPTIONS: &[Exception] = &[
         applies: |call| call.thread == Thread::Control,
         files: &["meta.properties"],
     },
-    // The first leader of a cluster stores the cluster id before the first record.
+    // On winning the first election of a cluster, a leader stores the cluster id before any record.
     Exception {
-        applies: |call| is_controller(call) && call.created_directory,
+        applies: |call| is_controller(call) && call.trigger == Trigger::Response(Lane::Control),
         files: &["voter-state"],
     },
     // Startup: a sole voter elects itself, and stores its vote before it opens the epoch. Other
@@ -68,6 +68,11 @@ const EXCEPTIONS: &[Exception] = &[
     Exception {
         applies: |_| true,
         files: &["damaged-ranges"],
+    },
+    // Corruption: a read rebuilds the malformed transaction index that it needs.
+    Exception {
+        applies: |call| !is_controller(call),
+        files: &[".txnindex"],
     },
 ];
 
