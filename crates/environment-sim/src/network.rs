@@ -104,6 +104,11 @@ impl Direction {
         self.last_arrival > now
     }
 
+    /// Records that everything in flight arrives by `now`.
+    pub(crate) fn drain_by(&mut self, now: Instant) {
+        self.last_arrival = self.last_arrival.min(now);
+    }
+
     /// Delays everything that is sent from now on by the time that a transmission takes.
     pub(crate) fn occupy(&mut self, now: Instant, duration: Duration) {
         self.last_arrival = self.last_arrival.max(now) + duration;

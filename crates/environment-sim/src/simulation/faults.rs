@@ -111,6 +111,7 @@ impl Simulation {
     /// Ends all cuts, blocks and bandwidth limits; what waited before them goes on.
     pub fn heal(&mut self) {
         self.trace.line(self.now, &format_args!("heal"));
+        self.expedite_limited_routes();
         self.cuts.heal();
         self.release();
     }

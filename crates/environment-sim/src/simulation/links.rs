@@ -153,6 +153,25 @@ impl Simulation {
         Some(Duration::from_secs(1) * shares / bytes_per_second.get())
     }
 
+    /// Delivers the packets in flight on routes with limited bandwidth now, in their order.
+    pub(super) fn expedite_limited_routes(&mut self) {
+        let mut scheduled = std::mem::take(&mut self.heap).into_vec();
+        for std::cmp::Reverse(next) in &mut scheduled {
+            let (id, to_server) = match next.happening {
+                Happening::ToServer(id, _) => (id, true),
+                Happening::ToClient(id, _) => (id, false),
+                _ => continue,
+            };
+            if let Some(link) = self.links.get_mut(&id)
+                && self.cuts.bandwidth(link.route(to_server)).is_some()
+            {
+                link.direction(to_server).drain_by(self.now);
+                next.at = self.now;
+            }
+        }
+        self.heap = scheduled.into();
+    }
+
     fn schedule_arrival(&mut self, id: LinkId, to_server: bool, parcel: Parcel) {
         let Some(link) = self.links.get_mut(&id) else {
             return;
