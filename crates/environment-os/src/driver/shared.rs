@@ -577,11 +577,9 @@ impl Shared {
     }
 
     pub(super) fn stop_threads(&self) {
-        self.flushers.stop();
-        self.workers.stop();
-        self.readers.stop();
+        let disk_pools = [&self.flushers, &self.workers, &self.readers, &self.offload];
+        disk_pools.into_iter().for_each(Pools::stop);
         self.background.stop();
-        self.offload.stop();
         for hosted in &self.nodes {
             hosted.timer.stop();
         }
