@@ -66,7 +66,7 @@ pub struct TopicAgain {
 }
 
 /// The newest edition of plans. A seed stands for its plan in this one where no other is given.
-pub const EDITION: u32 = 15;
+pub const EDITION: u32 = 16;
 
 /// A history before it is lived.
 #[derive(Clone, PartialEq, Debug)]
