@@ -81,7 +81,7 @@ pub(crate) fn run(only: &[String]) -> Result<(), String> {
         let (found, line) = hunt(
             &simulator,
             (0, none),
-            STALE_EXPANSION_EDITION,
+            AVAILABILITY_EDITION,
             HISTORIES_WITHOUT,
         )?;
         println!("{line}");
