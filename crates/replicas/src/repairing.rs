@@ -32,8 +32,8 @@ use crate::sync::Mutex;
 
 /// Before the first try, which may have to wait for another leader.
 const PAUSE_MIN: Duration = Duration::from_millis(100);
-/// Between tries that found nobody who could help.
-const PAUSE_MAX: Duration = Duration::from_secs(60);
+/// The longest backoff. It also delays the handover and the repair after other replicas have returned.
+const PAUSE_MAX: Duration = Duration::from_secs(10);
 /// A copy is checked as often as a repair that has failed this many times.
 const COPY_CHECK_TRIES: u32 = 1;
 /// Failed attempts after which a compacted log is copied again. The pause lets a corrupt leader

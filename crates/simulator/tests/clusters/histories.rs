@@ -382,3 +382,9 @@ fn a_broker_whose_session_with_the_ensemble_has_ended_joins_idle_partitions_agai
 fn a_log_whose_truncation_fails_keeps_its_leader_epochs() {
     holds(12, 194_834_537_619_851);
 }
+
+/// The backoff grew to a minute while the other replicas were down, and applied to each later step of the repair.
+#[test]
+fn a_repair_continues_soon_after_a_long_outage_of_the_other_replicas() {
+    holds(16, 116_839_552_669_010);
+}
