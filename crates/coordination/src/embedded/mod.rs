@@ -263,6 +263,7 @@ impl Embedded {
         let mut membership = known_membership(membership, &settings, &election, &log)?;
         membership.full &= may_found;
         let quorum_settings = quorum_settings(&settings, may_found);
+        let durable_epoch = election.epoch;
         let quorum = Quorum::new(quorum_settings, election, membership, now.instant);
         let scrubbing = Scrubbing::new(settings.scrub_interval, now.instant);
         let mut member = Self {
@@ -274,7 +275,7 @@ impl Embedded {
             formatted,
             files,
             pending: VecDeque::new(),
-            storing: Storing::default(),
+            storing: Storing::new(durable_epoch),
             pending_snapshot: None,
             snapshot_retry_at: now.instant,
             flush: None,
@@ -308,10 +309,12 @@ impl Embedded {
         self.quorum.state()
     }
 
-    /// The newest epoch and its leader, where known.
+    /// The newest durable epoch and its leader, where known. A broker that learned an epoch which a
+    /// restart then undid would reject the active controller from then on.
     #[must_use]
     pub fn leader(&self) -> (ControllerEpoch, Option<BrokerId>) {
-        (ControllerEpoch(self.quorum.epoch().0), self.quorum.leader())
+        let leader = self.quorum.leader().filter(|_| self.is_epoch_durable());
+        (ControllerEpoch(self.storing.durable_epoch.0), leader)
     }
 
     /// The quorum as this member sees it, when it leads.

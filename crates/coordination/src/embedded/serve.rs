@@ -20,7 +20,7 @@ pub struct SnapshotPart {
 
 impl Embedded {
     pub(crate) fn answer_fetch(&mut self, fetch: &LogFetch, effects: &mut Effects) -> FetchedLog {
-        if self.failed {
+        if self.failed || !self.is_epoch_durable() {
             return self.nothing_fetched();
         }
         let answer = self.quorum.answer_fetch(&fetch.request, &self.log);
@@ -46,11 +46,11 @@ impl Embedded {
         }
     }
 
-    /// The answer of a member that takes part no longer.
+    /// The response of a member that has failed, or whose epoch is not durable yet.
     fn nothing_fetched(&self) -> FetchedLog {
         FetchedLog {
             answer: FetchAnswer::Refused(EpochRefusal::NotLeader),
-            epoch: ControllerEpoch(self.quorum.epoch().0),
+            epoch: self.leader().0,
             leader: None,
             high_watermark: None,
             log_start_offset: quorum_core::LogFacts::start(&self.log),

@@ -9,7 +9,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use environment::{Disk, File, Job, JobId, Output, Reply, RequestId};
 use quorum_core::{ElectionState, Membership, Request, RequestTag, State};
-use types::{BrokerId, Instant, Now};
+use types::{BrokerId, Instant, LeaderEpoch, Now};
 
 use super::state::StateFiles;
 use super::{Embedded, EmbeddedError};
@@ -71,13 +71,16 @@ impl Job for StateWrite {
 struct InFlight {
     job: JobId,
     began_at: Instant,
+    epoch: LeaderEpoch,
     write: Arc<StateWrite>,
     held: Vec<Held>,
 }
 
 /// The write in flight, and the next one.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub(super) struct Storing {
+    /// The highest epoch that survives a restart.
+    pub(super) durable_epoch: LeaderEpoch,
     in_flight: Option<InFlight>,
     pub(super) unsaved: Changes,
     /// The messages that wait for `unsaved`.
@@ -85,6 +88,15 @@ pub(super) struct Storing {
 }
 
 impl Storing {
+    pub(super) fn new(durable_epoch: LeaderEpoch) -> Self {
+        Self {
+            durable_epoch,
+            in_flight: None,
+            unsaved: Changes::default(),
+            held: Vec::new(),
+        }
+    }
+
     /// Returns the list that a new message must join, or `None` if all changes are durable.
     fn waiting_list(&mut self) -> Option<&mut Vec<Held>> {
         if self.unsaved.is_empty() {
@@ -132,6 +144,11 @@ impl Embedded {
         self.storing.in_flight.is_some() && self.quorum.state() != State::Leader
     }
 
+    /// Returns whether a restart would keep the current epoch.
+    pub(super) fn is_epoch_durable(&self) -> bool {
+        self.quorum.epoch() <= self.storing.durable_epoch
+    }
+
     fn take_unsaved(&mut self) -> StateWrite {
         StateWrite {
             disk: Arc::clone(&self.log.disk),
@@ -153,6 +170,7 @@ impl Embedded {
         self.storing.in_flight = Some(InFlight {
             job,
             began_at: now.instant,
+            epoch: self.quorum.epoch(),
             write,
             held: mem::take(&mut self.storing.held),
         });
@@ -163,7 +181,9 @@ impl Embedded {
         if let Some(in_flight) = &self.storing.in_flight {
             in_flight.write.run()?;
         }
-        self.take_unsaved().run()
+        self.take_unsaved().run()?;
+        self.storing.durable_epoch = self.quorum.epoch();
+        Ok(())
     }
 
     /// Handles the completion of a job, and returns whether it was the write in flight.
@@ -185,6 +205,7 @@ impl Embedded {
         if self.failed {
             return true;
         }
+        self.storing.durable_epoch = self.storing.durable_epoch.max(write.epoch);
         self.extend_timeouts(now, write.began_at);
         for message in write.held {
             match message {

@@ -34,6 +34,10 @@ fn no_leader_is_elected_while_a_required_vote_is_not_durable() {
         // A leader opens its epoch with a record.
         let written = others.map(|member| quorum.members[member].store.log.end().epoch.0);
         assert_eq!(written, [epoch.0; 2]);
+        // Brokers never accept a lower epoch, so they must not learn one that a restart can undo.
+        let hung_store = &quorum.members[(old + distance) % 3].store;
+        assert!(hung_store.quorum.epoch().0 > epoch.0);
+        assert_eq!(hung_store.leader(), (epoch, None));
 
         hung.into_iter().for_each(|job| quorum.happen(job));
         quorum.pass(Duration::from_secs(30));
