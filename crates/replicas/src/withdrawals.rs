@@ -155,7 +155,7 @@ impl Replicas {
         let min_in_sync = state.replica.settings().min_in_sync;
         let blocks_writes = blocks_writes(&state);
         drop(state);
-        if !self.is_dispensable(&image, registration, min_in_sync) {
+        if !self.is_dispensable(&image, registration, min_in_sync, reason) {
             return Review::Needed;
         }
         if !blocks_writes || !directories.contains(hosted.directory) {
@@ -175,17 +175,22 @@ impl Replicas {
 
     /// Returns whether enough other ISR members could lead, and therefore also write.
     ///
-    /// A leader needs only one, because replicas that cannot reach it may catch up with its successor.
+    /// A leader needs only one if enough replicas are active, because those that cannot reach it may
+    /// catch up with its successor. So does a full leader, which acknowledges nothing anyway.
     fn is_dispensable(
         &self,
         image: &Image,
         registration: &PartitionRegistration,
         min_in_sync: usize,
+        reason: LeadershipBlock,
     ) -> bool {
-        let needed = match registration.leader == self.shared.id {
-            true => 1,
-            false => min_in_sync.min(registration.replicas.len()).max(1),
-        };
+        let own = self.shared.id;
+        let min_in_sync = min_in_sync.min(registration.replicas.len()).max(1);
+        let others = registration.replicas.iter().filter(|id| **id != own);
+        let active = others.filter(|id| image.is_active(**id)).count();
+        let needs_only_successor = registration.leader == own
+            && (active >= min_in_sync || reason == LeadershipBlock::FullDisk);
+        let needed = if needs_only_successor { 1 } else { min_in_sync };
         self.count_successors(image, registration) >= needed
     }
 }

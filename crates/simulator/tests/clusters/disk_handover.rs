@@ -183,3 +183,14 @@ fn background_flushes_cause_a_handover_only_when_they_hang() {
     assert_eq!(fixture.partition().leader, BrokerId(2));
     fixture.put("first", Some("3"));
 }
+
+#[test]
+fn slow_leader_keeps_leading_when_the_isr_cannot_do_without_it() {
+    let mut fixture = fixture(&[("flush.messages", "1"), MIN_ISR_2]);
+    fixture.kill(2);
+    delay_flushes(&mut fixture, LEADER, Duration::from_millis(3_500));
+    for _ in 0..6 {
+        assert_eq!(produce(&mut fixture), Some(ErrorCode::None));
+    }
+    assert_eq!(fixture.partition().leader, BrokerId(1));
+}
