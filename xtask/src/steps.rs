@@ -101,9 +101,17 @@ pub(crate) fn cargo_with(arguments: &[&str], variables: &[(&str, &str)]) -> Resu
     if output.status.success() {
         return Ok(text);
     }
-    let all = text + &String::from_utf8_lossy(&output.stderr);
-    let lines: Vec<&str> = all.lines().collect();
-    Err(lines[lines.len().saturating_sub(80)..].join("\n"))
+    let errors = String::from_utf8_lossy(&output.stderr);
+    Err(summarize_failure(&text, &errors))
+}
+
+/// Returns the end of both outputs. Tests report on the first, and the compiler on the second.
+fn summarize_failure(stdout: &str, stderr: &str) -> String {
+    let tails = [stdout, stderr].map(|text| {
+        let lines: Vec<&str> = text.lines().collect();
+        lines[lines.len().saturating_sub(80)..].join("\n")
+    });
+    tails.join("\n").trim().to_owned()
 }
 
 /// What `git` answers about the workspace.
@@ -114,4 +122,15 @@ pub(crate) fn git(arguments: &[&str]) -> Result<String, String> {
         .output();
     let output = output.map_err(|error| format!("git: {error}"))?;
     Ok(String::from_utf8_lossy(&output.stdout).into_owned())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn failure_names_the_test_after_a_long_build() {
+        let summary = summarize_failure("test a::b ... FAILED\n", &"Compiling\n".repeat(200));
+        assert!(summary.contains("a::b"), "{summary}");
+    }
 }
