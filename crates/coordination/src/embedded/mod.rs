@@ -198,6 +198,7 @@ pub struct Embedded {
     snapshot_retry_at: Instant,
     /// The flush under way, and how far it reaches; less when the log was cut meanwhile.
     pub(crate) flush: Option<(JobId, Offset)>,
+    flush_began_at: Instant,
     pub(crate) next_job: u64,
     pub(crate) scrubbing: Scrubbing,
     missing: MissingVoters,
@@ -279,6 +280,7 @@ impl Embedded {
             pending_snapshot: None,
             snapshot_retry_at: now.instant,
             flush: None,
+            flush_began_at: now.instant,
             next_job: 0,
             missing: MissingVoters::default(),
             calls: BTreeMap::new(),
@@ -338,9 +340,8 @@ impl Embedded {
     /// Whether it has stepped down and the other voters may not all know yet.
     #[must_use]
     pub fn is_handing_over(&self) -> bool {
-        self.calls
-            .values()
-            .any(|asked| asked.what == wire::Api::EndQuorumEpoch)
+        let mut calls = self.calls.values();
+        calls.any(|asked| asked.what == wire::Api::EndQuorumEpoch) || self.storing.holds_end_epoch()
     }
 
     /// Says in the log why nobody leads.
@@ -484,6 +485,7 @@ impl Store for Embedded {
             let mut actions = Vec::new();
             let quorum = &mut self.quorum;
             quorum.on_fetch(now.instant, &fetch.request, &self.log, &mut actions);
+            self.resign_if_flush_hangs(now, &mut actions);
             self.carry_out(now, actions, effects);
         }
         self.answer_fetch(fetch, effects)

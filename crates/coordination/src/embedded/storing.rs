@@ -97,6 +97,14 @@ impl Storing {
         }
     }
 
+    /// Returns whether an `EndQuorumEpoch` request waits for a write.
+    pub(super) fn holds_end_epoch(&self) -> bool {
+        let in_flight = self.in_flight.iter().flat_map(|write| &write.held);
+        in_flight
+            .chain(&self.held)
+            .any(|held| matches!(held, Held::Request(_, _, Request::EndQuorumEpoch(_))))
+    }
+
     /// Returns the list that a new message must join, or `None` if all changes are durable.
     fn waiting_list(&mut self) -> Option<&mut Vec<Held>> {
         if self.unsaved.is_empty() {

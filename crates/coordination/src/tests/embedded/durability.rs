@@ -1,6 +1,6 @@
 //! Nothing depends on a vote or a snapshot before its disk job has completed.
 
-use quorum_core::LogFacts;
+use quorum_core::{LogFacts, State};
 
 use super::*;
 
@@ -76,4 +76,46 @@ fn log_is_kept_and_commits_continue_until_a_snapshot_is_durable() {
     let store = &quorum.members[0].store;
     assert_eq!(store.log.start(), offset.next());
     assert!(store.bytes_since_snapshot() > 0, "the second commit counts");
+}
+
+#[test]
+fn handover_lasts_until_held_requests_are_sent() {
+    let mut quorum = Quorum::new(3, 5);
+    contest_all(&mut quorum);
+    let leader = loop {
+        quorum.pass(FLUSH / 2);
+        let is_leader = |member: &Member| member.store.state() == State::Leader;
+        if let Some(leader) = quorum.members.iter().position(is_leader) {
+            break leader;
+        }
+    };
+    // The first commit makes the leader store the cluster id.
+    let hung = quorum.pass_with_hung_jobs(leader, Duration::from_millis(200));
+    assert_eq!(hung.len(), 1);
+    quorum.with(leader, |store, now, effects| {
+        store.resign(now, store.leader().0, effects);
+    });
+    assert!(quorum.members[leader].store.is_handing_over());
+
+    hung.into_iter().for_each(|job| quorum.happen(job));
+    quorum.pass(Duration::from_millis(200));
+    assert!(!quorum.members[leader].store.is_handing_over());
+}
+
+#[test]
+fn leader_whose_flush_hangs_resigns() {
+    let mut quorum = Quorum::new(3, 5);
+    contest_all(&mut quorum);
+    let (leader, epoch) = winner(&mut quorum);
+    quorum.pass(Duration::from_millis(600));
+    quorum.commit(leader, epoch, Ticket(1), records(Ticket(1), 1));
+    let is_flush = |it: &Happening| matches!(it, Happening::Flush(of, ..) if *of == leader);
+    quorum.happenings.retain(|_, it| !is_flush(it));
+    quorum.pass(Duration::from_secs(9));
+    assert_eq!(quorum.members[leader].store.won, Some(epoch));
+
+    quorum.pass(Duration::from_secs(4));
+    let leaders = (0..3).filter(|member| quorum.members[*member].store.won.is_some());
+    let leaders: Vec<_> = leaders.collect();
+    assert!(leaders.len() == 1 && leaders[0] != leader, "{leaders:?}");
 }
