@@ -135,6 +135,9 @@ impl State {
         // The store ends the term only when the commits in flight have completed.
         self.sessions.postpone_fencing(now.instant + timeout);
         self.contest_at = now.instant + CONTEST_AGAIN_AFTER;
+        if let Some(store) = self.store.zookeeper() {
+            store.defer_elections(self.isolation.resign_not_before);
+        }
         self.store.port().resign(now, epoch, effects);
     }
 }

@@ -34,6 +34,8 @@ pub(super) enum Asked {
     Data(String),
     Children(String),
     Election,
+    /// The deletion of a `/controller` that an earlier run of this node has left.
+    PassOn,
     /// To learn the last commit after an election or a commit whose answer was lost.
     LastCommit,
     /// To have seen everything after an election.
@@ -259,6 +261,7 @@ impl Zookeeper {
                     );
                 }
             }
+            Asked::PassOn => self.look_at_controller(effects),
             Asked::ClusterId => self.on_cluster_id(now, result, effects),
             Asked::Epoch => self.on_epoch(now, result, false, effects),
             Asked::NewestEpoch => self.on_epoch(now, result, true, effects),

@@ -15,6 +15,9 @@ use crate::{Effects, SessionEpoch, Store as _, StoreEvent};
 /// After a tree that cannot be read, before the next try.
 const TRY_AGAIN_AFTER: Duration = Duration::from_secs(5);
 
+/// The head start of the other nodes when this one may be unfit as the controller.
+const HEAD_START: Duration = Duration::from_millis(500);
+
 /// Where in the write of an election `/highwater/commit` comes at the earliest.
 const COMMIT_AT_LEAST: usize = 2;
 
@@ -127,6 +130,10 @@ impl Zookeeper {
             _ => return,
         };
         self.holder = Some(holder);
+        let was_vacant = std::mem::replace(&mut self.was_vacant, holder.is_none());
+        if self.was_vacant && !was_vacant && now.instant < self.defers_until {
+            self.elect_at = self.elect_at.max(now.instant + HEAD_START);
+        }
         let Some((epoch, version)) = self.epoch else {
             return;
         };
@@ -199,6 +206,20 @@ impl Zookeeper {
         }
     }
 
+    /// Gives the other nodes a head start in the elections before `until`.
+    pub fn defer_elections(&mut self, until: Instant) {
+        self.defers_until = until;
+    }
+
+    /// Whether `/controller` is left from an earlier run of this node, and another node can take over.
+    /// A node that crashes after each start must not keep the controllership.
+    fn should_pass_on(&self) -> bool {
+        let (own, session) = (self.settings.node, self.session.map(|(id, _)| id));
+        let holder = self.holder.flatten();
+        holder.is_some_and(|(broker, owner)| broker == own && Some(owner) != session)
+            && self.addresses().any(|(id, _)| id != own)
+    }
+
     fn is_dead(&self, controller: BrokerId) -> bool {
         self.epoch
             .is_some_and(|(epoch, _)| self.dead == Some((epoch, controller)))
@@ -237,6 +258,10 @@ impl Zookeeper {
                 path: paths::CONTROLLER.to_owned(),
                 version: None,
             });
+        }
+        if self.should_pass_on() {
+            self.elect_at = now.instant + HEAD_START;
+            return self.ask(Asked::PassOn, Operation::Write(writes), effects);
         }
         writes.push(Write::Create {
             path: paths::CONTROLLER.to_owned(),

@@ -95,6 +95,10 @@ pub struct Zookeeper {
     attempt: Option<(ControllerEpoch, i32)>,
     /// No election before.
     elect_at: Instant,
+    /// Until then, other nodes get the first chance in an election.
+    defers_until: Instant,
+    /// Whether `/controller` was free when it was last read.
+    was_vacant: bool,
     /// When to look again who is the controller, after an epoch that could not be used.
     look_at: Instant,
     reported_leader: (ControllerEpoch, Option<BrokerId>),
@@ -139,6 +143,8 @@ impl Zookeeper {
             dead: None,
             attempt: None,
             elect_at: Instant(0),
+            defers_until: Instant(0),
+            was_vacant: false,
             look_at: Instant::NEVER,
             reported_leader: (ControllerEpoch(0), None),
             brokers: BTreeMap::new(),
