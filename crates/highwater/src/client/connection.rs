@@ -160,7 +160,12 @@ impl Connection {
         self.post_as(&request, 3)?;
         let mut answer = self.receive_within::<ApiVersionsRequest>(timeout);
         let unsupported = ErrorCode::UnsupportedVersion.code();
-        if !matches!(&answer, Ok(answer) if answer.error_code != unsupported) {
+        let needs_version_zero = match &answer {
+            Ok(response) => response.error_code == unsupported,
+            // A late response would be mistaken for that of the second request.
+            Err(error) => !matches!(error, ClientError::TimedOut { .. }),
+        };
+        if needs_version_zero {
             self.post_as(&ApiVersionsRequest::default(), 0)?;
             answer = self.receive_within::<ApiVersionsRequest>(timeout);
         }
@@ -347,4 +352,33 @@ fn reported(error: &io::Error) -> String {
 /// Text of a message's kind, for errors.
 pub(crate) fn name_of<R: Request>() -> &'static str {
     <R as Message>::NAME.trim_end_matches("Request")
+}
+
+#[cfg(test)]
+mod tests {
+    use std::io::Read as _;
+    use std::net::TcpListener;
+
+    use super::*;
+
+    #[test]
+    fn api_versions_is_not_repeated_after_a_timeout() {
+        let silent = TcpListener::bind("127.0.0.1:0").expect("a free port");
+        let port = silent.local_addr().expect("an address").port();
+        let options = Options {
+            bootstrap: String::new(),
+            client_id: "test".to_owned(),
+            timeout: Duration::from_millis(200),
+            encryption: None,
+            login: None,
+        };
+        let opened = Connection::open("127.0.0.1", port, &options, options.timeout);
+        assert!(matches!(opened, Err(ClientError::TimedOut { .. })));
+
+        let mut received = Vec::new();
+        let (mut stream, _) = silent.accept().expect("a connection");
+        stream.read_to_end(&mut received).expect("the requests");
+        let (size, rest) = received.split_first_chunk().expect("a request");
+        assert_eq!(u32::from_be_bytes(*size) as usize, rest.len());
+    }
 }

@@ -4,6 +4,8 @@ use std::collections::BTreeMap;
 use std::thread;
 use std::time::{Duration, Instant};
 
+use protocol::messages::describe_cluster::DescribeClusterRequest;
+
 use super::connection::Connection;
 use super::{Broker, ClientError, Cluster, LogDirectoryState, Quorum, ReplicaProblem};
 
@@ -17,6 +19,8 @@ pub(crate) struct BrokerReport {
     /// `None` if the broker does not support the query.
     pub(crate) problems: Result<Option<Vec<ReplicaProblem>>, ClientError>,
     pub(crate) directories: Result<Vec<LogDirectoryState>, ClientError>,
+    /// The brokers that are fenced according to this broker's metadata, if it tells.
+    pub(crate) fenced: Vec<i32>,
     /// The result of a request that the broker forwarded to the active controller.
     pub(crate) quorum: Result<Quorum, ClientError>,
     /// When its certificate expires, in Unix seconds. `None` without TLS.
@@ -65,6 +69,7 @@ impl Cluster {
         let mut connection = self.open_for_inspection(broker)?;
         let problems = unless_broken(self.lasting_problems(&mut connection, topics))?;
         let directories = unless_broken(connection.log_directories(broker.id))?;
+        let fenced = connection.fenced_brokers()?;
         // Sent last, because a broker without a controller holds it and blocks the connection.
         let quorum = self.retry_while(
             || connection.describe_quorum(),
@@ -73,6 +78,7 @@ impl Cluster {
         Ok(BrokerReport {
             problems,
             directories,
+            fenced,
             quorum,
             certificate_expiry: connection.expires_at(),
         })
@@ -103,6 +109,22 @@ impl Cluster {
             }
             thread::sleep(RETRY_BACKOFF);
         }
+    }
+}
+
+impl Connection {
+    fn fenced_brokers(&mut self) -> Result<Vec<i32>, ClientError> {
+        let request = DescribeClusterRequest {
+            include_fenced_brokers: true,
+            ..DescribeClusterRequest::default()
+        };
+        let brokers = match self.call(&request, i16::MAX) {
+            // The field cannot be encoded in a version before 2.
+            Err(ClientError::Protocol { .. }) => Vec::new(),
+            response => unless_broken(response)?.map_or(Vec::new(), |it| it.brokers),
+        };
+        let fenced = brokers.iter().filter(|broker| broker.is_fenced);
+        Ok(fenced.map(|broker| broker.broker_id).collect())
     }
 }
 

@@ -98,9 +98,10 @@ impl Status {
             Err(error) if error.is_denied() => (BTreeMap::new(), Some(error)),
             minima => (minima?, None),
         };
-        let members = cluster.members()?;
+        let mut members = cluster.members()?;
         let unfenced = members.iter().filter(|member| !member.fenced);
         let reports = cluster.inspect(unfenced.map(|member| &member.broker), &names);
+        mark_fenced(&mut members, &reports);
         Ok(Self {
             tally: Tally::of(&topics, &minima),
             quorum: QuorumStatus::of(&reports, cluster.controller_id()),
@@ -225,6 +226,15 @@ impl Status {
                 nodes("broker", &unsupported)
             ));
         }
+    }
+}
+
+/// Marks the members that any broker knows to be fenced. The broker that listed them may have stale
+/// metadata, and not know that it is fenced itself.
+fn mark_fenced(members: &mut [Member], reports: &BrokerReports) {
+    for member in members {
+        let mut reports = reports.values().flatten();
+        member.fenced |= reports.any(|report| report.fenced.contains(&member.broker.id));
     }
 }
 

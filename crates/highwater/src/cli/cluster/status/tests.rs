@@ -32,6 +32,7 @@ fn report(quorum: Result<Quorum, ClientError>) -> BrokerReport {
     BrokerReport {
         problems: Ok(Some(Vec::new())),
         directories: Ok(Vec::new()),
+        fenced: Vec::new(),
         quorum,
         certificate_expiry: None,
     }
@@ -214,4 +215,15 @@ fn directory_and_replica_problems_are_reported_within_a_limit() {
         "corrupt: 2 more replicas on broker 4",
     ];
     assert_findings(&status, Verdict::Unhealthy, &expected);
+}
+
+#[test]
+fn broker_that_only_another_one_knows_to_be_fenced_is_reported() {
+    let current = BrokerReport {
+        fenced: vec![4],
+        ..healthy()
+    };
+    let mut status = status([Ok(healthy()), Ok(current)]);
+    mark_fenced(&mut status.members, &status.reports);
+    assert_findings(&status, Verdict::Unhealthy, &["fenced: broker 4;"]);
 }
