@@ -124,6 +124,8 @@ pub(crate) struct Cuts {
     blocked: BTreeSet<(ProcessId, ProcessId)>,
     /// Bytes per second, by sender and receiver.
     bandwidths: BTreeMap<(ProcessId, ProcessId), NonZeroU32>,
+    /// The largest message that reaches a receiver.
+    size_limits: BTreeMap<ProcessId, usize>,
 }
 
 impl Cuts {
@@ -137,6 +139,14 @@ impl Cuts {
 
     pub(crate) fn limit(&mut self, from: ProcessId, to: ProcessId, bytes_per_second: NonZeroU32) {
         self.bandwidths.insert((from, to), bytes_per_second);
+    }
+
+    pub(crate) fn limit_size(&mut self, to: ProcessId, bytes_max: usize) {
+        self.size_limits.insert(to, bytes_max);
+    }
+
+    pub(crate) fn is_too_large(&self, to: ProcessId, bytes: usize) -> bool {
+        self.size_limits.get(&to).is_some_and(|max| bytes > *max)
     }
 
     pub(crate) fn heal(&mut self) {

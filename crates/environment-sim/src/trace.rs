@@ -36,6 +36,7 @@ impl Trace {
         );
         self.digest = digest(self.digest, self.line.as_bytes());
         self.len += 1;
+        tracing::trace!("{}", self.line);
         if self.keeps_lines {
             self.lines.push(self.line.clone());
         }

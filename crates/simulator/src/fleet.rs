@@ -21,7 +21,8 @@ const USAGE: &str = "usage: sim [--minutes N] [--seconds N] [--seed S] [--from S
   --digests N   runs N seeds, from 1 unless --from says otherwise, and prints a digest of the whole trace of each: builds that do
                 the same print the same
   --edition N   takes seeds for what they stand for in that edition of plans; by default the newest
-  --log FILTER  prints what the nodes log, such as info or broker=debug";
+  --log FILTER  prints what the nodes log, such as info or broker=debug; info,environment_sim=trace adds the
+                simulated events, which show the time and the node";
 
 /// What is asked for.
 #[derive(Clone, PartialEq, Eq, Debug)]

@@ -9,6 +9,8 @@ use super::content::Content;
 use super::tree::Tree;
 use super::{DiskFault, DiskOperation, SimDisk, State, parts};
 
+const EMFILE: i32 = 24;
+
 /// How much longer than nothing a disk takes.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct DiskDelay {
@@ -57,6 +59,9 @@ impl State {
         if let (DiskOperation::Write, Some(activity)) = (operation, &mut self.activity) {
             activity.writes += 1;
         }
+        if self.lacks_descriptors && operation == DiskOperation::Open {
+            return Err(io::Error::from_raw_os_error(EMFILE));
+        }
         let place = self
             .faults
             .iter()
@@ -83,10 +88,16 @@ impl SimDisk {
         }
     }
 
+    /// Makes every attempt to open a file fail with `EMFILE`, until [`Self::forgive`].
+    pub fn exhaust_descriptors(&self) {
+        self.state().lacks_descriptors = true;
+    }
+
     /// Forgets all that is still to go wrong.
     pub fn forgive(&self) {
         let mut state = self.state();
         state.faults.clear();
+        state.lacks_descriptors = false;
         state.delay = DiskDelay::default();
         state.capacity = super::CAPACITY;
     }

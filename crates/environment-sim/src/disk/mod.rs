@@ -71,6 +71,7 @@ pub(crate) struct State {
     pub(crate) tree: Tree,
     pub(crate) contents: Vec<Content>,
     faults: Vec<DiskFault>,
+    lacks_descriptors: bool,
     delay: DiskDelay,
     /// What was done in line took so long, and nobody has waited for it yet.
     owed: Duration,
@@ -165,6 +166,7 @@ impl SimDisk {
             tree: Tree::default(),
             contents: Vec::new(),
             faults: Vec::new(),
+            lacks_descriptors: false,
             delay: DiskDelay::default(),
             owed: Duration::ZERO,
             activity: None,

@@ -80,6 +80,15 @@ impl Simulation {
         self.cuts.limit(from, to, bytes_per_second);
     }
 
+    /// Drops large messages to a process until [`Self::heal`], as an MTU black hole does. Each one silences its connection.
+    pub fn drop_large_messages(&mut self, to: ProcessId, bytes_max: usize) {
+        self.trace.line(
+            self.now,
+            &format_args!("{to} receives at most {bytes_max} bytes at once"),
+        );
+        self.cuts.limit_size(to, bytes_max);
+    }
+
     /// Silences the open connections between a process and all others for good, as a router that loses its state does.
     /// New connections work.
     pub fn silence_connections(&mut self, id: ProcessId) {

@@ -91,7 +91,13 @@ impl Simulation {
             }
             return;
         }
-        let stalls = !same_process && self.random.chance(network.stall_per_million);
+        let (size, receiver) = (
+            bytes.as_ref().map_or(0, Bytes::len),
+            link.route(to_server).1,
+        );
+        let stalls = !same_process
+            && (self.random.chance(network.stall_per_million)
+                || self.cuts.is_too_large(receiver, size));
         let direction = link.direction(to_server);
         if stalls && !direction.is_silent {
             direction.is_silent = true;

@@ -99,12 +99,21 @@ fn violation(call: &BlockingFlush) -> Option<String> {
     let excepted: Vec<_> = files
         .flat_map(|file| Path::new(file).ancestors().take(2))
         .collect();
-    let other = paths
-        .iter()
-        .find(|path| !excepted.contains(&Path::new(path)))?;
+    let mut others = paths.iter().map(Path::new);
+    let other =
+        others.find(|path| !excepted.contains(path) && !is_prerequisite(path, &excepted))?;
+    let other = other.display();
     Some(format!(
         "serving threads never flush: {node} flushed {other} on its {thread:?} thread, after {trigger:?}"
     ))
+}
+
+/// Writing the log start offsets begins by flushing the partition directories with deleted segments.
+fn is_prerequisite(path: &Path, excepted: &[&Path]) -> bool {
+    let suffix = path.to_str().and_then(|path| path.rsplit_once('-'));
+    let is_partition = suffix.is_some_and(|(_, index)| index.parse::<u32>().is_ok());
+    let checkpoint = path.with_file_name("log-start-offset-checkpoint.tmp");
+    is_partition && excepted.contains(&checkpoint.as_path())
 }
 
 fn is_excepted(call: &BlockingFlush, path: &str) -> bool {
@@ -142,5 +151,9 @@ mod tests {
         assert!(is_reported(Thread::Request, true, &[id, "/data"]));
         assert!(is_reported(Thread::Request, true, &[id, segment]));
         assert!(!is_reported(Thread::Background, false, &[segment]));
+        let starts = "/data/log-start-offset-checkpoint.tmp";
+        assert!(!is_reported(Thread::Request, true, &["/data/u-1", starts]));
+        assert!(is_reported(Thread::Request, true, &["/data/u-1", id]));
+        assert!(is_reported(Thread::Request, true, &[segment, starts]));
     }
 }

@@ -83,6 +83,9 @@ impl Plan {
 pub(super) struct Applied {
     /// The newest metadata that a controller had, and whether the permission was given in it.
     newest: Option<(Position, bool)>,
+    /// The first metadata that was seen with the current permission. A broker with older metadata
+    /// may agree only because it has yet to apply two changes.
+    changed_at: Option<Position>,
     /// Nodes whose brokers have applied that. What they have applied once counts for later runs of theirs.
     nodes: BTreeSet<usize>,
     standing: Option<Standing>,
@@ -103,13 +106,16 @@ impl Applied {
         }
         self.newest = Some((position, given));
         if before.is_none_or(|(_, before)| before != given) {
+            self.changed_at = Some(position);
             self.nodes.clear();
             self.standing = None;
         }
         if self.standing.is_some() {
             return;
         }
-        let applied = brokers.iter().filter(|(_, image)| is_given(image) == given);
+        let has_applied =
+            |image: &Image| Some(image.position()) >= self.changed_at && is_given(image) == given;
+        let applied = brokers.iter().filter(|(_, image)| has_applied(image));
         self.nodes.extend(applied.map(|(node, _)| *node));
         if self.nodes.len() == nodes {
             let since = now;

@@ -295,6 +295,19 @@ impl Run {
         }
     }
 
+    /// A disk error counts as a loss from its injection until the node restarts. If the error never
+    /// occurred, the node does not restart and its replicas must be checked like any others.
+    fn cancel_averted_loss(&mut self, member: usize) {
+        let disk = self.cluster.simulation.disk(self.cluster.process(member));
+        let current = self.cluster.broker(member).map(|it| it.incarnation());
+        if let Some(loss) = self.lost.get_mut(&member)
+            && loss.run == current
+            && !disk.is_falsely_clean()
+        {
+            loss.run = None;
+        }
+    }
+
     fn look(&mut self) {
         self.hear_of_losses();
         let mut watch = std::mem::take(&mut self.watch);

@@ -101,10 +101,14 @@ impl Task for ReplicaReader {
     fn heard(&mut self, context: &mut Context<'_>, outcome: Result<Bytes, CallError>) -> Duration {
         let response = outcome.map_err(Failure::Call);
         // Errors are expected: the broker may be down, or not host the partition.
-        if let Ok(fetched) = response.and_then(|response| wire::fetched(response, self.position))
-            && self.on_fetched(context, fetched)
-        {
-            return Duration::ZERO;
+        let fetched = response.and_then(|response| wire::fetched(response, self.position));
+        match fetched.map(|fetched| self.on_fetched(context, fetched)) {
+            Ok(true) => return Duration::ZERO,
+            Ok(false) => {}
+            Err(failure) => tracing::debug!(
+                broker = %self.settings.broker, partition = ?self.settings.partitions[0], self.position, ?failure,
+                "a scan failed"
+            ),
         }
         self.position = 0;
         self.entries.clear();

@@ -275,6 +275,7 @@ impl Run {
             self.cluster.simulation.resume_paused(process);
             self.cluster.simulation.set_drift(process, 0);
             self.cluster.simulation.disk(process).forgive();
+            self.cancel_averted_loss(member);
         }
         let stopping: Vec<usize> = self.stopping.keys().copied().collect();
         for member in stopping {
