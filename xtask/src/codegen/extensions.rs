@@ -12,6 +12,9 @@ const HEARTBEAT_FIELDS: &str = "  LogEnds []LogEnd 0+ tag=18519@0+
     LastEpoch int32 0+
     EndOffset int64 0+
   UnreachableBrokers []int32 0+ tag=18520@0+
+  HeartbeatIntervalMs int32 0+ tag=18521@0+
+  MetadataStalled bool 0+ tag=18522@0+
+  YieldsToElr bool 0+ tag=18523@0+
 ";
 
 /// Adds the fields to schemas that were read from Kafka's jars.

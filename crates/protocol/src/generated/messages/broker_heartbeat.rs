@@ -40,6 +40,12 @@ pub mod request {
         pub log_ends: Vec<LogEnd>,
         /// `UnreachableBrokers`, array of int32, versions 0+, tag 18520.
         pub unreachable_brokers: Vec<i32>,
+        /// `HeartbeatIntervalMs`, int32, versions 0+, tag 18521.
+        pub heartbeat_interval_ms: i32,
+        /// `MetadataStalled`, bool, versions 0+, tag 18522.
+        pub metadata_stalled: bool,
+        /// `YieldsToElr`, bool, versions 0+, tag 18523.
+        pub yields_to_elr: bool,
     }
 
     impl Default for BrokerHeartbeatRequest {
@@ -54,6 +60,9 @@ pub mod request {
                 cordoned_log_dirs: None,
                 log_ends: Default::default(),
                 unreachable_brokers: Default::default(),
+                heartbeat_interval_ms: 0,
+                metadata_stalled: false,
+                yields_to_elr: false,
             }
         }
     }
@@ -85,6 +94,17 @@ pub mod request {
                     18520 => {
                         value.unreachable_brokers =
                             reader.values("BrokerHeartbeatRequest.UnreachableBrokers", true)?
+                    }
+                    18521 => {
+                        value.heartbeat_interval_ms =
+                            reader.i32("BrokerHeartbeatRequest.HeartbeatIntervalMs")?
+                    }
+                    18522 => {
+                        value.metadata_stalled =
+                            reader.bool("BrokerHeartbeatRequest.MetadataStalled")?
+                    }
+                    18523 => {
+                        value.yields_to_elr = reader.bool("BrokerHeartbeatRequest.YieldsToElr")?
                     }
                     _ => tags.skip(reader)?,
                 }
@@ -146,6 +166,21 @@ pub mod request {
                     true,
                     &self.unreachable_brokers,
                 )?;
+                writer.end_tag(start);
+            }
+            if self.heartbeat_interval_ms != 0 {
+                let start = writer.begin_tag(&count, 18521);
+                writer.i32(self.heartbeat_interval_ms);
+                writer.end_tag(start);
+            }
+            if self.metadata_stalled {
+                let start = writer.begin_tag(&count, 18522);
+                writer.bool(self.metadata_stalled);
+                writer.end_tag(start);
+            }
+            if self.yields_to_elr {
+                let start = writer.begin_tag(&count, 18523);
+                writer.bool(self.yields_to_elr);
                 writer.end_tag(start);
             }
 
