@@ -284,6 +284,7 @@ impl Broker {
                 background::defer(self, cx, |broker, cx| {
                     broker.replicas.review_disks(cx);
                     broker.replicas.review_space(cx);
+                    broker.replicas.review_file_descriptors(cx);
                     broker.replicas.send_directory_assignments(cx);
                 });
             }

@@ -197,8 +197,7 @@ pub(crate) fn advance(broker: &Broker, cx: &mut Context<'_>) {
         let mut state = locked(&broker.lifecycle.state);
         let is_registered = broker.shared.controllers.broker_epoch().is_some();
         let register = !is_registered && !state.registering && cx.now.instant >= state.register_at;
-        let is_suspended = state.running && broker.replicas.hung_disks.suspends_heartbeats();
-        let is_due = cx.now.instant >= state.heartbeat_at && !is_suspended;
+        let is_due = cx.now.instant >= state.heartbeat_at;
         let heartbeat = is_registered && !state.heartbeat_under_way && is_due;
         state.registering |= register;
         state.heartbeat_under_way |= heartbeat;
@@ -224,6 +223,8 @@ fn send_heartbeat(broker: &Broker, cx: &mut Context<'_>) {
         false => (Vec::new(), false),
     };
     let unreachable = broker.replicas.leader_probes.unreachable();
+    let metadata_stalled = life.metadata_log.is_stalled();
+    let yields_to_elr = broker.replicas.elr_ages.are_all_recent(cx.now.instant);
     let request = {
         let mut state = locked(&life.state);
         state.heartbeat_again |= has_more_reports;
@@ -233,11 +234,15 @@ fn send_heartbeat(broker: &Broker, cx: &mut Context<'_>) {
             broker_id: broker.shared.id.0,
             broker_epoch: epoch.unwrap_or(BrokerEpoch::NONE).0,
             current_metadata_offset: broker.shared.image.load().position().offset.0,
-            want_fence: !state.applied_own_registration,
+            want_fence: !state.applied_own_registration || broker.replicas.hung_disks.is_hung(),
             want_shut_down: state.stopping,
             offline_log_dirs,
             log_ends,
             unreachable_brokers: unreachable.iter().map(|id| id.0).collect(),
+            heartbeat_interval_ms: i32::try_from(life.heartbeat_interval.as_millis())
+                .unwrap_or(i32::MAX),
+            metadata_stalled,
+            yields_to_elr,
             ..BrokerHeartbeatRequest::default()
         }
     };
@@ -262,24 +267,27 @@ fn on_heartbeat_answered(
     };
     let mut next = Duration::ZERO;
     let mut shut_down = false;
+    let lacks_metadata = broker.lifecycle.metadata_log.is_stalled();
     {
         let mut state = locked(&broker.lifecycle.state);
         state.heartbeat_under_way = false;
         if let (Some(ErrorCode::None), Ok(response)) = (error, &answer) {
             state.answered_at = cx.now.instant;
             broker.shared.controllers.note_active();
-            broker
-                .replicas
-                .leader_isolation
-                .note_heartbeat(cx.now.instant);
+            if !response.is_fenced {
+                let isolation = &broker.replicas.leader_isolation;
+                isolation.note_heartbeat(cx.now.instant);
+            }
             state.obstacles.end();
             state.directories_reported = state.directories_named;
             if state.running == response.is_fenced {
-                log_fencing(response.is_fenced);
+                log_fencing(response.is_fenced, lacks_metadata);
             }
             state.running = !response.is_fenced;
             shut_down = state.stopping && response.should_shut_down;
-            let waits = !state.running || state.stopping;
+            let is_impaired =
+                state.let_in && (lacks_metadata || broker.replicas.hung_disks.is_hung());
+            let waits = (!state.running && !is_impaired) || state.stopping;
             next = if waits {
                 HEARTBEAT_WHILE_STARTING
             } else {
@@ -330,7 +338,7 @@ pub(crate) fn note_applied(broker: &Broker, cx: &mut Context<'_>) {
             .is_some_and(|known| known.fenced);
         if own && !fenced && !state.running {
             state.running = true;
-            log_fencing(false);
+            log_fencing(false, false);
         }
         if first {
             state.heartbeat_at = cx.now.instant;
@@ -430,8 +438,14 @@ impl Broker {
 }
 
 /// Logs that the controller has fenced this broker, or ended that.
-fn log_fencing(is_fenced: bool) {
-    if is_fenced {
+fn log_fencing(is_fenced: bool, lacks_metadata: bool) {
+    if is_fenced && lacks_metadata {
+        tracing::warn!(
+            name: "a broker without metadata is fenced",
+            "the controller fenced this broker, whose metadata fetches fail. Check its link to the controller, also with \
+             large packets (MTU)"
+        );
+    } else if is_fenced {
         tracing::info!(
             "the controller fenced this broker: its partitions have other leaders until it is unfenced"
         );

@@ -11,6 +11,7 @@ use crate::lifecycle;
 use crate::metadata_log;
 use crate::metadata_log::Acting;
 use crate::topic_creation;
+use crate::verification;
 use replicas::context::Context;
 
 impl Broker {
@@ -62,6 +63,7 @@ pub(crate) fn apply(broker: &Broker, cx: &mut Context<'_>, image: Image, delta: 
     }
     let partitions = &broker.replicas.partitions;
     broker.coordinators.apply(cx, &image, delta, partitions);
+    verification::disconnect_former_coordinators(delta, cx.out);
     topic_creation::apply(broker, cx, delta);
     broker.replicas.send_directory_assignments(cx);
     leader_queries::answer_ready(broker, cx);

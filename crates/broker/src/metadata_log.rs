@@ -52,6 +52,8 @@ struct State {
     asked: u64,
     not_before: Instant,
     snapshot: Option<Snapshot>,
+    /// Whether a request has failed since the last response that made progress or had no new records.
+    is_stalled: bool,
     /// Whether what metadata says is acted on: once it contains the registration of this run. What was decided before is
     /// history, and acting on it step by step would lead partitions under epochs that are long gone.
     acts: bool,
@@ -64,6 +66,7 @@ struct State {
 struct Question {
     number: u64,
     to: BrokerId,
+    sent_at: Instant,
     /// Its answer is being applied.
     is_answered: bool,
 }
@@ -94,6 +97,7 @@ impl MetadataFetcher {
             asked: 0,
             not_before: Instant(0),
             snapshot: None,
+            is_stalled: false,
             acts: false,
             removed_before: BTreeMap::new(),
         };
@@ -102,10 +106,24 @@ impl MetadataFetcher {
         }
     }
 
+    /// Whether the attempts to receive metadata currently fail.
+    pub(crate) fn is_stalled(&self) -> bool {
+        locked(&self.state).is_stalled
+    }
+
     /// The answer is applied: the next question may be asked. Not before, or another thread would ask from where this answer
     /// begins, and it would be applied twice.
     fn end_fetch(&self) {
         locked(&self.state).under_way = None;
+    }
+
+    /// Returns when the open request was sent, if all records below `high_watermark` are applied.
+    fn caught_up_at(&self, high_watermark: Offset) -> Option<Instant> {
+        let state = locked(&self.state);
+        let request = state.under_way.as_ref()?;
+        (Offset::ZERO..=state.next)
+            .contains(&high_watermark)
+            .then_some(request.sent_at)
     }
 
     /// This controller is to be asked now. What another one answers to an open question counts no longer.
@@ -143,6 +161,7 @@ pub(crate) fn fetch_if_idle(broker: &Broker, cx: &mut Context<'_>) {
         state.under_way = Some(Question {
             number: state.asked,
             to: controller,
+            sent_at: cx.now.instant,
             is_answered: false,
         });
         let snapshot = state
@@ -306,7 +325,9 @@ fn on_metadata_fetched(
         .shared
         .controllers
         .disconnect_former(controller, cx.out);
-    if partition.snapshot_id.end_offset >= 0 {
+    let needs_snapshot = partition.snapshot_id.end_offset >= 0;
+    locked(&broker.lifecycle.metadata_log.state).is_stalled &= needs_snapshot;
+    if needs_snapshot {
         let snapshot = Snapshot {
             end_offset: Offset(partition.snapshot_id.end_offset),
             epoch: ControllerEpoch(partition.snapshot_id.epoch),
@@ -325,7 +346,12 @@ fn on_metadata_fetched(
     {
         return refuse_metadata(broker, &why, cx.out);
     }
-    broker.lifecycle.metadata_log.end_fetch();
+    let fetcher = &broker.lifecycle.metadata_log;
+    let caught_up_at = fetcher.caught_up_at(Offset(partition.high_watermark));
+    if let Some(at) = caught_up_at.filter(|_| !needs_snapshot) {
+        broker.replicas.note_metadata_current(at);
+    }
+    fetcher.end_fetch();
     lifecycle::note_applied(broker, cx);
     lifecycle::advance(broker, cx);
 }
@@ -343,6 +369,7 @@ fn pause_metadata(broker: &Broker, cx: &mut Context<'_>) {
     {
         let mut state = locked(&broker.lifecycle.metadata_log.state);
         state.not_before = at;
+        state.is_stalled = true;
         state.under_way = None;
     }
     broker
@@ -398,6 +425,7 @@ fn on_snapshot_fetched(
                 let bytes = piece.unaligned_records.into_bytes().unwrap_or_default();
                 snapshot.received.extend_from_slice(&bytes);
                 let whole = u64::try_from(piece.size) == Ok(snapshot.received.len() as u64);
+                state.is_stalled = false;
                 whole.then(|| state.snapshot.take()).flatten()
             }
             _ => {

@@ -3,12 +3,12 @@
 //! No thread waits and no lock is held: what follows the answer is kept here. While a question about a transactional id is under
 //! way, further requests of the same id wait behind it, so that batches stay in the order in which the producer sent them.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use codec::Text;
-use environment::{CallError, Output, Reply, RequestId};
-use metadata::Image;
+use environment::{CallError, Connections, Output, Reply, RequestId, Role};
 use metadata::internal_topics::TRANSACTION_STATE;
+use metadata::{Delta, Image};
 use protocol::ErrorCode;
 use protocol::messages::add_partitions_to_txn::{
     AddPartitionsToTxnRequest, AddPartitionsToTxnResponse, AddPartitionsToTxnTopic,
@@ -146,6 +146,24 @@ fn coordinator_of(broker: &Broker, transactional_id: &str) -> Option<Target> {
     broker
         .shared
         .broker_target(&image, leader, LANE_TRANSACTIONS, patience)
+}
+
+/// Ends the requests to brokers that no longer coordinate their transactions. They may wait on a
+/// broken link, and the producers can retry with the new coordinators.
+pub(crate) fn disconnect_former_coordinators(delta: &Delta, out: &mut Vec<Output>) {
+    let topics = delta
+        .topics
+        .values()
+        .filter(|it| it.name.as_str() == TRANSACTION_STATE);
+    let changes = topics.flat_map(|topic| topic.partitions.values());
+    let former = changes.filter_map(|change| {
+        let before = change.before.as_ref().filter(|it| it.has_leader())?;
+        (before.leader != change.after.leader).then_some(before.leader)
+    });
+    for peer in former.collect::<BTreeSet<_>>() {
+        let (role, lane) = (Role::Broker, Some(LANE_TRANSACTIONS));
+        out.push(Output::Disconnect(Connections { peer, role, lane }));
+    }
 }
 
 fn send(broker: &Broker, cx: &mut Context<'_>, coordinator: Target, asked: Asked) {

@@ -25,7 +25,12 @@ pub(crate) struct Session {
     heard_at: Instant,
     /// The brokers that this one reports as unreachable, and since when it does.
     unreachable: BTreeMap<BrokerId, Instant>,
-    /// The usual interval between two heartbeats; zero while unknown.
+    /// Whether several brokers have reported this one as unreachable before it was heard.
+    is_suspected: bool,
+    /// Since when the broker reports that its metadata fetches fail.
+    metadata_stalled_since: Option<Instant>,
+    yields_to_elr: bool,
+    /// The interval between two heartbeats, as announced or else as observed; zero while unknown.
     interval: Duration,
     /// Whether the last heartbeat arrived after the session had expired.
     was_late: bool,
@@ -57,6 +62,9 @@ impl Session {
             heard: false,
             heard_at: now,
             unreachable: BTreeMap::new(),
+            is_suspected: false,
+            metadata_stalled_since: None,
+            yields_to_elr: false,
             interval: Duration::ZERO,
             was_late: false,
             metadata_offset: Offset::NONE,
@@ -72,8 +80,24 @@ impl Session {
     }
 
     fn ends(&self, timeout: Duration) -> Instant {
-        self.touched + timeout.max(self.interval * INTERVALS)
+        self.touched + self.length(timeout)
     }
+
+    fn length(&self, timeout: Duration) -> Duration {
+        match self.is_suspected && !self.heard {
+            true => timeout / 3,
+            false => timeout.max(self.interval * INTERVALS),
+        }
+    }
+}
+
+/// The tagged fields of a heartbeat that describe the broker. Kafka and older releases send none.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct BrokerReport {
+    pub(crate) unreachable: Vec<BrokerId>,
+    pub(crate) heartbeat_interval: Option<Duration>,
+    pub(crate) is_metadata_stalled: bool,
+    pub(crate) yields_to_elr: bool,
 }
 
 #[derive(Clone, Debug)]
@@ -155,17 +179,49 @@ impl BrokerSessions {
         session.connection = Some(connection);
     }
 
-    /// Replaces the brokers that `broker` reports as unreachable.
-    pub(crate) fn set_unreachable(
-        &mut self,
-        broker: BrokerId,
-        unreachable: impl Iterator<Item = BrokerId>,
-        now: Instant,
-    ) {
+    /// Ends the first session of a broker after a third of its time if two others cannot reach it. It
+    /// probably failed before this controller became active. One report may be about a single link.
+    fn suspect_if_unreachable(&mut self, broker: BrokerId) {
+        let reporters = self
+            .sessions
+            .values()
+            .filter(|it| it.unreachable.contains_key(&broker));
+        let is_suspected = reporters.count() >= 2;
         if let Some(session) = self.sessions.get_mut(&broker) {
-            let since = |id| (id, session.unreachable.get(&id).copied().unwrap_or(now));
-            session.unreachable = unreachable.map(since).collect();
+            session.is_suspected |= is_suspected;
         }
+    }
+
+    /// Replaces the report of `broker`.
+    pub(crate) fn set_report(&mut self, broker: BrokerId, report: BrokerReport, now: Instant) {
+        let Some(session) = self.sessions.get_mut(&broker) else {
+            return;
+        };
+        let since = |id| (id, session.unreachable.get(&id).copied().unwrap_or(now));
+        session.unreachable = report.unreachable.iter().copied().map(since).collect();
+        // The observed interval includes pauses of the broker, which must not extend its session.
+        session.interval = report.heartbeat_interval.unwrap_or(session.interval);
+        let stalled_since = session.metadata_stalled_since.or(Some(now));
+        session.metadata_stalled_since = stalled_since.filter(|_| report.is_metadata_stalled);
+        session.yields_to_elr = report.yields_to_elr;
+        for unreachable in report.unreachable {
+            self.suspect_if_unreachable(unreachable);
+        }
+    }
+
+    /// Whether the metadata fetches of `broker` have failed for a whole session, and most active
+    /// brokers have newer metadata. If most fail, the fault is probably at this controller.
+    pub(crate) fn is_left_behind(&self, broker: BrokerId, image: &Image) -> bool {
+        let Some(session) = self.sessions.get(&broker) else {
+            return false;
+        };
+        let has_lasted = |since| session.heard_at.since(since) >= self.timeout;
+        if !session.metadata_stalled_since.is_some_and(has_lasted) {
+            return false;
+        }
+        let active = || image.brokers().values().filter(|it| it.is_active());
+        let ahead = active().filter(|it| self.applied(it.id) > Some(session.metadata_offset));
+        ahead.count() > active().count() / 2
     }
 
     /// The reports of the brokers that were heard within `window`. A report is confirmed once it
@@ -186,7 +242,11 @@ impl BrokerSessions {
             .sessions
             .iter()
             .filter(|(_, session)| is_alive(session));
-        Connectivity(alive.map(|(id, session)| (*id, reports(session))).collect())
+        let yielding = alive.clone().filter(|(_, session)| session.yields_to_elr);
+        Connectivity {
+            yielding_to_elr: yielding.map(|(id, _)| *id).collect(),
+            reports: alive.map(|(id, session)| (*id, reports(session))).collect(),
+        }
     }
 
     /// How long a session lasts without a heartbeat.
@@ -310,7 +370,7 @@ impl BrokerSessions {
     /// This controller itself was held up: heartbeats may lie unread. Every session lasts long enough to take them in.
     pub(crate) fn grant(&mut self, at_least: Duration, now: Instant) {
         for session in self.sessions.values_mut() {
-            let timeout = self.timeout.max(session.interval * INTERVALS);
+            let timeout = session.length(self.timeout);
             session.touched = session.touched.max(now + at_least - timeout);
         }
     }
@@ -396,6 +456,26 @@ mod tests {
         let outages = [500, 500, 60_000].repeat(5);
         assert_eq!(session_after(&outages), Duration::from_secs(3));
         assert!(session_after(&[5000; 30]) > Duration::from_secs(5));
+    }
+
+    #[test]
+    fn reports_of_two_brokers_shorten_only_the_session_before_the_first_heartbeat() {
+        let (begin, timeout) = (Instant(0), Duration::from_secs(3));
+        let mut sessions = BrokerSessions::new(timeout);
+        for broker in [BROKER, BrokerId(5), BrokerId(6)] {
+            sessions.registered(broker, EPOCH, begin);
+        }
+        let report = BrokerReport {
+            unreachable: vec![BROKER],
+            ..BrokerReport::default()
+        };
+        sessions.set_report(BrokerId(5), report.clone(), begin);
+        assert_eq!(sessions.sessions[&BROKER].length(timeout), timeout);
+        sessions.set_report(BrokerId(6), report.clone(), begin);
+        assert_eq!(sessions.sessions[&BROKER].length(timeout), timeout / 3);
+        sessions.touch(BROKER, EPOCH, Offset(0), ConnectionId(1), begin);
+        sessions.set_report(BrokerId(5), report, begin);
+        assert_eq!(sessions.sessions[&BROKER].length(timeout), timeout);
     }
 
     #[test]

@@ -19,6 +19,8 @@ pub struct Assignment {
     pub replicas: Vec<BrokerId>,
     /// Replicas that a reassignment adds.
     pub adding: Vec<BrokerId>,
+    /// Replicas that may not lead for now, because they have reported a problem with their disk.
+    pub withdrawn: Vec<BrokerId>,
     /// The in-sync set.
     pub in_sync: Vec<BrokerId>,
     /// The leader; none while nobody may lead.

@@ -32,6 +32,9 @@ const RETRY_AFTER: Duration = Duration::from_secs(600);
 /// A cleaning whose partition is stalled continues after this time.
 const STALLED_PAUSE: Duration = Duration::from_millis(100);
 
+/// The age of metadata that counts as current whatever `delete.retention.ms` is: three idle fetches.
+const METADATA_AGE_MIN: Duration = Duration::from_millis(1500);
+
 type Run = (Arc<HostedPartition>, Arc<Cleaning>);
 
 /// What is being cleaned. A leaf lock.
@@ -51,6 +54,8 @@ struct State {
     /// Logs that could not be cleaned, and until when they are left alone.
     skipped: BTreeMap<u64, Instant>,
     has_announced: bool,
+    /// The image has all changes that were committed before this time.
+    metadata_current_at: Instant,
     /// The largest part of a log that was not cleaned yet when logs were looked at last.
     dirty_ratio_max: f64,
     last: Last,
@@ -132,9 +137,28 @@ impl Replicas {
         }
     }
 
-    /// Whether every replica has all committed records. Until then tombstones and transaction
-    /// markers stay: a replica that missed one would keep a deleted key or an aborted record.
-    fn is_fully_replicated(&self, hosted: &HostedPartition) -> bool {
+    /// Records that the image has all changes that were committed before `at`.
+    pub fn note_metadata_current(&self, at: Instant) {
+        locked(&self.compacting.state).metadata_current_at = at;
+    }
+
+    /// Whether every replica has the tombstones and transaction markers that have expired. Until
+    /// then they stay: a replica that missed one would keep a deleted key or an aborted record.
+    ///
+    /// They were committed at least `delete.retention.ms` ago, so an older ISR proves nothing.
+    fn is_fully_replicated(&self, now: Now, hosted: &HostedPartition) -> bool {
+        let age = now
+            .instant
+            .since(locked(&self.compacting.state).metadata_current_at);
+        let is_current = |state: &PartitionState| {
+            age <= state.log.config().delete_retention_ms.max(METADATA_AGE_MIN)
+        };
+        if !hosted
+            .lock_unless_stalled()
+            .is_some_and(|state| is_current(&state))
+        {
+            return false;
+        }
         let image = self.shared.image.load();
         let partition = image.partition(hosted.topic_id, hosted.name.partition);
         partition.is_some_and(|it| {
@@ -185,7 +209,7 @@ impl Replicas {
                 keys_bytes_max: settings.keys_bytes_max / cleanings_max as u64,
                 load_factor: settings.load_factor,
                 hash_key,
-                keeps_tombstones: !self.is_fully_replicated(&hosted),
+                keeps_tombstones: !self.is_fully_replicated(cx.now, &hosted),
             };
             let begun = hosted
                 .lock_unless_stalled()
@@ -229,7 +253,8 @@ impl Replicas {
             match found {
                 Ok(Some(found))
                     if found.is_due(ratio_min)
-                        || found.has_expired_tombstones && self.is_fully_replicated(&hosted) =>
+                        || found.has_expired_tombstones
+                            && self.is_fully_replicated(cx.now, &hosted) =>
                 {
                     let most = dirtiest.as_ref().map(|(_, most)| most.dirty_ratio());
                     if most.is_none_or(|most| found.dirty_ratio() > most) {

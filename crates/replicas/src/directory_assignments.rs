@@ -40,6 +40,8 @@ pub(crate) enum LeadershipBlock {
     FullDisk,
     /// Its log is being copied from the leader again.
     Incomplete,
+    /// Its broker cannot open the files that an append needs.
+    NoFileDescriptors,
     /// Its disk does not keep pace with what it is given.
     SlowDisk,
 }
@@ -126,8 +128,7 @@ impl Replicas {
         }
     }
 
-    /// Has the controller let another replica lead, and keep this one out of the in-sync set until it has caught up. Whether
-    /// that is new.
+    /// Has the controller let another replica lead, and remove this one from the ISR. Returns whether the reason is new.
     pub(crate) fn block_leadership(&self, hosted: &HostedPartition, why: LeadershipBlock) -> bool {
         let key = (hosted.topic_id, hosted.name.partition);
         locked(&self.directory_assignments.state).block(key, why)

@@ -133,6 +133,17 @@ impl DiskJobs {
         slow.map(|(_, job)| job.directory()).collect()
     }
 
+    /// The directories in which acknowledgements have waited for a single flush for `age` or longer.
+    pub(crate) fn directories_with_flush_older_than(
+        &self,
+        now: Instant,
+        age: Duration,
+    ) -> BTreeSet<usize> {
+        let state = locked(&self.state);
+        let awaited = state.older_than(now, age).filter(|job| job.is_awaited());
+        awaited.map(DiskJob::directory).collect()
+    }
+
     /// The directories that have had jobs in flight for `limit` without completing any.
     pub(crate) fn directories_without_progress(
         &self,

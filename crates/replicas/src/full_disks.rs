@@ -10,7 +10,7 @@ use crate::Replicas;
 use crate::context::{Context, Effects};
 use crate::directory_assignments::LeadershipBlock;
 use crate::partitions::PartitionState;
-use crate::withdrawals::{Review, Transitions};
+use crate::withdrawals::{Review, Transitions, Writes};
 
 /// How long a directory must have had space before its replicas can lead again.
 const RECOVERY_TIME: Duration = Duration::from_secs(10);
@@ -26,17 +26,17 @@ impl Replicas {
         self.log_space_transitions(&transitions);
         let rejecting: BTreeSet<_> = rejecting.iter().map(|hosted| hosted.serial).collect();
         for hosted in self.full_disks.affected_replicas(self, &transitions) {
-            let blocks_writes = |state: &PartitionState| {
+            let effect = |state: &PartitionState| {
                 let offsets = state.replica.offsets();
-                match state.replica.leader() {
+                Writes::stopped_if(match state.replica.leader() {
                     // Records acknowledged with acks=1 must reach the successor first.
                     Some(_) => offsets.high_watermark == offsets.log_end,
                     // A follower that has all records stays in the ISR.
                     None => rejecting.contains(&hosted.serial),
-                }
+                })
             };
             let problem = (&self.full_disks, LeadershipBlock::FullDisk);
-            if self.review_withdrawal(&hosted, problem, blocks_writes) == Review::HandsOver {
+            if self.review_withdrawal(&hosted, problem, effect) == Review::HandsOver {
                 tracing::warn!(
                     name: "a leader on a full volume transfers leadership", partition = %hosted.name,
                     "transferring leadership to another in-sync replica, because the volume of this one is full"

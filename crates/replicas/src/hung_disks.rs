@@ -2,8 +2,8 @@
 //!
 //! Appends run on request threads. If one hangs, the requests that need its partition soon occupy
 //! the other threads and the replication connections, so the broker cannot serve its healthy disks
-//! either. If the background owner hangs, no metadata is applied. In both cases the broker stops
-//! sending heartbeats, and the controller moves its partitions when the session expires.
+//! either. If the background owner hangs, no metadata is applied. In both cases the broker's
+//! heartbeats ask the controller to fence it.
 
 // The flag is only a hint, so the scheduler tests need not reorder its accesses.
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -18,15 +18,15 @@ const CHECKS_MAX: u32 = 4;
 pub struct HungDisks(AtomicBool);
 
 impl HungDisks {
-    /// Returns whether the broker must not send heartbeats.
-    pub fn suspends_heartbeats(&self) -> bool {
+    /// Returns whether the broker must ask to be fenced.
+    pub fn is_hung(&self) -> bool {
         self.0.load(Ordering::Relaxed)
     }
 }
 
 impl Replicas {
     /// Checks for hung disk operations without waiting for any lock that is held during I/O.
-    /// Returns true if heartbeats were suspended and must resume.
+    /// Returns true if [`HungDisks::is_hung`] has changed.
     pub fn check_for_hangs(&self) -> bool {
         let (partitions, image) = (self.partitions.all(), self.shared.image.load());
         let checks = partitions.iter().map(|hosted| hosted.check_lock_holder());
@@ -41,13 +41,13 @@ impl Replicas {
         match (was_hung, is_hung) {
             (false, true) => tracing::error!(
                 name: "a disk operation hangs", seconds = checks - 1,
-                "a disk operation does not return: suspending heartbeats so that other brokers take over. Check the disks of log.dirs"
+                "a disk operation does not return: asking to be fenced so that other brokers take over. Check the disks of log.dirs"
             ),
             (true, false) => {
-                tracing::info!("resuming the heartbeats that a hung disk operation had suspended")
+                tracing::info!("no disk operation hangs any more: asking to be unfenced")
             }
             _ => {}
         }
-        was_hung && !is_hung
+        was_hung != is_hung
     }
 }

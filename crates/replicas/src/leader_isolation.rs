@@ -37,7 +37,7 @@ struct State {
 }
 
 impl LeaderIsolation {
-    /// Records that a controller has accepted a heartbeat.
+    /// Records that a controller has confirmed that this broker is not fenced.
     pub fn note_heartbeat(&self, now: Instant) {
         locked(&self.state).last_heartbeat = Some(now);
     }

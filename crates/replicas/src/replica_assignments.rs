@@ -113,18 +113,7 @@ impl Replicas {
         if hosted.needs_repair() {
             cx.effects.damaged.push(Arc::clone(&hosted));
         }
-        let assignment = Assignment {
-            replicas: after.replicas.clone(),
-            adding: after.adding_replicas.clone(),
-            in_sync: after.in_sync.clone(),
-            leader: (after.has_leader() && !must_yield).then_some(after.leader),
-            leader_epoch: after.leader_epoch,
-            partition_epoch: after.partition_epoch,
-            recovery: match after.leader_recovery_state {
-                metadata::LeaderRecoveryState::Recovered => LeaderRecovery::Recovered,
-                metadata::LeaderRecoveryState::Recovering => LeaderRecovery::Recovering,
-            },
-        };
+        let assignment = assignment_of(after, must_yield);
         let applied =
             hosted.apply_assignment(cx.now, &assignment, &ImageView(image), &mut cx.effects);
         if let Err(error) = applied {
@@ -133,6 +122,8 @@ impl Replicas {
                 .push((hosted.directory, error.to_string()));
         }
         self.log_reports.update(&hosted, after);
+        let (now, own) = (cx.now.instant, self.shared.id);
+        self.elr_ages.update(now, own, (topic_id, index), change);
         self.fetcher
             .update_isr((topic_id, index), self.shared.id, after);
         self.follow(&hosted, &mut cx.effects);
@@ -148,6 +139,7 @@ impl Replicas {
     ) {
         self.offline.forget(topic, index);
         self.log_reports.remove((topic, index));
+        self.elr_ages.remove((topic, index));
         let Some(hosted) = self.partitions.remove(topic, index) else {
             return;
         };
@@ -224,5 +216,24 @@ fn log_corrected_values(image: &Image, delta: &Delta) {
                 tracing::warn!(topic = %resource.name, "{key}={value} is out of range: using {corrected}");
             }
         }
+    }
+}
+
+/// Converts a registration. A replica that must yield is told that there is no leader.
+fn assignment_of(partition: &metadata::PartitionRegistration, must_yield: bool) -> Assignment {
+    let replicas = partition.replicas.iter().copied();
+    let is_withdrawn = |id: &_| partition.directory(*id) == Some(metadata::LOST_DIRECTORY);
+    Assignment {
+        replicas: partition.replicas.clone(),
+        adding: partition.adding_replicas.clone(),
+        withdrawn: replicas.filter(is_withdrawn).collect(),
+        in_sync: partition.in_sync.clone(),
+        leader: (partition.has_leader() && !must_yield).then_some(partition.leader),
+        leader_epoch: partition.leader_epoch,
+        partition_epoch: partition.partition_epoch,
+        recovery: match partition.leader_recovery_state {
+            metadata::LeaderRecoveryState::Recovered => LeaderRecovery::Recovered,
+            metadata::LeaderRecoveryState::Recovering => LeaderRecovery::Recovering,
+        },
     }
 }

@@ -9,6 +9,7 @@ use crate::compacting::Compacting;
 use crate::directories::{Offline, RequestedDirectories};
 use crate::directory_assignments::DirectoryAssignments;
 use crate::disk_jobs::DiskJobs;
+use crate::elr_ages::ElrAges;
 use crate::fetcher::ReplicaFetcher;
 use crate::free_space::FreeSpace;
 use crate::hung_disks::HungDisks;
@@ -21,6 +22,7 @@ use crate::partitions::{Proposals, Table};
 use crate::repairing::Repairs;
 use crate::scrubbing::Scrubbing;
 use crate::shared::Shared;
+use crate::slow_appends::SlowAppends;
 use crate::sync::Mutex;
 use crate::throttles::ReplicationThrottles;
 use crate::unreachable_leaders::UnreachableLeaders;
@@ -46,6 +48,9 @@ pub struct Replicas {
     pub requested_directories: RequestedDirectories,
     pub(crate) directory_assignments: DirectoryAssignments,
     pub(crate) slow_disks: ImpairedDirectories,
+    pub(crate) slow_appends: SlowAppends,
+    /// Directories in which appends have lacked a file descriptor.
+    pub(crate) without_descriptors: ImpairedDirectories,
     /// Whether a thread is blocked on a disk.
     pub hung_disks: HungDisks,
     /// Directories without free space.
@@ -66,6 +71,8 @@ pub struct Replicas {
     pub losses: Losses,
     /// Log ends that the controller needs for unclean recovery.
     pub log_reports: LogReports,
+    /// For how long partitions have had an ELR.
+    pub elr_ages: ElrAges,
     pub(crate) disk_jobs: DiskJobs,
     pub(crate) offloaded: Offloaded,
     pub(crate) scrubbing: Scrubbing,
@@ -94,6 +101,8 @@ impl Replicas {
             requested_directories: RequestedDirectories::default(),
             directory_assignments: DirectoryAssignments::default(),
             slow_disks: ImpairedDirectories::default(),
+            slow_appends: SlowAppends::default(),
+            without_descriptors: ImpairedDirectories::default(),
             hung_disks: HungDisks::default(),
             full_disks: ImpairedDirectories::default(),
             free_space: FreeSpace::default(),
@@ -105,6 +114,7 @@ impl Replicas {
             leader_isolation: LeaderIsolation::default(),
             losses: Losses::default(),
             log_reports: LogReports::default(),
+            elr_ages: ElrAges::default(),
             disk_jobs: DiskJobs::default(),
             offloaded: Offloaded::default(),
             scrubbing: Scrubbing::default(),

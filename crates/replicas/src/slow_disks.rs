@@ -1,8 +1,10 @@
-//! Detects log directories whose flushes are too slow, and withdraws their replicas.
+//! Detects log directories whose flushes or appends are too slow, and withdraws their replicas.
 //!
 //! With `flush.messages=1` a slow flush delays acknowledgements, so the limit is short. Other
 //! flushes delay no client and can take long on a busy disk. They count only if the directory
 //! completes no disk job at all for a much longer time.
+
+use std::time::Duration;
 
 use replica_core::Durability;
 
@@ -10,7 +12,7 @@ use crate::Replicas;
 use crate::context::Context;
 use crate::directory_assignments::LeadershipBlock;
 use crate::partitions::PartitionState;
-use crate::withdrawals::Review;
+use crate::withdrawals::{Review, Writes};
 
 impl Replicas {
     /// Withdraws the replicas that block writes on a slow disk, and restores the recovered ones.
@@ -20,34 +22,39 @@ impl Replicas {
         let (flush_limit, progress_limit) = (lag_time * 3 / 5, lag_time * 3);
         let jobs = &self.disk_jobs;
         let stuck = jobs.directories_without_progress(now, progress_limit);
-        let slow = &jobs.directories_flushing_for(now, flush_limit) | &stuck;
+        let hung = jobs.directories_with_flush_older_than(now, flush_limit);
+        let partitions = self.partitions.all();
+        let counters = partitions
+            .iter()
+            .map(|it| (it.directory, &it.disk_flags.appends));
+        let slow_appends = self.slow_appends.sample(now, counters);
+        let slow = &(&jobs.directories_flushing_for(now, flush_limit) | &stuck) | &slow_appends;
         let transitions = self.slow_disks.update(now, &slow, lag_time);
         for index in &transitions.impaired {
-            let Some(directory) = self.online_directory(*index) else {
-                continue;
+            let limit = match stuck.contains(index) {
+                true => progress_limit,
+                false => flush_limit,
             };
-            let limit = if stuck.contains(index) {
-                progress_limit
-            } else {
-                flush_limit
-            };
-            tracing::warn!(
-                name: "a disk is slow", path = %directory.path().display(), limit_ms = limit.as_millis(),
-                "a flush of a log directory takes too long for replica.lag.time.max.ms: transferring leadership of its partitions \
-                 where enough replicas are in sync. Check the disk, or reassign its replicas"
-            );
+            self.log_slow_disk(*index, (!slow_appends.contains(index)).then_some(limit));
         }
         for hosted in self.slow_disks.affected_replicas(self, &transitions) {
-            let blocks_writes = |state: &PartitionState| {
-                let replica = &state.replica;
-                match replica.leader() {
-                    Some(_) if stuck.contains(&hosted.directory) => true,
-                    Some(_) => replica.settings().durability == Durability::Flushed,
+            let effect = |state: &PartitionState| {
+                let (replica, directory) = (&state.replica, &hosted.directory);
+                let awaits_flushes = replica.settings().durability == Durability::Flushed;
+                let is_delayed = match replica.leader() {
+                    Some(_) if awaits_flushes && hung.contains(directory) => {
+                        return Writes::Stopped;
+                    }
+                    Some(_) => awaits_flushes || stuck.contains(directory),
                     None => replica.counted_end() < replica.offsets().log_end,
+                };
+                match is_delayed || slow_appends.contains(directory) {
+                    true => Writes::Delayed,
+                    false => Writes::Unaffected,
                 }
             };
             let problem = (&self.slow_disks, LeadershipBlock::SlowDisk);
-            let review = self.review_withdrawal(&hosted, problem, blocks_writes);
+            let review = self.review_withdrawal(&hosted, problem, effect);
             let is_dispensable = review != Review::Needed;
             hosted.disk_flags.set_defers_truncation(is_dispensable);
             if review == Review::HandsOver {
@@ -56,6 +63,26 @@ impl Replicas {
                     "transferring leadership to another in-sync replica, because the disk of this one is slow"
                 );
             }
+        }
+    }
+
+    /// `flush_limit` is the limit that a flush has exceeded, or `None` if the appends are slow.
+    fn log_slow_disk(&self, index: usize, flush_limit: Option<Duration>) {
+        let Some(directory) = self.online_directory(index) else {
+            return;
+        };
+        let path = directory.path().display();
+        match flush_limit {
+            Some(limit) => tracing::warn!(
+                name: "a disk is slow", %path, limit_ms = limit.as_millis(),
+                "a flush of a log directory takes too long for replica.lag.time.max.ms: transferring leadership of its partitions \
+                 where enough replicas are in sync. Check the disk, or reassign its replicas"
+            ),
+            None => tracing::warn!(
+                name: "appends are slow", %path,
+                "appends to a log directory take 100 ms or more: transferring leadership of its partitions where enough replicas \
+                 are in sync. Check the disk, or reassign its replicas"
+            ),
         }
     }
 }

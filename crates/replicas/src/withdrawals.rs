@@ -1,9 +1,9 @@
 //! Withdraws replicas on full or slow disks from leadership and from the ISR.
 //!
 //! A withdrawn replica is reported in the `LOST` directory. The controller then removes it from the
-//! ISR and does not elect it, but keeps it in the ELR as usual. It keeps its log and rejoins the ISR
-//! when it has caught up. A leader withdraws only if it has a successor, and a follower only if the
-//! others can commit without it. Both return as soon as the partition has no leader.
+//! ISR and does not elect it, but keeps it in the ELR as usual. It keeps its log and keeps
+//! fetching, and rejoins the ISR when it has recovered or the partition needs it. A leader withdraws
+//! only if it has a successor, and a follower only if the others can commit without it. Both return as soon as the partition has no leader.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -19,21 +19,32 @@ use crate::Replicas;
 use crate::directory_assignments::LeadershipBlock;
 use crate::locked;
 use crate::partitions::{HostedPartition, PartitionState};
+use crate::slow_appends::AppendCounter;
 use crate::sync::Mutex;
 
 /// The state of a replica's disk, accessible without the partition lock.
 #[derive(Debug, Default)]
 pub(crate) struct DiskFlags {
+    pub(crate) appends: AppendCounter,
     lacked_space: AtomicBool,
+    lacked_descriptor: AtomicBool,
     defers_truncation: AtomicBool,
 }
 
 impl DiskFlags {
     /// Records that an append has failed.
     pub(crate) fn note_append_error(&self, error: &LogError) {
-        if matches!(error, LogError::DiskFull { .. }) {
-            self.lacked_space.store(true, Ordering::Relaxed);
-        }
+        let flag = match error {
+            LogError::DiskFull { .. } => &self.lacked_space,
+            LogError::TooManyOpenFiles { .. } => &self.lacked_descriptor,
+            _ => return,
+        };
+        flag.store(true, Ordering::Relaxed);
+    }
+
+    /// Returns whether an append has lacked a file descriptor since the previous call.
+    pub(crate) fn take_lacked_descriptor(&self) -> bool {
+        self.lacked_descriptor.swap(false, Ordering::Relaxed)
     }
 
     /// Returns whether an append has lacked space since the previous call.
@@ -122,6 +133,24 @@ impl ImpairedDirectories {
     }
 }
 
+/// What a replica's problem does to the writes of its partition.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Writes {
+    Unaffected,
+    Delayed,
+    Stopped,
+}
+
+impl Writes {
+    pub(crate) fn stopped_if(condition: bool) -> Self {
+        if condition {
+            Self::Stopped
+        } else {
+            Self::Unaffected
+        }
+    }
+}
+
 /// The result of [`Replicas::review_withdrawal`].
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Review {
@@ -134,13 +163,13 @@ pub(crate) enum Review {
 }
 
 impl Replicas {
-    /// Withdraws a replica if its directory has the problem now, it `blocks_writes`, and it is
+    /// Withdraws a replica if its directory has the problem now, it affects writes, and it is
     /// dispensable. Ends the withdrawal when the directory has recovered or there is no leader.
     pub(crate) fn review_withdrawal(
         &self,
         hosted: &HostedPartition,
         (directories, reason): (&ImpairedDirectories, LeadershipBlock),
-        blocks_writes: impl FnOnce(&PartitionState) -> bool,
+        effect: impl FnOnce(&PartitionState) -> Writes,
     ) -> Review {
         let image = self.shared.image.load();
         let registration = image.partition(hosted.topic_id, hosted.name.partition);
@@ -153,12 +182,12 @@ impl Replicas {
             return Review::Needed;
         };
         let min_in_sync = state.replica.settings().min_in_sync;
-        let blocks_writes = blocks_writes(&state);
+        let writes = effect(&state);
         drop(state);
-        if !self.is_dispensable(&image, registration, min_in_sync, reason) {
+        if !self.is_dispensable(&image, registration, min_in_sync, writes) {
             return Review::Needed;
         }
-        if !blocks_writes || !directories.contains(hosted.directory) {
+        if writes == Writes::Unaffected || !directories.contains(hosted.directory) {
             return Review::Dispensable;
         }
         let id = self.shared.id;
@@ -176,20 +205,20 @@ impl Replicas {
     /// Returns whether enough other ISR members could lead, and therefore also write.
     ///
     /// A leader needs only one if enough replicas are active, because those that cannot reach it may
-    /// catch up with its successor. So does a full leader, which acknowledges nothing anyway.
+    /// catch up with its successor. So does a leader that acknowledges nothing anyway.
     fn is_dispensable(
         &self,
         image: &Image,
         registration: &PartitionRegistration,
         min_in_sync: usize,
-        reason: LeadershipBlock,
+        writes: Writes,
     ) -> bool {
         let own = self.shared.id;
         let min_in_sync = min_in_sync.min(registration.replicas.len()).max(1);
         let others = registration.replicas.iter().filter(|id| **id != own);
         let active = others.filter(|id| image.is_active(**id)).count();
-        let needs_only_successor = registration.leader == own
-            && (active >= min_in_sync || reason == LeadershipBlock::FullDisk);
+        let needs_only_successor =
+            registration.leader == own && (active >= min_in_sync || writes == Writes::Stopped);
         let needed = if needs_only_successor { 1 } else { min_in_sync };
         self.count_successors(image, registration) >= needed
     }

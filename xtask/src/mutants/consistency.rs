@@ -77,8 +77,8 @@ pub(super) const CONSISTENCY: &[Mutant] = &[
         edits: &[
             edit(
                 COMPACTING,
-                "keeps_tombstones: !self.is_fully_replicated(&hosted),",
-                "keeps_tombstones: !MUTATED && !self.is_fully_replicated(&hosted),",
+                "keeps_tombstones: !self.is_fully_replicated(cx.now, &hosted),",
+                "keeps_tombstones: !MUTATED && !self.is_fully_replicated(cx.now, &hosted),",
             ),
             edit(
                 "replicas/src/partitions/completeness.rs",

@@ -6,9 +6,9 @@ use std::time::Duration;
 
 use environment::{Call, Lane, Output};
 use environment_sim::{DiskFault, DiskOperation};
-use protocol::ApiKey;
-use protocol::messages::broker_heartbeat::BrokerHeartbeatResponse;
+use protocol::messages::broker_heartbeat::{BrokerHeartbeatRequest, BrokerHeartbeatResponse};
 use protocol::messages::broker_registration::BrokerRegistrationResponse;
+use protocol::{ApiKey, decode_request, decode_request_header};
 use replicas::context::Context;
 use replicas::deadlines::{Due, Task};
 use replicas::partitions::HostedPartition;
@@ -165,8 +165,8 @@ fn take_heartbeat(stage: &Stage) -> Option<Call> {
     calls.find(|call| call.question.api() == ApiKey::BrokerHeartbeat.code())
 }
 
-/// Returns whether a heartbeat is sent after the previous one, with `checks` disk checks in between.
-fn sends_next_heartbeat(stage: &Stage, checks: u32) -> bool {
+/// Returns whether the heartbeat after `checks` disk checks asks to be fenced.
+fn wants_fence_after(stage: &Stage, checks: u32) -> bool {
     let previous = take_heartbeat(stage).expect("a heartbeat");
     for _ in 0..checks {
         stage.fire(Task::Lag);
@@ -177,14 +177,17 @@ fn sends_next_heartbeat(stage: &Stage, checks: u32) -> bool {
     };
     stage.respond(&previous, ApiKey::BrokerHeartbeat, &unfenced);
     stage.tick(Duration::from_millis(600));
-    let next = take_heartbeat(stage);
-    let is_sent = next.is_some();
-    stage.pending().calls.extend(next);
-    is_sent
+    let next = take_heartbeat(stage).expect("another heartbeat");
+    let frame = next.question.encode(1, 0).expect("an encodable request");
+    let bytes = frame.into_bytes().expect("a frame in memory");
+    let (header, reader) = decode_request_header(bytes).expect("a header");
+    let request: BrokerHeartbeatRequest = decode_request(&header, reader).expect("a heartbeat");
+    stage.pending().calls.push(next);
+    request.want_fence
 }
 
 #[test]
-fn heartbeats_are_suspended_while_a_disk_operation_hangs() {
+fn heartbeats_ask_for_fencing_while_a_disk_operation_hangs() {
     in_one_order(|| {
         let stage = Stage::new();
         let call = stage.take_call(Lane::Control).expect("a registration");
@@ -195,10 +198,9 @@ fn heartbeats_are_suspended_while_a_disk_operation_hangs() {
         stage.respond(&call, ApiKey::BrokerRegistration, &registered);
         let partition = hosted(&stage, "topic");
         let hung = partition.lock();
-        assert!(sends_next_heartbeat(&stage, 3));
-        assert!(!sends_next_heartbeat(&stage, 1));
+        assert!(!wants_fence_after(&stage, 3));
+        assert!(wants_fence_after(&stage, 1));
         drop(hung);
-        stage.fire(Task::Lag);
-        assert!(take_heartbeat(&stage).is_some());
+        assert!(!wants_fence_after(&stage, 1));
     });
 }

@@ -3,10 +3,13 @@
 //! Such followers leave the ISR if `min.insync.replicas` members remain. Otherwise one of them
 //! takes over, provided that enough replicas may reach it. The old leader leaves the ISR and can
 //! rejoin only by fetching from its successor, so the leadership cannot move in a circle.
+//!
+//! A transaction coordinator must reach every leader, so it also moves off both ends of a broken link.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
-use metadata::PartitionRegistration;
+use metadata::internal_topics::TRANSACTION_STATE;
+use metadata::{PartitionRegistration, Topic};
 use types::BrokerId;
 
 use super::change::{PartitionChange, new_leader};
@@ -22,22 +25,49 @@ pub enum Suspicion {
     Confirmed,
 }
 
-/// The brokers that have sent a heartbeat recently, each with the brokers that it cannot reach.
+/// What the brokers report about their links.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
-pub struct Connectivity(pub BTreeMap<BrokerId, BTreeMap<BrokerId, Suspicion>>);
+pub struct Connectivity {
+    /// The brokers that have sent a heartbeat recently, each with the brokers that it cannot reach.
+    pub reports: BTreeMap<BrokerId, BTreeMap<BrokerId, Suspicion>>,
+    /// The brokers that a member of the ELR may replace, because they lack only recent records.
+    pub yielding_to_elr: BTreeSet<BrokerId>,
+}
 
 impl Connectivity {
     fn is_alive(&self, broker: BrokerId) -> bool {
-        self.0.contains_key(&broker)
+        self.reports.contains_key(&broker)
     }
 
     fn suspicion(&self, from: BrokerId, to: BrokerId) -> Option<Suspicion> {
-        self.0.get(&from)?.get(&to).copied()
+        self.reports.get(&from)?.get(&to).copied()
     }
 
     /// Whether `from` reports that it cannot reach `to`.
     pub(super) fn is_cut(&self, from: BrokerId, to: BrokerId) -> bool {
         self.suspicion(from, to).is_some()
+    }
+
+    /// The reports about the links between `broker` and the other live brokers, in both directions.
+    fn broken_links(&self, broker: BrokerId) -> impl Iterator<Item = Suspicion> {
+        let others = self.reports.keys().filter(move |_| self.is_alive(broker));
+        let both_ways = move |&other| [(broker, other), (other, broker)];
+        let links = others.flat_map(both_ways);
+        links.filter_map(|(from, to)| self.suspicion(from, to))
+    }
+
+    /// Whether `broker` would be a transaction coordinator that cannot reach some leaders.
+    pub(super) fn is_unfit_coordinator(&self, topic: &Topic, broker: BrokerId) -> bool {
+        topic.name.as_str() == TRANSACTION_STATE && self.broken_links(broker).next().is_some()
+    }
+
+    /// The replicas that may replace the leader if they cannot reach it.
+    fn candidates<'a>(&self, partition: &'a PartitionRegistration) -> &'a [BrokerId] {
+        let leader = partition.leader;
+        match partition.in_sync == [leader] && self.yielding_to_elr.contains(&leader) {
+            true => &partition.eligible_leaders,
+            false => &partition.in_sync,
+        }
     }
 }
 
@@ -53,9 +83,12 @@ pub struct Rerouted {
 enum Remedy {
     RemoveFollowers(Vec<BrokerId>),
     TransferTo(BrokerId),
+    /// Like `TransferTo`, but the old leader stays in the ISR.
+    MoveCoordinatorTo(BrokerId),
 }
 
-/// Changes the partitions in whose ISR `follower` is although it cannot reach the leader.
+/// Changes the partitions that depend on `follower` although it cannot reach their leader, and
+/// moves the transaction coordinators that a broken link affects.
 pub fn decide_unreachable_leaders(
     cluster: Cluster<'_>,
     connectivity: &Connectivity,
@@ -67,26 +100,33 @@ pub fn decide_unreachable_leaders(
             let leader = partition.leader;
             let is_affected = connectivity.is_cut(follower, leader)
                 && connectivity.is_alive(leader)
-                && partition.in_sync.contains(&follower);
-            if !is_affected {
+                && connectivity.candidates(partition).contains(&follower);
+            if !is_affected && !connectivity.is_unfit_coordinator(topic, leader) {
                 continue;
             }
             let policy = cluster.topic_policy(topic);
             let min_isr = policy.min_in_sync_replicas.min(partition.replicas.len());
             let mut change = PartitionChange::new(cluster, policy, topic.id, index, partition);
-            let (wanted, count) = match choose_remedy(cluster, connectivity, partition, min_isr) {
+            let remedy = match is_affected {
+                true => choose_remedy(cluster, connectivity, partition, min_isr),
+                false => choose_coordinator(cluster, connectivity, partition),
+            };
+            let (wanted, count) = match remedy {
                 Some(Remedy::RemoveFollowers(cut)) => {
                     change.in_sync.retain(|id| !cut.contains(id));
                     (leader, &mut rerouted.shrunk)
                 }
                 Some(Remedy::TransferTo(successor)) => {
                     change.in_sync.retain(|&id| id != leader);
-                    let others = partition.replicas.iter().filter(|&&id| id != successor);
-                    change.not_leading.extend(others);
+                    (successor, &mut rerouted.transferred)
+                }
+                Some(Remedy::MoveCoordinatorTo(successor)) => {
                     (successor, &mut rerouted.transferred)
                 }
                 None => continue,
             };
+            let others = partition.replicas.iter().filter(|&&id| id != wanted);
+            change.not_leading.extend(others);
             let record = change.build();
             if let Some(record) = record.filter(|it| new_leader(it).unwrap_or(leader) == wanted) {
                 records.push(record.into());
@@ -132,8 +172,8 @@ fn choose_remedy(
     min_isr: usize,
 ) -> Option<Remedy> {
     let leader = partition.leader;
-    let is_cut_member =
-        |id: &BrokerId| partition.in_sync.contains(id) && connectivity.is_cut(*id, leader);
+    let candidates = connectivity.candidates(partition);
+    let is_cut_member = |id: &BrokerId| candidates.contains(id) && connectivity.is_cut(*id, leader);
     let cut: Vec<BrokerId> = partition
         .replicas
         .iter()
@@ -169,4 +209,24 @@ fn choose_remedy(
             && are_enough(&partition.replicas, &is_linked)
     };
     cut.into_iter().find(can_take_over).map(Remedy::TransferTo)
+}
+
+/// Chooses an ISR member without a broken link, if the leader has a confirmed one.
+fn choose_coordinator(
+    cluster: Cluster<'_>,
+    connectivity: &Connectivity,
+    partition: &PartitionRegistration,
+) -> Option<Remedy> {
+    let mut broken = connectivity.broken_links(partition.leader);
+    if !broken.any(|suspicion| suspicion == Suspicion::Confirmed) {
+        return None;
+    }
+    let can_coordinate = |&id: &BrokerId| {
+        partition.in_sync.contains(&id)
+            && connectivity.is_alive(id)
+            && connectivity.broken_links(id).next().is_none()
+            && cluster.may_host_leader(id, partition.directory(id), None)
+    };
+    let successor = partition.replicas.iter().copied().find(can_coordinate);
+    successor.map(Remedy::MoveCoordinatorTo)
 }

@@ -58,6 +58,7 @@ fn sweep(cluster: Cluster<'_>, elections_max: usize, need: Need<'_>) -> Decision
                             .replicas
                             .iter()
                             .any(|&id| connectivity.is_cut(id, preferred))
+                        && !connectivity.is_unfit_coordinator(topic, preferred)
                 }
                 Need::AnyLeader => !partition.has_leader(),
             };

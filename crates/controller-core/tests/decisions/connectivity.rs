@@ -25,7 +25,10 @@ fn connectivity(alive: &[i32], cuts: &[(i32, i32)]) -> Connectivity {
             own.map(|(_, to)| (id(*to), Suspicion::Confirmed)).collect(),
         )
     };
-    Connectivity(alive.iter().map(reports).collect())
+    Connectivity {
+        reports: alive.iter().map(reports).collect(),
+        ..Connectivity::default()
+    }
 }
 
 /// Handles a heartbeat of broker 2, and returns the state of the partition.
@@ -51,7 +54,7 @@ fn leadership_moves_only_if_the_isr_would_fall_below_the_minimum() {
 fn nothing_changes_without_evidence_that_a_transfer_helps() {
     let mut unconfirmed = connectivity(&[1, 2, 3], &[(2, 1)]);
     unconfirmed
-        .0
+        .reports
         .insert(id(3), [(id(1), Suspicion::Recent)].into());
     let dead_leader = connectivity(&[2, 3], &[(2, 1)]);
     let dead_follower = connectivity(&[1, 2], &[(2, 1)]);
@@ -109,4 +112,23 @@ fn unreachable_preferred_leader_is_not_restored() {
     };
     let healed = connectivity(&[1, 2, 3], &[]);
     assert_eq!((elected(&reports), elected(&healed)), (0, 1));
+}
+
+#[test]
+fn transaction_coordinator_moves_to_a_broker_that_reaches_all_others() {
+    const TOPIC: &str = "__transaction_state";
+    for (replicas, cut) in [([1, 3, 4], (2, 1)), ([2, 3, 4], (2, 1))] {
+        let mut simulation = Simulation::with_brokers(4);
+        simulation.topic(TOPIC, &replicas, 2);
+        let reports = connectivity(&[1, 2, 3, 4], &[cut]);
+        simulation.apply(decide_unreachable_leaders(
+            simulation.cluster(),
+            &reports,
+            id(2),
+        ));
+        let partition = simulation.partition(TOPIC);
+        assert_eq!((partition.leader, partition.in_sync.len()), (id(3), 3));
+        let preferred = decide_preferred_leaders(simulation.cluster(), &reports, 10);
+        assert_eq!(preferred.outcome.elected, 0);
+    }
 }

@@ -193,7 +193,7 @@ pub(super) fn heartbeat(state: &mut State, incoming: Incoming<'_>) -> Reply {
         state.store_log_reports(now, &job.request);
         let sessions = &mut state.sessions;
         sessions.touch(broker, epoch, offset, connection, now.instant);
-        state.store_unreachable_brokers(now, &job.request);
+        state.store_broker_report(now, &job.request);
         let decided = job.decide(&state.context(now));
         if decided.records.is_empty() {
             let reached = state.image().position().offset;
@@ -224,13 +224,13 @@ impl Decide for BrokerHeartbeatRequest {
             broker,
             broker_epoch,
             metadata_offset: Offset(self.current_metadata_offset),
-            wants_fence: self.want_fence,
+            wants_fence: self.want_fence || context.sessions.is_left_behind(broker, context.image),
             wants_shutdown: self.want_shut_down,
             offline_log_dirs: self.offline_log_dirs.clone(),
             cordoned_log_dirs: self.cordoned_log_dirs.clone(),
         };
         let liveness = Liveness {
-            may_unfence: is_of_session == Some(true),
+            may_unfence: is_of_session == Some(true) && !self.metadata_stalled,
             shutdown_offset: context.sessions.shutdown_offset(broker),
             lowest_active_offset: context.sessions.lowest_active_offset(context.image),
         };

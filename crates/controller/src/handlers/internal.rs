@@ -119,7 +119,7 @@ impl Job for UnreachableLeaders {
         let (follower, connectivity) = (self.0, context.connectivity());
         let decision = decide_unreachable_leaders(context.cluster(), &connectivity, follower);
         if !decision.records.is_empty() {
-            let reports = connectivity.0.get(&follower).into_iter().flatten();
+            let reports = connectivity.reports.get(&follower).into_iter().flatten();
             let unreachable: Vec<String> = reports.map(|(id, _)| id.to_string()).collect();
             tracing::warn!(
                 name: "followers cannot reach their leader", unreachable = %unreachable.join(","),

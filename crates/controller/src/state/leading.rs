@@ -16,6 +16,7 @@ use crate::handlers::internal::{
     Activation, Fencing, OwnRegistration, RemoveExpiredTokens, SweepPartitions, UnreachableLeaders,
 };
 use crate::job::{After, DecisionInputs, Sweep};
+use crate::sessions::BrokerReport;
 
 /// How long a request waits for an active controller to be found before it is sent elsewhere.
 pub(super) const REFUSE_AFTER: Duration = Duration::from_secs(2);
@@ -241,15 +242,18 @@ impl State {
     }
 
     /// Stores which brokers the sender of a heartbeat cannot reach, and queues a decision if there are any.
-    pub(crate) fn store_unreachable_brokers(
-        &mut self,
-        now: Now,
-        heartbeat: &BrokerHeartbeatRequest,
-    ) {
+    pub(crate) fn store_broker_report(&mut self, now: Now, heartbeat: &BrokerHeartbeatRequest) {
         let broker = BrokerId(heartbeat.broker_id);
         let reported = heartbeat.unreachable_brokers.iter().copied().map(BrokerId);
         let known = reported.filter(|&id| id != broker && self.image.broker(id).is_some());
-        self.sessions.set_unreachable(broker, known, now.instant);
+        let interval_ms = u64::try_from(heartbeat.heartbeat_interval_ms).ok();
+        let report = BrokerReport {
+            unreachable: known.collect(),
+            heartbeat_interval: interval_ms.filter(|ms| *ms > 0).map(Duration::from_millis),
+            is_metadata_stalled: heartbeat.metadata_stalled,
+            yields_to_elr: heartbeat.yields_to_elr,
+        };
+        self.sessions.set_report(broker, report, now.instant);
         if !heartbeat.unreachable_brokers.is_empty() {
             self.driver
                 .push(Box::new(UnreachableLeaders(broker)), now.instant);

@@ -20,15 +20,26 @@ impl Leader {
             && (progress.broker_epoch() == BrokerEpoch::NONE || progress.broker_epoch() == epoch)
     }
 
+    /// Whether `broker` stays out of the ISR because its disk would delay writes again. It may join
+    /// a partition that has had no write in this epoch, or that has too few copies without it.
+    pub(crate) fn keeps_out(&self, broker: BrokerId, own_end: Offset, min_in_sync: usize) -> bool {
+        self.withdrawn.contains(&broker)
+            && own_end > self.epoch_start
+            && self.in_sync.committed().members().len() >= min_in_sync.max(2)
+    }
+
     /// A follower joins when it has everything committed and everything older than this leadership, and nothing that was
     /// deleted: below the leader's start nobody has compared its records with others, and it must not show them if it leads.
     pub(crate) fn decide_expand(
         &mut self,
         broker: BrokerId,
-        offsets: ReplicaOffsets,
+        (offsets, min_in_sync): (ReplicaOffsets, usize),
         partition_epoch: PartitionEpoch,
         brokers: &dyn BrokerView,
     ) -> Option<IsrProposal> {
+        if self.keeps_out(broker, offsets.log_end, min_in_sync) {
+            return None;
+        }
         let high_watermark = offsets.high_watermark;
         let InSync::Committed(committed) = &self.in_sync else {
             return None;
@@ -119,7 +130,10 @@ impl Replica {
     /// change was open. To be called when either may have changed, and regularly, for a refusal is no event.
     pub fn decide_join(&mut self, now: Instant, brokers: &dyn BrokerView) -> Consequences {
         let (own_end, lag_max) = (self.counted_end(), self.settings.lag_max);
-        let (offsets, partition_epoch) = (self.offsets, self.partition_epoch);
+        let (own, partition_epoch) = (
+            (self.offsets, self.settings.min_in_sync),
+            self.partition_epoch,
+        );
         let Role::Leader(leader) = &mut self.role else {
             return Consequences::default();
         };
@@ -129,10 +143,11 @@ impl Replica {
         let candidates: Vec<BrokerId> = leader.followers.iter().filter_map(near).collect();
         let proposal = candidates
             .into_iter()
-            .find_map(|broker| leader.decide_expand(broker, offsets, partition_epoch, brokers));
+            .find_map(|broker| leader.decide_expand(broker, own, partition_epoch, brokers));
+        // A follower that was about to join may have stopped holding the high watermark back.
         Consequences {
-            high_watermark: None,
             proposal,
+            ..self.advance_high_watermark(now, brokers)
         }
     }
 

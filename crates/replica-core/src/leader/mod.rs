@@ -25,6 +25,7 @@ pub struct Leader {
     since: LeaderEpoch,
     epoch_start: Offset,
     replicas: Vec<BrokerId>,
+    withdrawn: Vec<BrokerId>,
     followers: BTreeMap<BrokerId, FollowerProgress>,
     in_sync: InSync,
     /// Who has left by the answer to a proposal, and not yet by metadata: holds the watermark back until it comes.
@@ -45,6 +46,7 @@ impl Leader {
             since: assignment.leader_epoch,
             epoch_start: log_end,
             replicas: Vec::new(),
+            withdrawn: Vec::new(),
             followers: BTreeMap::new(),
             in_sync: InSync::Committed(CommittedIsr::default()),
             leaving: Vec::new(),
@@ -79,6 +81,7 @@ impl Leader {
 
     fn take(&mut self, local: BrokerId, assignment: &Assignment) {
         self.replicas.clone_from(&assignment.replicas);
+        self.withdrawn.clone_from(&assignment.withdrawn);
         self.recovery = assignment.recovery;
         for (id, progress) in &mut self.followers {
             if self.in_sync.committed().contains(*id) && !assignment.in_sync.contains(id) {

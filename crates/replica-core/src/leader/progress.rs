@@ -141,8 +141,8 @@ impl Replica {
             return None;
         }
         progress.record(now, fetch, leader_end);
-        let proposal =
-            leader.decide_expand(fetch.broker, self.offsets, self.partition_epoch, brokers);
+        let own = (self.offsets, self.settings.min_in_sync);
+        let proposal = leader.decide_expand(fetch.broker, own, self.partition_epoch, brokers);
         let consequences = self.advance_high_watermark(now, brokers);
         Some(Consequences {
             proposal,

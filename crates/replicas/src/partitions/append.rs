@@ -99,7 +99,7 @@ impl HostedPartition {
         append: impl FnOnce(&mut PartitionState) -> Result<(Written, Consequences), AppendFailure>,
     ) -> Result<Appended, AppendFailure> {
         self.change(now, effects, |hosted| {
-            let (written, consequences) = match append(hosted) {
+            let (written, consequences) = match self.disk_flags.appends.count(|| append(hosted)) {
                 Ok((written, consequences)) => (Ok(written), consequences),
                 Err(failure) => {
                     if let AppendFailure::Log(error) = &failure {

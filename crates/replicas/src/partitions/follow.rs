@@ -127,7 +127,9 @@ impl HostedPartition {
         let mut needs_copy = false;
         let (outcome, cut) = self.change(now, effects, |hosted| {
             let mut consequences = Consequences::default();
-            let taken = hosted.take_fetched(now, fetched, last_unclean, brokers, &mut consequences);
+            let take =
+                || hosted.take_fetched(now, fetched, last_unclean, brokers, &mut consequences);
+            let taken = self.disk_flags.appends.count(take);
             needs_copy = hosted.needs_copy();
             (hosted.concluded(taken, generations), consequences)
         });

@@ -95,11 +95,15 @@ fn leader_with_read_errors_is_replaced() {
     assert_eq!(outcome.sometimes.get("lasting: disk errors"), Some(&1));
 }
 
+fn assert_plan_holds(seed: u64) {
+    let outcome = run(&Plan::of_edition(EDITION, seed), false);
+    assert_eq!(outcome.violations, [""; 0], "seed {seed}");
+}
+
 /// After a pause, a follower waited 30 s on a silent connection while another replica's disk was full.
 #[test]
 fn paused_follower_replaces_its_silent_connections() {
-    let outcome = run(&Plan::of_edition(EDITION, 4028), false);
-    assert_eq!(outcome.violations, [""; 0]);
+    assert_plan_holds(4028);
 }
 
 #[test]
@@ -111,4 +115,46 @@ fn full_leader_hands_over_although_a_follower_that_cannot_reach_it_has_left_the_
     let pause = Duration::from_secs(12);
     let outcome = run_episode_with_pauses(Durability::PageCache, true, &faults, pause);
     assert_eq!(outcome.sometimes.get("lasting: full disk"), Some(&1));
+}
+
+/// The new controller gave the leader a whole session, after the old one's ZooKeeper session had ended.
+#[test]
+fn leader_that_fails_together_with_the_controller_is_replaced_in_time() {
+    assert_plan_holds(1_798_292_186_000_060);
+}
+
+/// The broker was still waiting for a controller behind the broken link.
+#[test]
+fn one_report_does_not_fence_a_broker_that_a_new_controller_has_not_heard() {
+    assert_plan_holds(400_444);
+    assert_plan_holds(400_808);
+}
+
+#[test]
+fn node_that_crashes_after_each_start_does_not_stay_the_controller_in_zookeeper() {
+    assert_plan_holds(400_912);
+}
+
+#[test]
+fn isolated_node_does_not_become_the_controller_again_in_zookeeper() {
+    assert_plan_holds(401_788);
+}
+
+/// A commit needed the controller's own flush, because its link to another voter was cut.
+#[test]
+fn controller_with_a_hung_disk_and_a_broken_link_resigns() {
+    assert_plan_holds(402_684);
+    assert_plan_holds(403_640);
+}
+
+/// The third replica was fenced only because it could not reach the controller on the leader's node.
+#[test]
+fn leader_with_a_hung_flush_hands_over_to_its_only_follower() {
+    assert_plan_holds(406_292);
+}
+
+/// The high watermark waited for a replica that was about to join the ISR, and no fetch came after it had crashed.
+#[test]
+fn write_is_committed_when_a_joining_replica_is_fenced() {
+    assert_plan_holds(404_668);
 }

@@ -4,8 +4,9 @@ use std::path::Path;
 use std::time::Duration;
 
 use environment::Disk;
-use environment_sim::Crash;
+use environment_sim::{Crash, SimulationSettings};
 use protocol::messages::create_acls::{AclCreation, CreateAclsRequest};
+use simulator::{Cluster, ClusterSettings};
 use types::{BrokerId, Offset};
 
 use crate::asking::ask;
@@ -265,4 +266,27 @@ fn idle_partition_loses_a_deleted_value_and_its_tombstone() {
     for member in 0..3 {
         assert_eq!(fixture.stored(member), Table::new(), "node {member}");
     }
+}
+
+#[test]
+fn replica_without_current_metadata_keeps_tombstones() {
+    let settings = ClusterSettings {
+        nodes: 4,
+        properties: "log.cleaner.backoff.ms=100\nlog.initial.task.delay.ms=100\n\
+                     broker.session.timeout.ms=60000\nreplica.lag.time.max.ms=2000\n"
+            .into(),
+        simulation: SimulationSettings::default(),
+    };
+    let mut cluster = Cluster::with_controllers(&settings, 1);
+    cluster.start(3).expect("the node starts");
+    let mut fixture = Fixture::in_cluster(cluster, &[2, 3, 4], &[("delete.retention.ms", "500")]);
+    fixture.put("gone", Some("private"));
+    // Broker 3 keeps replicating, but does not learn that broker 4 leaves the ISR.
+    let [controller, stale] = [0, 2].map(|member| fixture.cluster.process(member));
+    fixture.cluster.simulation.cut(controller, stale);
+    fixture.kill(3);
+    fixture.put("gone", None);
+    fixture.churn();
+    assert_eq!(fixture.partition().in_sync, [BrokerId(2), BrokerId(3)]);
+    assert_eq!(fixture.stored(2).get(b"gone".as_slice()), Some(&None));
 }

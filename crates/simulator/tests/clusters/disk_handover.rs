@@ -194,3 +194,39 @@ fn slow_leader_keeps_leading_when_the_isr_cannot_do_without_it() {
     }
     assert_eq!(fixture.partition().leader, BrokerId(1));
 }
+
+#[test]
+fn slow_follower_stays_out_of_the_isr_until_its_disk_has_recovered() {
+    let mut fixture = fixture(&[MIN_ISR_2]);
+    delay_flushes(&mut fixture, FOLLOWER, Duration::from_secs(4));
+    while !fixture.is_blocked(FOLLOWER) {
+        assert_writes_resume(&mut fixture, 9);
+    }
+    let withdrawn = fixture.partition();
+    for _ in 0..60 {
+        assert_writes_resume(&mut fixture, 1);
+        fixture.run(1);
+    }
+    assert_eq!(fixture.partition(), withdrawn);
+    delay_flushes(&mut fixture, FOLLOWER, Duration::ZERO);
+    fixture.run(20);
+    fixture.assert_replicas_serve(&["first", "large"]);
+}
+
+#[test]
+fn replica_without_file_descriptors_gives_way() {
+    // Node 1 is the only controller. The other two are the leader and a follower.
+    for exhausted in [1, 2] {
+        let cluster = Cluster::with_controllers(&settings(), 1);
+        let configs = [UNFLUSHED, MIN_ISR_2, ("segment.ms", "100")];
+        let mut fixture = fixture_in(cluster, &[2, 3, 1], &configs);
+        fixture.disk(exhausted).exhaust_descriptors();
+        fixture.run(1);
+        assert_writes_resume(&mut fixture, 4);
+        let partition = fixture.partition();
+        assert!(fixture.is_blocked(exhausted), "{exhausted}: {partition:?}");
+        fixture.disk(exhausted).forgive();
+        fixture.run(15);
+        fixture.assert_replicas_serve(&["first", "large"]);
+    }
+}

@@ -5,6 +5,7 @@ mod asking;
 mod availability;
 mod blocked_threads;
 mod compacted;
+mod coordinator_links;
 mod corrupt_leader;
 mod deleting;
 mod directories;

@@ -113,6 +113,20 @@ impl Fixture {
         self.run(1);
     }
 
+    /// Causes a metadata change of more than 600 bytes.
+    fn create_large_topic(&mut self, node: i32) {
+        let request = CreateTopicsRequest {
+            topics: vec![CreatableTopic {
+                name: "large".into(),
+                num_partitions: 30,
+                replication_factor: 1,
+                ..CreatableTopic::default()
+            }],
+            ..CreateTopicsRequest::default()
+        };
+        ask(&mut self.cluster, index(node), 7, &request);
+    }
+
     fn run(&mut self, seconds: u64) {
         let duration = Duration::from_secs(seconds);
         self.cluster.simulation.run_for(duration);
@@ -484,4 +498,69 @@ fn follower_reaches_a_new_leader_without_a_name_server() {
     }
     fixture.cluster.crash(index(2), Crash::Process);
     fixture.assert_writes_resume(&[3, 4]);
+}
+
+#[test]
+fn repeated_pauses_do_not_extend_the_session() {
+    let mut fixture = Fixture::new("");
+    let leader = fixture.cluster.process(index(2));
+    let simulation = &mut fixture.cluster.simulation;
+    for _ in 0..20 {
+        simulation.pause(leader, Duration::from_millis(2_200));
+        simulation.run_for(Duration::from_millis(2_300));
+    }
+    simulation.pause(leader, Duration::from_secs(60));
+    fixture.run(4);
+    assert_eq!(fixture.state(), (3, vec![3, 4]));
+}
+
+#[test]
+fn broker_that_receives_no_metadata_is_fenced_until_it_does() {
+    for (mut fixture, [stale, other, _]) in [(Fixture::new(""), [2, 3, 4]), Fixture::on_zookeeper()]
+    {
+        let process = fixture.cluster.process(index(stale));
+        fixture.cluster.simulation.drop_large_messages(process, 600);
+        fixture.create_large_topic(other);
+        fixture.run(8);
+        assert_eq!(fixture.fenced(), [stale]);
+        assert_eq!(fixture.produce(other, ACKS_ALL), ErrorCode::None);
+        fixture.run(6);
+        assert_eq!(fixture.fenced(), [stale]);
+        assert_eq!(fixture.produce(stale, 1), ErrorCode::NotLeaderOrFollower);
+        fixture.cluster.simulation.heal();
+        fixture.run(10);
+        assert_eq!((fixture.fenced().len(), fixture.state().1.len()), (0, 3));
+    }
+}
+
+#[test]
+fn brokers_stay_in_service_when_most_receive_no_metadata() {
+    let mut fixture = Fixture::new("");
+    for node in [2, 3, 4] {
+        let process = fixture.cluster.process(index(node));
+        fixture.cluster.simulation.drop_large_messages(process, 600);
+    }
+    fixture.create_large_topic(1);
+    fixture.run(20);
+    assert_eq!(fixture.fenced(), [0; 0]);
+}
+
+#[test]
+fn elr_member_replaces_an_unreachable_leader_only_soon_after_it_left_the_isr() {
+    for (absence, expected) in [(5, (4, vec![3, 4])), (60, (2, vec![2]))] {
+        let mut fixture = Fixture::new("");
+        for follower in [3, 4] {
+            fixture.cut(follower, &[1, 2]);
+            fixture.run(5);
+        }
+        fixture.run(absence);
+        assert_eq!(fixture.partition().eligible_leaders, [BrokerId(4)]);
+        let controller = fixture.cluster.process(index(1));
+        for follower in [3, 4].map(|node| fixture.cluster.process(index(node))) {
+            fixture.cluster.simulation.heal_way(controller, follower);
+            fixture.cluster.simulation.heal_way(follower, controller);
+        }
+        fixture.run(10);
+        assert_eq!(fixture.state(), expected);
+    }
 }
