@@ -14,9 +14,6 @@ use types::{BrokerId, ControllerEpoch, Now, Offset};
 use super::{Asked, Embedded, EmbeddedError, snapshot_event, wire};
 use crate::{Effects, StoreEvent};
 
-/// The time after which a leader's flush counts as hung if no commit waits for it.
-const LEADER_FLUSH_MAX: Duration = Duration::from_secs(10);
-
 impl Embedded {
     /// Carries out actions in order, and reports back to the quorum what they changed.
     pub(crate) fn carry_out(&mut self, now: Now, actions: Vec<Action>, effects: &mut Effects) {
@@ -192,29 +189,6 @@ impl Embedded {
             effects.outputs.push(Output::Flush(job, flush.files));
         }
         Ok(())
-    }
-
-    /// Resigns if another voter has flushed records whose flush hangs here.
-    ///
-    /// If they are not committed, a successor may reach a voter that this member does not. If they
-    /// are, this member would appear healthy although the quorum can lose no other voter.
-    pub(super) fn resign_if_flush_hangs(&mut self, now: Now, actions: &mut Vec<Action>) {
-        let Some((_, up_to)) = self.flush else { return };
-        let limit = match self.quorum.high_watermark() >= Some(up_to) {
-            true => LEADER_FLUSH_MAX.max(self.settings.fetch_timeout),
-            false => self.settings.fetch_timeout,
-        };
-        if now.instant.since(self.flush_began_at) < limit {
-            return;
-        }
-        let mut voters = self.describe(now).into_iter().flat_map(|it| it.voters);
-        if voters.any(|it| it.replica != self.settings.node && it.log_end_offset >= Some(up_to)) {
-            tracing::warn!(
-                name: "a controller with a hung disk resigns", path = %self.settings.directory.display(), limit_ms = limit.as_millis(),
-                "a flush of the metadata log takes too long: resigning as the active controller. Check the disk of metadata.log.dir"
-            );
-            self.quorum.resign(now.instant, actions);
-        }
     }
 
     fn report_committed(&mut self, high_watermark: Offset, effects: &mut Effects) {

@@ -6,6 +6,7 @@
 
 mod checkpoint;
 mod drive;
+mod hung_flush;
 mod log;
 mod missing;
 mod scrubbing;
@@ -322,7 +323,9 @@ impl Embedded {
     /// The quorum as this member sees it, when it leads.
     #[must_use]
     pub fn describe(&self, now: Now) -> Option<QuorumDescription> {
-        self.quorum.describe(now.instant, &self.log)
+        let mut description = self.quorum.describe(now.instant, &self.log)?;
+        self.show_overdue_flush(now, &mut description);
+        Some(description)
     }
 
     /// The voters and where they listen.

@@ -103,19 +103,26 @@ fn handover_lasts_until_held_requests_are_sent() {
 }
 
 #[test]
-fn leader_whose_flush_hangs_resigns() {
-    let mut quorum = Quorum::new(3, 5);
-    contest_all(&mut quorum);
-    let (leader, epoch) = winner(&mut quorum);
-    quorum.pass(Duration::from_millis(600));
-    quorum.commit(leader, epoch, Ticket(1), records(Ticket(1), 1));
-    let is_flush = |it: &Happening| matches!(it, Happening::Flush(of, ..) if *of == leader);
-    quorum.happenings.retain(|_, it| !is_flush(it));
-    quorum.pass(Duration::from_secs(9));
-    assert_eq!(quorum.members[leader].store.won, Some(epoch));
+fn leader_whose_flush_hangs_lags_and_resigns_only_if_a_commit_needs_it() {
+    for is_voter_missing in [false, true] {
+        let mut quorum = Quorum::new(3, 5);
+        contest_all(&mut quorum);
+        let (leader, epoch) = winner(&mut quorum);
+        quorum.pass(Duration::from_millis(600));
+        if is_voter_missing {
+            quorum.cut.insert((leader + 1) % 3, Instant::NEVER);
+            quorum.pass(Duration::from_millis(600));
+        }
+        quorum.commit(leader, epoch, Ticket(1), records(Ticket(1), 1));
+        let is_flush = |it: &Happening| matches!(it, Happening::Flush(of, ..) if *of == leader);
+        quorum.happenings.retain(|_, it| !is_flush(it));
+        quorum.pass(Duration::from_secs(4));
 
-    quorum.pass(Duration::from_secs(4));
-    let leaders = (0..3).filter(|member| quorum.members[*member].store.won.is_some());
-    let leaders: Vec<_> = leaders.collect();
-    assert!(leaders.len() == 1 && leaders[0] != leader, "{leaders:?}");
+        let store = &quorum.members[leader].store;
+        assert_eq!(store.won == Some(epoch), !is_voter_missing);
+        if !is_voter_missing {
+            let description = store.describe(quorum.now).expect("it leads");
+            assert!(description.voters[leader].log_end_offset < description.high_watermark);
+        }
+    }
 }

@@ -1,0 +1,42 @@
+//! A leader whose own flush takes longer than the fetch timeout.
+
+use quorum_core::{Action, LogFacts, QuorumDescription};
+use types::{Now, Offset};
+
+use super::Embedded;
+
+impl Embedded {
+    /// Returns the offset up to which an overdue flush reaches.
+    fn overdue_flush(&self, now: Now) -> Option<Offset> {
+        let is_overdue = now.instant.since(self.flush_began_at) >= self.settings.fetch_timeout;
+        self.flush.filter(|_| is_overdue).map(|(_, up_to)| up_to)
+    }
+
+    /// Resigns if a commit waits for an overdue flush although another voter has flushed its
+    /// records. A successor may reach a voter that this member does not.
+    pub(super) fn resign_if_flush_hangs(&mut self, now: Now, actions: &mut Vec<Action>) {
+        let is_uncommitted = |up_to: &Offset| self.quorum.high_watermark() < Some(*up_to);
+        let Some(up_to) = self.overdue_flush(now).filter(is_uncommitted) else {
+            return;
+        };
+        let mut voters = self.describe(now).into_iter().flat_map(|it| it.voters);
+        if voters.any(|it| it.replica != self.settings.node && it.log_end_offset >= Some(up_to)) {
+            tracing::warn!(
+                name: "a controller with a hung disk resigns", path = %self.settings.directory.display(),
+                "a flush of the metadata log takes longer than controller.quorum.fetch.timeout.ms: resigning as the active \
+                 controller. Check the disk of metadata.log.dir"
+            );
+            self.quorum.resign(now.instant, actions);
+        }
+    }
+
+    /// Shows this member as lagging while its flush is overdue, because it then counts for no commit.
+    pub(super) fn show_overdue_flush(&self, now: Now, description: &mut QuorumDescription) {
+        let mut voters = description.voters.iter_mut();
+        let own = voters.find(|it| it.replica == self.settings.node);
+        if let (Some(own), Some(_)) = (own, self.overdue_flush(now)) {
+            own.log_end_offset = Some(LogFacts::flushed_end(&self.log));
+            own.last_caught_up = Some(self.flush_began_at);
+        }
+    }
+}
