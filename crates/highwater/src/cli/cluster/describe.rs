@@ -102,11 +102,13 @@ fn broker_row(member: &Member, topics: &[TopicState]) -> Vec<Value> {
 const QUORUM_COLUMNS: [&str; 6] = ["node", "role", "address", "end offset", "lag", "caught up"];
 
 fn quorum_rows(quorum: &Quorum) -> Vec<Vec<Value>> {
-    let end = |it: &&QuorumReplica| it.id == quorum.leader;
-    let leader = quorum.voters.iter().find(end);
+    let is_leader = |it: &&QuorumReplica| it.id == quorum.leader;
+    let leader = quorum.voters.iter().find(is_leader);
+    // A leader whose disk hangs reports less than is committed.
+    let end = leader.map(|leader| leader.log_end_offset.max(quorum.high_watermark));
     let row = |replica: &QuorumReplica, role: &str| {
         let known = replica.log_end_offset >= 0;
-        let lag = leader.map(|leader| leader.log_end_offset - replica.log_end_offset);
+        let lag = end.map(|end| end - replica.log_end_offset);
         let address = quorum.addresses.get(&replica.id);
         let caught_up = match (replica.id == quorum.leader, replica.last_caught_up) {
             (true, _) | (false, ..=-1) => Value::Null,

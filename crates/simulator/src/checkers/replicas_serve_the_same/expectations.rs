@@ -146,6 +146,7 @@ impl Outcomes {
     pub(super) fn check_keys(&self, scan: &Scan, history: &TableHistory) -> Result<(), String> {
         let (live, partition) = (live_keys(scan), scan.partition.1);
         let (mut checked, mut may_be_absent) = (BTreeSet::new(), BTreeSet::new());
+        let mut superseded = BTreeSet::new();
         let writes = history.writes.range((partition, 0)..(partition + 1, 0));
         for (&(_, offset), &(record, transaction)) in writes.rev() {
             let (key, committed) = (record.key, self.is_committed(transaction, history));
@@ -157,7 +158,14 @@ impl Outcomes {
             if is_unread || record.is_tombstone {
                 may_be_absent.insert(key);
             }
+            if is_unread {
+                superseded.insert(key);
+            }
             if is_unread || committed.is_none() || !checked.insert(key) {
+                continue;
+            }
+            // A follower may have copied the log after its leader had removed the superseded record.
+            if superseded.contains(&key) && scan.entries.iter().all(|it| it.offset != offset) {
                 continue;
             }
             match live.get(&key) {

@@ -86,6 +86,20 @@ fn scan_must_show_the_newest_committed_value() {
 }
 
 #[test]
+fn record_may_be_missing_only_until_the_scan_reaches_its_successor() {
+    let history = history(&[
+        (VALUE, Committed),
+        (TOMBSTONE, Committed),
+        (VALUE, Committed),
+    ]);
+    for (last_stable, is_valid) in [(4, true), (6, false)] {
+        let scan = scan(&history, &[(0, true)], last_stable);
+        let result = ReplicasServeTheSame::default().check_scan(&scan, &history);
+        assert_eq!(result.is_ok(), is_valid, "{result:?}");
+    }
+}
+
+#[test]
 fn replicas_must_agree_on_an_outcome_that_the_producer_does_not_know() {
     let history = history(&[(VALUE, CommitRequested)]);
     for is_delivered in [false, true] {
