@@ -224,7 +224,8 @@ fn send_heartbeat(broker: &Broker, cx: &mut Context<'_>) {
     };
     let unreachable = broker.replicas.leader_probes.unreachable();
     let metadata_stalled = life.metadata_log.is_stalled();
-    let yields_to_elr = broker.replicas.elr_ages.are_all_recent(cx.now.instant);
+    let yields_to_elr =
+        !metadata_stalled && broker.replicas.elr_ages.are_all_recent(cx.now.instant);
     let request = {
         let mut state = locked(&life.state);
         state.heartbeat_again |= has_more_reports;

@@ -45,10 +45,12 @@ impl Replicas {
                     Some(_) if awaits_flushes && hung.contains(directory) => {
                         return Writes::Stopped;
                     }
+                    Some(_) if slow_appends.contains(directory) => true,
                     Some(_) => awaits_flushes || stuck.contains(directory),
+                    // Slow appends are left to the lag limit: under load all replicas may have them.
                     None => replica.counted_end() < replica.offsets().log_end,
                 };
-                match is_delayed || slow_appends.contains(directory) {
+                match is_delayed {
                     true => Writes::Delayed,
                     false => Writes::Unaffected,
                 }

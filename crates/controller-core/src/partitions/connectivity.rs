@@ -1,8 +1,8 @@
 //! Partitions whose followers cannot reach a leader that is alive.
 //!
 //! Such followers leave the ISR if `min.insync.replicas` members remain. Otherwise one of them
-//! takes over, provided that enough replicas may reach it. The old leader leaves the ISR and can
-//! rejoin only by fetching from its successor, so the leadership cannot move in a circle.
+//! takes over, provided that enough replicas may reach it. The old leader leaves the ISR, and
+//! is not elected again while too many replicas report it as unreachable.
 //!
 //! A transaction coordinator must reach every leader, so it also moves off both ends of a broken link.
 

@@ -261,7 +261,7 @@ impl Zookeeper {
                     );
                 }
             }
-            Asked::PassOn => self.look_at_controller(effects),
+            Asked::PassOn if result.is_ok() => self.look_at_controller(effects),
             Asked::ClusterId => self.on_cluster_id(now, result, effects),
             Asked::Epoch => self.on_epoch(now, result, false, effects),
             Asked::NewestEpoch => self.on_epoch(now, result, true, effects),
@@ -272,7 +272,7 @@ impl Zookeeper {
             Asked::OwnRegistration => self.on_own_registration(now, result, effects),
             Asked::Data(path) => self.on_data(now, path, result, effects),
             Asked::Children(path) => self.on_children(now, path, result, effects),
-            Asked::Election => self.on_election(now, result, effects),
+            Asked::Election | Asked::PassOn => self.on_election(now, result, effects),
             Asked::LastCommit => self.on_last_commit(now, result, effects),
             Asked::Settled => {
                 self.synced = true;
