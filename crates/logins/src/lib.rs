@@ -6,10 +6,12 @@
 mod exchange;
 mod guard;
 mod logins;
+mod node_user;
 mod registered;
 mod report;
 
 pub use guard::{Guard, Knows};
+pub use node_user::reject_node_user_deletion;
 pub use report::LoginReport;
 
 #[cfg(test)]

@@ -5,22 +5,20 @@ use std::num::NonZeroU32;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use authentication::{
-    Bearer, Credentials, DelegationToken, DelegationTokenKey, Hash, ITERATIONS_MIN, KeySet,
-    Mechanism, ScramKeys, Secret, Users,
+    Bearer, DelegationToken, DelegationTokenKey, Hash, ITERATIONS_MIN, KeySet, ScramKeys, Secret,
+    Users,
 };
 use metadata::Image;
 use settings::SaslConfig;
 use types::{Principal, Timestamp};
 
 use crate::guard::Knows;
+use crate::node_user;
 
 /// Passwords whose keys are kept.
 const KEYS_MAX: usize = 10_000;
 
-/// The users of PLAIN are in the settings, and those of SCRAM in the metadata.
-///
-/// The user with which nodes log in at each other is in the settings too, and needs no entry in the metadata: controllers have
-/// to know it before there are any.
+/// PLAIN users are in the configuration. SCRAM users are in the metadata, except for the [`node_user`].
 pub(crate) struct Registered<'a> {
     pub(crate) settings: &'a SaslConfig,
     pub(crate) image: Image,
@@ -39,11 +37,8 @@ impl Users for Registered<'_> {
         let credentials = &self.image.security_and_quotas().scram_credentials;
         let key: (Arc<str>, i8) = (user.into(), hash.number());
         let Some(record) = credentials.get(&key) else {
-            let own = self.settings.own.as_ref();
-            let is_meant =
-                |own: &&Credentials| own.user == user && own.mechanism == Mechanism::Scram(hash);
-            let own = own.filter(is_meant);
-            return own.map(|own| self.keys.of((user, false), &own.password, hash));
+            let password = node_user::password(self.settings, user, hash)?;
+            return Some(self.keys.of((user, false), password, hash));
         };
         Some(ScramKeys {
             salt: record.salt.to_vec(),

@@ -26,6 +26,8 @@ use types::{ControllerEpoch, Instant, Now, Offset, Timestamp};
 
 use super::*;
 
+mod node_user;
+
 const SETTINGS: &str = "listeners=CLIENTS://:9092,INSIDE://:9094\n\
     listener.security.protocol.map=CLIENTS:SASL_PLAINTEXT,INSIDE:PLAINTEXT\ninter.broker.listener.name=INSIDE\n\
     sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-256,OAUTHBEARER\nlistener.name.clients.plain.connections.max.reauth.ms=60000\n\
@@ -141,7 +143,12 @@ enum Outcome {
 
 impl Bench {
     fn new(says_ready: bool) -> Self {
-        let properties = Properties::parse(SETTINGS).expect("properties");
+        Self::with_settings(SETTINGS, says_ready)
+    }
+
+    /// Connects to the listener CLIENTS of a node with these settings.
+    fn with_settings(settings: &str, says_ready: bool) -> Self {
+        let properties = Properties::parse(settings).expect("properties");
         let (config, _) = BrokerConfig::from_properties(&properties, "box").expect("settings");
         let knows = Memory {
             keys: KEYS,

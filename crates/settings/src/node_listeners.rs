@@ -11,6 +11,8 @@ use crate::sasl::{self, SaslConfig, SaslUses};
 use crate::setting::list;
 use crate::tls::{self, TlsConfig};
 
+const CONTROLLER_MECHANISM: &str = "sasl.mechanism.controller.protocol";
+
 /// The listeners of a node, sorted by who uses them.
 pub(crate) struct NodeListeners {
     pub(crate) listeners: Vec<Listener>,
@@ -109,6 +111,9 @@ pub(crate) fn node_listeners(
     let mut sasl = BTreeMap::new();
     for (name, mut uses) in named.sasl_uses(roles)? {
         uses.connects_by = uses.connects_by.filter(|_| !is_alone);
+        uses.accepts_nodes_by = controller_names
+            .contains(&name)
+            .then_some(CONTROLLER_MECHANISM);
         sasl.extend(sasl::of_listener(read, &name, uses, errors).map(|config| (name, config)));
     }
     Ok(NodeListeners {
@@ -164,9 +169,7 @@ impl Named<'_> {
         for listener in self.listeners.iter().filter(|it| it.protocol.has_sasl()) {
             uses.entry(listener.name.clone()).or_default().accepts = true;
         }
-        let controller = self
-            .controller
-            .map(|name| (name, "sasl.mechanism.controller.protocol"));
+        let controller = self.controller.map(|name| (name, CONTROLLER_MECHANISM));
         let inter_broker = (self.inter_broker, "sasl.mechanism.inter.broker.protocol");
         let connects = controller
             .into_iter()

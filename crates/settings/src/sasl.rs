@@ -30,6 +30,8 @@ pub struct SaslUses {
     pub accepts: bool,
     /// The setting that names the mechanism with which it logs in at those of other nodes; none if it does not.
     pub connects_by: Option<&'static str>,
+    /// For a controller listener, the setting that names the mechanism with which other nodes authenticate to it.
+    pub accepts_nodes_by: Option<&'static str>,
 }
 
 /// SASL of the listeners of one name.
@@ -49,6 +51,8 @@ pub struct SaslConfig {
     pub own: Option<Credentials>,
     /// Where this node gets the tokens with which it logs in.
     pub own_tokens: Option<TokenEndpoint>,
+    /// The credentials that other nodes use on this listener. A SCRAM user named here needs no entry in the metadata.
+    pub node_user: Option<Credentials>,
 }
 
 /// Reads the SASL settings of the listeners of one name; none if they have errors.
@@ -74,6 +78,7 @@ pub(crate) fn of_listener(
         valid_for: BTreeMap::new(),
         own: None,
         own_tokens: None,
+        node_user: None,
         uses,
     };
     for mechanism in config.mechanisms.clone() {
@@ -105,6 +110,9 @@ pub(crate) fn of_listener(
         let error = ConfigError::new(key, Some(own.mechanism.name()), reason);
         errors.push(error.remedy(format!("Add it to {MECHANISMS}")));
     }
+    // Credentials are optional on a controller listener that this node does not connect to.
+    let accepted = || reading.credentials(uses.accepts_nodes_by?, &mut Vec::new());
+    config.node_user = config.own.clone().or_else(|| Some(accepted()?.0));
     (errors.len() == before).then_some(config)
 }
 

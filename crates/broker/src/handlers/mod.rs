@@ -7,6 +7,7 @@ mod add_offsets_to_txn;
 mod add_partitions_to_txn;
 pub(crate) mod alter_configs;
 mod alter_replica_log_dirs;
+mod alter_user_scram_credentials;
 mod api_versions;
 mod configs;
 mod delegation_tokens;
@@ -178,7 +179,7 @@ pub(crate) const APIS: &[Api] = &[
     api!(DescribeClientQuotas, here describe_client_quotas::describe_client_quotas),
     api!(AlterClientQuotas, controller unchanged),
     api!(DescribeUserScramCredentials, here describe_user_scram_credentials::describe_user_scram_credentials),
-    api!(AlterUserScramCredentials, controller unchanged),
+    api!(AlterUserScramCredentials, controller alter_user_scram_credentials::prepare),
     api!(DescribeQuorum, reads controller),
     api!(UpdateFeatures, controller unchanged),
     api!(DescribeCluster, here describe_cluster::describe_cluster),

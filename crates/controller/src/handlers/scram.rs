@@ -32,6 +32,10 @@ impl Decide for AlterUserScramCredentialsRequest {
         _version: i16,
         context: &DecisionContext<'_>,
     ) -> Outcome<AlterUserScramCredentialsResponse> {
+        let reject = |config| logins::reject_node_user_deletion(config, self);
+        if let Some(response) = context.node.and_then(reject) {
+            return Outcome::new(Vec::new(), response);
+        }
         let deletions = self.deletions.iter().map(|asked| ScramAlteration {
             user: asked.name.as_str().to_owned(),
             mechanism: asked.mechanism,

@@ -23,6 +23,7 @@ mod keeping;
 mod lost_files;
 mod lost_metadata;
 mod lost_names;
+mod node_user;
 mod old_formats;
 mod one_broker;
 mod one_partition;

@@ -1,0 +1,44 @@
+//! The listeners that accept the SCRAM user from a node's configuration.
+
+use super::*;
+
+/// A node whose listener CLIENTS has a login module with the user `node`, but which connects through other listeners.
+fn node(controller_listeners: &str) -> Bench {
+    let module = "sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required \
+        username=\"node\" password=\"secret\";";
+    let settings = format!(
+        "node.id=1\nprocess.roles=broker,controller\ncontroller.quorum.voters=1@box:9093\n\
+         listeners=CLIENTS://:9092,CONTROLLER://:9093,INSIDE://:9094\ninter.broker.listener.name=INSIDE\n\
+         listener.security.protocol.map=CLIENTS:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT,INSIDE:PLAINTEXT\n\
+         controller.listener.names={controller_listeners}\nsasl.enabled.mechanisms=SCRAM-SHA-256,SCRAM-SHA-512\n\
+         sasl.mechanism.controller.protocol=SCRAM-SHA-256\nsasl.mechanism.inter.broker.protocol=SCRAM-SHA-256\n\
+         listener.name.clients.scram-sha-256.{module}\nlistener.name.clients.scram-sha-512.{module}\n"
+    );
+    Bench::with_settings(&settings, false)
+}
+
+#[test]
+fn second_controller_listener_accepts_the_configured_user() {
+    let mut bench = node("CONTROLLER,CLIENTS");
+    assert!(bench.log_in(&credentials(SCRAM, "node", "wrong")).is_err());
+    let other_mechanism = credentials(Mechanism::Scram(Hash::Sha512), "node", "secret");
+    assert!(bench.log_in(&other_mechanism).is_err());
+    let configured = credentials(SCRAM, "node", "secret");
+    bench.log_in(&configured).expect("authenticated");
+    assert_eq!(bench.name(), Ok("User:node".to_owned()));
+}
+
+#[test]
+fn client_listener_rejects_the_user_of_its_login_module() {
+    let configured = credentials(SCRAM, "node", "secret");
+    assert!(node("CONTROLLER").log_in(&configured).is_err());
+}
+
+#[test]
+fn credentials_in_the_metadata_replace_the_configured_password() {
+    let mut bench = node("CONTROLLER,CLIENTS");
+    bench.records(&[scram_user("node", "new")]);
+    assert!(bench.log_in(&credentials(SCRAM, "node", "secret")).is_err());
+    let new = credentials(SCRAM, "node", "new");
+    bench.log_in(&new).expect("authenticated");
+}

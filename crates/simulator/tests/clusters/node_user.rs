@@ -1,0 +1,122 @@
+//! Deleting and rotating the SCRAM user that nodes use to authenticate to each other.
+
+use std::num::NonZeroU32;
+use std::time::Duration;
+
+use authentication::Hash;
+use environment_sim::NetworkSettings;
+use protocol::ErrorCode;
+use protocol::messages::alter_user_scram_credentials::{
+    AlterUserScramCredentialsRequest, ScramCredentialDeletion, ScramCredentialUpsertion,
+};
+
+use crate::asking::ask;
+use crate::story::{NODES, Story};
+
+/// Clients use the plaintext listener. Nodes authenticate on the controller listener.
+const SECURED: &str = "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:SASL_PLAINTEXT\n\
+    sasl.enabled.mechanisms=SCRAM-SHA-256\n\
+    sasl.mechanism.controller.protocol=SCRAM-SHA-256\n";
+
+fn login(listener: &str, user: &str, password: &str) -> String {
+    format!(
+        "listener.name.{listener}.scram-sha-256.sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule \
+         required username=\"{user}\" password=\"{password}\";\n"
+    )
+}
+
+/// Starts a cluster whose nodes use `node` on the controller listener.
+fn start() -> Story {
+    let properties = format!("{SECURED}{}", login("controller", "node", "old"));
+    let mut story = Story::begin(1, NetworkSettings::default(), &properties, &[]);
+    story.progress(100, "at the start");
+    story
+}
+
+/// Restarts one node with more settings.
+fn restart(story: &mut Story, member: usize, settings: &str) {
+    story.cluster.stop(member, Duration::from_secs(30));
+    story.cluster.configure(member, settings);
+    story.restart(member);
+    story.cluster.simulation.run_for(Duration::from_secs(3));
+}
+
+fn alter(story: &mut Story, request: &AlterUserScramCredentialsRequest) -> Vec<i16> {
+    let results = ask(&mut story.cluster, 0, 0, request).results;
+    results.iter().map(|result| result.error_code).collect()
+}
+
+fn upsertion(user: &str, password: &str) -> AlterUserScramCredentialsRequest {
+    let iterations = NonZeroU32::new(4096).expect("not zero");
+    AlterUserScramCredentialsRequest {
+        deletions: Vec::new(),
+        upsertions: vec![ScramCredentialUpsertion {
+            name: user.into(),
+            mechanism: Hash::Sha256.number(),
+            iterations: 4096,
+            salt: b"salt".to_vec().into(),
+            salted_password: Hash::Sha256.salted(password, b"salt", iterations).into(),
+        }],
+    }
+}
+
+fn deletion(user: &str) -> AlterUserScramCredentialsRequest {
+    AlterUserScramCredentialsRequest {
+        deletions: vec![ScramCredentialDeletion {
+            name: user.into(),
+            mechanism: Hash::Sha256.number(),
+        }],
+        upsertions: Vec::new(),
+    }
+}
+
+fn rejected() -> i16 {
+    ErrorCode::PolicyViolation.code()
+}
+
+#[test]
+fn node_user_is_rotated_by_a_rolling_restart_and_can_be_deleted_only_afterwards() {
+    let mut story = start();
+    assert_eq!(alter(&mut story, &upsertion("node", "old")), [0]);
+    assert_eq!(alter(&mut story, &upsertion("node2", "new")), [0]);
+    assert_eq!(alter(&mut story, &deletion("node")), [rejected()]);
+    for member in 0..NODES {
+        restart(&mut story, member, &login("controller", "node2", "new"));
+        story.progress(100, "during the rotation");
+        if member == 0 {
+            // The forwarding broker no longer has this user, but the active controller does.
+            assert_ne!(story.active(), Some(0));
+            assert_eq!(alter(&mut story, &deletion("node")), [rejected()]);
+        }
+    }
+    assert_eq!(alter(&mut story, &deletion("node")), [0]);
+    story.end();
+}
+
+#[test]
+fn broker_rejects_the_deletion_of_a_user_that_the_controller_does_not_use() {
+    let mut story = start();
+    assert_eq!(alter(&mut story, &upsertion("node", "old")), [0]);
+    assert_eq!(alter(&mut story, &upsertion("first", "own")), [0]);
+    restart(&mut story, 0, &login("controller", "first", "own"));
+    assert_ne!(story.active(), Some(0));
+    let request = AlterUserScramCredentialsRequest {
+        deletions: deletion("first").deletions,
+        ..upsertion("alice", "secret")
+    };
+    assert_eq!(alter(&mut story, &request), [rejected(), rejected()]);
+    let unknown = ErrorCode::ResourceNotFound.code();
+    assert_eq!(alter(&mut story, &deletion("alice")), [unknown]);
+}
+
+#[test]
+fn new_user_in_the_configuration_recovers_from_a_lost_password_in_the_metadata() {
+    let mut story = start();
+    assert_eq!(alter(&mut story, &upsertion("node", "forgotten")), [0]);
+    for member in 0..NODES {
+        restart(&mut story, member, &login("controller", "node2", "new"));
+    }
+    story.progress(100, "with the new user");
+    assert_eq!(alter(&mut story, &deletion("node")), [0]);
+    story.end();
+}
