@@ -7,6 +7,7 @@ use authentication::{Mechanism, Secret};
 
 use crate::error::ConfigError;
 use crate::jaas::LoginModule;
+use crate::jvm::{DEFAULT_TRUST_STORE, DEFAULT_TRUST_STORE_PASSWORD};
 use crate::of_listener::OfListener;
 use crate::setting::list;
 use crate::table::broker_setting;
@@ -119,10 +120,21 @@ impl Reading<'_, '_, '_, '_> {
         let module = jaas.and_then(|text| LoginModule::parse(text).ok());
         let option = |key: &str| module.as_ref().and_then(|it| it.option(key)).cloned();
         let [first, most] = backoff.map(|key| self.duration(key).unwrap_or_default());
+        let default = |key: &str| {
+            let value = self.0.in_file().get(key).filter(|value| !value.is_empty());
+            value.cloned().map(Secret)
+        };
+        let (truststore, truststore_password) = match option("ssl.truststore.location") {
+            Some(path) => (Some(path), option("ssl.truststore.password")),
+            None => (
+                default(DEFAULT_TRUST_STORE),
+                default(DEFAULT_TRUST_STORE_PASSWORD),
+            ),
+        };
         Some(AuthorizationServer {
             url: url.to_owned(),
-            truststore: option("ssl.truststore.location").map(|path| path.0.into()),
-            truststore_password: option("ssl.truststore.password"),
+            truststore: truststore.map(|path| path.0.into()),
+            truststore_password,
             retry_backoff: first,
             retry_backoff_max: most,
         })

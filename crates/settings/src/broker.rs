@@ -2,7 +2,7 @@
 
 mod authorizer;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -309,6 +309,7 @@ impl BrokerConfig {
         for (key, value) in properties.iter() {
             let mut value = value.trim().to_owned();
             match broker_setting(key) {
+                _ if sasl::names_built_in_class(key, &value) => {}
                 Some(setting) => take(setting, &mut value, &mut warnings, &mut errors),
                 None => crate::unknown::report(key, properties, &mut warnings, &mut errors),
             }
@@ -316,6 +317,10 @@ impl BrokerConfig {
         }
         // A value that is not valid counts as not set, so that what else is wrong is found too.
         let config = Self::build(set, host_name, &mut warnings, &mut errors);
+        warnings.extend(config.iter().flat_map(|it| sasl::warnings(&it.sasl)));
+        // Listeners share settings, and a listener is checked both as a server and as a client.
+        let mut seen = BTreeSet::new();
+        errors.retain(|error| seen.insert(error.to_string()));
         Checked {
             config: config.filter(|_| errors.is_empty()),
             warnings,

@@ -1,10 +1,15 @@
-//! The text of `sasl.jaas.config`: the class of a login module, and its options.
+//! JAAS syntax: the login module in `sasl.jaas.config`, and files with sections of login modules.
 
 use std::collections::BTreeMap;
 use std::iter::Peekable;
 use std::str::Chars;
 
 use authentication::{Mechanism, Secret};
+
+use crate::setting::list;
+
+pub(crate) const ALLOWED_MODULES: &str = "org.apache.kafka.allowed.login.modules";
+pub(crate) const DISALLOWED_MODULES: &str = "org.apache.kafka.disallowed.login.modules";
 
 /// Kafka's own login modules, with the mechanisms that each of them is for.
 const PLAIN: &str = "org.apache.kafka.common.security.plain.PlainLoginModule";
@@ -28,32 +33,81 @@ impl LoginModule {
         let Some(Token::Word(class)) = tokens.next()? else {
             return Err("It names no login module".to_owned());
         };
-        let flag = match tokens.next()? {
-            Some(Token::Word(flag)) => flag,
-            _ => return Err(format!("`required` is missing behind {class}")),
-        };
-        let flags = ["required", "requisite", "sufficient", "optional"];
-        if !flags.iter().any(|known| known.eq_ignore_ascii_case(&flag)) {
-            return Err(format!("`required` is missing behind {class}"));
-        }
-        let mut options = BTreeMap::new();
-        loop {
-            match tokens.next()? {
-                Some(Token::Sign(';')) => break,
-                Some(Token::Word(key)) => {
-                    let is_set = tokens.next()? == Some(Token::Sign('='));
-                    let Some(Token::Word(value)) = tokens.next()?.filter(|_| is_set) else {
-                        return Err(format!("Option {key} has no value"));
-                    };
-                    options.insert(key, Secret(value));
-                }
-                _ => return Err("It has no semicolon at its end".to_owned()),
-            }
-        }
+        let module = tokens.module(class)?;
         match tokens.next()? {
-            None => Ok(Self { class, options }),
+            None => Ok(module),
             Some(_) => Err("It must have one login module, and has several".to_owned()),
         }
+    }
+
+    /// Combines the modules of a JAAS section into the one module that has the same effect on a mechanism.
+    ///
+    /// As in Kafka, the first definition of an option wins, and PLAIN and SCRAM can use each other's `username` and `password`.
+    /// Kafka picks an arbitrary one of several names; here the mechanism's own module comes first.
+    pub(crate) fn merge(modules: &[Self], mechanism: Mechanism) -> Self {
+        let own = modules.iter().filter(|module| module.is_for(mechanism));
+        let shared = modules
+            .iter()
+            .filter(|module| {
+                mechanism != Mechanism::OauthBearer && [PLAIN, SCRAM].contains(&module.class())
+            })
+            .flat_map(|module| &module.options)
+            .filter(|(key, _)| ["username", "password"].contains(&key.as_str()));
+        let mut options = BTreeMap::new();
+        for (key, value) in own.flat_map(|module| &module.options).chain(shared) {
+            options.entry(key.clone()).or_insert_with(|| value.clone());
+        }
+        Self {
+            class: Self::class_for(mechanism).to_owned(),
+            options,
+        }
+    }
+
+    /// Formats the module as a value of `sasl.jaas.config`, including its passwords.
+    pub(crate) fn to_text(&self) -> String {
+        let quote = |text: &str| {
+            let text = text.replace('\\', "\\\\").replace('"', "\\\"");
+            format!("\"{}\"", text.replace('\n', "\\n").replace('\r', "\\r"))
+        };
+        let mut text = format!("{} required", self.class);
+        for (key, value) in &self.options {
+            text.extend([" ", &quote(key), "=", &quote(&value.0)]);
+        }
+        text + ";"
+    }
+
+    /// Checks that Kafka's module for a mechanism may be used. `setting` looks up the allow and deny lists.
+    ///
+    /// # Errors
+    /// Returns the reason if one of the lists excludes the module.
+    pub fn check_allowed<'a>(
+        mechanism: Mechanism,
+        setting: impl Fn(&str) -> Option<&'a str>,
+    ) -> Result<(), String> {
+        let class = Self::class_for(mechanism);
+        let contains = |key| setting(key).map(|classes| list(classes).any(|it| it == class));
+        // The deny list applies only if there is no allow list.
+        let key = match (contains(ALLOWED_MODULES), contains(DISALLOWED_MODULES)) {
+            (Some(false), _) => ALLOWED_MODULES,
+            (None, Some(true)) => DISALLOWED_MODULES,
+            _ => return Ok(()),
+        };
+        Err(format!(
+            "{mechanism} needs {class}, which {key} does not allow"
+        ))
+    }
+
+    /// Whether this is Kafka's module for any supported mechanism.
+    pub(crate) fn is_built_in(&self) -> bool {
+        [PLAIN, SCRAM, TOKENS].contains(&self.class())
+    }
+
+    pub(crate) fn is_kerberos(&self) -> bool {
+        self.class.ends_with(".Krb5LoginModule")
+    }
+
+    pub(crate) fn options_mut(&mut self) -> impl Iterator<Item = (&String, &mut Secret)> {
+        self.options.iter_mut()
     }
 
     /// The class as it was named.
@@ -93,6 +147,37 @@ impl LoginModule {
     }
 }
 
+/// A JAAS file: named sections of login modules.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct JaasFile {
+    sections: BTreeMap<String, Vec<LoginModule>>,
+}
+
+impl JaasFile {
+    /// Parses sections of the form `NAME { MODULE; … };`.
+    ///
+    /// # Errors
+    /// Returns the line and the cause of the first syntax error. The message never contains the value of an option.
+    pub fn parse(text: &str) -> Result<Self, String> {
+        let text = text.replace("\r\n", "\n").replace('\r', "\n");
+        let mut tokens = Tokens(text.chars().peekable());
+        let sections = tokens.sections().map_err(|why| {
+            // The last character read may be the line break that caused the error.
+            let read = text.chars().count() - tokens.0.count();
+            let before = text.chars().take(read.saturating_sub(1));
+            let line = before.filter(|character| *character == '\n').count() + 1;
+            format!("line {line}: {why}")
+        })?;
+        Ok(Self { sections })
+    }
+
+    /// Returns the modules of a section. As in Java, an empty section counts as missing.
+    pub(crate) fn section(&self, name: &str) -> Option<&[LoginModule]> {
+        let modules = self.sections.get(name).map(Vec::as_slice);
+        modules.filter(|modules| !modules.is_empty())
+    }
+}
+
 #[derive(PartialEq, Eq)]
 enum Token {
     /// A word, or a text in quotes.
@@ -104,11 +189,79 @@ enum Token {
 struct Tokens<'a>(Peekable<Chars<'a>>);
 
 impl Tokens<'_> {
+    fn sections(&mut self) -> Result<BTreeMap<String, Vec<LoginModule>>, String> {
+        let mut sections = BTreeMap::new();
+        loop {
+            let name = match self.next()? {
+                None => return Ok(sections),
+                Some(Token::Word(name)) => name,
+                Some(other) => return Err(unexpected(Some(other), "the name of a section")),
+            };
+            self.expect('{', "`{` after the name of a section")?;
+            if sections.contains_key(&name) {
+                return Err(format!("Section {name} is defined twice"));
+            }
+            let mut modules = Vec::new();
+            loop {
+                match self.next()? {
+                    Some(Token::Sign('}')) => break,
+                    Some(Token::Word(class)) => modules.push(self.module(class)?),
+                    other => return Err(unexpected(other, "a login module or `}`")),
+                }
+            }
+            self.expect(';', "a semicolon after `}`")?;
+            sections.insert(name, modules);
+        }
+    }
+
+    /// Parses the rest of a login module, up to and including its semicolon.
+    fn module(&mut self, class: String) -> Result<LoginModule, String> {
+        let flags = ["required", "requisite", "sufficient", "optional"];
+        match self.next()? {
+            Some(Token::Word(flag)) if flags.iter().any(|it| it.eq_ignore_ascii_case(&flag)) => {}
+            other => {
+                return Err(unexpected(
+                    other,
+                    "`required` after the class of a login module",
+                ));
+            }
+        }
+        let mut options = BTreeMap::new();
+        loop {
+            let key = match self.next()? {
+                Some(Token::Sign(';')) => return Ok(LoginModule { class, options }),
+                Some(Token::Word(key)) => key,
+                other => {
+                    return Err(unexpected(
+                        other,
+                        "a semicolon at the end of the login module",
+                    ));
+                }
+            };
+            let is_set = self.next()? == Some(Token::Sign('='));
+            if is_set && let Some(Token::Word(value)) = self.next()? {
+                options.insert(key, Secret(value));
+            } else if key.starts_with("user") || key == "password" {
+                return Err(format!("Option {key} has no value"));
+            } else {
+                // Any other word may be the rest of an unquoted password.
+                return Err("Expected NAME=\"VALUE\" or a semicolon".to_owned());
+            }
+        }
+    }
+
+    fn expect(&mut self, sign: char, description: &str) -> Result<(), String> {
+        match self.next()? {
+            Some(Token::Sign(found)) if found == sign => Ok(()),
+            other => Err(unexpected(other, description)),
+        }
+    }
+
     fn next(&mut self) -> Result<Option<Token>, String> {
         loop {
             match self.0.next() {
                 None => return Ok(None),
-                Some(character) if character.is_whitespace() => {}
+                Some(character) if character.is_whitespace() || character == '\u{feff}' => {}
                 Some('/') => self.skip_comment()?,
                 Some(quote @ ('"' | '\'')) => return self.quoted(quote).map(Some),
                 Some(first) if is_of_word(first) => {
@@ -163,8 +316,15 @@ impl Tokens<'_> {
     }
 }
 
+fn unexpected(found: Option<Token>, expected: &str) -> String {
+    match found {
+        Some(Token::Sign('#')) => format!("Expected {expected}. Comments start with //, not #"),
+        _ => format!("Expected {expected}"),
+    }
+}
+
 fn is_of_word(character: char) -> bool {
-    character.is_alphanumeric() || "._$-".contains(character)
+    character.is_alphanumeric() || "._$-*".contains(character)
 }
 
 #[cfg(test)]
@@ -202,6 +362,55 @@ mod tests {
             let error = LoginModule::parse(text).expect_err(text);
             assert!(error.contains(why), "{text}: {error}");
             assert!(!error.contains("secret"), "{error}");
+        }
+    }
+
+    #[test]
+    fn formatted_module_parses_to_the_same_module() {
+        let text = r#"a.B optional "user_a@b"="q\"\\\n\r'" user_c='// ;';"#;
+        let module = LoginModule::parse(text).expect("a module");
+        assert_eq!(LoginModule::parse(&module.to_text()), Ok(module));
+    }
+
+    #[test]
+    fn file_syntax_error_names_the_line_and_no_password() {
+        for (text, expected) in [
+            (
+                "A {\n a.B required\n password=\"secret\"\n};",
+                "line 4: Expected a semicolon at the end",
+            ),
+            (
+                "A {\n a.B required;\n}",
+                "line 3: Expected a semicolon after `}`",
+            ),
+            (
+                "A {\n a.B required;",
+                "line 2: Expected a login module or `}`",
+            ),
+            (
+                "A {\n a.B required password=\"secret;\n};",
+                "line 2: A quotation mark",
+            ),
+            (
+                "A {\n a.B required password=my secret;\n};",
+                "line 2: Expected NAME=",
+            ),
+            (
+                "A {\n a.B required password=my;secret;\n};",
+                "line 2: Expected `required`",
+            ),
+            (
+                "\n# users\nA {};",
+                "line 2: Expected the name of a section. Comments start with //",
+            ),
+            ("A {};\nA {};", "line 2: Section A is defined twice"),
+            ("a.B required;", "line 1: Expected `{`"),
+        ] {
+            for line_end in ["\n", "\r\n", "\r"] {
+                let error = JaasFile::parse(&text.replace('\n', line_end)).expect_err(text);
+                assert!(error.starts_with(expected), "{text}: {error}");
+                assert!(!error.contains("secret"), "{error}");
+            }
         }
     }
 }

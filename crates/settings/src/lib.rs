@@ -15,6 +15,7 @@ mod error;
 mod follow;
 mod in_file;
 mod jaas;
+mod jvm;
 mod listeners;
 mod markdown;
 mod node_listeners;
@@ -52,7 +53,8 @@ pub use describe::{
 };
 pub use differences::{Difference, from_defaults, from_kafka};
 pub use error::{ConfigError, Warning};
-pub use jaas::LoginModule;
+pub use jaas::{JaasFile, LoginModule};
+pub use jvm::{Applied, apply_jvm_options, resolve_client};
 pub use listeners::{Listener, SecurityProtocol, format_address};
 pub use markdown::markdown;
 pub use properties::{Properties, PropertiesError};

@@ -29,7 +29,9 @@ impl SecurityProtocol {
         matches!(self, Self::SaslPlaintext | Self::SaslSsl)
     }
 
-    pub(crate) fn parse(name: &str) -> Option<Self> {
+    /// Parses the name of a protocol, ignoring case.
+    #[must_use]
+    pub fn parse(name: &str) -> Option<Self> {
         match name.to_ascii_uppercase().as_str() {
             "PLAINTEXT" => Some(Self::Plaintext),
             "SSL" => Some(Self::Ssl),

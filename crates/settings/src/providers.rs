@@ -3,12 +3,19 @@
 use std::collections::BTreeMap;
 use std::path::{Component, Path, PathBuf};
 
+use regex_lite::Regex;
+
 use crate::error::ConfigError;
 use crate::properties::Properties;
 use crate::setting::list;
 
 const PROVIDERS: &str = "config.providers";
 const PACKAGE: &str = "org.apache.kafka.common.config.provider.";
+const STRIMZI_ENVIRONMENT: &str = "io.strimzi.kafka.EnvVarConfigProvider";
+/// The prefix of Strimzi's providers for Secrets and ConfigMaps.
+const STRIMZI_KUBERNETES: &str = "io.strimzi.kafka.Kubernetes";
+/// Lists the provider classes that may be used. In Kafka it is a system property.
+pub(crate) const ALLOWED_PROVIDERS: &str = "org.apache.kafka.automatic.config.providers";
 
 /// Where values come from.
 pub trait Elsewhere {
@@ -22,15 +29,16 @@ pub trait Elsewhere {
     fn variable(&self, name: &str) -> Option<String>;
 }
 
-/// One of Kafka's own providers.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+/// The source of a provider's values.
 enum Kind {
     /// A key of a properties file.
     File,
     /// The content of a file in a directory.
     Directory,
-    /// An environment variable.
-    Environment,
+    /// An environment variable whose name matches `param.allowlist.pattern`, if that is set.
+    Environment(Option<Regex>),
+    /// None, for this reason. Generated files declare providers that they do not use, so only a reference is an error.
+    Unavailable(String),
 }
 
 /// A provider as the file defines it.
@@ -43,7 +51,7 @@ struct Provider {
 /// Puts in what values refer to. A reference that leads nowhere is an error: its text would become a password.
 ///
 /// # Errors
-/// All references that cannot be followed, and providers that are not supported.
+/// All references that cannot be resolved, and all invalid providers.
 pub fn resolve(
     properties: &Properties,
     elsewhere: &dyn Elsewhere,
@@ -78,31 +86,53 @@ fn providers(properties: &Properties, errors: &mut Vec<ConfigError>) -> BTreeMap
             let value = properties.get(&format!("{PROVIDERS}.{name}.{key}"));
             value.map(str::trim).filter(|text| !text.is_empty())
         };
-        let class = of("class").unwrap_or_default();
-        let kind = match class.strip_prefix(PACKAGE) {
-            Some("FileConfigProvider") => Kind::File,
-            Some("DirectoryConfigProvider") => Kind::Directory,
-            Some("EnvVarConfigProvider") if of("param.allowlist.pattern").is_none() => {
-                Kind::Environment
-            }
-            _ => {
-                let key = format!("{PROVIDERS}.{name}.class");
-                let reason = match class {
-                    "" => format!("{key} is missing"),
-                    _ => format!("{key}={class} is not supported"),
-                };
-                errors.push(ConfigError::new(&key, None, reason).remedy(format!(
-                    "Set it to FileConfigProvider, DirectoryConfigProvider or EnvVarConfigProvider of {}",
-                    PACKAGE.trim_end_matches('.')
-                )));
-                continue;
-            }
-        };
+        let kind = kind(properties, name, of("class")).unwrap_or_else(|error| {
+            let kind = Kind::Unavailable(format!("provider {name} is invalid"));
+            errors.push(error);
+            kind
+        });
         let allowed = of("param.allowed.paths");
         let allowed = allowed.map(|paths| list(paths).map(PathBuf::from).collect());
         providers.insert(name.to_owned(), Provider { kind, allowed });
     }
     providers
+}
+
+fn kind(properties: &Properties, name: &str, class: Option<&str>) -> Result<Kind, ConfigError> {
+    let supported = format!(
+        "Use FileConfigProvider, DirectoryConfigProvider or EnvVarConfigProvider of {}",
+        PACKAGE.trim_end_matches('.')
+    );
+    let Some(class) = class else {
+        let key = format!("{PROVIDERS}.{name}.class");
+        return Err(ConfigError::new(&key, None, format!("{key} is missing")).remedy(supported));
+    };
+    let allowed = properties.get(ALLOWED_PROVIDERS);
+    if allowed.is_some_and(|allowed| !list(allowed).any(|it| it == class)) {
+        let why = format!("{ALLOWED_PROVIDERS} does not allow {class}");
+        return Ok(Kind::Unavailable(why));
+    }
+    Ok(match class.strip_prefix(PACKAGE) {
+        Some("FileConfigProvider") => Kind::File,
+        Some("DirectoryConfigProvider") => Kind::Directory,
+        Some("EnvVarConfigProvider") => Kind::Environment(allowlist(properties, name)?),
+        _ if class == STRIMZI_ENVIRONMENT => Kind::Environment(allowlist(properties, name)?),
+        _ if class.starts_with(STRIMZI_KUBERNETES) => Kind::Unavailable(format!(
+            "{class} is not supported, because Highwater does not call the Kubernetes API. Mount the Secret or ConfigMap as a \
+             volume, and read it with {PACKAGE}DirectoryConfigProvider"
+        )),
+        _ => Kind::Unavailable(format!("{class} is not supported. {supported}")),
+    })
+}
+
+/// Compiles `param.allowlist.pattern`, which must match the whole name of a variable.
+fn allowlist(properties: &Properties, name: &str) -> Result<Option<Regex>, ConfigError> {
+    let key = format!("{PROVIDERS}.{name}.param.allowlist.pattern");
+    let compile = |pattern: &str| {
+        let regex = Regex::new(&format!("^(?:{})$", pattern.trim()));
+        regex.map_err(|error| ConfigError::new(&key, Some(pattern), error.to_string()))
+    };
+    properties.get(&key).map(compile).transpose()
 }
 
 /// Replaces `${PROVIDER:PATH:KEY}` and `${PROVIDER:KEY}`. What names no provider is text, as in Kafka.
@@ -139,8 +169,12 @@ impl Provider {
     fn get(&self, asked: &str, elsewhere: &dyn Elsewhere) -> Result<String, String> {
         let (path, key) = asked.rsplit_once(':').unwrap_or(("", asked));
         let path = Path::new(path);
-        match self.kind {
-            Kind::Environment => elsewhere
+        match &self.kind {
+            Kind::Unavailable(why) => Err(why.clone()),
+            Kind::Environment(Some(allowlist)) if !allowlist.is_match(key) => {
+                Err("param.allowlist.pattern does not allow this variable".to_owned())
+            }
+            Kind::Environment(_) => elsewhere
                 .variable(key)
                 .ok_or_else(|| "there is no such variable".to_owned()),
             Kind::File => {
@@ -230,8 +264,48 @@ mod tests {
             let errors = resolved(&format!("{DEFINED}a={value}\n")).expect_err(value);
             assert!(errors[0].contains(why), "{errors:?}");
         }
-        let vault = "config.providers=vault\nconfig.providers.vault.class=com.example.Vault\n";
-        let errors = resolved(vault).expect_err("a class of its own");
-        assert!(errors[0].contains("com.example.Vault"), "{errors:?}");
+    }
+
+    #[test]
+    fn unsupported_provider_is_an_error_only_if_referenced() {
+        for (class, remedy) in [
+            ("com.example.Vault", "Use FileConfigProvider"),
+            (
+                "io.strimzi.kafka.KubernetesSecretConfigProvider",
+                "Mount the Secret",
+            ),
+        ] {
+            let declared = format!("config.providers=p\nconfig.providers.p.class={class}\n");
+            resolved(&declared).expect("unused");
+            let errors = resolved(&format!("{declared}a=${{p:kafka/node:key}}")).expect_err(class);
+            assert!(
+                errors[0].contains(class) && errors[0].contains(remedy),
+                "{errors:?}"
+            );
+        }
+        let errors = resolved("config.providers=p").expect_err("no class");
+        assert!(errors[0].contains("p.class is missing"), "{errors:?}");
+    }
+
+    #[test]
+    fn allowlist_pattern_must_match_the_whole_variable_name() {
+        for class in [
+            &format!("{PACKAGE}EnvVarConfigProvider"),
+            STRIMZI_ENVIRONMENT,
+        ] {
+            let with = |pattern: &str| {
+                resolved(&format!(
+                    "config.providers=env\nconfig.providers.env.class={class}\n\
+                     config.providers.env.param.allowlist.pattern={pattern}\na=${{env:PASSWORD}}"
+                ))
+            };
+            for pattern in [".*", "^PASS.*", "USER|PASSWORD"] {
+                assert_eq!(with(pattern).expect(pattern).get("a"), Some("hunter4"));
+            }
+            for pattern in ["", "PASS", "PASS|WORD", "KAFKA_.*", "*"] {
+                let errors = with(pattern).expect_err(pattern);
+                assert!(errors[0].contains("allowlist.pattern"), "{errors:?}");
+            }
+        }
     }
 }

@@ -6,11 +6,12 @@ use std::time::Duration;
 use authentication::{Credentials, Mechanism, Secret};
 
 use crate::authorization_server::{self, TokenEndpoint};
-use crate::error::ConfigError;
+use crate::error::{ConfigError, Warning};
 use crate::jaas::LoginModule;
 use crate::of_listener::OfListener;
 use crate::read::Read;
 use crate::setting::list;
+use crate::table::{broker_setting, listener_setting};
 use crate::tokens::{self, TokenConfig};
 
 const MECHANISMS: &str = "sasl.enabled.mechanisms";
@@ -20,6 +21,12 @@ const HANDLER: &str = "sasl.server.callback.handler.class";
 const TOKEN_HANDLERS: [&str; 2] = [
     "org.apache.kafka.common.security.oauthbearer.OAuthBearerValidatorCallbackHandler",
     "org.apache.kafka.common.security.oauthbearer.secured.OAuthBearerValidatorCallbackHandler",
+];
+const LOGIN_HANDLER: &str = "sasl.login.callback.handler.class";
+/// Kafka's own class that fetches tokens, under its current and its former name.
+const LOGIN_HANDLERS: [&str; 2] = [
+    "org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginCallbackHandler",
+    "org.apache.kafka.common.security.oauthbearer.secured.OAuthBearerLoginCallbackHandler",
 ];
 const REAUTHENTICATION: &str = "connections.max.reauth.ms";
 
@@ -83,6 +90,7 @@ pub(crate) fn of_listener(
     };
     for mechanism in config.mechanisms.clone() {
         reading.refuse_java_class(mechanism, errors);
+        reading.check_allowed(mechanism, errors);
         config.valid_for.extend(
             reading
                 .valid_for(mechanism, errors)
@@ -126,6 +134,31 @@ pub(crate) fn changed(
         (name.clone(), now.unwrap_or_else(|| before.clone()))
     });
     changed.collect()
+}
+
+/// Whether a setting names one of Kafka's OAuth classes, whose behavior Highwater implements.
+pub(crate) fn names_built_in_class(key: &str, class: &str) -> bool {
+    let built_in = [
+        (HANDLER, TOKEN_HANDLERS),
+        (LOGIN_HANDLER, LOGIN_HANDLERS),
+        (tokens::VALIDATOR, tokens::VALIDATORS),
+    ];
+    let setting = broker_setting(key).or_else(|| listener_setting(key));
+    built_in.iter().any(|(name, classes)| {
+        setting.is_some_and(|setting| setting.name == *name) && classes.contains(&class)
+    })
+}
+
+/// Warns about each listener that enables PLAIN without any user.
+pub(crate) fn warnings(listeners: &BTreeMap<String, SaslConfig>) -> impl Iterator<Item = Warning> {
+    let without_users = listeners.iter().filter(|(_, config)| {
+        config.mechanisms.contains(&Mechanism::Plain) && config.users.is_empty()
+    });
+    without_users.map(|(name, _)| Warning {
+        key: format!("listener.name.{}.plain.{JAAS}", name.to_lowercase()),
+        effect: "has no option such as user_alice=\"PASSWORD\", so no client can log in with PLAIN"
+            .to_owned(),
+    })
 }
 
 struct Reading<'r, 'l, 'a> {
@@ -173,7 +206,8 @@ impl Reading<'_, '_, '_> {
         let Some(text) = self.own.current(&key) else {
             let reason = format!("{key} is missing: {mechanism} needs it");
             errors.push(ConfigError::new(&key, None, reason).remedy(format!(
-                "Set it to {class} required and its options, with a semicolon at the end"
+                "Set it to {class} required and its options, with a semicolon at the end, or name a JAAS file with a KafkaServer \
+                 section in KAFKA_OPTS=-Djava.security.auth.login.config=PATH"
             )));
             return None;
         };
@@ -196,6 +230,13 @@ impl Reading<'_, '_, '_> {
         Some((key, module))
     }
 
+    fn check_allowed(&self, mechanism: Mechanism, errors: &mut Vec<ConfigError>) {
+        let setting = |key: &str| self.own.in_file().get(key).map(String::as_str);
+        if let Err(reason) = LoginModule::check_allowed(mechanism, setting) {
+            errors.push(ConfigError::new(MECHANISMS, None, reason));
+        }
+    }
+
     /// The users of SCRAM are in the metadata: a module that is set must be the right one, and none is needed.
     fn check_module(&self, mechanism: Mechanism, errors: &mut Vec<ConfigError>) {
         if self.own.current(&self.key(mechanism, JAAS)).is_some() {
@@ -211,13 +252,6 @@ impl Reading<'_, '_, '_> {
         if let Some(user) = users.iter().find(|(_, password)| password.0.is_empty()) {
             let reason = format!("{key} gives user {} an empty password", user.0);
             errors.push(ConfigError::new(&key, None, reason));
-        }
-        if users.is_empty() {
-            let reason = format!("{key} names no user, so that no client can log in");
-            errors.push(
-                ConfigError::new(&key, None, reason)
-                    .remedy("Add options such as user_alice=\"PASSWORD\""),
-            );
         }
         users
     }
@@ -237,6 +271,7 @@ impl Reading<'_, '_, '_> {
                 return None;
             }
         };
+        self.check_allowed(mechanism, errors);
         let (key, module) = self.module(mechanism, errors)?;
         if mechanism == Mechanism::OauthBearer {
             let reading = authorization_server::Reading(&self.own);
@@ -252,7 +287,9 @@ impl Reading<'_, '_, '_> {
         let option = |name: &str| {
             module.option(name).cloned().ok_or_else(|| {
                 let reason = format!("{key} has no {name}, with which this node logs in at others");
-                ConfigError::new(&key, None, reason)
+                let remedy =
+                    "Add it there, or to the listener's KafkaServer section if you use a JAAS file";
+                ConfigError::new(&key, None, reason).remedy(remedy)
             })
         };
         match (option("username"), option("password")) {

@@ -18,9 +18,9 @@ const ISSUER: &str = "sasl.oauthbearer.expected.issuer";
 const ANY_ISSUER: &str = "sasl.oauthbearer.allow.unverified.issuer";
 const CLOCK_SKEW: &str = "sasl.oauthbearer.clock.skew.seconds";
 const NAME: &str = "sasl.oauthbearer.sub.claim.name";
-const VALIDATOR: &str = "sasl.oauthbearer.jwt.validator.class";
+pub(crate) const VALIDATOR: &str = "sasl.oauthbearer.jwt.validator.class";
 /// Kafka's own classes, which do what Highwater does.
-const VALIDATORS: [&str; 2] = [
+pub(crate) const VALIDATORS: [&str; 2] = [
     "org.apache.kafka.common.security.oauthbearer.DefaultJwtValidator",
     "org.apache.kafka.common.security.oauthbearer.BrokerJwtValidator",
 ];

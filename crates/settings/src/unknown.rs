@@ -23,7 +23,9 @@ pub(crate) fn report(
     errors: &mut Vec<ConfigError>,
 ) {
     if let Some(setting) = listener_setting(key) {
-        if let Treatment::Ignored(why) = setting.treatment {
+        if key.contains(".gssapi.sasl.") {
+            warnings.push(Warning::no_effect(key, "Kerberos is not supported"));
+        } else if let Treatment::Ignored(why) = setting.treatment {
             warnings.push(Warning::no_effect(key, why));
         }
         return;

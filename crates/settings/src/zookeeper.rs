@@ -11,8 +11,8 @@ use crate::zookeeper_tls::{IDENTITY, ZookeeperTls, tls};
 
 const CONNECT: &str = "zookeeper.connect";
 const SET_ACL: &str = "zookeeper.set.acl";
-const USER: &str = "highwater.zookeeper.sasl.username";
-const PASSWORD: &str = "highwater.zookeeper.sasl.password";
+pub(crate) const USER: &str = "highwater.zookeeper.sasl.username";
+pub(crate) const PASSWORD: &str = "highwater.zookeeper.sasl.password";
 const GENERATION: &str = "broker.id.generation.enable";
 const RESERVED: &str = "reserved.broker.max.id";
 /// The port of a server that is named without one, as ZooKeeper's own clients have it.

@@ -4,13 +4,14 @@ use std::path::Path;
 use std::sync::Arc;
 
 use authentication::{Credentials, Mechanism};
-use settings::{LoginModule, Properties};
+use settings::{LoginModule, Properties, SecurityProtocol};
 use tls::rustls::ClientConfig;
 use tls::rustls::pki_types::CertificateDer;
 use tls::{ClientTls, Offered, client_config};
 
 use super::Failure;
 use super::failure::USAGE;
+use super::server::Machine;
 
 /// What keeps a file from being used, as the end of a sentence that begins with its name.
 type Why = String;
@@ -27,6 +28,7 @@ pub(super) fn read(path: &Path) -> Result<Security, Failure> {
     let read = environment_os::read_text(path).map_err(|error| error.to_string());
     let parsed = read.and_then(|text| Properties::parse(&text).map_err(|error| error.to_string()));
     parsed
+        .and_then(|properties| resolve(&properties))
         .and_then(|properties| security(&properties))
         .map_err(|why| {
             Failure::new(
@@ -37,24 +39,24 @@ pub(super) fn read(path: &Path) -> Result<Security, Failure> {
         })
 }
 
+fn resolve(properties: &Properties) -> Result<Properties, Why> {
+    settings::resolve_client(properties, &Machine).map_err(|errors| {
+        let errors: Vec<String> = errors.iter().map(ToString::to_string).collect();
+        errors.join("\n       ")
+    })
+}
+
 fn set<'a>(properties: &'a Properties, key: &str) -> Option<&'a str> {
     let text = properties.get(key).map(str::trim);
     text.filter(|text| !text.is_empty())
 }
 
 fn security(properties: &Properties) -> Result<Security, Why> {
-    let protocol = set(properties, "security.protocol").unwrap_or("PLAINTEXT");
-    let (has_tls, has_sasl) = match protocol {
-        "PLAINTEXT" => (false, false),
-        "SSL" => (true, false),
-        "SASL_PLAINTEXT" => (false, true),
-        "SASL_SSL" => (true, true),
-        other => {
-            return Err(format!(
-                "security.protocol={other} is not supported. Use PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL"
-            ));
-        }
-    };
+    let name = set(properties, "security.protocol").unwrap_or("PLAINTEXT");
+    let protocol = SecurityProtocol::parse(name).ok_or_else(|| {
+        format!("security.protocol={name} is not supported. Use PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL")
+    })?;
+    let (has_tls, has_sasl) = (protocol.has_tls(), protocol.has_sasl());
     Ok(Security {
         encryption: has_tls.then(|| encryption(properties)).transpose()?,
         login: has_sasl.then(|| login(properties)).transpose()?,
@@ -69,8 +71,11 @@ fn login(properties: &Properties) -> Result<Credentials, Why> {
             let known = Mechanism::WITH_PASSWORD.map(Mechanism::name).join(", ");
             format!("sasl.mechanism={name} is not supported. Use {known}")
         })?;
-    let text = set(properties, "sasl.jaas.config");
-    let text = text.ok_or("sasl.jaas.config is missing, which has username and password")?;
+    LoginModule::check_allowed(mechanism, |key| properties.get(key))?;
+    let text = set(properties, "sasl.jaas.config").ok_or(
+        "sasl.jaas.config is missing. Set it to a login module with username and password, or name a JAAS file with a KafkaClient \
+         section in KAFKA_OPTS=-Djava.security.auth.login.config=PATH",
+    )?;
     let module = LoginModule::parse(text)
         .map_err(|why| format!("sasl.jaas.config cannot be read: {why}"))?;
     if !module.is_for(mechanism) {

@@ -3,11 +3,12 @@
 use std::path::Path;
 
 use environment::Disk as _;
-use environment_os::OsDisk;
+use environment_os::{OsDisk, read_text};
 use partition_log::LogDirectory;
 use settings::{BrokerConfig, Properties};
 
 use super::arguments::ServerCommand;
+use super::failure::USAGE;
 use super::{Failure, broker_id, log, server};
 use crate::wiring;
 
@@ -30,6 +31,22 @@ const NOT_SETTINGS: [&str; 13] = [
     "KAFKA_TOOLS_LOG4J_LOGLEVEL",
     "KAFKA_TOOLS_LOG4J_OPTS",
     "KAFKA_VERSION",
+];
+
+/// The directory with the files that [`SECRET_FILES`] name.
+const SECRETS: &str = "/etc/kafka/secrets";
+
+/// Variables of Kafka's image that name a file, and the settings they provide. A location is set to the path of the file, and a
+/// password to its content.
+const SECRET_FILES: [(&str, &str); 5] = [
+    ("KAFKA_SSL_KEYSTORE_FILENAME", "ssl.keystore.location"),
+    ("KAFKA_SSL_KEYSTORE_CREDENTIALS", "ssl.keystore.password"),
+    ("KAFKA_SSL_KEY_CREDENTIALS", "ssl.key.password"),
+    ("KAFKA_SSL_TRUSTSTORE_FILENAME", "ssl.truststore.location"),
+    (
+        "KAFKA_SSL_TRUSTSTORE_CREDENTIALS",
+        "ssl.truststore.password",
+    ),
 ];
 
 /// The settings of a container that gets none: one node for clients on the machine that runs the container.
@@ -57,10 +74,12 @@ pub(super) fn run(command: &ServerCommand) -> Result<(), Failure> {
         }
     };
     let mut properties = merge(file, variables());
+    let variable = |name: &str| std::env::var(name).ok();
+    add_secrets(&mut properties, Path::new(SECRETS), variable)?;
     for (key, value) in &command.overrides {
         properties.set(key, value);
     }
-    let mut properties = server::follow_references(&properties, "the environment")?;
+    let mut properties = server::resolve(&properties, "the environment")?;
     broker_id::generate(&mut properties)?;
     let config = server::config(&properties, "the environment")?;
     let cluster_id = std::env::var(CLUSTER_ID).unwrap_or_default();
@@ -104,10 +123,51 @@ fn merge(
     properties
 }
 
+/// Applies the variables of [`SECRET_FILES`].
+///
+/// Kafka's image uses them only if the name of an advertised listener ends in `SSL`, and those of the trust store only with client
+/// authentication. In that case they override other values. Otherwise they provide missing settings from files that exist.
+fn add_secrets(
+    properties: &mut Properties,
+    directory: &Path,
+    variable: impl Fn(&str) -> Option<String>,
+) -> Result<(), Failure> {
+    let contains = |name: &str, text: &str| variable(name).is_some_and(|it| it.contains(text));
+    let has_tls = contains("KAFKA_ADVERTISED_LISTENERS", "SSL://");
+    let mut client_auth = ["required", "requested"].into_iter();
+    let has_client_auth = client_auth.any(|value| contains("KAFKA_SSL_CLIENT_AUTH", value));
+    for (name, key) in SECRET_FILES {
+        let Some(file) = variable(name).filter(|file| !file.is_empty()) else {
+            continue;
+        };
+        let path = directory.join(file.trim_start_matches('/'));
+        let overrides = has_tls && (has_client_auth || !key.starts_with("ssl.truststore."));
+        if !overrides && (properties.get(key).is_some() || !path.exists()) {
+            continue;
+        }
+        if key.ends_with(".location") {
+            properties.set(key, path.display().to_string());
+            continue;
+        }
+        // The error omits the value of the variable, which may be the password itself by mistake.
+        let password = read_text(&path).map_err(|error| {
+            let message = format!("cannot read the file that {name} names: {error}");
+            let remedy = format!(
+                "Set it to the name of a file in {} that contains the password.",
+                directory.display()
+            );
+            Failure::new(USAGE, message, remedy)
+        })?;
+        properties.set(key, password.trim_end_matches(['\r', '\n']));
+    }
+    Ok(())
+}
+
 /// The setting of a variable: `_` stands for a dot, `__` for an underscore and `___` for a dash.
 fn key(variable: &str) -> Option<String> {
     let name = variable.strip_prefix(PREFIX)?;
-    if name.is_empty() || NOT_SETTINGS.contains(&variable) {
+    let names_file = SECRET_FILES.iter().any(|(name, _)| *name == variable);
+    if name.is_empty() || names_file || NOT_SETTINGS.contains(&variable) {
         return None;
     }
     let dots = name.to_lowercase().replace('_', ".");
@@ -196,11 +256,67 @@ mod tests {
             ("KAFKA_NODE_ID", Some("node.id")),
             ("KAFKA_HEAP_OPTS", None),
             ("KAFKA_LOG4J_ROOT_LOGLEVEL", None),
+            ("KAFKA_SSL_KEYSTORE_FILENAME", None),
             ("KAFKA_", None),
             ("HOME", None),
         ] {
             assert_eq!(key(variable).as_deref(), expected, "{variable}");
         }
+    }
+
+    #[test]
+    fn tls_variables_name_files_in_the_secrets_directory() {
+        let folder = tempfile::tempdir().expect("a folder");
+        for (name, text) in [
+            ("keys.jks", ""),
+            ("trust.jks", ""),
+            ("creds", "hunter2\r\n"),
+        ] {
+            std::fs::write(folder.path().join(name), text).expect("written");
+        }
+        let apply = |file: &str, more: &[(&str, &str)]| {
+            let files = SECRET_FILES.map(|(name, _)| name).into_iter();
+            let files = files.zip(["keys.jks", "creds", "creds", "trust.jks", "creds"]);
+            let variables: Vec<_> = more.iter().copied().chain(files).collect();
+            let variable = |name: &str| {
+                let found = variables.iter().find(|(key, _)| *key == name);
+                found.map(|(_, value)| (*value).to_owned())
+            };
+            let mut properties = Properties::parse(file).expect("well formed");
+            add_secrets(&mut properties, folder.path(), variable).map_err(|it| it.to_string())?;
+            let values = SECRET_FILES.map(|(_, key)| properties.get(key).unwrap_or("-"));
+            Ok::<_, String>(
+                values
+                    .join(" ")
+                    .replace(&folder.path().display().to_string(), ""),
+            )
+        };
+        let all = Ok("/keys.jks hunter2 hunter2 /trust.jks hunter2".to_owned());
+        let own = "ssl.keystore.location=a\nssl.truststore.location=b";
+        let tls = ("KAFKA_ADVERTISED_LISTENERS", "SASL_SSL://host:9093");
+        assert_eq!(apply("", &[]), all);
+        assert_eq!(
+            apply(own, &[tls, ("KAFKA_SSL_CLIENT_AUTH", "required")]),
+            all
+        );
+        assert_eq!(
+            apply(own, &[tls]).as_deref(),
+            Ok("/keys.jks hunter2 hunter2 b hunter2")
+        );
+        assert_eq!(
+            apply(own, &[]).as_deref(),
+            Ok("a hunter2 hunter2 b hunter2")
+        );
+        let missing = ("KAFKA_SSL_KEY_CREDENTIALS", "hunter3");
+        assert_eq!(
+            apply(own, &[missing]).as_deref(),
+            Ok("a hunter2 - b hunter2")
+        );
+        let error = apply("", &[tls, missing]).expect_err("no such file");
+        assert!(
+            error.contains(missing.0) && !error.contains(missing.1),
+            "{error}"
+        );
     }
 
     #[test]

@@ -6,7 +6,7 @@ use std::io::{Error, ErrorKind};
 use std::path::Path;
 
 use environment_os::read_text;
-use settings::{BrokerConfig, Checked, ConfigError, Elsewhere, Properties};
+use settings::{Applied, BrokerConfig, Checked, ConfigError, Elsewhere, Properties};
 
 use super::arguments::ServerCommand;
 use super::failure::USAGE;
@@ -23,7 +23,7 @@ pub(crate) fn run(command: &ServerCommand) -> Result<(), Failure> {
     let origin = command.file.display().to_string();
     log_start(&origin);
     let properties = read_with(&command.file, &command.overrides)?;
-    let mut properties = follow_references(&properties, &origin)?;
+    let mut properties = resolve(&properties, &origin)?;
     broker_id::generate(&mut properties)?;
     let config = config(&properties, &origin)?;
     wiring::run(config).map_err(Failure::failed)
@@ -51,8 +51,8 @@ fn read_with(file: &Path, overrides: &[(String, String)]) -> Result<Properties, 
     Ok(properties)
 }
 
-/// Where the values of `config.providers` are.
-struct Machine;
+/// The files and environment variables of this process.
+pub(super) struct Machine;
 
 impl Elsewhere for Machine {
     fn file(&self, path: &Path) -> Result<String, String> {
@@ -64,17 +64,29 @@ impl Elsewhere for Machine {
     }
 }
 
-/// Puts in the values that a file keeps elsewhere.
-fn follow(properties: &Properties) -> Result<Properties, Vec<ConfigError>> {
-    settings::resolve(properties, &Machine)
+/// Resolves provider references, and applies the JVM options and the JAAS file. Keeps a reference that cannot be resolved, so that
+/// the remaining errors can be found.
+fn resolve_with_errors(properties: &Properties) -> Applied {
+    match settings::resolve(properties, &Machine) {
+        Ok(resolved) => settings::apply_jvm_options(&resolved, &Machine),
+        Err(errors) => {
+            let mut applied = settings::apply_jvm_options(properties, &Machine);
+            applied.errors.splice(..0, errors);
+            applied
+        }
+    }
 }
 
-/// As [`follow`], for a start.
-pub(super) fn follow_references(
-    properties: &Properties,
-    origin: &str,
-) -> Result<Properties, Failure> {
-    follow(properties).map_err(|errors| unusable(origin, &errors))
+/// Like [`resolve_with_errors`], but logs the warnings and fails on errors.
+pub(super) fn resolve(properties: &Properties, origin: &str) -> Result<Properties, Failure> {
+    let applied = resolve_with_errors(properties);
+    for warning in applied.warnings {
+        tracing::warn!("{warning}");
+    }
+    match applied.errors.is_empty() {
+        true => Ok(applied.properties),
+        false => Err(unusable(origin, &applied.errors)),
+    }
 }
 
 fn unusable(origin: &str, errors: &[ConfigError]) -> Failure {
@@ -123,21 +135,9 @@ pub(super) fn config(properties: &Properties, origin: &str) -> Result<BrokerConf
     config.ok_or_else(|| unusable(origin, &errors))
 }
 
-/// Which URLs of authorization servers are allowed is a property of the virtual machine in Kafka, which people set in `KAFKA_OPTS`.
-fn add_allowed_urls(properties: &mut Properties) {
-    const KEY: &str = "org.apache.kafka.sasl.oauthbearer.allowed.urls";
-    let options = std::env::var("KAFKA_OPTS").unwrap_or_default();
-    let mut options = options.split_whitespace();
-    let value = options.find_map(|it| it.strip_prefix("-D")?.strip_prefix(KEY)?.strip_prefix('='));
-    if let (Some(value), None) = (value, properties.get(KEY)) {
-        properties.set(KEY, value.trim_matches(['"', '\'']));
-    }
-}
-
 /// Checks properties. The log directories say whose they are; the file need not.
 fn check_settings(properties: &Properties) -> Checked {
     let mut properties = properties.clone();
-    add_allowed_urls(&mut properties);
     broker_id::add_known(&mut properties);
     voters::add_stored(&mut properties);
     let host_name = wiring::host_name();

@@ -93,9 +93,18 @@ impl Node {
 
     /// A node with the `server.properties` of a folder, before it is ready.
     pub(crate) fn run_in(folder: tempfile::TempDir) -> Self {
+        Self::run_with_variables(folder, &[])
+    }
+
+    /// Like [`Node::run_in`], with additional environment variables.
+    pub(crate) fn run_with_variables(
+        folder: tempfile::TempDir,
+        variables: &[(&str, &str)],
+    ) -> Self {
         let file = folder.path().join("server.properties");
         let mut command = Command::new(env!("CARGO_BIN_EXE_highwater"));
         command.arg("server").arg(file).stdin(Stdio::null());
+        command.envs(variables.iter().copied());
         let mut process = command.stderr(Stdio::piped()).spawn().expect("a process");
         let log = BufReader::new(process.stderr.take().expect("piped")).lines();
         Self {

@@ -191,10 +191,6 @@ fn settings_that_are_missing_empty_or_contradictory_stop_the_start() {
             "plain.sasl.jaas.config is missing",
         ),
         (
-            clients(&format!("sasl.enabled.mechanisms=PLAIN\n{jaas}{module};")),
-            "names no user",
-        ),
-        (
             clients(&format!(
                 "sasl.enabled.mechanisms=PLAIN\n{jaas}{module} user_a=\"\";"
             )),
@@ -253,5 +249,69 @@ fn settings_that_are_missing_empty_or_contradictory_stop_the_start() {
         let said = said.join("\n");
         assert!(said.contains(why), "{file}: {said}");
         assert!(!said.contains("hunter2"), "{said}");
+    }
+}
+
+fn warnings_of(text: &str) -> Vec<String> {
+    let properties = Properties::parse(text).expect("properties");
+    let (_, warnings) = BrokerConfig::from_properties(&properties, "box").expect("accepted");
+    warnings.iter().map(ToString::to_string).collect()
+}
+
+#[test]
+fn plain_without_users_starts_with_a_warning() {
+    let file = format!("{NODE}{}", PLAIN.replace("user_alice=\"hunter2\"", ""));
+    assert!(
+        check(&file).expect("accepted").sasl["CLIENTS"]
+            .users
+            .is_empty()
+    );
+    let warnings = warnings_of(&file);
+    assert!(
+        matches!(&warnings[..], [only] if only.contains("no client can log in with PLAIN")),
+        "{warnings:?}"
+    );
+}
+
+#[test]
+fn error_of_the_inter_broker_listener_is_reported_once() {
+    let plain = "sasl.enabled.mechanisms=PLAIN\nsasl.mechanism.inter.broker.protocol=PLAIN";
+    let errors = check(&format!("{BETWEEN}{plain}")).expect_err("no login module");
+    assert_eq!(errors.len(), 1, "{errors:?}");
+    assert!(errors[0].remedy.contains("java.security.auth.login.config"));
+}
+
+#[test]
+fn kerberos_settings_have_no_effect_while_no_listener_enables_gssapi() {
+    let kerberos = "sasl.kerberos.service.name=kafka\nsasl.mechanism.inter.broker.protocol=GSSAPI\n\
+        listener.name.clients.gssapi.sasl.jaas.config=com.sun.security.auth.module.Krb5LoginModule required useKeyTab=true;\n";
+    // GSSAPI is the default for all listeners.
+    for for_all in ["", "sasl.enabled.mechanisms=GSSAPI\n"] {
+        let own = format!("{NODE}{kerberos}{for_all}listener.name.clients.{PLAIN}");
+        let warnings = warnings_of(&own);
+        assert_eq!(warnings.len(), 2, "{warnings:?}");
+        assert!(
+            warnings
+                .iter()
+                .all(|it| it.contains("has no effect") && it.contains("Kerberos"))
+        );
+        let errors = check(&format!("{NODE}{kerberos}{for_all}")).expect_err("GSSAPI is enabled");
+        assert!(errors[0].reason.contains("Kerberos"), "{errors:?}");
+    }
+}
+
+#[test]
+fn built_in_oauth_classes_cause_no_warning() {
+    let tokens = "sasl.enabled.mechanisms=OAUTHBEARER\nsasl.oauthbearer.jwks.endpoint.url=file:///keys.json\n\
+        sasl.oauthbearer.expected.audience=kafka\nsasl.oauthbearer.expected.issuer=login\n";
+    for prefix in ["", "listener.name.clients.oauthbearer."] {
+        for (validator, login) in TOKEN_HANDLERS.into_iter().zip(LOGIN_HANDLERS) {
+            let file = format!(
+                "{NODE}{tokens}{prefix}{HANDLER}={validator}\n{prefix}{LOGIN_HANDLER}={login}"
+            );
+            assert_eq!(warnings_of(&file), [""; 0]);
+        }
+        let custom = format!("{NODE}{tokens}{prefix}{LOGIN_HANDLER}=com.example.Login");
+        assert_eq!(warnings_of(&custom).len(), 1);
     }
 }

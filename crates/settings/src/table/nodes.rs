@@ -41,7 +41,7 @@ pub(super) const SETTINGS: &[Setting] = &[
     )
     .check(Check::NotEmpty)
     .low()
-    .doc("Security protocol of each listener name; only PLAINTEXT is supported yet."),
+    .doc("Security protocol of each listener name: PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL."),
     Setting::broker("inter.broker.listener.name", Kind::Text, None)
         .check(Check::NotEmpty)
         .doc("Listener that brokers use among themselves."),

@@ -41,7 +41,6 @@ pub(super) const SETTINGS: &[Setting] = &[
     Setting::own("highwater.zookeeper.sasl.password", Kind::Password, "")
         .doc("Password of highwater.zookeeper.sasl.username; it is not sent."),
     Setting::own("highwater.zookeeper.sasl.username", Kind::Text, "").doc(
-        "Name of this node for ZooKeeper (SASL with DIGEST-MD5), in place of the section Client of Kafka's \
-         java.security.auth.login.config.",
+        "Name of this node for ZooKeeper (SASL with DIGEST-MD5). Overrides the section Client of the JAAS file.",
     ),
 ];

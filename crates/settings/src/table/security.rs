@@ -400,6 +400,21 @@ pub(super) const SETTINGS: &[Setting] = &[
         Some(""),
     )
     .doc("URLs of authorization servers that other settings may name. Kafka has it as a system property; KAFKA_OPTS sets it too."),
+    Setting::broker("org.apache.kafka.allowed.login.modules", Kind::List, None)
+        .low()
+        .doc("If set, a SASL mechanism can be used only if its login module is in this list. KAFKA_OPTS sets it too."),
+    Setting::broker("org.apache.kafka.disallowed.login.modules", Kind::List, None)
+        .low()
+        .doc("Login modules whose SASL mechanisms cannot be used, unless there is an allow list. KAFKA_OPTS sets it too."),
+    Setting::broker("org.apache.kafka.automatic.config.providers", Kind::List, None)
+        .low()
+        .doc("If set, only providers of these classes can be referenced. KAFKA_OPTS sets it too, but not for the node's own file."),
+    Setting::broker("javax.net.ssl.trustStore", Kind::Text, None)
+        .low()
+        .doc("Trust store for listeners and authorization servers that have none of their own. KAFKA_OPTS sets it too."),
+    Setting::broker("javax.net.ssl.trustStorePassword", Kind::Password, None)
+        .low()
+        .doc("Password of javax.net.ssl.trustStore. KAFKA_OPTS sets it too."),
     Setting::broker("sasl.oauthbearer.scope", Kind::Text, None)
         .doc("What the tokens of this node are for, if the server requires it."),
     Setting::broker(
@@ -420,7 +435,7 @@ pub(super) const SETTINGS: &[Setting] = &[
         ),
     Setting::broker("sasl.server.callback.handler.class", Kind::Class, None)
         .ignored(why::CLASSES)
-        .doc("Java class that decides who logs in. A listener with SASL does not start with it."),
+        .doc("Java class that decides who logs in. A SASL listener starts only with Kafka's OAuthBearerValidatorCallbackHandler."),
     Setting::broker("sasl.server.max.receive.size", Kind::Int, Some("524288"))
         .doc("Largest request of a client that has not logged in."),
 ];

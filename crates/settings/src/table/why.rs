@@ -1,6 +1,7 @@
 //! Why a setting has no effect, or cannot be honoured: the end of a sentence that begins with its name.
 
-pub(super) const AUTHORIZER: &str = "clients are named as Kafka does by default";
+pub(super) const AUTHORIZER: &str =
+    "clients are named as Kafka does by default; with an authorizer, another class stops the start";
 pub(super) const BUFFERS: &str = "the operating system gives a connection the buffer that it needs";
 pub(super) const BYTES: &str = "requests in flight are limited by queued.max.request.bytes instead";
 pub(super) const CLASSES: &str = "Java classes cannot be loaded";

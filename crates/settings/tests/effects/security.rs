@@ -116,4 +116,18 @@ pub(super) const PROOFS: &[Proof] = &[
         ],
         &["config.providers", "ssl.principal.mapping.rules"],
     ),
+    in_file(
+        &[
+            "crates/settings/src/jvm/tests.rs::default_trust_store_applies_where_no_other_is_set",
+            "crates/settings/src/jvm/tests.rs::login_module_lists_restrict_mechanisms",
+            "crates/settings/src/jvm/tests.rs::provider_allowlist_applies_to_clients_but_not_to_the_server_file",
+        ],
+        &[
+            "javax.net.ssl.trustStore",
+            "javax.net.ssl.trustStorePassword",
+            "org.apache.kafka.allowed.login.modules",
+            "org.apache.kafka.automatic.config.providers",
+            "org.apache.kafka.disallowed.login.modules",
+        ],
+    ),
 ];

@@ -153,8 +153,8 @@ impl Connection {
             let user = &login.user;
             let why = format!(
                 "ZooKeeper does not accept this node as \"{user}\": {error}. Check highwater.zookeeper.sasl.username and \
-                 highwater.zookeeper.sasl.password, and the section Server of the file that the servers' \
-                 java.security.auth.login.config names"
+                 highwater.zookeeper.sasl.password or the section Client of the JAAS file, and the section Server of the file that \
+                 the servers' java.security.auth.login.config names"
             );
             NoConnection::Refused(why)
         };

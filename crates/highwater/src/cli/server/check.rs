@@ -44,7 +44,7 @@ struct Report {
 
 impl Report {
     fn of(file: &Path, overrides: &[(String, String)]) -> Result<Self, Failure> {
-        let mut properties = super::read_with(file, overrides)?;
+        let properties = super::read_with(file, overrides)?;
         let mut report = Self {
             file: file.display().to_string(),
             changed: settings::from_defaults(&properties),
@@ -53,22 +53,21 @@ impl Report {
             warnings: Vec::new(),
             errors: Vec::new(),
         };
-        match super::follow(&properties) {
-            Ok(followed) => properties = followed,
-            Err(errors) => report.errors.extend(errors.iter().map(ToString::to_string)),
-        }
+        let applied = super::resolve_with_errors(&properties);
+        let mut properties = applied.properties.clone();
         if broker_id::assume(&mut properties) {
             let generated = "broker.id is missing: ZooKeeper generates an id at the first start";
             report.warnings.push(generated.to_owned());
         }
         let checked = super::check_settings(&properties);
-        for warning in checked.warnings {
+        for warning in applied.warnings.iter().cloned().chain(checked.warnings) {
             match warning.why_no_effect() {
                 Some(_) => report.ignored.push(warning),
                 None => report.warnings.push(warning.to_string()),
             }
         }
-        let errors = checked.errors.iter();
+        let errors = checked.errors.iter().filter(|it| !applied.explains(it));
+        let errors = applied.errors.iter().chain(errors);
         report.errors.extend(errors.map(ToString::to_string));
         if let Some(config) = &checked.config {
             let found = wiring::check_all(config);

@@ -1,0 +1,282 @@
+//! Translates the security options that Kafka takes from its JVM into settings.
+//!
+//! A security option either takes effect or is an error; [`table`] decides which. All other options are ignored.
+
+mod login_config;
+mod options;
+mod table;
+
+use std::collections::BTreeMap;
+
+use crate::error::{ConfigError, Warning};
+use crate::listeners::{SecurityProtocol, protocol_of};
+use crate::properties::Properties;
+use crate::providers::{self, Elsewhere};
+use crate::setting::list;
+use crate::table::broker_setting;
+
+use login_config::{JAAS, LOGIN_CONFIG};
+use options::{JvmOptions, Program};
+use table::{Action, Feature};
+
+/// The trust store for connections that have none of their own.
+pub(crate) const DEFAULT_TRUST_STORE: &str = "javax.net.ssl.trustStore";
+pub(crate) const DEFAULT_TRUST_STORE_PASSWORD: &str = "javax.net.ssl.trustStorePassword";
+const CRL: &str = "highwater.ssl.crl.location";
+
+/// Properties with the JVM options applied.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Applied {
+    /// The properties, including the settings that the options and the JAAS file provide.
+    pub properties: Properties,
+    /// Options that have no effect.
+    pub warnings: Vec<Warning>,
+    /// Options that cannot take effect, and files that cannot be used.
+    pub errors: Vec<ConfigError>,
+}
+
+/// Applies the JVM options in the environment to the properties of a node, whose provider references must already be resolved.
+/// Settings take precedence over options.
+pub fn apply_jvm_options(properties: &Properties, elsewhere: &dyn Elsewhere) -> Applied {
+    let mut applied = Applied::new(properties);
+    let options = JvmOptions::read(Program::Server, elsewhere, &mut applied.errors);
+    let usage = Usage::of_server(properties);
+    applied.copy_settings(&options, &usage);
+    // An option may have enabled TLS for ZooKeeper.
+    let usage = Usage::of_server(&applied.properties);
+    applied.check_options(&options, &usage, elsewhere);
+    applied.set_default_trust_store(&usage);
+    let Applied {
+        properties, errors, ..
+    } = &mut applied;
+    login_config::apply_to_server(properties, &usage, &options, elsewhere, errors);
+    applied
+}
+
+/// Resolves the provider references in the properties of a client, and applies the JVM options in the environment.
+///
+/// # Errors
+/// Returns all references that cannot be resolved, or all options that cannot take effect.
+pub fn resolve_client(
+    properties: &Properties,
+    elsewhere: &dyn Elsewhere,
+) -> Result<Properties, Vec<ConfigError>> {
+    let mut applied = Applied::new(properties);
+    let options = JvmOptions::read(Program::Client, elsewhere, &mut applied.errors);
+    // As in Kafka, the provider allowlist applies to a client's file, but not to a node's.
+    applied.copy_settings(&options, &Usage::default());
+    applied.properties = providers::resolve(&applied.properties, elsewhere)?;
+    let usage = Usage::of_client(&applied.properties);
+    applied.copy_settings(&options, &usage);
+    applied.check_options(&options, &usage, elsewhere);
+    applied.set_default_trust_store(&usage);
+    if usage.uses(Feature::Login) {
+        let result = login_config::apply_to_client(&mut applied.properties, &options, elsewhere);
+        applied.errors.extend(result.err());
+    }
+    match applied.errors.is_empty() {
+        true => Ok(applied.properties),
+        false => Err(applied.errors),
+    }
+}
+
+impl Applied {
+    fn new(properties: &Properties) -> Self {
+        Self {
+            properties: properties.clone(),
+            warnings: Vec::new(),
+            errors: Vec::new(),
+        }
+    }
+
+    /// Whether an error in the settings only follows from an unusable JAAS file, which is already reported.
+    #[must_use]
+    pub fn explains(&self, error: &ConfigError) -> bool {
+        let is_unusable = self.errors.iter().any(|it| it.key == LOGIN_CONFIG);
+        is_unusable && error.key.ends_with(JAAS) && value(&self.properties, &error.key).is_none()
+    }
+
+    fn copy_settings(&mut self, options: &JvmOptions, usage: &Usage) {
+        for (name, property) in options.iter() {
+            if let Some((feature, Action::Setting(key))) = table::lookup(name)
+                && usage.uses(feature)
+                && self.properties.get(key).is_none()
+            {
+                self.properties.set(key, &property.value);
+            }
+        }
+    }
+
+    fn check_options(&mut self, options: &JvmOptions, usage: &Usage, elsewhere: &dyn Elsewhere) {
+        let mut overrides = BTreeMap::new();
+        if usage.uses(Feature::Tls) || usage.uses(Feature::Login) {
+            match options.security_properties(elsewhere) {
+                Ok(properties) => overrides = properties,
+                Err(error) => self.errors.push(error),
+            }
+        }
+        for (name, property) in options.iter().chain(&overrides) {
+            let rule = table::lookup(name).filter(|(feature, _)| usage.uses(*feature));
+            let source = &property.source;
+            let remedy = match rule.map(|(_, action)| action) {
+                Some(Action::Kerberos) => {
+                    let why = "Kerberos is not supported";
+                    self.warnings.push(Warning::no_effect(name, why));
+                    continue;
+                }
+                Some(Action::Revocation) if !table::is_off(&property.value) => {
+                    match self.revocation_remedy(usage) {
+                        Some(remedy) => remedy,
+                        None => continue,
+                    }
+                }
+                Some(Action::Reject { unless, remedy }) if !unless(&property.value) => {
+                    remedy.to_owned()
+                }
+                _ => continue,
+            };
+            // The value is not shown: it may be a password.
+            let reason = format!("The Java security option {name} in {source} is not supported");
+            let error = ConfigError::new(name, None, reason).remedy(remedy);
+            self.errors.push(error);
+        }
+    }
+
+    /// Returns `None` if every TLS listener checks a CRL.
+    fn revocation_remedy(&self, usage: &Usage) -> Option<String> {
+        let prefixes: Vec<&str> = usage.tls_prefixes().collect();
+        let has_crl = |prefix: &&str| listener_value(&self.properties, prefix, CRL).is_some();
+        if prefixes.is_empty() {
+            return Some("Only the certificates of clients and nodes can be checked for revocation. Remove the option".to_owned());
+        }
+        (!prefixes.iter().all(has_crl)).then(|| {
+            format!(
+                "Highwater reads certificate revocation lists from a file: set {CRL} for all TLS listeners, or remove the option to \
+                 accept revoked certificates"
+            )
+        })
+    }
+
+    fn set_default_trust_store(&mut self, usage: &Usage) {
+        let properties = &mut self.properties;
+        let Some(location) = value(properties, DEFAULT_TRUST_STORE).map(str::to_owned) else {
+            return;
+        };
+        let password = value(properties, DEFAULT_TRUST_STORE_PASSWORD).map(str::to_owned);
+        let has_store = |prefix: &&str| {
+            let mut keys = ["ssl.truststore.location", "ssl.truststore.certificates"].into_iter();
+            keys.any(|key| listener_value(properties, prefix, key).is_some())
+        };
+        let (with, without): (Vec<&str>, Vec<&str>) = usage.tls_prefixes().partition(has_store);
+        for prefix in without {
+            // Prefer the setting for all listeners: a listener's own value would hide a dynamic change of it.
+            let prefix = if with.is_empty() { "" } else { prefix };
+            properties.set(format!("{prefix}ssl.truststore.location"), &location);
+            if let Some(password) = &password {
+                properties.set(format!("{prefix}ssl.truststore.password"), password);
+            }
+        }
+    }
+}
+
+/// The security features that a node or client uses. Options for other features are ignored.
+#[derive(Default)]
+struct Usage {
+    listeners: Vec<UsedListener>,
+    zookeeper: bool,
+    /// Whether TLS is used for ZooKeeper or an authorization server.
+    other_tls: bool,
+}
+
+/// A listener that the node opens or connects to.
+struct UsedListener {
+    /// The name in lower case.
+    name: String,
+    /// `listener.name.NAME.`; empty for a client.
+    prefix: String,
+    protocol: SecurityProtocol,
+}
+
+impl Usage {
+    /// Skips invalid listeners, which are reported when the settings are checked.
+    fn of_server(properties: &Properties) -> Self {
+        const MAP: &str = "listener.security.protocol.map";
+        let map = value(properties, MAP).or_else(|| broker_setting(MAP)?.default);
+        let keys = [
+            "listeners",
+            "controller.listener.names",
+            "inter.broker.listener.name",
+        ];
+        let entries = keys.into_iter().filter_map(|key| value(properties, key));
+        let mut listeners: Vec<UsedListener> = Vec::new();
+        for entry in entries.flat_map(list) {
+            let name = entry.split_once("://").map_or(entry, |(name, _)| name);
+            let name = name.to_lowercase();
+            if let Ok(Some(protocol)) = protocol_of(&name, map.unwrap_or_default())
+                && listeners.iter().all(|other| other.name != name)
+            {
+                listeners.push(UsedListener {
+                    prefix: format!("listener.name.{name}."),
+                    name,
+                    protocol,
+                });
+            }
+        }
+        let zookeeper = value(properties, "zookeeper.connect").is_some();
+        let zookeeper_tls = value(properties, "zookeeper.ssl.client.enable");
+        let zookeeper_tls = zookeeper_tls.is_some_and(|value| !table::is_off(value));
+        let https = properties.iter().any(|(key, value)| {
+            key.ends_with(".endpoint.url") && value.trim().starts_with("https://")
+        });
+        Self {
+            listeners,
+            zookeeper,
+            other_tls: https || (zookeeper && zookeeper_tls),
+        }
+    }
+
+    fn of_client(properties: &Properties) -> Self {
+        let protocol = value(properties, "security.protocol").and_then(SecurityProtocol::parse);
+        let listener = protocol.map(|protocol| UsedListener {
+            name: String::new(),
+            prefix: String::new(),
+            protocol,
+        });
+        Self {
+            listeners: listener.into_iter().collect(),
+            ..Self::default()
+        }
+    }
+
+    fn tls_prefixes(&self) -> impl Iterator<Item = &str> {
+        let listeners = self.listeners.iter().filter(|it| it.protocol.has_tls());
+        listeners.map(|listener| listener.prefix.as_str())
+    }
+
+    fn sasl_listeners(&self) -> impl Iterator<Item = &UsedListener> {
+        self.listeners.iter().filter(|it| it.protocol.has_sasl())
+    }
+
+    fn uses(&self, feature: Feature) -> bool {
+        match feature {
+            Feature::Any => true,
+            Feature::Tls => self.other_tls || self.tls_prefixes().next().is_some(),
+            Feature::Login => self.zookeeper || self.sasl_listeners().next().is_some(),
+            Feature::Zookeeper => self.zookeeper,
+        }
+    }
+}
+
+/// Returns the trimmed value of a key, or `None` if it is missing or empty.
+fn value<'a>(properties: &'a Properties, key: &str) -> Option<&'a str> {
+    let value = properties.get(key).map(str::trim);
+    value.filter(|value| !value.is_empty())
+}
+
+/// Returns the listener's own value, or else the value for all listeners.
+fn listener_value<'a>(properties: &'a Properties, prefix: &str, key: &str) -> Option<&'a str> {
+    value(properties, &format!("{prefix}{key}")).or_else(|| value(properties, key))
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,184 @@
+//! Turns the sections of a JAAS file into ordinary settings, so that dynamic changes of other settings leave them in place.
+
+use authentication::Mechanism;
+
+use super::options::JvmOptions;
+use super::{Usage, UsedListener, listener_value, value};
+use crate::error::ConfigError;
+use crate::jaas::{JaasFile, LoginModule};
+use crate::properties::Properties;
+use crate::providers::Elsewhere;
+use crate::setting::list;
+use crate::zookeeper;
+
+pub(super) const LOGIN_CONFIG: &str = "java.security.auth.login.config";
+pub(super) const JAAS: &str = "sasl.jaas.config";
+const ZOOKEEPER_SECTION: &str = "zookeeper.sasl.clientconfig";
+
+/// The JAAS file that the JVM options name.
+struct LoginConfig<'a> {
+    path: String,
+    file: JaasFile,
+    options: &'a JvmOptions,
+}
+
+/// Adds `sasl.jaas.config` for each listener and mechanism that has none, and the login for ZooKeeper. As in Kafka, problems in the
+/// file are errors only if the node needs it.
+pub(super) fn apply_to_server(
+    properties: &mut Properties,
+    usage: &Usage,
+    options: &JvmOptions,
+    elsewhere: &dyn Elsewhere,
+    errors: &mut Vec<ConfigError>,
+) {
+    if !usage.uses(super::Feature::Login) {
+        return;
+    }
+    let Some(config) = LoginConfig::read(options, elsewhere).transpose() else {
+        return;
+    };
+    let config = config.as_ref().map_err(ConfigError::clone);
+    let mut report = |error: ConfigError| {
+        if !errors.contains(&error) {
+            errors.push(error);
+        }
+    };
+    for listener in usage.sasl_listeners() {
+        for mechanism in Mechanism::ALL {
+            let name = mechanism.name().to_lowercase();
+            let key = format!("{}{name}.{JAAS}", listener.prefix);
+            if value(properties, &key).is_some() {
+                continue;
+            }
+            let sections = [&format!("{}.KafkaServer", listener.name), "KafkaServer"];
+            match config
+                .clone()
+                .and_then(|it| it.module(&sections, mechanism))
+            {
+                Ok(Some(module)) => properties.set(key, module.to_text()),
+                Err(error) if is_enabled(properties, listener, mechanism) => report(error),
+                Ok(None) | Err(_) => {}
+            }
+        }
+    }
+    let is_disabled = options.get("zookeeper.sasl.client");
+    let is_disabled = is_disabled.is_some_and(|value| value.eq_ignore_ascii_case("false"));
+    if usage.zookeeper && !is_disabled && value(properties, zookeeper::USER).is_none() {
+        let result = config.and_then(|config| config.apply_to_zookeeper(properties));
+        result.unwrap_or_else(report);
+    }
+}
+
+/// Adds `sasl.jaas.config` from the section `KafkaClient`, unless it is set.
+pub(super) fn apply_to_client(
+    properties: &mut Properties,
+    options: &JvmOptions,
+    elsewhere: &dyn Elsewhere,
+) -> Result<(), ConfigError> {
+    if value(properties, JAAS).is_none()
+        && let Some(mechanism) = value(properties, "sasl.mechanism").and_then(Mechanism::of)
+        && let Some(config) = LoginConfig::read(options, elsewhere)?
+        && let Some(module) = config.module(&["KafkaClient"], mechanism)?
+    {
+        properties.set(JAAS, module.to_text());
+    }
+    Ok(())
+}
+
+/// Whether the listener accepts the mechanism, or the node may use it to connect to that listener on other nodes.
+fn is_enabled(properties: &Properties, listener: &UsedListener, mechanism: Mechanism) -> bool {
+    let enabled = listener_value(properties, &listener.prefix, "sasl.enabled.mechanisms");
+    let controllers = value(properties, "controller.listener.names").unwrap_or_default();
+    let is_controller = list(controllers).any(|name| name.eq_ignore_ascii_case(&listener.name));
+    let own = value(properties, "sasl.mechanism.controller.protocol").filter(|_| is_controller);
+    let mut names = list(enabled.unwrap_or_default()).chain(own);
+    names.any(|name| name == mechanism.name())
+}
+
+impl<'a> LoginConfig<'a> {
+    fn read(
+        options: &'a JvmOptions,
+        elsewhere: &dyn Elsewhere,
+    ) -> Result<Option<Self>, ConfigError> {
+        let Some((path, text)) = options.read_file(LOGIN_CONFIG, elsewhere)? else {
+            return Ok(None);
+        };
+        let path = path.display().to_string();
+        let file = JaasFile::parse(&text).map_err(|why| invalid(&path, &why))?;
+        Ok(Some(Self {
+            path,
+            file,
+            options,
+        }))
+    }
+
+    /// Returns the module for a mechanism from the first of these sections that exists.
+    fn module(
+        &self,
+        sections: &[&str],
+        mechanism: Mechanism,
+    ) -> Result<Option<LoginModule>, ConfigError> {
+        let mut found = sections.iter();
+        let found = found.find_map(|name| Some((name, self.file.section(name)?)));
+        let Some((name, modules)) = found else {
+            return Ok(None);
+        };
+        // A custom module may restrict logins, so it cannot be skipped. Kerberos is used only by GSSAPI.
+        let is_known = |module: &&LoginModule| module.is_built_in() || module.is_kerberos();
+        if let Some(module) = modules.iter().find(|module| !is_known(module)) {
+            let why = format!("section {name}: {} is not supported", module.class());
+            return Err(invalid(&self.path, &why).remedy(
+                "Use Kafka's PlainLoginModule, ScramLoginModule or OAuthBearerLoginModule",
+            ));
+        }
+        let module = LoginModule::merge(modules, mechanism);
+        self.expand(name, module).map(Some)
+    }
+
+    fn apply_to_zookeeper(&self, properties: &mut Properties) -> Result<(), ConfigError> {
+        let chosen = self.options.get(ZOOKEEPER_SECTION);
+        let name = chosen.unwrap_or("Client");
+        let error = |why: &str| {
+            invalid(&self.path, &format!("section {name} {why}")).remedy(format!(
+                "ZooKeeper logins use DIGEST-MD5: give the section a username and a password, or set {} and {}",
+                zookeeper::USER,
+                zookeeper::PASSWORD
+            ))
+        };
+        let module = match self.file.section(name) {
+            Some([module, ..]) => module,
+            _ if chosen.is_some() => {
+                return Err(error(&format!("of {ZOOKEEPER_SECTION} is missing")));
+            }
+            _ => return Ok(()),
+        };
+        if module.is_kerberos() {
+            return Err(error("uses Kerberos, which is not supported"));
+        }
+        let module = self.expand(name, module.clone())?;
+        let (Some(user), Some(password)) = (module.option("username"), module.option("password"))
+        else {
+            return Err(error("has no username or no password"));
+        };
+        properties.set(zookeeper::USER, &user.0);
+        properties.set(zookeeper::PASSWORD, &password.0);
+        Ok(())
+    }
+
+    fn expand(&self, section: &str, mut module: LoginModule) -> Result<LoginModule, ConfigError> {
+        for (key, value) in module.options_mut() {
+            value.0 = self.options.expand(&value.0).map_err(|why| {
+                invalid(
+                    &self.path,
+                    &format!("section {section}, option {key}: {why}"),
+                )
+            })?;
+        }
+        Ok(module)
+    }
+}
+
+fn invalid(path: &str, why: &str) -> ConfigError {
+    let reason = format!("The JAAS file {path} cannot be used: {why}");
+    ConfigError::new(LOGIN_CONFIG, None, reason)
+}

@@ -1,0 +1,220 @@
+//! Reads Java system properties from the environment variables that Kafka's scripts and the JVM use.
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+
+use crate::error::ConfigError;
+use crate::properties::Properties;
+use crate::providers::Elsewhere;
+
+const SECURITY_PROPERTIES: &str = "java.security.properties";
+
+/// The kind of program whose options are read.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Program {
+    Server,
+    Client,
+}
+
+/// How a variable is split into options.
+#[derive(Clone, Copy)]
+enum Splitting {
+    /// An unquoted shell expansion: splits at all whitespace.
+    Shell,
+    /// The JVM: quotation marks protect whitespace, and are removed.
+    Java,
+}
+
+/// Only `kafka-server-start.sh` passes this variable.
+const SERVER_ONLY: &str = "EXTRA_ARGS";
+
+/// In the order in which the JVM sees them. The last definition of a property wins.
+const VARIABLES: [(&str, Splitting); 10] = [
+    ("JAVA_TOOL_OPTIONS", Splitting::Java),
+    ("JDK_JAVA_OPTIONS", Splitting::Java),
+    ("KAFKA_HEAP_OPTS", Splitting::Shell),
+    ("KAFKA_JVM_PERFORMANCE_OPTS", Splitting::Shell),
+    ("KAFKA_GC_LOG_OPTS", Splitting::Shell),
+    ("KAFKA_JMX_OPTS", Splitting::Shell),
+    ("KAFKA_LOG4J_OPTS", Splitting::Shell),
+    ("KAFKA_OPTS", Splitting::Shell),
+    (SERVER_ONLY, Splitting::Shell),
+    ("_JAVA_OPTIONS", Splitting::Java),
+];
+
+/// The value of a property. It has no `Debug` implementation because the value may be a password.
+pub(super) struct Property {
+    pub(super) value: String,
+    /// The variable or file that defines it.
+    pub(super) source: String,
+}
+
+/// The system properties that `-DNAME=VALUE` options define.
+#[derive(Default)]
+pub(super) struct JvmOptions(BTreeMap<String, Property>);
+
+impl JvmOptions {
+    pub(super) fn read(
+        program: Program,
+        elsewhere: &dyn Elsewhere,
+        errors: &mut Vec<ConfigError>,
+    ) -> Self {
+        let mut options = Self::default();
+        for (variable, splitting) in VARIABLES {
+            let applies = program == Program::Server || variable != SERVER_ONLY;
+            if let Some(text) = elsewhere.variable(variable).filter(|_| applies)
+                && let Err(why) = options.add_variable(variable, &text, splitting, elsewhere)
+            {
+                let reason = format!("{variable} cannot be used: {why}");
+                errors.push(ConfigError::new(variable, None, reason));
+            }
+        }
+        options
+    }
+
+    fn add_variable(
+        &mut self,
+        variable: &str,
+        text: &str,
+        splitting: Splitting,
+        elsewhere: &dyn Elsewhere,
+    ) -> Result<(), String> {
+        let options = match splitting {
+            Splitting::Shell => text.split_whitespace().map(unquote).collect(),
+            Splitting::Java => split_quoted(text, false)?,
+        };
+        for option in options {
+            let file = option.strip_prefix('@');
+            let Some(path) = file.or(option.strip_prefix("-XX:VMOptionsFile=")) else {
+                self.add(&option, variable);
+                continue;
+            };
+            let text = elsewhere.file(Path::new(path));
+            let options = text.and_then(|text| split_quoted(&text, true));
+            for option in options.map_err(|why| format!("options file {path}: {why}"))? {
+                self.add(&option, path);
+            }
+        }
+        Ok(())
+    }
+
+    fn add(&mut self, option: &str, source: &str) {
+        if let Some(definition) = option.strip_prefix("-D") {
+            let (name, value) = definition.split_once('=').unwrap_or((definition, ""));
+            let property = Property {
+                value: value.to_owned(),
+                source: source.to_owned(),
+            };
+            self.0.insert(name.to_owned(), property);
+        }
+    }
+
+    pub(super) fn get(&self, name: &str) -> Option<&str> {
+        self.0.get(name).map(|property| property.value.as_str())
+    }
+
+    pub(super) fn iter(&self) -> impl Iterator<Item = (&String, &Property)> {
+        self.0.iter()
+    }
+
+    /// Reads the file that a property names as `PATH`, `=PATH` or `file:PATH`. Returns `None` if the property is not set.
+    pub(super) fn read_file(
+        &self,
+        name: &str,
+        elsewhere: &dyn Elsewhere,
+    ) -> Result<Option<(PathBuf, String)>, ConfigError> {
+        let Some(property) = self.0.get(name).filter(|it| !it.value.is_empty()) else {
+            return Ok(None);
+        };
+        let error = |why: String| {
+            let Property { value, source } = property;
+            let reason = format!("{name}={value} in {source} cannot be read: {why}");
+            ConfigError::new(name, None, reason).remedy("Correct the path, or remove the option")
+        };
+        let location = self.expand(&property.value).map_err(error)?;
+        let location = location.strip_prefix('=').unwrap_or(&location);
+        let path = location.strip_prefix("file://");
+        let path = PathBuf::from(path.or(location.strip_prefix("file:")).unwrap_or(location));
+        let text = elsewhere.file(&path).map_err(error)?;
+        Ok(Some((path, text)))
+    }
+
+    /// Reads the file that overrides the JVM's security properties.
+    pub(super) fn security_properties(
+        &self,
+        elsewhere: &dyn Elsewhere,
+    ) -> Result<BTreeMap<String, Property>, ConfigError> {
+        let Some((path, text)) = self.read_file(SECURITY_PROPERTIES, elsewhere)? else {
+            return Ok(BTreeMap::new());
+        };
+        let source = format!("{} ({SECURITY_PROPERTIES})", path.display());
+        let properties = Properties::parse(&text).map_err(|error| {
+            ConfigError::new(SECURITY_PROPERTIES, None, format!("{source}, {error}"))
+        })?;
+        let properties = properties.iter().map(|(name, value)| {
+            let (value, source) = (value.trim().to_owned(), source.clone());
+            (name.to_owned(), Property { value, source })
+        });
+        Ok(properties.collect())
+    }
+
+    /// Replaces `${NAME}` with the value of a system property, as Java does in JAAS files. `${{…}}` is left unchanged.
+    pub(super) fn expand(&self, text: &str) -> Result<String, String> {
+        let mut expanded = String::new();
+        let mut rest = text;
+        while let Some((before, reference)) = rest.split_once("${")
+            && let Some((name, after)) = reference.split_once('}')
+        {
+            expanded.push_str(before);
+            match name {
+                "/" => expanded.push('/'),
+                _ if name.starts_with('{') => expanded.extend(["${", name, "}"]),
+                // The error omits the name, which may be part of a password.
+                _ => expanded
+                    .push_str(self.get(name).ok_or(
+                        "it contains ${NAME}, and no -DNAME option defines that property",
+                    )?),
+            }
+            rest = after;
+        }
+        Ok(expanded + rest)
+    }
+}
+
+/// The shell passes quotation marks inside a variable to Java unchanged. They must not hide a security option, so this removes them
+/// before an option and around its value.
+fn unquote(option: &str) -> String {
+    const QUOTES: [char; 2] = ['"', '\''];
+    if option.starts_with(QUOTES) {
+        return option.trim_matches(QUOTES).to_owned();
+    }
+    let unquoted = option.split_once('=').and_then(|(name, value)| {
+        let inner = |quote| value.strip_prefix(quote)?.strip_suffix(quote);
+        Some(format!("{name}={}", QUOTES.into_iter().find_map(inner)?))
+    });
+    unquoted.unwrap_or_else(|| option.to_owned())
+}
+
+/// Splits at whitespace outside quotation marks. If `has_comments`, `#` before an option starts a comment.
+fn split_quoted(text: &str, has_comments: bool) -> Result<Vec<String>, String> {
+    let mut options = Vec::new();
+    let mut option = String::new();
+    let mut quote = None;
+    let mut characters = text.chars();
+    while let Some(character) = characters.next() {
+        match (quote, character) {
+            (Some(open), _) if open == character => quote = None,
+            (None, '"' | '\'') => quote = Some(character),
+            (None, '#') if has_comments && option.is_empty() => {
+                characters.find(|next| ['\n', '\r'].contains(next));
+            }
+            (None, _) if character.is_whitespace() => options.push(std::mem::take(&mut option)),
+            _ => option.push(character),
+        }
+    }
+    options.push(option);
+    match quote {
+        Some(_) => Err("a quotation mark is not closed".to_owned()),
+        None => Ok(options),
+    }
+}
