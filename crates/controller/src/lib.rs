@@ -29,6 +29,6 @@ mod state;
 #[cfg(test)]
 mod tests;
 
-pub use asked::is_for_controller;
+pub use asked::{creates_topics, is_for_controller};
 pub use node::Controller;
 pub use settings::{ControllerError, ControllerSettings, ControllerStore};

@@ -4,7 +4,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use broker::{Broker, Voter};
 use bytes::Bytes;
-use controller::{Controller, is_for_controller};
+use controller::{Controller, creates_topics, is_for_controller};
 use environment::{
     CallError, CallId, ConnectionInfo, Event, LoginState, Node, Output, Reply, RequestId, Response,
 };
@@ -147,7 +147,12 @@ impl Node for Combined {
     ) -> Reply {
         // What comes before a login is no request yet, whatever its bytes look like.
         let has_login = from.login != LoginState::Missing;
-        if has_login && is_for_controller(&request) && self.is_for_brokers(from) {
+        // If the broker forwarded its own request, the controller would authorize it as an anonymous client.
+        let is_own_creation = from.login == LoginState::OwnProcess && creates_topics(&request);
+        if has_login
+            && (is_own_creation || is_for_controller(&request))
+            && self.is_for_brokers(from)
+        {
             let from = ConnectionInfo {
                 privileged: true,
                 ..from.clone()
