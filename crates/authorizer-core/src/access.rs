@@ -2,16 +2,20 @@
 
 use metadata::AccessControl;
 
-use crate::authorizer::{Authorizer, Decision};
-use crate::requester::{Client, Requester};
+use crate::authorizer::Authorizer;
+use crate::requester::{CheckedRequest, Requester};
 use crate::resource::{Operation, Resource, ResourceType};
+
+/// The authorizer denied an operation.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct Denied;
 
 /// What one requester may do, by the entries of one image.
 #[derive(Clone, Copy, Debug)]
 pub struct Access<'a> {
     entries: &'a AccessControl,
     /// None where no permission is needed.
-    checked: Option<(Authorizer<'a>, &'a Client)>,
+    checked: Option<(Authorizer<'a>, &'a CheckedRequest)>,
 }
 
 impl<'a> Access<'a> {
@@ -34,31 +38,53 @@ impl<'a> Access<'a> {
     ) -> Self {
         let checked = match (requester, authorizer) {
             (Requester::Trusted, _) => None,
-            (Requester::Client(client), Some(authorizer)) => Some((authorizer, client)),
+            (Requester::Client(request), Some(authorizer)) => Some((authorizer, request)),
             (Requester::Client(_), None) => panic!("a client is checked without an authorizer"),
         };
         Self { entries, checked }
     }
 
-    /// The decision, and what decided; none where no permission is needed.
-    #[must_use]
-    pub fn decide(self, operation: Operation, resource: Resource<'_>) -> Option<Decision<'a>> {
-        let (authorizer, client) = self.checked?;
-        Some(authorizer.decide(self.entries, client, operation, resource))
+    /// Authorizes an operation that the client requested. A denial is recorded, once per request and resource.
+    ///
+    /// # Errors
+    /// Returns [`Denied`] if the requester lacks the permission.
+    pub fn check(self, operation: Operation, resource: Resource<'_>) -> Result<(), Denied> {
+        let Some((authorizer, request)) = self.checked else {
+            return Ok(());
+        };
+        let origin = &request.origin;
+        let decision = authorizer.decide(self.entries, &origin.client, operation, resource);
+        if decision.is_allowed {
+            return Ok(());
+        }
+        if request.insert_denial(operation, resource) {
+            origin.record_denial(operation, resource, decision.rule);
+        }
+        Err(Denied)
     }
 
-    /// Whether the requester may do something.
+    /// Returns whether the requester has a permission, without recording a denial, like Kafka's `logIfDenied = false`.
+    ///
+    /// Use it to filter a response or to try an alternative permission. To reject a request, use [`Access::check`].
     #[must_use]
     pub fn may(self, operation: Operation, resource: Resource<'_>) -> bool {
-        let decision = self.decide(operation, resource);
-        decision.is_none_or(|decision| decision.is_allowed)
+        self.checked.is_none_or(|(authorizer, request)| {
+            let client = &request.origin.client;
+            let decision = authorizer.decide(self.entries, client, operation, resource);
+            decision.is_allowed
+        })
     }
 
     /// Whether the requester may do something with at least one resource of a type.
     #[must_use]
     pub fn may_any(self, operation: Operation, resource_type: ResourceType) -> bool {
-        self.checked.is_none_or(|(authorizer, client)| {
-            authorizer.allows_any(self.entries, client, operation, resource_type)
+        self.checked.is_none_or(|(authorizer, request)| {
+            authorizer.allows_any(
+                self.entries,
+                &request.origin.client,
+                operation,
+                resource_type,
+            )
         })
     }
 
@@ -77,11 +103,5 @@ impl<'a> Access<'a> {
             true => self.operations(Resource::CLUSTER),
             false => 0,
         }
-    }
-
-    /// The client that is checked, if one is.
-    #[must_use]
-    pub fn client(self) -> Option<&'a Client> {
-        self.checked.map(|(_, client)| client)
     }
 }

@@ -6,6 +6,8 @@ use crate::requester::Client;
 
 /// The target of log lines that belong into the audit log.
 pub const AUDIT: &str = "audit";
+/// Maximum number of bytes of one value before escaping.
+const VALUE_BYTES_MAX: usize = 1_024;
 
 /// Something that a client did, or was refused. It never holds what a request sets: that may be a secret.
 pub struct AuditLine<'a> {
@@ -25,24 +27,35 @@ impl Display for AuditLine<'_> {
             ("host", &self.client.host),
         ];
         for (name, value) in client.iter().chain(self.more) {
-            write!(f, ",\"{name}\":\"")?;
-            write!(Escaped(f), "{value}")?;
-            f.write_char('"')?;
+            write!(f, ",\"{name}\":\"{}\"", Escaped(*value))?;
         }
         f.write_char('}')
     }
 }
 
-/// Writes the inside of a string in JSON.
-struct Escaped<'a, 'f>(&'a mut fmt::Formatter<'f>);
+/// Displays a value as the contents of a JSON string. A long value is truncated and ends with its length.
+pub(crate) struct Escaped<'a>(pub(crate) &'a dyn Display);
 
-impl fmt::Write for Escaped<'_, '_> {
-    fn write_str(&mut self, text: &str) -> fmt::Result {
-        text.chars().try_for_each(|character| match character {
-            '"' | '\\' => write!(self.0, "\\{character}"),
-            '\0'..' ' | '\u{7f}' => write!(self.0, "\\u{:04x}", u32::from(character)),
-            _ => self.0.write_char(character),
-        })
+impl Display for Escaped<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let text = self.0.to_string();
+        for (index, character) in text.char_indices() {
+            if index + character.len_utf8() > VALUE_BYTES_MAX {
+                return write!(f, "... ({} bytes)", text.len());
+            }
+            match character {
+                '"' | '\\' => write!(f, "\\{character}")?,
+                // Control characters, line separators and bidirectional overrides.
+                '\0'..' '
+                | '\u{7f}'..='\u{9f}'
+                | '\u{2028}'..='\u{202e}'
+                | '\u{2066}'..='\u{2069}' => {
+                    write!(f, "\\u{:04x}", u32::from(character))?;
+                }
+                _ => f.write_char(character)?,
+            }
+        }
+        Ok(())
     }
 }
 
@@ -69,5 +82,19 @@ mod tests {
             line.to_string(),
             r#"{"event":"denied","principal":"User:a\"b\\","host":"10.0.0.1","resource":"TOPIC x\u000a\u001b[31m"}"#
         );
+    }
+
+    #[test]
+    fn unicode_line_breaks_are_escaped() {
+        let escaped = Escaped(&"a\u{85}b\u{2028}ü").to_string();
+        assert_eq!(escaped, r"a\u0085b\u2028ü");
+    }
+
+    #[test]
+    fn long_value_is_truncated_at_a_character_boundary() {
+        let longest = "a".repeat(VALUE_BYTES_MAX);
+        assert_eq!(Escaped(&longest).to_string(), longest);
+        let truncated = Escaped(&"€".repeat(1_000)).to_string();
+        assert_eq!(truncated, format!("{}... (3000 bytes)", "€".repeat(341)));
     }
 }

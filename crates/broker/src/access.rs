@@ -3,13 +3,12 @@
 //! Handlers get topics from here and never from the image, and ask here before they answer about groups, transactional ids, the
 //! cluster, tokens and users, so that no check can be forgotten. Without an authorizer everybody may do everything.
 
-use std::fmt::Display;
 use std::sync::Arc;
 
-use authorizer_core::{AUDIT, AuditLine, Authorizer, Client, Requester, ResourceType};
+use authorizer_core::{Authorizer, Denied, Origin, Requester, ResourceType};
 use environment::{ConnectionInfo, LoginState};
 use metadata::{Image, Topic};
-use protocol::ErrorCode;
+use protocol::{ApiKey, ErrorCode};
 use settings::BrokerConfig;
 use types::{PartitionIndex, TopicId};
 
@@ -31,14 +30,11 @@ impl Broker {
     }
 
     /// Who sends requests by a connection. A node needs no permission of its own.
-    pub(crate) fn requester(&self, from: &ConnectionInfo) -> Requester {
+    pub(crate) fn requester(&self, from: &ConnectionInfo, api: ApiKey) -> Requester {
         if self.authorizer().is_none() || from.login == LoginState::OwnProcess {
             return Requester::Trusted;
         }
-        Requester::Client(Client {
-            principal: Arc::clone(&from.principal),
-            host: Arc::clone(&from.host),
-        })
+        Requester::client(Origin::new(&from.principal, &from.host, api.name()))
     }
 
     /// What somebody may do, by an image.
@@ -67,12 +63,12 @@ impl<'a> Access<'a> {
         }
     }
 
-    /// Whether the client may do something that it did not ask for: the answer leaves it out otherwise.
+    /// Returns whether the client has a permission, without recording a denial. Use [`Access::check`] to reject a request.
     pub(crate) fn may(self, operation: Operation, resource: Resource<'_>) -> bool {
         self.access.may(operation, resource)
     }
 
-    /// Whether the client may do what it asks for.
+    /// Authorizes an operation that the client requested, and records a denial.
     ///
     /// # Errors
     /// With the code for this type of resource where it may not.
@@ -81,21 +77,8 @@ impl<'a> Access<'a> {
         operation: Operation,
         resource: Resource<'_>,
     ) -> Result<(), ErrorCode> {
-        let decision = self.access.decide(operation, resource);
-        let Some(decision) = decision.filter(|decision| !decision.is_allowed) else {
-            return Ok(());
-        };
-        if let Some(client) = self.access.client() {
-            let event = "denied";
-            let more: [(_, &dyn Display); 3] = [
-                ("operation", &operation),
-                ("resource", &resource),
-                ("rule", &decision.rule),
-            ];
-            let more = &more;
-            tracing::info!(target: AUDIT, "{}", AuditLine { event, client, more });
-        }
-        Err(denied(resource.resource_type))
+        let checked = self.access.check(operation, resource);
+        checked.map_err(|Denied| denied(resource.resource_type))
     }
 
     /// Whether the client may do something with at least one topic.

@@ -60,7 +60,7 @@ pub(crate) fn dispatch(
         takes_time: Cell::new(is_limited),
         client_id: header.client_id.clone(),
         authorizer: broker.authorizer(),
-        requester: broker.requester(from),
+        requester: broker.requester(from, key),
     };
     let header = &header;
     let reply = match api.route {

@@ -3,7 +3,7 @@
 use std::cell::Cell;
 use std::sync::Arc;
 
-use authorizer_core::{Authorizer, Requester};
+use authorizer_core::{Authorizer, Origin, Requester};
 use codec::Text;
 use metadata::Image;
 use protocol::{ErrorCode, Message};
@@ -79,6 +79,11 @@ impl Request<'_> {
     /// The client as quotas distinguish it.
     pub(crate) fn client(&self) -> ClientName<'_> {
         quotas::name(&self.from.principal, self.client_id.as_ref())
+    }
+
+    /// Returns the client and API that this request's changes are attributed to.
+    pub(crate) fn origin(&self) -> Origin {
+        Origin::new(&self.from.principal, &self.from.host, self.to.api.name())
     }
 
     /// Who asks.

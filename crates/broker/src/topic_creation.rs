@@ -5,9 +5,10 @@
 
 mod wanted;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::time::Duration;
 
+use authorizer_core::{Change, Origin, Resource};
 use environment::{CallError, ConnectionId};
 use metadata::{Delta, Image};
 use protocol::ErrorCode;
@@ -16,7 +17,8 @@ use types::{BrokerId, TopicName};
 
 use crate::broker::Broker;
 use crate::forwarding;
-use crate::leader_queries::WaitingRequest;
+use crate::leader_queries::{LeaderQuery, WaitingRequest};
+use crate::request::Request;
 use replicas::calls::LANE_FORWARD;
 use replicas::context::Context;
 use replicas::deadlines::{Due, Task};
@@ -31,6 +33,7 @@ const REMEMBERED_MAX: usize = 100;
 #[derive(Debug)]
 struct Parked {
     request: WaitingRequest,
+    origin: Origin,
     waits_for: Vec<TopicName>,
 }
 
@@ -44,7 +47,8 @@ pub(crate) struct TopicCreation {
 struct State {
     next: u64,
     parked: BTreeMap<u64, Parked>,
-    under_way: BTreeSet<TopicName>,
+    /// Topics whose creation is in flight, with the request that caused it.
+    under_way: BTreeMap<TopicName, Origin>,
     failed: BTreeMap<TopicName, ErrorCode>,
 }
 
@@ -62,20 +66,25 @@ impl TopicCreation {
 pub(crate) fn create_and_park(
     broker: &Broker,
     cx: &mut Context<'_>,
-    request: WaitingRequest,
+    request: &Request<'_>,
+    query: LeaderQuery,
     waits_for: Vec<TopicName>,
 ) {
-    let parked = Parked { request, waits_for };
+    let parked = Parked {
+        request: WaitingRequest::new(request, query),
+        origin: request.origin(),
+        waits_for,
+    };
     let (number, wanted) = {
         let mut state = locked(&broker.waits.topic_creation.state);
         let wanted: Vec<TopicName> = parked
             .waits_for
             .iter()
-            .filter(|name| !state.under_way.contains(*name))
+            .filter(|name| !state.under_way.contains_key(*name))
             .cloned()
             .collect();
-        state.under_way.extend(wanted.iter().cloned());
         for name in &wanted {
+            state.under_way.insert(name.clone(), parked.origin.clone());
             state.failed.remove(name);
         }
         state.next += 1;
@@ -144,9 +153,16 @@ fn on_topics_created(
     let mut state = locked(&broker.waits.topic_creation.state);
     for topic in response.topics {
         let name = TopicName::trusted(&topic.name);
-        state.under_way.remove(&name);
+        let origin = state.under_way.remove(&name);
         match ErrorCode::from_code(topic.error_code) {
-            Some(ErrorCode::None | ErrorCode::TopicAlreadyExists) => {}
+            Some(ErrorCode::None) => {
+                // The controller attributes the creation to this broker; only the broker knows the client.
+                if let Some(origin) = origin {
+                    let created = Resource::topic(name.as_str());
+                    origin.record_changes([Change::of("auto_create_topic", created)]);
+                }
+            }
+            Some(ErrorCode::TopicAlreadyExists) => {}
             error => {
                 let code = error.map_or("UNKNOWN", ErrorCode::name);
                 let why = topic.error_message.unwrap_or_default();
@@ -168,14 +184,20 @@ pub(crate) fn resume(broker: &Broker, cx: &mut Context<'_>) {
     let image = broker.shared.image.load();
     let wanted: Vec<TopicName> = {
         let mut state = locked(&broker.waits.topic_creation.state);
-        let waited_for = state.parked.values().flat_map(|parked| &parked.waits_for);
-        let wanted: BTreeSet<_> = waited_for
-            .filter(|name| image.topic(name.as_str()).is_none())
-            .filter(|name| !state.under_way.contains(*name))
-            .cloned()
-            .collect();
-        state.under_way.extend(wanted.iter().cloned());
-        wanted.into_iter().collect()
+        let State {
+            parked, under_way, ..
+        } = &mut *state;
+        let mut wanted = Vec::new();
+        for parked in parked.values() {
+            for name in &parked.waits_for {
+                if image.topic(name.as_str()).is_none() && !under_way.contains_key(name) {
+                    under_way.insert(name.clone(), parked.origin.clone());
+                    wanted.push(name.clone());
+                }
+            }
+        }
+        wanted.sort();
+        wanted
     };
     drop(image);
     if !wanted.is_empty() {
@@ -187,7 +209,7 @@ pub(crate) fn resume(broker: &Broker, cx: &mut Context<'_>) {
 pub(crate) fn error_of(broker: &Broker, name: &str) -> Option<ErrorCode> {
     let state = locked(&broker.waits.topic_creation.state);
     let name = TopicName::trusted(name);
-    if state.under_way.contains(&name) {
+    if state.under_way.contains_key(&name) {
         return Some(ErrorCode::LeaderNotAvailable);
     }
     state.failed.get(&name).copied()

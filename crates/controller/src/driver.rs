@@ -8,11 +8,12 @@ use std::mem;
 
 use coordination::{CommittedBatch, Effects, Store, Ticket};
 use environment::Output;
-use metadata::{Image, Record, replay};
+use metadata::{Image, Record, ReplayError, replay};
 use protocol::ErrorCode;
 use quota_core::MutationQuota;
 use types::{ControllerEpoch, Instant, Now, Offset};
 
+use crate::changes::PendingChanges;
 use crate::job::{After, Decided, DecisionContext, DecisionInputs, Job, Taken};
 
 /// A batch is closed when it holds this many records; one decision may be larger.
@@ -29,6 +30,16 @@ struct Part {
     waiting: Waiting,
     records: usize,
     decided: Decided,
+    changes: Option<PendingChanges>,
+}
+
+impl Part {
+    /// Records the administrative changes among the first `records` records, which are committed.
+    fn record_changes(&mut self, records: usize) {
+        if let Some(changes) = self.changes.take() {
+            changes.record_committed(records);
+        }
+    }
 }
 
 impl std::fmt::Debug for Part {
@@ -105,16 +116,16 @@ impl StoreDriver {
                 done.push((decided.after, image.position().offset));
                 continue;
             }
+            let mut changes = None;
             if !own.is_empty() {
                 match replay(&image, next_offset, epoch, &own) {
-                    Ok((after, _)) => image = after,
+                    Ok((after, _)) => {
+                        let origin = waiting.job.origin();
+                        changes = origin.map(|it| PendingChanges::new(it, &own, &image, &after));
+                        image = after;
+                    }
                     Err(error) => {
-                        tracing::error!(
-                            "a decision contradicts the metadata: {error}. This is a bug in Highwater; the request was {:?}",
-                            waiting.job
-                        );
-                        let refusal = waiting.job.refuse(ErrorCode::UnknownServerError);
-                        answer(&waiting, refusal, effects);
+                        reject_contradiction(&waiting, &error, effects);
                         continue;
                     }
                 }
@@ -123,6 +134,7 @@ impl StoreDriver {
                 waiting,
                 records: own.len(),
                 decided,
+                changes,
             });
             records.extend(own);
         }
@@ -162,7 +174,8 @@ impl StoreDriver {
             return Vec::new();
         };
         let mut done = Vec::new();
-        for part in parts {
+        for mut part in parts {
+            part.record_changes(part.records);
             answer(&part.waiting, part.decided.reply, effects);
             done.push((part.decided.after, last_offset));
         }
@@ -182,7 +195,10 @@ impl StoreDriver {
         };
         let mut done = Vec::new();
         let mut again = Vec::new();
-        for part in parts {
+        for mut part in parts {
+            if again.is_empty() {
+                part.record_changes(kept);
+            }
             if again.is_empty() && part.records <= kept {
                 kept -= part.records;
                 answer(&part.waiting, part.decided.reply, effects);
@@ -202,6 +218,9 @@ impl StoreDriver {
     pub(crate) fn on_unknown(&mut self, ticket: Ticket, effects: &mut Effects) {
         let mut again = Vec::new();
         for part in self.take(ticket).unwrap_or_default() {
+            if let Some(changes) = part.changes {
+                changes.record_unconfirmed();
+            }
             if part.waiting.job.reply_to().is_none() {
                 again.push(part.waiting);
                 continue;
@@ -255,6 +274,16 @@ impl StoreDriver {
             }
         }
     }
+}
+
+/// Rejects a job whose records cannot be replayed.
+fn reject_contradiction(waiting: &Waiting, error: &ReplayError, effects: &mut Effects) {
+    tracing::error!(
+        "a decision contradicts the metadata: {error}. This is a bug in Highwater; the request was {:?}",
+        waiting.job
+    );
+    let refusal = waiting.job.refuse(ErrorCode::UnknownServerError);
+    answer(waiting, refusal, effects);
 }
 
 fn answer(waiting: &Waiting, reply: Option<environment::Reply>, effects: &mut Effects) {

@@ -1,9 +1,9 @@
 //! Jobs: whatever needs a decision, whether a request asks for it or the passage of time.
 
-use std::fmt::{Debug, Display};
+use std::fmt::Debug;
 use std::sync::{Arc, LazyLock};
 
-use authorizer_core::{AUDIT, Access, AuditLine, Authorizer, Operation, Requester, Resource};
+use authorizer_core::{Access, Authorizer, Operation, Origin, Requester, Resource};
 use controller_core::{Cluster, ClusterSettings, Connectivity, Recoveries, RegistrationError};
 use coordination::Store;
 use environment::{Entropy, Reply};
@@ -208,6 +208,11 @@ impl Decided {
 pub(crate) trait Job: Send + Debug {
     fn decide(&self, context: &DecisionContext<'_>) -> Decided;
 
+    /// The administrative request that the job's records are attributed to. `None` for the cluster's own work.
+    fn origin(&self) -> Option<&Origin> {
+        None
+    }
+
     /// Whom to answer.
     fn reply_to(&self) -> Option<ReplyTo>;
 
@@ -263,11 +268,6 @@ pub(crate) trait Decide: Request + Send + Debug {
     ) {
     }
 
-    /// The names of what it changes, for the audit log.
-    fn resources(&self) -> String {
-        String::new()
-    }
-
     /// The same error for all that was asked.
     fn refuse(&self, error: ErrorCode) -> Self::Response;
 }
@@ -278,6 +278,7 @@ pub(crate) struct Requested<R> {
     pub(crate) request: R,
     pub(crate) to: ReplyTo,
     pub(crate) requester: Requester,
+    pub(crate) origin: Origin,
     pub(crate) client: QuotaClient,
 }
 
@@ -304,24 +305,7 @@ impl<R: Decide> Requested<R> {
         let Needs::Cluster(operation) = R::NEEDS else {
             return true;
         };
-        let decision = access.decide(operation, Resource::CLUSTER);
-        let denied = decision.filter(|decision| !decision.is_allowed);
-        if let Some(decision) = denied {
-            let more: [(_, &dyn Display); 2] =
-                [("operation", &operation), ("rule", &decision.rule)];
-            self.audit("denied", &more);
-        }
-        denied.is_none()
-    }
-
-    /// Writes down what a client did, if permissions are needed at all.
-    fn audit(&self, event: &'static str, more: &[(&'static str, &dyn Display)]) {
-        if let Requester::Client(client) = &self.requester {
-            let request: (_, &dyn Display) = ("request", &R::KEY);
-            let more: Vec<_> = [request].into_iter().chain(more.iter().copied()).collect();
-            let more = &more;
-            tracing::info!(target: AUDIT, "{}", AuditLine { event, client, more });
-        }
+        access.check(operation, Resource::CLUSTER).is_ok()
     }
 }
 
@@ -360,15 +344,16 @@ impl<R: Decide> Job for Requested<R> {
                 taken: None,
             };
         }
-        if !records.is_empty() && R::NEEDS != Needs::Cluster(Operation::ClusterAction) {
-            self.audit("changed", &[("resources", &self.request.resources())]);
-        }
         Decided {
             records,
             reply: Some(self.to.reply(&response)),
             after,
             taken,
         }
+    }
+
+    fn origin(&self) -> Option<&Origin> {
+        (R::NEEDS != Needs::Cluster(Operation::ClusterAction)).then_some(&self.origin)
     }
 
     fn reply_to(&self) -> Option<ReplyTo> {
@@ -382,9 +367,4 @@ impl<R: Decide> Job for Requested<R> {
             _ => self.to.reply(&response),
         })
     }
-}
-
-/// Names in one text.
-pub(crate) fn listed<'a>(names: impl Iterator<Item = &'a str>) -> String {
-    names.collect::<Vec<_>>().join(", ")
 }

@@ -11,6 +11,7 @@
 //! * a broker's session is touched when its heartbeat arrives, not when its turn comes.
 
 mod asked;
+mod changes;
 mod connections;
 mod counting;
 mod driver;

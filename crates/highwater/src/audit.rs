@@ -1,124 +1,161 @@
-//! The audit log: lines of JSON in a file of their own.
+//! The audit log: JSON lines in a separate file.
 //!
-//! A thread writes them. A full disk costs lines and nothing else; the log says so, and the file says how many when there is space
-//! again.
+//! Lines are queued for a writer thread, so logging never waits for the disk. While the file cannot be written they stay in the
+//! queue. If the queue is full they are dropped, and the file later reports how many.
 
-use std::fs::{File, OpenOptions};
-use std::io::{self, Write};
+mod denials;
+mod file;
+
+use std::io;
 use std::sync::OnceLock;
-use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
+use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
+use std::sync::mpsc::{Receiver, Sender, channel};
 use std::thread;
-use std::time::{SystemTime, UNIX_EPOCH};
+use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
-/// Lines that wait for a slow disk; further ones are lost.
-const WAITING_MAX: usize = 10_000;
+pub(crate) use denials::DenialRateLimit;
+use file::AuditFile;
 
-static LINES: OnceLock<SyncSender<Vec<u8>>> = OnceLock::new();
-/// Lines that found no place since the last one that was written.
-static DROPPED: AtomicU64 = AtomicU64::new(0);
+/// Maximum size of the queue.
+const QUEUED_BYTES_MAX: usize = 32 << 20;
+/// Maximum size of the queue for logins and denials. Any client can cause those, so the rest is reserved for changes.
+const UNRESERVED_BYTES_MAX: usize = 8 << 20;
+/// The start of `changed` and `change_unconfirmed` lines after their opening brace.
+const CHANGE_PREFIX: &[u8] = b"\"event\":\"change";
+const RETRY_INTERVAL: Duration = Duration::from_secs(1);
+/// How long a stopping node waits for queued lines.
+const FLUSH_TIMEOUT: Duration = Duration::from_secs(1);
+const FLUSH_POLL_INTERVAL: Duration = Duration::from_millis(5);
 
-/// Begins to write into a file, behind what it has.
+static QUEUE: OnceLock<Queue> = OnceLock::new();
+
+/// Starts the thread that appends to the file at `path`.
 pub(crate) fn begin(path: &str) {
-    let (sender, lines) = sync_channel(WAITING_MAX);
-    let file = match OpenOptions::new().append(true).create(true).open(path) {
-        Ok(file) => file,
-        Err(error) => {
-            tracing::error!(
-                "cannot write the audit log {path}: {error}. Correct highwater.audit.log"
-            );
-            return;
-        }
-    };
-    let path = path.to_owned();
-    let writing = thread::Builder::new().name("audit".to_owned());
-    let started = writing.spawn(move || write_all(file, &path, &lines));
-    if started.is_ok() {
-        // A second start in one process changes nothing.
-        let _ = LINES.set(sender);
-    }
-}
-
-/// Takes a line of the log whose message is an object in JSON. Never waits.
-pub(crate) fn write(line: &[u8]) {
-    let object = line.iter().position(|byte| *byte == b'{');
-    let (Some(lines), Some(at)) = (LINES.get(), object) else {
+    let (queue, lines) = Queue::new();
+    // A second start in one process changes nothing.
+    let (Ok(()), Some(queue)) = (QUEUE.set(queue), QUEUE.get()) else {
         return;
     };
-    let end = line.iter().rposition(|byte| *byte == b'}').unwrap_or(at);
-    let rest = line.get(at + 1..=end).unwrap_or_default();
-    let time = SystemTime::now().duration_since(UNIX_EPOCH);
-    let time = time.map_or(0, |time| time.as_millis());
-    let mut object = format!("{{\"time_ms\":{time},").into_bytes();
-    object.extend_from_slice(rest);
-    object.push(b'\n');
-    if lines.try_send(object).is_err() {
-        DROPPED.fetch_add(1, Ordering::Relaxed);
+    let mut file = AuditFile::new(path.into());
+    let started = thread::Builder::new()
+        .name("audit".to_owned())
+        .spawn(move || {
+            // Creates the file, or reports a wrong path, before the first line.
+            retry(&mut file, AuditFile::open);
+            for line in lines {
+                queue.deliver(&line, |line| retry(&mut file, |file| file.append(line)));
+            }
+        });
+    if let Err(error) = started {
+        tracing::error!("cannot start the thread that writes the audit log: {error}");
     }
 }
 
-fn write_all(mut file: File, path: &str, lines: &Receiver<Vec<u8>>) {
-    let (mut lost, mut is_failing) = (0, false);
-    for line in lines {
-        lost += DROPPED.swap(0, Ordering::Relaxed);
-        match write_one(&mut file, &line, lost) {
-            Ok(()) => (lost, is_failing) = (0, false),
-            Err(error) => {
-                if !is_failing {
-                    tracing::error!(
-                        "cannot write the audit log {path}: {error}. Its lines are lost until that is corrected"
-                    );
-                }
-                (lost, is_failing) = (lost + 1, true);
-            }
+/// Queues a log line whose message is a JSON object. Never blocks.
+pub(crate) fn write(line: &[u8]) {
+    let object = line.iter().position(|byte| *byte == b'{');
+    let (Some(queue), Some(start)) = (QUEUE.get(), object) else {
+        return;
+    };
+    let end = line.iter().rposition(|byte| *byte == b'}').unwrap_or(start);
+    queue.push(line.get(start + 1..end).unwrap_or_default());
+}
+
+/// Waits until the queued lines are written, for at most [`FLUSH_TIMEOUT`].
+pub(crate) fn flush() {
+    let Some(queue) = QUEUE.get() else { return };
+    let start = Instant::now();
+    while queue.bytes.load(Ordering::Relaxed) > 0 && start.elapsed() < FLUSH_TIMEOUT {
+        thread::sleep(FLUSH_POLL_INTERVAL);
+    }
+}
+
+/// Returns a line with the current time and the given JSON fields.
+fn timestamped(fields: &[u8]) -> Vec<u8> {
+    let time = SystemTime::now().duration_since(UNIX_EPOCH);
+    let time = format!("{{\"time_ms\":{},", time.map_or(0, |time| time.as_millis()));
+    [time.as_bytes(), fields, b"}\n"].concat()
+}
+
+/// Lines waiting for the writer thread, bounded by their size.
+struct Queue {
+    lines: Sender<Vec<u8>>,
+    bytes: AtomicUsize,
+    /// Dropped lines that the file does not report yet.
+    lost: AtomicU64,
+}
+
+impl Queue {
+    fn new() -> (Self, Receiver<Vec<u8>>) {
+        let (lines, receiver) = channel();
+        let (bytes, lost) = Default::default();
+        (Self { lines, bytes, lost }, receiver)
+    }
+
+    fn push(&self, fields: &[u8]) {
+        let limit = match fields.starts_with(CHANGE_PREFIX) {
+            true => QUEUED_BYTES_MAX,
+            false => UNRESERVED_BYTES_MAX,
+        };
+        let line = timestamped(fields);
+        let size = line.len();
+        let queued = self.bytes.fetch_add(size, Ordering::Relaxed) + size;
+        if queued > limit || self.lines.send(line).is_err() {
+            self.bytes.fetch_sub(size, Ordering::Relaxed);
+            self.lost.fetch_add(1, Ordering::Relaxed);
         }
     }
+
+    /// Passes a received line to `append`, followed by the number of dropped lines if there are any.
+    fn deliver(&self, line: &[u8], mut append: impl FnMut(&[u8])) {
+        append(line);
+        let lost = self.lost.swap(0, Ordering::Relaxed);
+        if lost > 0 {
+            let fields = format!("\"event\":\"lost\",\"lines\":{lost}");
+            append(&timestamped(fields.as_bytes()));
+        }
+        self.bytes.fetch_sub(line.len(), Ordering::Relaxed);
+    }
 }
 
-/// Writes a line, after the number of those that were lost before it.
-fn write_one(out: &mut dyn Write, line: &[u8], lost: u64) -> io::Result<()> {
-    if lost > 0 {
-        out.write_all(format!("{{\"event\":\"lost\",\"lines\":{lost}}}\n").as_bytes())?;
+/// Repeats `attempt` until it succeeds. Logs the start and the end of an outage.
+fn retry(file: &mut AuditFile, attempt: impl Fn(&mut AuditFile) -> io::Result<()>) {
+    let Err(error) = attempt(file) else { return };
+    let path = file.path().display().to_string();
+    tracing::error!(
+        "cannot write the audit log {path}: {error}. Retrying every second; check highwater.audit.log and its volume"
+    );
+    while attempt(file).is_err() {
+        thread::sleep(RETRY_INTERVAL);
     }
-    out.write_all(line)
+    tracing::info!("the audit log {path} is writable again");
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    /// A disk that is full, or not.
-    struct Disk {
-        is_full: bool,
-        text: Vec<u8>,
-    }
-
-    impl Write for Disk {
-        fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-            if self.is_full {
-                return Err(io::ErrorKind::StorageFull.into());
-            }
-            self.text.extend_from_slice(bytes);
-            Ok(bytes.len())
-        }
-
-        fn flush(&mut self) -> io::Result<()> {
-            Ok(())
-        }
-    }
-
     #[test]
-    fn lines_that_a_full_disk_costs_are_counted_in_the_file() {
-        let mut disk = Disk {
-            is_full: true,
-            text: Vec::new(),
-        };
-        assert!(write_one(&mut disk, b"{}\n", 0).is_err());
-        disk.is_full = false;
-        assert!(write_one(&mut disk, b"{\"event\":\"denied\"}\n", 1).is_ok());
+    fn flood_of_denials_is_counted_and_does_not_displace_changes() {
+        let (queue, lines) = Queue::new();
+        let name = "a".repeat(1 << 20);
+        let fields = |event| format!("\"event\":\"{event}\",\"resource\":\"{name}\"");
+        for _ in 0..10 {
+            queue.push(fields("denied").as_bytes());
+        }
+        queue.push(fields("changed").as_bytes());
+        let mut written = Vec::new();
+        for line in lines.try_iter() {
+            queue.deliver(&line, |line| {
+                written.push(serde_json::from_slice::<serde_json::Value>(line).unwrap());
+            });
+        }
+        let count = |event: &str| written.iter().filter(|it| it["event"] == event).count();
         assert_eq!(
-            String::from_utf8_lossy(&disk.text),
-            "{\"event\":\"lost\",\"lines\":1}\n{\"event\":\"denied\"}\n"
+            [count("denied"), count("lost"), count("changed")],
+            [7, 1, 1]
         );
+        assert_eq!(written[1]["lines"], 3);
+        assert_eq!(queue.bytes.load(Ordering::Relaxed), 0);
     }
 }

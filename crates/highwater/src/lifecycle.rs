@@ -76,6 +76,7 @@ pub(crate) fn on_stopping() {
 
 /// The node has stopped after a signal. `is_clean` says whether it closed all logs in time.
 pub(crate) fn on_stopped(is_clean: bool) {
+    audit::flush();
     match is_clean {
         true => info!("stopped"),
         false => warn!(

@@ -2,6 +2,7 @@
 
 use std::fs;
 use std::io::{BufRead as _, BufReader};
+use std::path::Path;
 use std::process::{Child, Command, Stdio};
 use std::sync::mpsc::IntoIter;
 
@@ -117,13 +118,12 @@ impl Node {
         }
     }
 
-    /// A thread writes the audit log. It is there before many further requests are answered.
-    fn has_audited(&self, what: &str) -> bool {
-        let path = self.folder.path().join("audit.log");
-        (0..50).any(|_| {
+    /// Polls an audit log, which a thread writes, between further requests.
+    fn has_line(&self, path: &Path, what: &str) -> bool {
+        (0..1_000).any(|_| {
             let listed = self.run("admin", "acl list");
             assert!(listed.is_ok(), "{listed:?}");
-            let written = fs::read_to_string(&path).expect("an audit log");
+            let written = fs::read_to_string(path).unwrap_or_default();
             written.lines().any(|line| line.contains(what))
         })
     }
@@ -141,7 +141,7 @@ fn a_client_does_what_its_permissions_allow() {
     node.refuses("alice", "topic create orders");
     node.refuses("alice", "acl add CN=alice all topic:orders");
     let refused = r#","event":"denied","principal":"User:CN=alice","host":"127.0.0.1""#;
-    assert!(node.has_audited(refused));
+    assert!(node.has_line(&node.folder.path().join("audit.log"), refused));
     let explain = "acl explain User:CN=alice create topic:orders";
     assert!(said("admin", explain).starts_with("denied: no ACL is about the resource"));
 
@@ -217,4 +217,47 @@ fn health_is_unknown_until_the_acls_allow_every_query() {
     admin("acl add User:CN=alice describe-configs topic:orders");
     let output = node.run("alice", "cluster health").expect("allowed");
     assert!(output.contains("is healthy"), "{output}");
+}
+
+#[test]
+fn denials_and_changes_are_logged_and_repeated_denials_are_counted() {
+    let mut node = Node::start("super.users=User:CN=admin");
+    node.run("admin", "topic create orders").expect("allowed");
+    for _ in 0..3 {
+        node.refuses("alice", "topic create payments");
+    }
+    node.run("admin", "topic delete orders").expect("allowed");
+    let expected = [
+        ["denied CREATE on TOPIC payments", "User:CN=alice"],
+        ["changed: delete_topic TOPIC orders", "User:CN=admin"],
+        ["suppressed", "more denials"],
+    ];
+    let mut missing = expected.to_vec();
+    while !missing.is_empty() {
+        let line = node.log.next().expect("the node is running");
+        missing.retain(|parts| !parts.iter().all(|part| line.contains(part)));
+    }
+}
+
+#[test]
+fn audit_log_is_opened_late_and_follows_rotation() {
+    let volume = tempfile::tempdir().expect("a folder");
+    let folder = volume.path().join("mounted-later");
+    let path = folder.join("audit.log");
+    let node = Node::start(&format!(
+        "super.users=User:CN=admin\nhighwater.audit.log={}",
+        path.display()
+    ));
+    node.run("admin", "topic create orders").expect("allowed");
+    fs::create_dir(&folder).expect("a folder");
+    assert!(node.has_line(
+        &path,
+        r#""action":"create_topic","resource":"TOPIC orders""#
+    ));
+    fs::rename(&path, folder.join("audit.log.1")).expect("renamed");
+    node.run("admin", "topic delete orders").expect("allowed");
+    assert!(node.has_line(
+        &path,
+        r#""action":"delete_topic","resource":"TOPIC orders""#
+    ));
 }

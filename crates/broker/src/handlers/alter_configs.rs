@@ -91,7 +91,8 @@ pub(crate) fn alter_configs<R: Alter>(
 ) -> Reply {
     let resources = body.resources();
     // The controller refuses who may not alter brokers, without a word about their settings.
-    let allowed = request.check(broker, Operation::AlterConfigs, access::Resource::CLUSTER);
+    let allowed = (request.access(&broker.shared.image.load()))
+        .may(Operation::AlterConfigs, access::Resource::CLUSTER);
     // It also refuses a resource that is named twice, and has to see both.
     let mut times: BTreeMap<(i8, Text), u32> = BTreeMap::new();
     for (kind, name, _) in &resources {
@@ -99,8 +100,7 @@ pub(crate) fn alter_configs<R: Alter>(
     }
     let is_once = |kind: i8, name: &Text| times.get(&(kind, name.clone())) == Some(&1);
     let resources = resources.into_iter().enumerate();
-    let resources =
-        resources.filter(|(_, (kind, name, _))| allowed.is_ok() && is_once(*kind, name));
+    let resources = resources.filter(|(_, (kind, name, _))| allowed && is_once(*kind, name));
     let refused = resources.filter_map(|(place, (kind, name, values))| {
         let why = thread_step(broker, kind, &name, &values)?;
         Some((place, (kind, name, why.into())))

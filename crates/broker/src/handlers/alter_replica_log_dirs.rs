@@ -3,6 +3,7 @@
 
 use std::path::Path;
 
+use authorizer_core::Change;
 use codec::Text;
 use environment::Reply;
 use protocol::ErrorCode;
@@ -24,8 +25,9 @@ pub(crate) fn alter_replica_log_dirs(
     body: AlterReplicaLogDirsRequest,
 ) -> Reply {
     let allowed = request.check(broker, Operation::Alter, Resource::CLUSTER);
-    let place = |topic: &Text, index: i32, path: &str| match allowed {
-        Ok(()) => place(broker, topic, index, path),
+    let mut changes = Vec::new();
+    let mut place = |topic: &Text, index: i32, path: &str| match allowed {
+        Ok(()) => place(broker, topic, index, path, &mut changes),
         Err(error) => error,
     };
     let mut results: Vec<AlterReplicaLogDirTopicResult> = Vec::new();
@@ -48,6 +50,7 @@ pub(crate) fn alter_replica_log_dirs(
             }
         }
     }
+    request.origin().record_changes(changes);
     request.reply(&AlterReplicaLogDirsResponse {
         results,
         ..AlterReplicaLogDirsResponse::default()
@@ -55,7 +58,13 @@ pub(crate) fn alter_replica_log_dirs(
 }
 
 /// Whether a replica lies in a directory, or will.
-fn place(broker: &Broker, topic: &Text, index: i32, path: &str) -> ErrorCode {
+fn place(
+    broker: &Broker,
+    topic: &Text,
+    index: i32,
+    path: &str,
+    changes: &mut Vec<Change>,
+) -> ErrorCode {
     let path = Path::new(path);
     if !broker
         .shared
@@ -83,6 +92,12 @@ fn place(broker: &Broker, topic: &Text, index: i32, path: &str) -> ErrorCode {
                 .replicas
                 .requested_directories
                 .add(known.id, index, named);
+            let change = Change::of("set_log_dir", Resource::topic(topic));
+            changes.push(
+                change
+                    .with("partition", index.0)
+                    .with("log_dir", path.display()),
+            );
             ErrorCode::ReplicaNotAvailable
         }
         Some(hosted) if hosted.directory == named => ErrorCode::None,

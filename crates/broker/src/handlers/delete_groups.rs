@@ -1,5 +1,6 @@
 //! DeleteGroups: empty groups go, with their offsets.
 
+use authorizer_core::Change;
 use environment::Reply;
 use group_core::Answer;
 use protocol::ErrorCode;
@@ -7,6 +8,7 @@ use protocol::messages::delete_groups::{
     DeletableGroupResult, DeleteGroupsRequest, DeleteGroupsResponse,
 };
 
+use super::group_deletions::DeletionAudit;
 use super::groups::{Parts, outcome_of};
 use crate::access::{Operation, Resource};
 use crate::broker::Broker;
@@ -45,17 +47,24 @@ pub(crate) fn delete_groups(
             continue;
         }
         let results = results.clone();
+        let change = Change::of("delete_group", Resource::group(group));
+        let audit = DeletionAudit::new(request);
+        let started = audit.clone();
         reply = broker.coordinators.groups.ask_part(
             cx,
             request.to,
             group,
-            |groups, ticket, step| groups.delete_group(ticket, &id, step),
+            |groups, ticket, step| {
+                started.start();
+                groups.delete_group(ticket, &id, step);
+            },
             move |answer| {
                 let outcome = outcome_of(answer, |answer| match answer {
                     Answer::DeleteGroup(outcome) => Some(outcome),
                     _ => None,
                 });
                 let error = outcome.err().unwrap_or(ErrorCode::None);
+                audit.finish(error, [change]);
                 let results = results.complete(place, |result| result.error_code = error.code());
                 results.map(|results| DeleteGroupsResponse {
                     results,

@@ -4,6 +4,7 @@
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
+use authorizer_core::Change;
 use environment::{Output, Reply};
 use metadata::internal_topics::WRITTEN_BY_BROKERS;
 use protocol::ErrorCode;
@@ -14,7 +15,7 @@ use protocol::messages::delete_records::{
 use replica_core::{AckOutcome, AppendTerms, Consequences, Role};
 use types::{Now, Offset, PartitionIndex, TopicId};
 
-use crate::access::Operation;
+use crate::access::{Operation, Resource};
 use crate::broker::Broker;
 use crate::error_map;
 use crate::request::Request;
@@ -38,6 +39,7 @@ pub(crate) fn delete_records(
         &request.from.listener,
         places(&body),
     ));
+    let mut changes = Vec::new();
     for (topic_at, topic) in body.topics.iter().enumerate() {
         for (partition_at, asked) in topic.partitions.iter().enumerate() {
             let index = PartitionIndex(asked.partition_index);
@@ -54,7 +56,7 @@ pub(crate) fn delete_records(
                 }
                 Ok(known) => {
                     let waiter = (&pending, slot);
-                    delete_in(broker, cx, known.id, asked, waiter)
+                    delete_in(broker, cx, known.id, asked, waiter, &mut changes)
                 }
             };
             let (low_watermark, waits) = result.unwrap_or((Offset::NONE, false));
@@ -66,6 +68,7 @@ pub(crate) fn delete_records(
             pending.note(slot, result, waits);
         }
     }
+    request.origin().record_changes(changes);
     match pending.filled() {
         Some(response) => request.reply(&response),
         None => {
@@ -78,13 +81,14 @@ pub(crate) fn delete_records(
     }
 }
 
-/// The log start that holds now, and whether others have to follow.
+/// Returns the new log start offset and whether followers must catch up. Adds to `changes` if records were deleted.
 fn delete_in(
     broker: &Broker,
     cx: &mut Context<'_>,
     topic: TopicId,
     asked: &DeleteRecordsPartition,
     (pending, slot): (&Arc<PendingDelete>, Slot),
+    changes: &mut Vec<Change>,
 ) -> Result<(Offset, bool), ErrorCode> {
     let index = PartitionIndex(asked.partition_index);
     let hosted = broker
@@ -98,6 +102,7 @@ fn delete_in(
         return Err(ErrorCode::PolicyViolation);
     }
     let started = hosted.change(cx.now, &mut cx.effects, |hosted| {
+        let old_start = hosted.replica.offsets().log_start;
         let deleted = delete_below(hosted, cx.now, asked.offset);
         let started = deleted.map(|below| {
             let (terms, epoch) = (AppendTerms::Deleted, hosted.replica.leader_epoch());
@@ -107,11 +112,24 @@ fn delete_in(
                 Waiter::Delete(pending.clone(), slot)
             });
             let waits = outcome == AckOutcome::Waiting;
-            (hosted.replica.offsets().log_start, waits)
+            (old_start, hosted.replica.offsets().log_start, waits)
         });
         (started, Consequences::default())
     });
-    started.map_err(|failure| error_map::read_failure(&failure))
+    let (old_start, log_start, waits) =
+        started.map_err(|failure| error_map::read_failure(&failure))?;
+    if log_start > old_start {
+        let change = Change::of(
+            "delete_records",
+            Resource::topic(hosted.name.topic.as_str()),
+        );
+        changes.push(
+            change
+                .with("partition", index.0)
+                .with("before_offset", log_start.0),
+        );
+    }
+    Ok((log_start, waits))
 }
 
 /// Settles one partition of a deletion that waited.

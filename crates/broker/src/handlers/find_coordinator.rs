@@ -63,8 +63,8 @@ pub(crate) fn find_coordinator(
     drop(image);
     if let Some(topic) = missing {
         let topics = vec![TopicName::trusted(topic)];
-        let request = WaitingRequest::new(request, LeaderQuery::FindCoordinator(body));
-        topic_creation::create_and_park(broker, cx, request, topics);
+        let query = LeaderQuery::FindCoordinator(body);
+        topic_creation::create_and_park(broker, cx, request, query, topics);
         return Reply::Later;
     }
     let request = WaitingRequest::new(request, LeaderQuery::FindCoordinator(body));

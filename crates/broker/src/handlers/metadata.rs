@@ -51,8 +51,8 @@ pub(crate) fn metadata(
         let request = WaitingRequest::new(request, LeaderQuery::Metadata(body));
         return leader_queries::answer_or_park(broker, cx, request);
     }
-    let request = WaitingRequest::new(request, LeaderQuery::Metadata(body));
-    topic_creation::create_and_park(broker, cx, request, missing.into_iter().collect());
+    let (query, missing) = (LeaderQuery::Metadata(body), missing.into_iter().collect());
+    topic_creation::create_and_park(broker, cx, request, query, missing);
     Reply::Later
 }
 
@@ -270,8 +270,9 @@ fn refused(body: &MetadataRequest, error: ErrorCode) -> MetadataResponse {
 
 /// Whether a client may have a topic created that it names.
 fn is_creatable(access: Access<'_>, name: &str) -> bool {
+    let topic = Resource::topic(name);
     access.may(Operation::Create, Resource::CLUSTER)
-        || access.may(Operation::Create, Resource::topic(name))
+        || access.check(Operation::Create, topic).is_ok()
 }
 
 /// Topics that the request names, that do not exist, and that may be made.

@@ -24,6 +24,7 @@ mod describe_user_scram_credentials;
 mod end_txn;
 pub(crate) mod fetch;
 mod find_coordinator;
+mod group_deletions;
 mod groups;
 mod heartbeat;
 mod init_producer_id;

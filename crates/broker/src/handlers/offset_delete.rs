@@ -2,9 +2,10 @@
 
 use std::collections::BTreeMap;
 
+use authorizer_core::Change;
 use codec::Text;
 use environment::Reply;
-use group_core::{Answer, DeleteOffsets};
+use group_core::{Answer, DeleteOffsets, PartitionOutcome};
 use protocol::ErrorCode;
 use protocol::messages::offset_delete::{
     OffsetDeleteRequest, OffsetDeleteResponse, OffsetDeleteResponsePartition,
@@ -12,10 +13,10 @@ use protocol::messages::offset_delete::{
 };
 use types::{PartitionIndex, TopicName};
 
+use super::group_deletions::DeletionAudit;
 use super::groups::outcome_of;
 use crate::access::{Operation, Resource};
 use crate::broker::Broker;
-use crate::coordinators::Unavailable;
 use crate::error_map;
 use crate::request::Request;
 use replicas::context::Context;
@@ -62,13 +63,52 @@ pub(crate) fn offset_delete(
         group: (&*body.group_id).into(),
         topics: deleted,
     };
+    let (requested, audit) = (delete.clone(), DeletionAudit::new(request));
+    let started = audit.clone();
     broker.coordinators.groups.ask(
         cx,
         request.to,
         &body.group_id,
-        |groups, ticket, step| groups.delete_offsets(ticket, &delete, step),
-        move |answer| response(refused, answer),
+        |groups, ticket, step| {
+            started.start();
+            groups.delete_offsets(ticket, &delete, step);
+        },
+        move |answer| {
+            let outcome = outcome_of(answer, |answer| match answer {
+                Answer::DeleteOffsets(outcome) => Some(outcome),
+                _ => None,
+            });
+            record(&audit, &requested, &outcome);
+            response(refused, outcome)
+        },
     )
+}
+
+fn record(
+    audit: &DeletionAudit,
+    requested: &DeleteOffsets,
+    outcome: &Result<Vec<PartitionOutcome>, ErrorCode>,
+) {
+    let change = |topic: &TopicName, partition: PartitionIndex| {
+        Change::of("delete_offset", Resource::group(requested.group.as_str()))
+            .with("topic", topic)
+            .with("partition", partition.0)
+    };
+    match outcome {
+        Ok(outcomes) => {
+            let deleted = outcomes.iter().filter(|it| it.error.is_none());
+            audit.finish(
+                ErrorCode::None,
+                deleted.map(|it| change(&it.topic, it.partition)),
+            );
+        }
+        Err(error) => {
+            let changes = requested.topics.iter().flat_map(|(topic, partitions)| {
+                partitions.iter().map(|partition| change(topic, *partition))
+            });
+            audit.finish(*error, changes);
+        }
+    }
 }
 
 fn result(partition: PartitionIndex, error: ErrorCode) -> OffsetDeleteResponsePartition {
@@ -80,12 +120,8 @@ fn result(partition: PartitionIndex, error: ErrorCode) -> OffsetDeleteResponsePa
 
 fn response(
     refused: Vec<OffsetDeleteResponseTopic>,
-    answer: Result<Answer, Unavailable>,
+    outcome: Result<Vec<PartitionOutcome>, ErrorCode>,
 ) -> OffsetDeleteResponse {
-    let outcome = outcome_of(answer, |answer| match answer {
-        Answer::DeleteOffsets(outcome) => Some(outcome),
-        _ => None,
-    });
     let outcomes = match outcome {
         Ok(outcomes) => outcomes,
         Err(error) => {

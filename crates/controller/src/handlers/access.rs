@@ -2,8 +2,10 @@
 //!
 //! Requests that a decision answers say in [`crate::job::Decide::NEEDS`] what they need.
 
-use authorizer_core::{AclFilter, Client, Operation, Requester, Resource};
-use environment::{ConnectionInfo, LoginState, Reply};
+use std::sync::Arc;
+
+use authorizer_core::{AclFilter, Operation, Origin, Requester, Resource};
+use environment::{LoginState, Reply};
 use protocol::messages::begin_quorum_epoch::BeginQuorumEpochResponse;
 use protocol::messages::broker_heartbeat::BrokerHeartbeatResponse;
 use protocol::messages::describe_acls::response::{AclDescription, DescribeAclsResource};
@@ -16,21 +18,32 @@ use protocol::messages::fetch::FetchResponse;
 use protocol::messages::fetch_snapshot::FetchSnapshotResponse;
 use protocol::messages::vote::VoteResponse;
 use protocol::{ApiKey, ErrorCode, Text};
+use types::Principal;
 
 use super::{Incoming, read};
 use crate::reply::ReplyTo;
 use crate::state::State;
 
 impl State {
-    /// Who sends requests by a connection. A node needs no permission of its own.
-    pub(crate) fn requester(&self, from: &ConnectionInfo) -> Requester {
-        if self.authorizer().is_none() || from.login == LoginState::OwnProcess {
+    /// Returns the sender of a request for authorization. A node needs no permission for requests to itself.
+    pub(crate) fn requester(&self, incoming: &Incoming<'_>) -> Requester {
+        if self.authorizer().is_none() || incoming.from.login == LoginState::OwnProcess {
             return Requester::Trusted;
         }
-        Requester::Client(Client {
-            principal: from.principal.clone(),
-            host: from.host.clone(),
-        })
+        Requester::client(self.origin(incoming))
+    }
+
+    /// Returns the sender of a request for the audit log. A node does not authenticate to itself, so it is named by its ID.
+    pub(crate) fn origin(&self, incoming: &Incoming<'_>) -> Origin {
+        let from = incoming.from;
+        let principal = match from.login {
+            LoginState::OwnProcess => &Arc::new(Principal {
+                kind: "Node".into(),
+                ..Principal::user(&self.settings.node_id.to_string())
+            }),
+            _ => &from.principal,
+        };
+        Origin::new(principal, &from.host, incoming.to.api.name())
     }
 }
 
@@ -55,14 +68,17 @@ pub(super) fn check<'a>(state: &mut State, incoming: Incoming<'a>) -> Result<Inc
     let Some(operation) = operation(incoming.to.api) else {
         return Ok(incoming);
     };
-    let requester = state.requester(incoming.from);
-    if state.access(&requester).may(operation, Resource::CLUSTER) {
+    let requester = state.requester(&incoming);
+    if state
+        .access(&requester)
+        .check(operation, Resource::CLUSTER)
+        .is_ok()
+    {
         return Ok(incoming);
     }
-    if let Requester::Client(client) = &requester
-        && let sender = (client.principal.clone(), client.host.clone())
-        && state.denials.is_news(sender, &(), incoming.now.instant)
-    {
+    let client = incoming.from;
+    let sender = (client.principal.clone(), client.host.clone());
+    if state.denials.is_news(sender, &(), incoming.now.instant) {
         tracing::warn!(
             principal = %client.principal, host = &*client.host, api = incoming.to.api.name(),
             "rejected a request: {operation} on the cluster is not allowed. If another node sent it, add its principal to super.users"

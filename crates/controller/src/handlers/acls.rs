@@ -15,7 +15,7 @@ use protocol::messages::delete_acls::{DeleteAclsRequest, DeleteAclsResponse};
 use protocol::{ErrorCode, Text};
 
 use crate::error_map::ToErrorCode;
-use crate::job::{Decide, DecisionContext, Needs, Outcome, listed};
+use crate::job::{Decide, DecisionContext, Needs, Outcome};
 
 const NO_AUTHORIZER: &str = "No Authorizer is configured.";
 
@@ -74,10 +74,6 @@ impl Decide for CreateAclsRequest {
             ..CreateAclsResponse::default()
         };
         Outcome::new(records, response)
-    }
-
-    fn resources(&self) -> String {
-        listed(self.creations.iter().map(|it| &*it.resource_name))
     }
 
     fn refuse(&self, error: ErrorCode) -> CreateAclsResponse {

@@ -168,7 +168,7 @@ fn is_of_session(broker: BrokerId, epoch: BrokerEpoch, store: &dyn Store) -> Opt
 /// A heartbeat counts when it arrives. One that changes nothing is answered at once, whatever is under way.
 pub(super) fn heartbeat(state: &mut State, incoming: Incoming<'_>) -> Reply {
     let (now, to, connection) = (incoming.now, incoming.to, incoming.from.id);
-    let requester = state.requester(incoming.from);
+    let (requester, origin) = (state.requester(&incoming), state.origin(&incoming));
     let client = QuotaClient::of(&incoming);
     let request = match read::<BrokerHeartbeatRequest>(incoming) {
         Ok(request) => request,
@@ -185,6 +185,7 @@ pub(super) fn heartbeat(state: &mut State, incoming: Incoming<'_>) -> Reply {
         request,
         to,
         requester,
+        origin,
         client,
     };
     if state.is_active() && known {

@@ -17,7 +17,7 @@ use protocol::{ErrorCode, Text};
 use types::TopicName;
 
 use crate::error_map::ToErrorCode;
-use crate::job::{Decide, DecisionContext, Needs, Outcome, listed};
+use crate::job::{Decide, DecisionContext, Needs, Outcome};
 
 fn resource(resource_type: i8, name: &Text) -> ConfigResource {
     ConfigResource::new(ConfigResourceType(resource_type), name.as_str())
@@ -30,7 +30,8 @@ fn denied(access: Access<'_>, resource_type: i8, name: &Text) -> Option<ErrorCod
         ConfigResourceType::GROUP => (Resource::group(name), ErrorCode::GroupAuthorizationFailed),
         _ => (Resource::CLUSTER, ErrorCode::ClusterAuthorizationFailed),
     };
-    (!access.may(Operation::AlterConfigs, resource)).then_some(error)
+    let checked = access.check(Operation::AlterConfigs, resource);
+    checked.is_err().then_some(error)
 }
 
 fn code_and_message(
@@ -126,10 +127,6 @@ impl Decide for IncrementalAlterConfigsRequest {
         Outcome::new(decision.records, response)
     }
 
-    fn resources(&self) -> String {
-        listed(self.resources.iter().map(|it| &*it.resource_name))
-    }
-
     fn refuse(&self, error: ErrorCode) -> IncrementalAlterConfigsResponse {
         use incremental_alter_configs::response::AlterConfigsResourceResponse;
         let responses = self
@@ -201,10 +198,6 @@ impl Decide for AlterConfigsRequest {
             ..AlterConfigsResponse::default()
         };
         Outcome::new(decision.records, response)
-    }
-
-    fn resources(&self) -> String {
-        listed(self.resources.iter().map(|it| &*it.resource_name))
     }
 
     fn refuse(&self, error: ErrorCode) -> AlterConfigsResponse {

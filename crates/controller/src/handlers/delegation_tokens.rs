@@ -115,7 +115,8 @@ impl Decide for CreateDelegationTokenRequest {
         let is_allowed = owner == *requester
             || context
                 .access
-                .may(Operation::CreateTokens, Resource::user(&resource));
+                .check(Operation::CreateTokens, Resource::user(&resource))
+                .is_ok();
         if !is_allowed {
             let error = ErrorCode::DelegationTokenAuthorizationFailed;
             return Outcome::answer(without_token(error, &owner, named_requester));
@@ -152,11 +153,6 @@ impl Decide for CreateDelegationTokenRequest {
             ),
         };
         Outcome::new(decision.records, response)
-    }
-
-    fn resources(&self) -> String {
-        let owner = self.owner_principal_name.as_deref();
-        owner.unwrap_or_default().to_owned()
     }
 
     fn refuse(&self, error: ErrorCode) -> CreateDelegationTokenResponse {

@@ -207,7 +207,7 @@ fn read<R: protocol::Request>(incoming: Incoming<'_>) -> Result<R, Reply> {
 /// A request that is answered by a decision.
 fn submit<R: Decide + 'static>(state: &mut State, incoming: Incoming<'_>) -> Reply {
     let (now, to) = (incoming.now, incoming.to);
-    let requester = state.requester(incoming.from);
+    let (requester, origin) = (state.requester(&incoming), state.origin(&incoming));
     let client = QuotaClient::of(&incoming);
     match read::<R>(incoming) {
         Ok(request) => state.submit(
@@ -216,6 +216,7 @@ fn submit<R: Decide + 'static>(state: &mut State, incoming: Incoming<'_>) -> Rep
                 request,
                 to,
                 requester,
+                origin,
                 client,
             }),
         ),

@@ -13,7 +13,7 @@ use protocol::{ErrorCode, Text};
 use quota_core::{AlterQuotaError, QuotaAlteration, decide_alter_client_quotas};
 
 use crate::error_map::ToErrorCode;
-use crate::job::{Decide, DecisionContext, Needs, Outcome, listed};
+use crate::job::{Decide, DecisionContext, Needs, Outcome};
 
 impl ToErrorCode for AlterQuotaError {
     fn error_code(&self) -> ErrorCode {
@@ -77,11 +77,6 @@ impl Decide for AlterClientQuotasRequest {
             ..AlterClientQuotasResponse::default()
         };
         Outcome::new(records, response)
-    }
-
-    fn resources(&self) -> String {
-        let parts = self.entries.iter().flat_map(|entry| &entry.entity);
-        listed(parts.map(|part| part.entity_name.as_deref().unwrap_or("*")))
     }
 
     fn refuse(&self, error: ErrorCode) -> AlterClientQuotasResponse {

@@ -21,7 +21,7 @@ use settings::Source;
 use types::{BrokerId, PartitionIndex, TopicId};
 
 use crate::error_map::ToErrorCode;
-use crate::job::{Decide, DecisionContext, Needs, Outcome, listed};
+use crate::job::{Decide, DecisionContext, Needs, Outcome};
 use crate::mutations::RefusedTopics;
 
 /// How often each name is there.
@@ -145,9 +145,9 @@ impl Decide for CreateTopicsRequest {
         let asked = self.topics.iter().filter(is_once).filter(may_be);
         let access = context.access;
         let creates_all = access.may(Operation::Create, Resource::CLUSTER);
-        let (asked, denied): (Vec<_>, Vec<_>) = asked.partition(|topic| {
-            creates_all || access.may(Operation::Create, Resource::topic(&topic.name))
-        });
+        let check = |name: &str| access.check(Operation::Create, Resource::topic(name));
+        let (asked, denied): (Vec<_>, Vec<_>) =
+            asked.partition(|topic| creates_all || check(&topic.name).is_ok());
         let topics: Vec<_> = asked
             .iter()
             .map(|topic| new_topic(topic, context))
@@ -203,10 +203,6 @@ impl Decide for CreateTopicsRequest {
             ..CreateTopicsResponse::default()
         };
         Outcome::new(decision.records, response)
-    }
-
-    fn resources(&self) -> String {
-        listed(self.topics.iter().map(|topic| &*topic.name))
     }
 
     fn refuse(&self, error: ErrorCode) -> CreateTopicsResponse {
@@ -314,11 +310,15 @@ fn allowed_to_go(
         };
         let resource = Resource::topic(topic);
         let sees = access.may(Operation::Describe, resource);
-        if sees && access.may(Operation::Delete, resource) {
-            return true;
-        }
         // Who sees a topic that does not exist may know that.
         if sees && name.is_some() && context.image.topic(topic).is_none() {
+            return true;
+        }
+        let required = [Operation::Delete, Operation::Describe];
+        if required
+            .iter()
+            .all(|operation| access.check(*operation, resource).is_ok())
+        {
             return true;
         }
         let shown = name.clone().or_else(|| sees.then(|| topic.into()));
@@ -405,12 +405,6 @@ impl Decide for DeleteTopicsRequest {
         Outcome::new(decision.records, response)
     }
 
-    fn resources(&self) -> String {
-        let by_name = self.topic_names.iter().map(|name| &**name);
-        let topics = self.topics.iter().filter_map(|topic| topic.name.as_deref());
-        listed(by_name.chain(topics))
-    }
-
     fn refuse(&self, error: ErrorCode) -> DeleteTopicsResponse {
         let by_name = self
             .topic_names
@@ -459,7 +453,7 @@ impl Decide for CreatePartitionsRequest {
         let once = once.filter(|topic| counts.get(&topic.name) == Some(&1));
         let (asked, denied): (Vec<_>, Vec<_>) = once.partition(|topic| {
             let resource = Resource::topic(&topic.name);
-            context.access.may(Operation::Alter, resource)
+            context.access.check(Operation::Alter, resource).is_ok()
         });
         let topics: Vec<_> = asked
             .iter()
@@ -504,10 +498,6 @@ impl Decide for CreatePartitionsRequest {
             ..CreatePartitionsResponse::default()
         };
         Outcome::new(decision.records, response)
-    }
-
-    fn resources(&self) -> String {
-        listed(self.topics.iter().map(|topic| &*topic.name))
     }
 
     fn refuse(&self, error: ErrorCode) -> CreatePartitionsResponse {

@@ -44,10 +44,16 @@ pub(crate) fn start(level: &str) -> Finish {
         })
         .with_ansi(io::stderr().is_terminal())
         .log_internal_errors(false);
+    let limit = audit::DenialRateLimit::start();
     // A second start in one process changes nothing.
     let started = match is_journal {
-        true => subscriber.without_time().finish().with(wanted).try_init(),
-        false => subscriber.finish().with(wanted).try_init(),
+        true => subscriber
+            .without_time()
+            .finish()
+            .with(limit)
+            .with(wanted)
+            .try_init(),
+        false => subscriber.finish().with(limit).with(wanted).try_init(),
     };
     if started.is_ok() {
         let written = Arc::clone(&lines);

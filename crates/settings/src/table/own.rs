@@ -4,8 +4,8 @@ use crate::setting::{Kind, Setting};
 
 pub(super) const SETTINGS: &[Setting] = &[
     Setting::own("highwater.audit.log", Kind::Text, "").doc(
-        "File that gets a line of JSON for each login and each refused one, and with an authorizer also for refused requests and \
-         administrative changes.",
+        "File that gets a line of JSON for each login, failed login, denied request and administrative change. It is reopened \
+         after log rotation.",
     ),
     Setting::own("highwater.disk.reserve.bytes", Kind::Long, "268435456")
         .at_least(0)

@@ -2,6 +2,7 @@
 
 #[path = "../clusters/asking/mod.rs"]
 mod asking;
+mod audit;
 mod changes;
 mod compaction;
 mod controllers;

@@ -7,10 +7,10 @@ use protocol::{ApiKey, ErrorCode, Request};
 
 use crate::stage::{Layout, Stage, TOPIC, WALL_MS, record};
 
-const AUTHORIZER: &str =
+pub(crate) const AUTHORIZER: &str =
     "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\n";
 /// What there is no ACL for is open, so that a test can make what it needs.
-const OPEN: &str = "allow.everyone.if.no.acl.found=true\n";
+pub(crate) const OPEN: &str = "allow.everyone.if.no.acl.found=true\n";
 const GROUP: &str = "billing";
 const TOPICS: i8 = 2;
 
@@ -20,7 +20,7 @@ const NO_ID: ErrorCode = ErrorCode::TransactionalIdAuthorizationFailed;
 const NO_CLUSTER: ErrorCode = ErrorCode::ClusterAuthorizationFailed;
 
 /// ACLs for the node itself: from then on nobody else may do anything.
-fn close(stage: &mut Stage) {
+pub(crate) fn close(stage: &mut Stage) {
     let all = [(2, "*"), (3, "*"), (4, "kafka-cluster"), (5, "*")];
     let creation = |(resource_type, name): (i8, &str)| create_acls::AclCreation {
         resource_type,
@@ -55,6 +55,7 @@ fn assert_only(api: ApiKey, answer: &impl Debug, error: ErrorCode) {
 struct Refused<'a> {
     stage: &'a mut Stage,
     api: ApiKey,
+    is_denied: bool,
 }
 
 impl Refused<'_> {
@@ -64,7 +65,9 @@ impl Refused<'_> {
     {
         assert_eq!(R::KEY, self.api);
         let answer = self.stage.ask(version, request);
-        assert_only(self.api, &answer, error);
+        if self.is_denied {
+            assert_only(self.api, &answer, error);
+        }
     }
 }
 
@@ -74,7 +77,7 @@ fn refuses_topics(refused: &mut Refused<'_>, name: &str) -> bool {
         ApiKey::Produce => {
             let batch = record(WALL_MS, b"value");
             let answer = refused.stage.produce(name, batch);
-            assert_eq!(answer.error_code, NO_TOPIC.code());
+            assert_eq!(answer.error_code == NO_TOPIC.code(), refused.is_denied);
         }
         ApiKey::Fetch => refused.with(12, &crate::asking::fetch_of(name, 0, 0), NO_TOPIC),
         ApiKey::ListOffsets => {
@@ -483,6 +486,20 @@ const WITHOUT: [ApiKey; 13] = [
     ApiKey::StreamsGroupHeartbeat,
 ];
 
+/// Sends the requests of an API and, if `is_denied`, checks their errors. Returns `false` for an API that is missing here.
+pub(crate) fn send_requests(stage: &mut Stage, api: ApiKey, is_denied: bool) -> bool {
+    let refused = &mut Refused {
+        stage,
+        api,
+        is_denied,
+    };
+    refuses_topics(refused, TOPIC) && refuses_topics(refused, "missing")
+        || refuses_groups(refused)
+        || refuses_transactions(refused)
+        || refuses_cluster(refused)
+        || WITHOUT.contains(&api)
+}
+
 #[test]
 fn every_api_refuses_who_has_no_permission() {
     let mut stage = Stage::running(Layout::Combined(1), &format!("{AUTHORIZER}{OPEN}"));
@@ -494,18 +511,8 @@ fn every_api_refuses_who_has_no_permission() {
     assert!(keys.any(|it| it.api_key == ApiKey::CreateAcls.code()));
     for served in &served.api_keys {
         let api = ApiKey::from_code(served.api_key).expect("a known one");
-        let mut refused = Refused {
-            stage: &mut stage,
-            api,
-        };
-        let is_checked = refuses_topics(&mut refused, TOPIC)
-            && refuses_topics(&mut refused, "missing")
-            || refuses_groups(&mut refused)
-            || refuses_transactions(&mut refused)
-            || refuses_cluster(&mut refused)
-            || WITHOUT.contains(&api);
         assert!(
-            is_checked,
+            send_requests(&mut stage, api, true),
             "nobody has written down which permission {api} needs"
         );
     }

@@ -435,9 +435,8 @@ fn find_topic<'a>(
 ) -> Result<&'a Arc<Topic>, ErrorCode> {
     let mut access = broker.access(&fetch.requester, image);
     if fetch.replica.is_some() {
-        if !access.may(Operation::ClusterAction, Resource::CLUSTER) {
-            return Err(ErrorCode::TopicAuthorizationFailed);
-        }
+        let checked = access.check(Operation::ClusterAction, Resource::CLUSTER);
+        checked.map_err(|_| ErrorCode::TopicAuthorizationFailed)?;
         access = broker.access(&Requester::Trusted, image);
     }
     match named {

@@ -3,6 +3,7 @@
 use std::cell::Cell;
 use std::collections::BTreeMap;
 
+use authorizer_core::Requester;
 use codec::Text;
 use environment::{ConnectionInfo, Reply};
 use log_state::{FirstBatch, Verification};
@@ -92,6 +93,7 @@ fn transactional_header(data: &PartitionProduceData) -> Option<BatchHeader> {
 /// A request that may have to wait for a coordinator.
 struct Held {
     from: ConnectionInfo,
+    requester: Requester,
     to: ReturnAddress,
     client_id: Option<Text>,
     acks: Acks,
@@ -111,6 +113,7 @@ pub(super) fn produce(
     let id = transaction.id.clone();
     let held = Held {
         from: request.from.clone(),
+        requester: request.requester.clone(),
         to: request.to,
         client_id: request.client_id.clone(),
         acks,
@@ -153,8 +156,7 @@ impl Held {
         asked: &mut BTreeMap<(usize, usize), (TopicName, PartitionIndex)>,
     ) {
         let image = broker.shared.image.load();
-        let requester = broker.requester(&self.from);
-        let topics = broker.access(&requester, &image).topics();
+        let topics = broker.access(&self.requester, &image).topics();
         let has_epoch_for_each = self.transaction.support == ClientSupport::LeaderAdds;
         let is_off = !has_epoch_for_each && !verification::is_enabled(broker, &image);
         for (topic_at, topic) in self.body.topic_data.iter().enumerate() {
@@ -204,7 +206,7 @@ impl Held {
             takes_time: Cell::new(false),
             client_id: self.client_id.clone(),
             authorizer: broker.authorizer(),
-            requester: broker.requester(&self.from),
+            requester: self.requester.clone(),
         };
         append_all(broker, cx, &request, self.acks, &self.body, verified)
     }

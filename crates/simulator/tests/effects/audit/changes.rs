@@ -1,0 +1,537 @@
+//! The audit lines of every API that changes something. Where possible, a request also has an item that fails.
+
+use bytes::Bytes;
+use codec::Text;
+use protocol::messages::*;
+use protocol::{ApiKey, Request, decode_response, encode_principal, encode_request};
+use types::Principal;
+
+use super::requests::{SECRET, acl, commit_offset, quota_request, reassignment, scram_request};
+use super::{BROKER_PORT, CONTROLLER_PORT, Store, ask_at, audited, open_cluster, served};
+use crate::stage::{BROKERS, Layout, Stage, TOPIC};
+
+/// The user whose quotas the walk changes.
+pub(super) const QUOTA_USER: &str = "dave";
+/// A topic on which the client is denied every operation except `Describe`.
+const PROTECTED: &str = "payroll";
+
+/// Sends a request and asserts the summaries of its audit lines.
+#[track_caller]
+fn expect<R: Request>(stage: &mut Stage, version: i16, request: &R, expected: &[&str]) {
+    let summaries = audited(stage, R::KEY, |stage| drop(stage.ask(version, request)));
+    assert_eq!(summaries, expected, "{}", R::KEY);
+}
+
+fn automatic_creation(stage: &mut Stage) {
+    let topic = |name: &str| metadata::MetadataRequestTopic {
+        name: Some(name.into()),
+        ..Default::default()
+    };
+    // Create and Delete on the cluster would override the ACLs of topics, so it allows only Alter, ClusterAction and AlterConfigs.
+    let mut creations = [7, 9, 11]
+        .map(|operation| acl((4, "kafka-cluster"), "User:*", operation, 3))
+        .to_vec();
+    creations.push(acl((2, "reserved"), "User:*", 8, 3));
+    stage.ask(3, &create_acls::CreateAclsRequest { creations });
+    let request = metadata::MetadataRequest {
+        topics: Some(["reserved", "automatic", TOPIC].map(topic).to_vec()),
+        ..Default::default()
+    };
+    expect(
+        stage,
+        9,
+        &request,
+        &[
+            "denied CREATE TOPIC reserved",
+            "auto_create_topic TOPIC automatic",
+        ],
+    );
+}
+
+fn create_topics(stage: &mut Stage) {
+    let topic = |name: &str| create_topics::CreatableTopic {
+        name: name.into(),
+        num_partitions: 2,
+        replication_factor: 1,
+        configs: vec![create_topics::CreatableTopicConfig {
+            name: "retention.ms".into(),
+            value: Some(SECRET.into()),
+        }],
+        ..Default::default()
+    };
+    let mut request = create_topics::CreateTopicsRequest {
+        topics: ["new", TOPIC].map(topic).to_vec(),
+        timeout_ms: 2000,
+        validate_only: true,
+    };
+    expect(stage, 7, &request, &[]);
+    request.validate_only = false;
+    expect(
+        stage,
+        7,
+        &request,
+        &[
+            "create_topic TOPIC new partitions=2",
+            "set_config TOPIC new setting=retention.ms",
+        ],
+    );
+}
+
+fn delete_topics(stage: &mut Stage) {
+    stage.create("obsolete", 1, &[]);
+    let image = stage.cluster.broker(0).expect("a broker").image();
+    let by_id = |name| delete_topics::DeleteTopicState {
+        name: None,
+        topic_id: image.topic(name).expect("a topic").id,
+    };
+    let mut request = crate::asking::deletion_of("missing");
+    request.topics.extend(["obsolete", PROTECTED].map(by_id));
+    expect(
+        stage,
+        6,
+        &request,
+        &["denied DELETE TOPIC payroll", "delete_topic TOPIC obsolete"],
+    );
+}
+
+fn create_partitions(stage: &mut Stage) {
+    stage.create("growing", 1, &[]);
+    let topic = |name: &str| create_partitions::CreatePartitionsTopic {
+        name: name.into(),
+        count: 3,
+        assignments: None,
+    };
+    let topics = ["growing", "missing"].map(topic).to_vec();
+    let mut request = create_partitions::CreatePartitionsRequest {
+        topics,
+        timeout_ms: 2000,
+        validate_only: true,
+    };
+    expect(stage, 3, &request, &[]);
+    request.validate_only = false;
+    expect(
+        stage,
+        3,
+        &request,
+        &["create_partitions TOPIC growing partitions=3"],
+    );
+}
+
+fn delete_records(stage: &mut Stage) {
+    assert!(stage.write(0, 10) && stage.write(0, 10));
+    let topic = |name: &str| delete_records::DeleteRecordsTopic {
+        name: name.into(),
+        partitions: [0, 7]
+            .map(|partition_index| delete_records::DeleteRecordsPartition {
+                partition_index,
+                offset: -1,
+            })
+            .to_vec(),
+    };
+    let request = delete_records::DeleteRecordsRequest {
+        topics: [PROTECTED, TOPIC].map(topic).to_vec(),
+        timeout_ms: 2000,
+    };
+    let denied = "denied DELETE TOPIC payroll";
+    expect(
+        stage,
+        2,
+        &request,
+        &[
+            denied,
+            "delete_records TOPIC orders before_offset=2 partition=0",
+        ],
+    );
+    // Nothing is left to delete.
+    expect(stage, 2, &request, &[denied]);
+}
+
+/// Moves the group coordinator to the first broker, which receives the test's requests.
+fn commit_at_first_broker(stage: &mut Stage, group: &str) {
+    commit_offset(stage, group);
+    stage.ask(0, &reassignment("__consumer_offsets", &[1]));
+    stage.run(3000);
+}
+
+fn delete_groups(stage: &mut Stage) {
+    commit_at_first_broker(stage, "billing");
+    let request = delete_groups::DeleteGroupsRequest {
+        groups_names: vec!["missing".into(), "billing".into()],
+    };
+    expect(stage, 2, &request, &["delete_group GROUP billing"]);
+}
+
+fn delete_offsets(stage: &mut Stage) {
+    commit_at_first_broker(stage, "shipping");
+    let topic = |name: &str| offset_delete::OffsetDeleteRequestTopic {
+        name: name.into(),
+        partitions: vec![Default::default()],
+    };
+    let request = offset_delete::OffsetDeleteRequest {
+        group_id: "shipping".into(),
+        topics: [TOPIC, "missing"].map(topic).to_vec(),
+    };
+    expect(
+        stage,
+        0,
+        &request,
+        &["delete_offset GROUP shipping partition=0 topic=orders"],
+    );
+}
+
+fn acls(stage: &mut Stage) {
+    let details = "TOPIC invoices acl_host=* acl_principal=User:bob operation=READ pattern=LITERAL permission=ALLOW";
+    let creations = vec![
+        acl((2, "invoices"), "User:bob", 3, 3),
+        acl((2, "invalid"), "bob", 3, 3),
+    ];
+    expect(
+        stage,
+        3,
+        &create_acls::CreateAclsRequest { creations },
+        &[&format!("create_acl {details}")],
+    );
+    let filters = vec![delete_acls::DeleteAclsFilter {
+        resource_type_filter: 1,
+        resource_name_filter: None,
+        pattern_type_filter: 1,
+        principal_filter: Some("User:bob".into()),
+        host_filter: None,
+        operation: 1,
+        permission_type: 1,
+    }];
+    expect(
+        stage,
+        3,
+        &delete_acls::DeleteAclsRequest { filters },
+        &[&format!("delete_acl {details}")],
+    );
+}
+
+fn alter_configs(stage: &mut Stage) {
+    stage.create("configured", 1, &[("segment.ms", SECRET)]);
+    let mut request = alter_configs::AlterConfigsRequest {
+        resources: vec![alter_configs::AlterConfigsResource {
+            resource_type: 2,
+            resource_name: "configured".into(),
+            configs: Vec::new(),
+        }],
+        validate_only: true,
+    };
+    expect(stage, 2, &request, &[]);
+    request.validate_only = false;
+    expect(
+        stage,
+        2,
+        &request,
+        &["delete_config TOPIC configured setting=segment.ms"],
+    );
+}
+
+fn incremental_alter_configs(stage: &mut Stage) {
+    use incremental_alter_configs::*;
+    let resource = |(resource_type, name, key): (i8, &str, &str)| AlterConfigsResource {
+        resource_type,
+        resource_name: name.into(),
+        configs: vec![AlterableConfig {
+            name: key.into(),
+            config_operation: 0,
+            value: Some(SECRET.into()),
+        }],
+    };
+    let resources = [
+        (2, PROTECTED, "retention.ms"),
+        (2, TOPIC, "retention.ms"),
+        (BROKERS, "", "log.retention.ms"),
+    ];
+    let request = IncrementalAlterConfigsRequest {
+        resources: resources.map(resource).to_vec(),
+        validate_only: false,
+    };
+    let expected = [
+        "denied ALTER_CONFIGS TOPIC payroll",
+        "set_config TOPIC orders setting=retention.ms",
+        "set_config BROKER setting=log.retention.ms",
+    ];
+    expect(stage, 1, &request, &expected);
+}
+
+fn reassign(stage: &mut Stage) {
+    stage.create("moving", 1, &[]);
+    expect(
+        stage,
+        0,
+        &reassignment("moving", &[2]),
+        &["reassign_partition TOPIC moving partition=0 replicas=2"],
+    );
+    stage.run(3000);
+}
+
+fn elect_leaders(stage: &mut Stage) {
+    stage.create("elected", 2, &[]);
+    stage.ask(0, &reassignment("elected", &[2, 1]));
+    let topics = [TOPIC, "elected"].map(|name| elect_leaders::TopicPartitions {
+        topic: name.into(),
+        partitions: vec![0],
+    });
+    let request = elect_leaders::ElectLeadersRequest {
+        topic_partitions: Some(topics.to_vec()),
+        ..Default::default()
+    };
+    expect(
+        stage,
+        2,
+        &request,
+        &["change_leader TOPIC elected leader=2 partition=0"],
+    );
+}
+
+fn set_log_dir(stage: &mut Stage) {
+    use alter_replica_log_dirs::*;
+    stage.create("elsewhere", 1, &[]);
+    stage.ask(0, &reassignment("elsewhere", &[2]));
+    stage.run(3000);
+    let topics = ["elsewhere", TOPIC].map(|name| AlterReplicaLogDirTopic {
+        name: name.into(),
+        partitions: vec![0],
+    });
+    let dirs = vec![AlterReplicaLogDir {
+        path: "/data".into(),
+        topics: topics.to_vec(),
+    }];
+    expect(
+        stage,
+        2,
+        &AlterReplicaLogDirsRequest { dirs },
+        &["set_log_dir TOPIC elsewhere log_dir=/data partition=0"],
+    );
+}
+
+fn quotas(stage: &mut Stage) {
+    for (remove, action) in [(false, "set_quota"), (true, "delete_quota")] {
+        let expected = format!("{action} QUOTA dave entity_types=user setting=producer_byte_rate");
+        expect(
+            stage,
+            1,
+            &quota_request(&[QUOTA_USER.to_owned()], remove),
+            &[&expected],
+        );
+    }
+}
+
+fn credentials(stage: &mut Stage) {
+    expect(
+        stage,
+        0,
+        &scram_request(&["carol".to_owned()], &["missing"]),
+        &["set_credential USER carol mechanism=SCRAM-SHA-256"],
+    );
+    expect(
+        stage,
+        0,
+        &scram_request(&[], &["carol"]),
+        &["delete_credential USER carol mechanism=SCRAM-SHA-256"],
+    );
+}
+
+/// Sends a request to the active controller as a broker forwards it, because simulated clients cannot authenticate here.
+fn forwarded<R: Request>(
+    stage: &mut Stage,
+    version: i16,
+    request: &R,
+    expected: &str,
+) -> R::Response {
+    let frame = encode_request(version, 1, None, request).expect("a valid request");
+    let envelope = envelope::EnvelopeRequest {
+        request_data: frame.into_bytes().expect("in memory"),
+        request_principal: Some(encode_principal(&Principal::anonymous()).expect("a short name")),
+        client_host_address: Bytes::from_static(&[127, 0, 0, 1]),
+    };
+    let mut data = None;
+    let summaries = audited(stage, R::KEY, |stage| {
+        data = ask_at(stage, CONTROLLER_PORT, 0, &envelope).response_data
+    });
+    assert_eq!(summaries, [expected]);
+    decode_response::<R>(version, data.expect("a response"))
+        .expect("a valid response")
+        .1
+}
+
+#[test]
+fn delegation_token_changes_name_the_owner() {
+    let stage = &mut open_cluster(Store::Kraft, 1);
+    let creations = vec![acl((7, "User:root"), "User:other", 13, 3)];
+    stage.ask(3, &create_acls::CreateAclsRequest { creations });
+    let create = |owner: &str| create_delegation_token::CreateDelegationTokenRequest {
+        owner_principal_type: Some("User".into()),
+        owner_principal_name: Some(owner.into()),
+        renewers: vec![create_delegation_token::CreatableRenewers {
+            principal_type: "User".into(),
+            principal_name: "ANONYMOUS".into(),
+        }],
+        max_lifetime_ms: -1,
+    };
+    forwarded(
+        stage,
+        3,
+        &create("root"),
+        "denied CREATE_TOKENS USER User:root",
+    );
+    let hmac = forwarded(stage, 3, &create("erin"), "create_token USER erin").hmac;
+    let renew = renew_delegation_token::RenewDelegationTokenRequest {
+        hmac: hmac.clone(),
+        renew_period_ms: 60_000,
+    };
+    forwarded(stage, 2, &renew, "set_token_expiry USER erin");
+    let expire = expire_delegation_token::ExpireDelegationTokenRequest {
+        hmac,
+        expiry_time_period_ms: -1,
+    };
+    forwarded(stage, 2, &expire, "delete_token USER erin");
+}
+
+fn update_features(stage: &mut Stage) {
+    let feature_updates = vec![update_features::FeatureUpdateKey {
+        feature: Text::from("transaction.version"),
+        max_version_level: 1,
+        upgrade_type: 2,
+        ..Default::default()
+    }];
+    let request = update_features::UpdateFeaturesRequest {
+        feature_updates,
+        ..Default::default()
+    };
+    expect(
+        stage,
+        1,
+        &request,
+        &["set_feature FEATURE transaction.version level=1"],
+    );
+}
+
+#[test]
+fn unregistration_names_the_node() {
+    let stage = &mut Stage::running(Layout::Combined(3), "");
+    let member = (1..3)
+        .find(|member| stage.active() != Some(*member))
+        .unwrap();
+    assert!(
+        stage
+            .cluster
+            .stop(member, std::time::Duration::from_secs(30))
+    );
+    stage.run(1000);
+    let id = i32::try_from(member).unwrap() + 1;
+    let request = unregister_broker::UnregisterBrokerRequest { broker_id: id };
+    expect(stage, 0, &request, &[&format!("unregister BROKER {id}")]);
+    let request = unregister_controller::UnregisterControllerRequest { controller_id: id };
+    expect(
+        stage,
+        0,
+        &request,
+        &[&format!("unregister CONTROLLER {id}")],
+    );
+}
+
+fn check_changes(stage: &mut Stage, store: Store, api: ApiKey) {
+    use ApiKey::*;
+    match api {
+        Metadata => automatic_creation(stage),
+        FindCoordinator => {
+            let request = find_coordinator::FindCoordinatorRequest {
+                coordinator_keys: vec!["billing".into()],
+                ..Default::default()
+            };
+            expect(
+                stage,
+                4,
+                &request,
+                &["auto_create_topic TOPIC __consumer_offsets"],
+            );
+        }
+        CreateTopics => create_topics(stage),
+        DeleteTopics => delete_topics(stage),
+        CreatePartitions => create_partitions(stage),
+        DeleteRecords => delete_records(stage),
+        DeleteGroups => delete_groups(stage),
+        OffsetDelete => delete_offsets(stage),
+        CreateAcls | DeleteAcls => acls(stage),
+        AlterConfigs => alter_configs(stage),
+        IncrementalAlterConfigs => incremental_alter_configs(stage),
+        AlterPartitionReassignments => reassign(stage),
+        ElectLeaders => elect_leaders(stage),
+        AlterReplicaLogDirs => set_log_dir(stage),
+        AlterClientQuotas => quotas(stage),
+        AlterUserScramCredentials => credentials(stage),
+        UpdateFeatures if store == Store::Kraft => update_features(stage),
+        // These have tests of their own, or need KRaft.
+        CreateDelegationToken
+        | RenewDelegationToken
+        | ExpireDelegationToken
+        | UnregisterBroker
+        | UnregisterController
+        | UpdateFeatures => {}
+        // Producers, consumers and nodes at work.
+        Produce
+        | Fetch
+        | OffsetCommit
+        | JoinGroup
+        | Heartbeat
+        | LeaveGroup
+        | SyncGroup
+        | InitProducerId
+        | AddPartitionsToTxn
+        | AddOffsetsToTxn
+        | EndTxn
+        | WriteTxnMarkers
+        | TxnOffsetCommit
+        | ConsumerGroupHeartbeat
+        | ShareGroupHeartbeat
+        | StreamsGroupHeartbeat
+        | SaslHandshake
+        | SaslAuthenticate
+        | AlterPartition
+        | Envelope
+        | FetchSnapshot
+        | BrokerRegistration
+        | BrokerHeartbeat
+        | AllocateProducerIds
+        | AssignReplicasToDirs
+        | ControllerRegistration => {}
+        // Queries.
+        ApiVersions
+        | ListOffsets
+        | OffsetFetch
+        | OffsetForLeaderEpoch
+        | DescribeGroups
+        | ListGroups
+        | DescribeAcls
+        | DescribeConfigs
+        | DescribeLogDirs
+        | DescribeDelegationToken
+        | ListPartitionReassignments
+        | DescribeClientQuotas
+        | DescribeUserScramCredentials
+        | DescribeQuorum
+        | DescribeCluster
+        | DescribeProducers
+        | DescribeTransactions
+        | ListTransactions
+        | ListConfigResources
+        | DescribeTopicPartitions => {}
+        _ => panic!("{api} is served but missing from the table of changes"),
+    }
+}
+
+#[test]
+fn every_api_records_exactly_its_changes() {
+    for store in [Store::Kraft, Store::Zookeeper] {
+        let stage = &mut open_cluster(store, 2);
+        stage.create(PROTECTED, 1, &[]);
+        let creations = vec![acl((2, PROTECTED), "User:*", 8, 3)];
+        stage.ask(3, &create_acls::CreateAclsRequest { creations });
+        for api in served(stage, BROKER_PORT) {
+            check_changes(stage, store, api);
+        }
+    }
+}

@@ -1,0 +1,110 @@
+//! Requests that several audit tests send.
+
+use bytes::Bytes;
+use protocol::messages::*;
+
+use crate::stage::{Stage, TOPIC};
+
+/// A value that must never be logged.
+pub(super) const SECRET: &str = "7654321";
+
+pub(super) fn acl(
+    resource: (i8, &str),
+    principal: &str,
+    operation: i8,
+    permission_type: i8,
+) -> create_acls::AclCreation {
+    create_acls::AclCreation {
+        resource_type: resource.0,
+        resource_name: resource.1.into(),
+        resource_pattern_type: 3,
+        principal: principal.into(),
+        host: "*".into(),
+        operation,
+        permission_type,
+    }
+}
+
+pub(super) fn commit_offset(stage: &mut Stage, group: &str) {
+    let find = find_coordinator::FindCoordinatorRequest {
+        coordinator_keys: vec![group.into()],
+        ..Default::default()
+    };
+    stage.ask(4, &find);
+    stage.run(1000);
+    let request = offset_commit::OffsetCommitRequest {
+        group_id: group.into(),
+        topics: vec![offset_commit::OffsetCommitRequestTopic {
+            name: TOPIC.into(),
+            partitions: vec![Default::default()],
+            ..Default::default()
+        }],
+        ..Default::default()
+    };
+    let coordinator = stage.ask(4, &find).coordinators[0].node_id;
+    let member = usize::try_from(coordinator - 1).expect("a coordinator");
+    let response = crate::asking::ask(&mut stage.cluster, member, 7, &request);
+    assert_eq!(response.topics[0].partitions[0].error_code, 0);
+}
+
+pub(super) fn quota_request(
+    users: &[String],
+    remove: bool,
+) -> alter_client_quotas::AlterClientQuotasRequest {
+    use alter_client_quotas::request::{EntityData, EntryData, OpData};
+    let entry = |user: &String| EntryData {
+        entity: vec![EntityData {
+            entity_type: "user".into(),
+            entity_name: Some(user.as_str().into()),
+        }],
+        ops: vec![OpData {
+            key: "producer_byte_rate".into(),
+            value: SECRET.parse().expect("a number"),
+            remove,
+        }],
+    };
+    alter_client_quotas::AlterClientQuotasRequest {
+        entries: users.iter().map(entry).collect(),
+        validate_only: false,
+    }
+}
+
+pub(super) fn scram_request(
+    set: &[String],
+    delete: &[&str],
+) -> alter_user_scram_credentials::AlterUserScramCredentialsRequest {
+    use alter_user_scram_credentials::*;
+    let upsertion = |name: &String| ScramCredentialUpsertion {
+        name: name.as_str().into(),
+        mechanism: 1,
+        iterations: 4096,
+        salt: SECRET.into(),
+        salted_password: Bytes::from_static(&[7; 32]),
+    };
+    let deletion = |name: &&str| ScramCredentialDeletion {
+        name: (*name).into(),
+        mechanism: 1,
+    };
+    AlterUserScramCredentialsRequest {
+        upsertions: set.iter().map(upsertion).collect(),
+        deletions: delete.iter().map(deletion).collect(),
+    }
+}
+
+pub(super) fn reassignment(
+    topic: &str,
+    replicas: &[i32],
+) -> alter_partition_reassignments::AlterPartitionReassignmentsRequest {
+    use alter_partition_reassignments::*;
+    let partitions = vec![ReassignablePartition {
+        partition_index: 0,
+        replicas: Some(replicas.to_vec()),
+    }];
+    AlterPartitionReassignmentsRequest {
+        topics: vec![ReassignableTopic {
+            name: topic.into(),
+            partitions,
+        }],
+        ..Default::default()
+    }
+}
