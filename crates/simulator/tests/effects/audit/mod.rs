@@ -387,11 +387,18 @@ fn cut_and_unknown_commits_record_only_what_may_be_stored() {
         unknown_one_in: 4,
         ..MemoryFaults::default()
     };
-    let mut stage = started(Cluster::in_memory(&settings(1, String::new()), 1, faults));
+    let mut stage = started(Cluster::in_memory(
+        &settings(1, format!("{AUTHORIZER}super.users=User:ANONYMOUS\n")),
+        1,
+        faults,
+    ));
     lines::take();
     for request in 0..40 {
-        let users = ["a", "b", "c"].map(|name| format!("{name}{request}"));
-        stage.ask(0, &requests::scram_request(&users, &[]));
+        let topics = ["a", "b", "c"].map(|name| format!("{name}{request}"));
+        let creations = topics
+            .map(|topic| requests::acl((2, &topic), "User:bob", 3, 3))
+            .to_vec();
+        stage.ask(3, &create_acls::CreateAclsRequest { creations });
     }
     stage.run(1000);
     let lines = lines::take().audit;
@@ -400,11 +407,17 @@ fn cut_and_unknown_commits_record_only_what_may_be_stored() {
         lines.map(|it| field(it, "resources")).collect()
     };
     let image = stage.cluster.broker(0).expect("a broker").image();
-    let credentials = image.security_and_quotas().scram_credentials.values();
-    let stored: BTreeSet<_> = credentials.map(|it| it.name.as_str()).collect();
+    let acls = image.security_and_quotas().access_control_entries.values();
+    let stored: BTreeSet<_> = acls.map(|it| it.resource_name.as_str()).collect();
     let (changed, unconfirmed) = (named("changed"), named("change_unconfirmed"));
     assert!(!changed.is_empty() && !unconfirmed.is_empty());
     assert!(changed.is_subset(&stored));
+    let changed_lines = lines.iter().filter(|it| it["event"] == "changed");
+    assert_eq!(
+        changed_lines.count(),
+        changed.len(),
+        "a retried change is recorded once"
+    );
     assert!(stored.is_subset(&(&changed | &unconfirmed)));
 }
 
