@@ -23,7 +23,10 @@ const LIMIT: Duration = Duration::from_secs(30);
 pub(crate) fn run(command: &ImportCommand, output: &Output) -> Result<(), Failure> {
     let configs = command.files.iter().map(|file| {
         let origin = file.display().to_string();
-        server::config(&server::resolve(&server::read(file)?, &origin)?, &origin)
+        server::config(
+            &server::resolve_if_possible(&server::read(file)?, &origin)?,
+            &origin,
+        )
     });
     let configs: Vec<BrokerConfig> = configs.collect::<Result<_, Failure>>()?;
     let zookeeper = one_ensemble(&configs)?;

@@ -79,7 +79,21 @@ fn resolve_with_errors(properties: &Properties) -> Applied {
 
 /// Like [`resolve_with_errors`], but logs the warnings and fails on errors.
 pub(super) fn resolve(properties: &Properties, origin: &str) -> Result<Properties, Failure> {
-    let applied = resolve_with_errors(properties);
+    finish(resolve_with_errors(properties), origin)
+}
+
+/// Like [`resolve`], but leaves the references unresolved if one is invalid. Commands that only read a node's file may run without
+/// that node's secrets.
+pub(super) fn resolve_if_possible(
+    properties: &Properties,
+    origin: &str,
+) -> Result<Properties, Failure> {
+    let resolved = settings::resolve(properties, &Machine);
+    let properties = resolved.as_ref().unwrap_or(properties);
+    finish(settings::apply_jvm_options(properties, &Machine), origin)
+}
+
+fn finish(applied: Applied, origin: &str) -> Result<Properties, Failure> {
     for warning in applied.warnings {
         tracing::warn!("{warning}");
     }
@@ -150,5 +164,19 @@ fn check_settings(properties: &Properties) -> Checked {
             BrokerConfig::check(&properties, &host_name)
         }
         None => checked,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn missing_secret_stops_a_node_but_not_a_command_that_reads_its_file() {
+        let text = "config.providers=env\nconfig.providers.env.class=org.apache.kafka.common.config.provider.EnvVarConfigProvider\n\
+                    ssl.key.password=${env:HIGHWATER_TEST_UNSET}";
+        let properties = Properties::parse(text).expect("well formed");
+        resolve(&properties, "file").expect_err("the variable is not set");
+        resolve_if_possible(&properties, "file").expect("accepted");
     }
 }
