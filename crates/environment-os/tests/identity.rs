@@ -90,6 +90,7 @@ fn the_certificate_of_a_client_names_it_and_nobody_else_has_a_name() {
     let trusted: Vec<CertificateDer<'static>> = vec![ca.der().clone()];
     let plain = listener(None);
     let encrypted = listener(Some(ServerTls {
+        revocation_lists: None,
         identity: signed(&ca, "node"),
         trusted: trusted.clone(),
         requires_certificate: false,
@@ -118,6 +119,7 @@ fn the_certificate_of_a_client_names_it_and_nobody_else_has_a_name() {
         (None, "User:ANONYMOUS NotNeeded"),
     ] {
         let client = client_config(ClientTls {
+            revocation_lists: None,
             trusted: trusted.clone(),
             identity,
             verifies_host: true,

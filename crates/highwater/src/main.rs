@@ -10,6 +10,7 @@ mod client;
 mod lifecycle;
 mod process;
 mod scrape;
+mod trust;
 mod watched;
 mod wiring;
 

@@ -3,8 +3,14 @@
 mod nodes;
 
 use std::fs;
+use std::path::Path;
+use std::process::Command;
 
-use nodes::{Node, assert_refused, ca, free_port, signed, trusting};
+use nodes::{Ca, Node, assert_refused, ca, free_port, signed, trusting};
+use rcgen::{
+    CertificateParams, CertificateRevocationListParams, ExtendedKeyUsagePurpose, KeyIdMethod,
+    KeyPair, RevokedCertParams, date_time_ymd,
+};
 
 #[test]
 fn a_client_comes_in_if_it_trusts_the_listener_and_both_say_why_if_not() {
@@ -132,4 +138,145 @@ fn nodes_connect_to_each_other_over_tls() {
 
     let mut stranger = Node::begin(&own(&other), &node(4, "broker", ""));
     stranger.wait_for("cannot connect to node");
+}
+
+/// A revocation list of `ca` with these serial numbers.
+fn revocation_list(ca: &Ca, revoked: &[u64]) -> String {
+    let entry = |serial_number: &u64| RevokedCertParams {
+        serial_number: (*serial_number).into(),
+        revocation_time: date_time_ymd(2000, 1, 1),
+        reason_code: None,
+        invalidity_date: None,
+    };
+    let params = CertificateRevocationListParams {
+        this_update: date_time_ymd(2000, 1, 1),
+        next_update: date_time_ymd(2100, 1, 1),
+        crl_number: 1.into(),
+        issuing_distribution_point: None,
+        revoked_certs: revoked.iter().map(entry).collect(),
+        key_identifier_method: KeyIdMethod::Sha256,
+    };
+    params
+        .signed_by(ca)
+        .and_then(|list| list.pem())
+        .expect("a list")
+}
+
+/// A key and its certificate for 127.0.0.1, with the changes that `adjust` makes.
+fn issue(ca: &Ca, adjust: impl FnOnce(&mut CertificateParams)) -> String {
+    let mut params = CertificateParams::new(["127.0.0.1".to_owned()]).expect("parameters");
+    adjust(&mut params);
+    let key = KeyPair::generate().expect("a key");
+    let certificate = params.signed_by(&key, ca).expect("a certificate");
+    format!("{}{}", key.serialize_pem(), certificate.pem())
+}
+
+/// Writes a file atomically, and returns its path.
+fn write(folder: &Path, name: &str, text: &str) -> String {
+    let (temporary, path) = (folder.join("temporary"), folder.join(name));
+    fs::write(&temporary, text).expect("written");
+    fs::rename(temporary, &path).expect("renamed");
+    path.display().to_string()
+}
+
+#[test]
+fn changed_revocation_list_applies_without_a_restart() {
+    let ca = ca("Known");
+    let numbered = |number: u64| issue(&ca, |params| params.serial_number = Some(number.into()));
+    let folder = tempfile::tempdir().expect("a folder");
+    let write = |name: &str, text: &str| write(folder.path(), name, text);
+    let trust = format!("ssl.truststore.location={}\n", write("ca.pem", &ca.pem()));
+    let crl = format!(
+        "highwater.ssl.crl.location={}\n",
+        write("ca.crl", &revocation_list(&ca, &[]))
+    );
+    let settings = format!("ssl.client.auth=required\n{trust}listener.name.clients.{crl}");
+    let mut node = Node::start(&numbered(1), &settings);
+    let [alice, bob] = [2, 3].map(|number| {
+        let key = write(&format!("{number}.pem"), &numbered(number));
+        format!("security.protocol=SSL\n{trust}ssl.keystore.location={key}\n")
+    });
+    assert_eq!(node.list(&format!("{alice}{crl}")), Ok(()));
+
+    // The list also revokes the node's own certificate, which must not keep it from being applied.
+    write("ca.crl", &revocation_list(&ca, &[1, 2]));
+    node.wait_for("uses its new certificates");
+    assert!(node.list(&alice).is_err());
+    node.wait_for("highwater.ssl.crl.location revokes it");
+    assert_refused(node.list(&format!("{bob}{crl}")), "revokes it");
+
+    write("ca.crl", "");
+    node.wait_for("contains no certificate revocation list");
+    assert!(node.list(&alice).is_err());
+    assert_eq!(node.list(&bob), Ok(()));
+}
+
+/// A folder with the `server.properties` of a node that has TLS between nodes and no trust store.
+fn cluster_node(own: &str, more: &str) -> tempfile::TempDir {
+    let folder = tempfile::tempdir().expect("a folder");
+    let port = free_port();
+    let text = format!(
+        "node.id=1\nprocess.roles=broker,controller\ncontroller.quorum.voters=1@127.0.0.1:{port}\ncontroller.listener.names=CONTROLLER\n\
+         listeners=CLIENTS://127.0.0.1:{},CONTROLLER://127.0.0.1:{port}\nlistener.security.protocol.map=CLIENTS:SSL,CONTROLLER:SSL\n\
+         inter.broker.listener.name=CLIENTS\nlog.dirs={}\nssl.keystore.location={}\n{more}\n",
+        free_port(),
+        folder.path().join("data").display(),
+        write(folder.path(), "node.pem", own),
+    );
+    write(folder.path(), "server.properties", &text);
+    folder
+}
+
+#[test]
+fn config_check_rejects_a_certificate_that_other_nodes_cannot_accept() {
+    let ca = ca("Known");
+    let expired = signed(&ca, &["127.0.0.1"], 2001);
+    let server_only = issue(&ca, |params| {
+        params.extended_key_usages = vec![ExtendedKeyUsagePurpose::ServerAuth]
+    });
+    for (own, settings, reason) in [
+        (&expired, "", Some("has expired")),
+        (&server_only, "ssl.client.auth=required", Some("clientAuth")),
+        (&server_only, "", None),
+        (
+            &server_only,
+            "highwater.ssl.crl.location=/dev/null",
+            Some("contains no"),
+        ),
+    ] {
+        let folder = cluster_node(own, settings);
+        let mut check = Command::new(env!("CARGO_BIN_EXE_highwater"));
+        check
+            .args(["config", "check"])
+            .arg(folder.path().join("server.properties"));
+        check.env("SSL_CERT_FILE", write(folder.path(), "ca.pem", &ca.pem()));
+        let output = check.output().expect("it runs");
+        let report = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
+        assert_eq!(output.status.success(), reason.is_none(), "{report}");
+        assert!(report.contains(reason.unwrap_or_default()), "{report}");
+    }
+}
+
+#[test]
+fn node_without_a_trust_store_trusts_the_machine_and_warns() {
+    let (known, other) = (ca("Known"), ca("Other"));
+    let folder = cluster_node(
+        &signed(&known, &["127.0.0.1"], 2100),
+        "ssl.client.auth=required",
+    );
+    let machine = write(folder.path(), "machine.pem", &known.pem());
+    let [trusted, untrusted] = [("trusted.pem", &known), ("untrusted.pem", &other)].map(|(name, ca)| {
+        let key = write(folder.path(), name, &signed(ca, &["client"], 2100));
+        format!("security.protocol=SSL\nssl.truststore.location={machine}\nssl.keystore.location={key}\n")
+    });
+    let mut node = Node::run_with_variables(folder, &[("SSL_CERT_FILE", &machine)]);
+    node.wait_for("ssl.client.auth is set without a trust store");
+    let ready = node.wait_for("is ready for clients on CLIENTS://");
+    let address = ready
+        .split("CLIENTS://")
+        .nth(1)
+        .and_then(|rest| rest.split(',').next());
+    node.address = address.expect("an address").to_owned();
+    assert_eq!(node.list(&trusted), Ok(()));
+    assert!(node.list(&untrusted).is_err());
 }

@@ -80,10 +80,12 @@ pub struct TlsConfig {
     pub key_store_password: Option<Secret>,
     /// `ssl.key.password`.
     pub key_password: Option<Secret>,
-    /// `ssl.truststore.…`.
+    /// `ssl.truststore.…`; `None` selects the machine's trust store.
     pub trust: Option<TrustSource>,
     /// `ssl.truststore.password`.
     pub trust_store_password: Option<Secret>,
+    /// `highwater.ssl.crl.location`.
+    pub crl_location: Option<PathBuf>,
     /// `ssl.client.auth`.
     pub client_auth: ClientAuth,
     /// `ssl.enabled.protocols` has TLSv1.2.
@@ -116,15 +118,7 @@ pub(crate) fn of_listener(
         )));
     }
     let trust = trust(&own, errors);
-    if uses.connects && trust.is_none() {
-        let reason = format!(
-            "Nodes connect to each other over {name}, and trust no certificate without a trust store"
-        );
-        errors.push(ConfigError::new(TRUST_STORE, None, reason).remedy(format!(
-            "Name in {TRUST_STORE} a file with the certificates that sign those of the nodes"
-        )));
-    }
-    let client_auth = client_auth(&own, uses, trust.is_some(), errors);
+    let client_auth = client_auth(&own, uses);
     let versions = own.text(VERSIONS).unwrap_or("TLSv1.2,TLSv1.3");
     let allows = |version: &str| list(versions).any(|it| it == version);
     let (allows_1_2, allows_1_3) = (allows("TLSv1.2"), allows("TLSv1.3"));
@@ -151,6 +145,7 @@ pub(crate) fn of_listener(
         key_password: own.secret("ssl.key.password"),
         trust,
         trust_store_password: own.secret("ssl.truststore.password"),
+        crl_location: own.text("highwater.ssl.crl.location").map(PathBuf::from),
         client_auth,
         allows_1_2,
         allows_1_3,
@@ -181,31 +176,17 @@ fn check_values(own: &OfListener<'_, '_, '_>, errors: &mut Vec<ConfigError>) {
     }
 }
 
-fn client_auth(
-    own: &OfListener<'_, '_, '_>,
-    uses: Uses,
-    has_trust: bool,
-    errors: &mut Vec<ConfigError>,
-) -> ClientAuth {
+fn client_auth(own: &OfListener<'_, '_, '_>, uses: Uses) -> ClientAuth {
     let set = match uses.has_sasl {
         true => own.own(CLIENT_AUTH),
         false => own.text(CLIENT_AUTH),
     };
-    let client_auth = match set {
+    match set {
         None | Some("none") => ClientAuth::None,
         Some("requested") => ClientAuth::Requested,
         // A value that is none of these must not let anybody in.
         Some(_) => ClientAuth::Required,
-    };
-    if client_auth != ClientAuth::None && !has_trust {
-        let reason = "No certificate of a client can be trusted without a trust store";
-        errors.push(
-            ConfigError::new(&own.named(CLIENT_AUTH), set, reason).remedy(format!(
-                "Name in {TRUST_STORE} a file with the certificates that sign those of the clients"
-            )),
-        );
     }
-    client_auth
 }
 
 /// The same with settings that were changed while the node runs. Where these have errors, those of before stay.
@@ -281,7 +262,17 @@ mod tests {
     }
 
     /// Every setting, and a node's file in which it has its effect.
-    const SETTINGS: [(&str, &str, &str); 12] = [
+    const SETTINGS: [(&str, &str, &str); 14] = [
+        (
+            "highwater.ssl.crl.location",
+            "all.crl",
+            "ssl.keystore.location=node.p12",
+        ),
+        (
+            "listener.name.clients.highwater.ssl.crl.location",
+            "own.crl",
+            "ssl.keystore.location=node.p12\nhighwater.ssl.crl.location=all.crl",
+        ),
         (
             "ssl.keystore.location",
             "other.p12",
@@ -365,10 +356,6 @@ mod tests {
                 "ssl.keystore.location",
             ),
             (
-                "ssl.keystore.location=a\nssl.client.auth=required",
-                "ssl.client.auth",
-            ),
-            (
                 "ssl.keystore.location=a\nssl.principal.mapping.rules=RULE:x",
                 "ssl.principal.mapping.rules",
             ),
@@ -399,7 +386,7 @@ mod tests {
     }
 
     #[test]
-    fn nodes_that_connect_over_tls_need_a_trust_store() {
+    fn nodes_connect_over_tls_with_or_without_a_trust_store() {
         let file = "process.roles=broker\nnode.id=2\ncontroller.quorum.voters=1@a:9093\ncontroller.listener.names=CONTROLLER\n\
                     listeners=INSIDE://:9092\nlistener.security.protocol.map=INSIDE:SSL,CONTROLLER:SSL\n\
                     inter.broker.listener.name=INSIDE\nssl.keystore.location=a\n";
@@ -407,11 +394,8 @@ mod tests {
             let properties = Properties::parse(&format!("{file}{more}")).expect("properties");
             BrokerConfig::from_properties(&properties, "box").map(|(config, _)| config)
         };
-        let errors = check("").expect_err("nobody is trusted");
-        assert!(
-            errors.iter().all(|error| error.key == TRUST_STORE),
-            "{errors:?}"
-        );
+        let config = check("ssl.client.auth=required").expect("accepted");
+        assert!(config.tls.values().all(|tls| tls.trust.is_none()));
         let config = check("ssl.truststore.location=b\nssl.endpoint.identification.algorithm=")
             .expect("accepted");
         let uses = config

@@ -3,18 +3,21 @@
 use std::sync::Arc;
 
 use rustls::ClientConfig;
+use rustls::client::Resumption;
 use rustls::pki_types::CertificateDer;
 
-use crate::failure::why_unusable;
 use crate::suites::Offered;
-use crate::verify::OfServers;
-use crate::{Identity, names};
+use crate::trust::TrustStore;
+use crate::verify::ServerVerifier;
+use crate::{Identity, RevocationLists, keys};
 
 /// What a client needs for TLS.
 #[derive(Debug)]
 pub struct ClientTls {
     /// Certificates that sign those of servers.
     pub trusted: Vec<CertificateDer<'static>>,
+    /// Revocation lists for the certificates of servers; `None` disables revocation checks.
+    pub revocation_lists: Option<Arc<RevocationLists>>,
     /// Its own key and certificates, for servers that ask for them.
     pub identity: Option<Identity>,
     /// Whether a server's certificate must name the host that was connected to.
@@ -29,20 +32,24 @@ pub struct ClientTls {
 /// What does not fit together, such as a key and the certificate of another.
 pub fn client_config(tls: ClientTls) -> Result<Arc<ClientConfig>, String> {
     let provider = tls.offered.provider()?;
-    let builder = ClientConfig::builder_with_provider(Arc::clone(&provider))
+    let builder = ClientConfig::builder_with_provider(provider)
         .with_protocol_versions(&tls.offered.versions())
         .map_err(|error| format!("the cipher suites and versions of TLS do not fit: {error}"))?;
-    let verifier = OfServers::new(tls.trusted, provider, tls.verifies_host)?;
+    let checks_revocation = tls.revocation_lists.is_some();
+    let verifier = ServerVerifier {
+        trust: TrustStore::new(tls.trusted, tls.revocation_lists),
+        verifies_host: tls.verifies_host,
+    };
     let builder = builder
         .dangerous()
         .with_custom_certificate_verifier(Arc::new(verifier));
-    let config = match tls.identity {
-        Some(Identity { key, chain }) => {
-            let is_version_1 = chain.first().is_some_and(names::is_version_1);
-            let config = builder.with_client_auth_cert(chain, key);
-            config.map_err(|error| why_unusable(is_version_1, &error))?
-        }
+    let mut config = match tls.identity {
+        Some(identity) => builder.with_client_cert_resolver(keys::resolver(identity)?),
         None => builder.with_no_client_auth(),
     };
+    // A resumed session skips certificate verification, so it would outlive the expiry of a list.
+    if checks_revocation {
+        config.resumption = Resumption::disabled();
+    }
     Ok(Arc::new(config))
 }

@@ -4,16 +4,7 @@ use std::io;
 
 use rustls::{AlertDescription, CertificateError, Error, PeerIncompatible};
 
-const VERSION_1: &str = "it has version 1 of X.509, which is not supported. Make one of version 3: `openssl x509 -req` does so with \
-                         -extfile FILE, where FILE has a line such as subjectAltName=DNS:HOST";
-
-/// Why a node cannot use its own key and certificates.
-pub(crate) fn why_unusable(is_version_1: bool, error: &Error) -> String {
-    match is_version_1 {
-        true => format!("the certificate cannot be used: {VERSION_1}"),
-        false => format!("the private key and its certificate cannot be used: {error}"),
-    }
-}
+use crate::rejection::Rejection;
 
 /// Whether the other end hung up instead of answering.
 fn is_hang_up(error: &io::Error) -> bool {
@@ -26,10 +17,23 @@ fn is_hang_up(error: &io::Error) -> bool {
     )
 }
 
-/// Whether a certificate was refused because of its version.
-fn is_version_1(cause: &Error) -> bool {
-    matches!(cause, Error::InvalidCertificate(CertificateError::Other(_)))
-        && cause.to_string().contains("UnsupportedCertVersion")
+/// Explains why this end rejected the certificate of `peer`, which is "client" or "server".
+fn why_rejected(peer: &str, error: &CertificateError) -> String {
+    match (Rejection::from_error(error), error) {
+        (Some(rejection), _) => {
+            format!("the certificate of the {peer} is not trusted: {rejection}")
+        }
+        (None, CertificateError::BadSignature) => {
+            format!(
+                "the {peer} did not sign the handshake with the private key of its certificate. Check its key store"
+            )
+        }
+        (None, CertificateError::NotValidForNameContext { .. }) => format!(
+            "the certificate of the {peer} does not name this host. Connect to a name that it has, or set \
+             ssl.endpoint.identification.algorithm to nothing ({error})"
+        ),
+        (None, _) => format!("the certificate of the {peer} is not trusted: {error}"),
+    }
 }
 
 fn cause(error: &io::Error) -> Option<&Error> {
@@ -64,31 +68,29 @@ pub fn why_client_failed(error: &io::Error) -> String {
         };
     };
     let advice = match cause {
-        _ if is_version_1(cause) => {
-            return format!("the certificate of the client cannot be used: {VERSION_1}");
-        }
+        Error::InvalidCertificate(error) => return why_rejected("client", error),
         Error::InvalidMessage(_) => {
             "the client does not speak TLS. Set security.protocol in its settings to SSL, or to SASL_SSL where it logs in"
         }
         Error::AlertReceived(AlertDescription::CertificateExpired) => {
             "the certificate of this listener has expired. Replace it"
         }
-        Error::AlertReceived(
-            AlertDescription::UnknownCA
-            | AlertDescription::CertificateUnknown
-            | AlertDescription::BadCertificate,
-        ) => {
+        Error::AlertReceived(AlertDescription::CertificateRevoked) => {
+            "the client reports that the certificate of this listener is revoked. Replace it"
+        }
+        Error::AlertReceived(AlertDescription::UnknownCA) => {
             "the client refused the certificate of this listener. Add the certificate that signs it to ssl.truststore.location of the \
-             client, and check that it names the host that the client connects to"
+             client"
+        }
+        Error::AlertReceived(
+            AlertDescription::CertificateUnknown | AlertDescription::BadCertificate,
+        ) => {
+            "the client refused the certificate of this listener, and its log has the reason. Usually its trust store lacks the CA, or \
+             the certificate does not name the host that it connects to"
         }
         Error::NoCertificatesPresented => {
-            "the client has no certificate, and ssl.client.auth is required. Set ssl.keystore.location in its settings"
-        }
-        Error::InvalidCertificate(
-            CertificateError::Expired | CertificateError::ExpiredContext { .. },
-        ) => "the certificate of the client has expired. Replace it",
-        Error::InvalidCertificate(_) => {
-            "the certificate of the client is not trusted. Add the certificate that signs it to ssl.truststore.location of this node"
+            "the client has no certificate, and ssl.client.auth is required. Set ssl.keystore.location in its settings. A client also \
+             sends none if its key is DSA, or if the issuer is not in the trust store of this listener"
         }
         Error::PeerIncompatible(
             PeerIncompatible::NoCipherSuitesInCommon | PeerIncompatible::NoSignatureSchemesInCommon,
@@ -113,22 +115,8 @@ pub fn why_server_failed(error: &io::Error) -> String {
         };
     };
     let advice = match cause {
-        _ if is_version_1(cause) => {
-            return format!("the certificate of the server cannot be used: {VERSION_1}");
-        }
+        Error::InvalidCertificate(error) => return why_rejected("server", error),
         Error::InvalidMessage(_) => "the server does not speak TLS. Check the port",
-        Error::InvalidCertificate(
-            CertificateError::Expired | CertificateError::ExpiredContext { .. },
-        ) => "the certificate of the server has expired",
-        Error::InvalidCertificate(
-            CertificateError::NotValidForName | CertificateError::NotValidForNameContext { .. },
-        ) => {
-            "the certificate of the server does not name this host. Connect to a name that it has, or set \
-             ssl.endpoint.identification.algorithm to nothing"
-        }
-        Error::InvalidCertificate(_) => {
-            "the certificate of the server is not trusted. Add the certificate that signs it to ssl.truststore.location"
-        }
         Error::AlertReceived(AlertDescription::CertificateRequired) => {
             "the server asks for a certificate. Set ssl.keystore.location"
         }

@@ -1,17 +1,28 @@
 //! Keys, certificates and rules of TLS connections, for both ends. Nothing here reads files or owns sockets.
 
+mod adapter;
+mod algorithms;
+mod certificate;
 mod client;
 mod failure;
+mod hosts;
+mod keys;
 mod names;
+mod rejection;
+mod revocation;
 mod server;
 mod stores;
 mod suites;
+mod trust;
 mod verify;
 
+pub use certificate::expires_at;
 pub use client::{ClientTls, client_config};
 pub use failure::{is_refusal, is_untrusted_client, why_client_failed, why_server_failed};
-pub use names::{expires_at, subject};
+pub use names::subject;
+pub use revocation::RevocationLists;
 pub use rustls;
 pub use server::{ServerTls, server_config};
 pub use stores::{Identity, StoreError, identity, identity_of_texts, trusted};
 pub use suites::Offered;
+pub use trust::{Role, anchors_for_host, check_own_certificate};

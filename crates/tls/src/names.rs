@@ -1,11 +1,13 @@
-//! What a certificate says of itself. Its name is as Java writes it (RFC 2253): permissions and mapping rules refer to this text.
+//! Formats distinguished names as Java does (RFC 2253). ACLs and mapping rules refer to this text.
 
 use rustls::pki_types::CertificateDer;
-use x509_cert::Certificate;
-use x509_cert::attr::AttributeTypeAndValue;
-use x509_cert::certificate::Version;
-use x509_cert::der::asn1::Any;
-use x509_cert::der::{Decode as _, Encode as _, Tag, Tagged as _};
+use x509_parser::asn1_rs::{Any, Class, Tag, ToDer as _};
+use x509_parser::prelude::{AttributeTypeAndValue, RelativeDistinguishedName, X509Name};
+
+use crate::certificate::parse;
+
+/// Maximum number of characters of a name in a message.
+const QUOTED_CHARS_MAX: usize = 200;
 
 /// Parts of a name that have a keyword. The others are shown by number.
 const KEYWORDS: [(&str, &str); 9] = [
@@ -20,61 +22,56 @@ const KEYWORDS: [(&str, &str); 9] = [
     ("0.9.2342.19200300.100.1.1", "UID"),
 ];
 
-/// The subject of a certificate, such as `CN=alice,OU=payments,O=Example`; none for what is no certificate.
+/// The subject of a certificate, such as `CN=alice,OU=payments,O=Example`; `None` if the certificate is malformed.
 #[must_use]
 pub fn subject(certificate: &CertificateDer<'_>) -> Option<String> {
-    let certificate = Certificate::from_der(certificate).ok()?;
-    let subject = certificate.tbs_certificate().subject();
-    let mut parts: Vec<String> = subject
-        .iter_rdn()
-        .map(|part| {
-            let values: Vec<String> = part.iter().map(value).collect();
-            values.join("+")
-        })
-        .collect();
+    Some(distinguished_name(parse(certificate)?.subject()))
+}
+
+/// A name for a message: quoted, truncated and without control characters, because an unauthenticated peer may have chosen it.
+pub(crate) fn quoted(name: &X509Name<'_>) -> String {
+    let name = format!("{:.QUOTED_CHARS_MAX$}", distinguished_name(name));
+    format!("\"{}\"", name.escape_debug())
+}
+
+fn distinguished_name(name: &X509Name<'_>) -> String {
+    let mut parts: Vec<String> = name.iter_rdn().map(relative_name).collect();
     parts.reverse();
-    Some(parts.join(","))
+    parts.join(",")
 }
 
-/// When a certificate expires, in seconds since 1970; none for what is no certificate.
-#[must_use]
-pub fn expires_at(certificate: &CertificateDer<'_>) -> Option<u64> {
-    let certificate = Certificate::from_der(certificate).ok()?;
-    let end = certificate.tbs_certificate().validity().not_after;
-    Some(end.to_unix_duration().as_secs())
+pub(crate) fn relative_name(name: &RelativeDistinguishedName<'_>) -> String {
+    let values: Vec<String> = name.iter().map(value).collect();
+    values.join("+")
 }
 
-/// Whether a certificate is of version 1 of X.509, which has no extensions.
-pub(crate) fn is_version_1(certificate: &CertificateDer<'static>) -> bool {
-    let certificate = Certificate::from_der(certificate);
-    certificate.is_ok_and(|it| it.tbs_certificate().version() == Version::V1)
-}
-
-fn value(of: &AttributeTypeAndValue) -> String {
-    let number = of.oid.to_string();
+fn value(attribute: &AttributeTypeAndValue<'_>) -> String {
+    let number = attribute.attr_type().to_id_string();
     let keyword = KEYWORDS.iter().find(|(known, _)| *known == number);
-    match (keyword, text(&of.value)) {
+    match (keyword, text(attribute.attr_value())) {
         (Some((_, keyword)), Some(text)) => format!("{keyword}={}", escaped(&text)),
         (keyword, _) => {
             let name = keyword.map_or(number.as_str(), |(_, keyword)| keyword);
-            let bytes = of.value.to_der().unwrap_or_default();
+            let bytes = attribute.attr_value().to_der_vec().unwrap_or_default();
             let digits: String = bytes.iter().map(|byte| format!("{byte:02x}")).collect();
             format!("{name}=#{digits}")
         }
     }
 }
 
-fn text(value: &Any) -> Option<String> {
-    let is_text = matches!(
-        value.tag(),
-        Tag::PrintableString
-            | Tag::TeletexString
-            | Tag::Ia5String
-            | Tag::GeneralString
-            | Tag::BmpString
-            | Tag::Utf8String
-    );
-    is_text.then(|| String::from_utf8_lossy(value.value()).into_owned())
+/// The text of an attribute value; `None` if it is not a string.
+pub(crate) fn text(value: &Any<'_>) -> Option<String> {
+    let is_text = value.class() == Class::Universal
+        && matches!(
+            value.tag(),
+            Tag::PrintableString
+                | Tag::TeletexString
+                | Tag::Ia5String
+                | Tag::GeneralString
+                | Tag::BmpString
+                | Tag::Utf8String
+        );
+    is_text.then(|| String::from_utf8_lossy(value.data).into_owned())
 }
 
 fn escaped(text: &str) -> String {

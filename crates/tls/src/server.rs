@@ -2,13 +2,14 @@
 
 use std::sync::Arc;
 
+use rustls::ServerConfig;
 use rustls::pki_types::CertificateDer;
-use rustls::{RootCertStore, ServerConfig};
+use rustls::server::NoServerSessionStorage;
 
-use crate::failure::why_unusable;
 use crate::suites::Offered;
-use crate::verify::OfClients;
-use crate::{Identity, names};
+use crate::trust::TrustStore;
+use crate::verify::ClientVerifier;
+use crate::{Identity, RevocationLists, keys};
 
 /// What a listener needs for TLS.
 #[derive(Debug)]
@@ -17,13 +18,15 @@ pub struct ServerTls {
     pub identity: Identity,
     /// Certificates that sign those of clients; empty if clients are not asked for one.
     pub trusted: Vec<CertificateDer<'static>>,
+    /// Revocation lists for the certificates of clients; `None` disables revocation checks.
+    pub revocation_lists: Option<Arc<RevocationLists>>,
     /// Whether a client without a certificate is refused.
     pub requires_certificate: bool,
     /// Versions and cipher suites.
     pub offered: Offered,
 }
 
-/// Puts it in the form that the TLS library uses.
+/// Builds the rustls configuration. It has its own session cache, so sessions of an earlier configuration cannot be resumed.
 ///
 /// # Errors
 /// What does not fit together, such as a key and the certificate of another.
@@ -32,31 +35,25 @@ pub fn server_config(tls: ServerTls) -> Result<Arc<ServerConfig>, String> {
         return Err("clients need a certificate, and none is trusted".to_owned());
     }
     let provider = tls.offered.provider()?;
-    let builder = ServerConfig::builder_with_provider(Arc::clone(&provider))
+    let builder = ServerConfig::builder_with_provider(provider)
         .with_protocol_versions(&tls.offered.versions())
         .map_err(|error| {
             format!("ssl.cipher.suites and ssl.enabled.protocols do not fit: {error}")
         })?;
+    let checks_revocation = tls.revocation_lists.is_some() && !tls.trusted.is_empty();
     let builder = if tls.trusted.is_empty() {
         builder.with_no_client_auth()
     } else {
-        let verifier = OfClients::new(tls.trusted, provider, tls.requires_certificate)?;
-        builder.with_client_cert_verifier(Arc::new(verifier))
+        let trust = TrustStore::new(tls.trusted, tls.revocation_lists);
+        builder.with_client_cert_verifier(Arc::new(ClientVerifier::new(
+            trust,
+            tls.requires_certificate,
+        )))
     };
-    let Identity { key, chain } = tls.identity;
-    let is_version_1 = chain.first().is_some_and(names::is_version_1);
-    let config = builder.with_single_cert(chain, key);
-    config
-        .map(Arc::new)
-        .map_err(|error| why_unusable(is_version_1, &error))
-}
-
-/// The certificates as a store of the TLS library.
-pub(crate) fn roots(trusted: &[CertificateDer<'static>]) -> Result<RootCertStore, String> {
-    let mut roots = RootCertStore::empty();
-    for certificate in trusted {
-        let added = roots.add(certificate.clone());
-        added.map_err(|error| format!("a certificate of the trust store: {error}"))?;
+    let mut config = builder.with_cert_resolver(keys::resolver(tls.identity)?);
+    // A resumed session skips certificate verification, so it would outlive the expiry of a list.
+    if checks_revocation {
+        config.session_storage = Arc::new(NoServerSessionStorage {});
     }
-    Ok(roots)
+    Ok(Arc::new(config))
 }

@@ -132,6 +132,7 @@ fn a_listener_that_requires_certificates_trusts_some() {
     let config = server_config(ServerTls {
         identity: identity(&read("node.pem"), None, None).expect("an identity"),
         trusted: Vec::new(),
+        revocation_lists: None,
         requires_certificate: true,
         offered: Offered::default(),
     });

@@ -33,6 +33,8 @@ fn roots(server: &AuthorizationServer) -> Result<RootCerts, String> {
         }
         None => rustls_native_certs::load_native_certs().certs,
     };
+    let url = server.url.parse::<ureq::http::Uri>().unwrap_or_default();
+    let trusted = tls::anchors_for_host(trusted, url.host().unwrap_or_default());
     let trusted = trusted.iter();
     let trusted: Vec<_> = trusted
         .map(|it| Certificate::from_der(it).to_owned())

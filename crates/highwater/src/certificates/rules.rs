@@ -6,12 +6,14 @@ use std::sync::Arc;
 use std::time::SystemTime;
 
 use settings::{ClientAuth, KeySource, Secret, TlsConfig, TrustSource};
-use tls::rustls::pki_types::CertificateDer;
+use tls::rustls::pki_types::{CertificateDer, UnixTime};
 use tls::rustls::{ClientConfig, ServerConfig};
 use tls::{
-    ClientTls, Identity, Offered, ServerTls, StoreError, client_config, identity,
-    identity_of_texts, server_config, trusted,
+    ClientTls, Identity, Offered, RevocationLists, Role, ServerTls, StoreError, client_config,
+    identity, identity_of_texts, server_config, trusted,
 };
+
+use crate::trust;
 
 /// What the settings and files of a listener say.
 pub(super) struct Rules {
@@ -37,7 +39,8 @@ pub(super) fn look_at(config: &TlsConfig) -> Vec<Seen> {
         let found = fs::metadata(path).ok()?;
         Some((found.modified().ok()?, found.len()))
     };
-    keys.into_iter().chain(trust).map(look).collect()
+    let files = keys.into_iter().chain(trust).chain(&config.crl_location);
+    files.map(look).collect()
 }
 
 pub(super) fn rules(config: &TlsConfig) -> Result<Rules, String> {
@@ -49,35 +52,78 @@ pub(super) fn rules(config: &TlsConfig) -> Result<Rules, String> {
     let identity = own_identity(config)?;
     let own = identity.as_ref().filter(|_| config.uses.accepts);
     let expires_at = own.and_then(|it| tls::expires_at(it.chain.first()?));
-    let server = match &identity {
-        Some(identity) if config.uses.accepts => {
-            let asks_clients = config.client_auth != ClientAuth::None;
-            Some(server_config(ServerTls {
-                identity: identity.clone(),
-                trusted: match asks_clients {
-                    true => trusted_certificates(config)?,
-                    false => Vec::new(),
-                },
-                requires_certificate: config.client_auth == ClientAuth::Required,
-                offered: offered(),
-            })?)
-        }
-        _ => None,
+    let verifies_clients = config.uses.accepts && config.client_auth != ClientAuth::None;
+    let trusted = match verifies_clients || config.uses.connects {
+        true => trusted_certificates(config)?,
+        false => Vec::new(),
     };
+    let revocation_lists = revocation_lists(config)?;
+    let server = match own {
+        Some(identity) => Some(server_config(ServerTls {
+            identity: identity.clone(),
+            trusted: match verifies_clients {
+                true => trusted.clone(),
+                false => Vec::new(),
+            },
+            revocation_lists: revocation_lists.clone(),
+            requires_certificate: config.client_auth == ClientAuth::Required,
+            offered: offered(),
+        })?),
+        None => None,
+    };
+    if let Some(identity) = own.filter(|_| config.uses.connects) {
+        check_node_certificate(identity, &trusted, verifies_clients)?;
+    }
     let client = match config.uses.connects {
         true => Some(client_config(ClientTls {
-            trusted: trusted_certificates(config)?,
+            trusted,
+            revocation_lists,
             identity,
             verifies_host: config.verifies_host,
             offered: offered(),
         })?),
         false => None,
     };
+    if verifies_clients && config.trust.is_none() {
+        tracing::warn!(
+            "ssl.client.auth is set without a trust store, so a certificate from any CA that this machine trusts authenticates a client, \
+             including those of public CAs. Set ssl.truststore.location to accept only your own CAs"
+        );
+    }
     Ok(Rules {
         server,
         client,
         expires_at,
     })
+}
+
+/// Rejects a certificate with which nodes could not connect to each other. Revocation is not checked: a list that revokes this
+/// node's certificate must still take effect for all other certificates.
+fn check_node_certificate(
+    identity: &Identity,
+    trusted: &[CertificateDer<'static>],
+    verifies_clients: bool,
+) -> Result<(), String> {
+    let mut roles = [Role::Server]
+        .into_iter()
+        .chain(verifies_clients.then_some(Role::Client));
+    roles
+        .try_for_each(|role| tls::check_own_certificate(identity, trusted.to_vec(), role, UnixTime::now()))
+        .map_err(|why| format!("nodes connect to each other on this listener, and would reject the certificate in its key store: {why}"))
+}
+
+fn revocation_lists(config: &TlsConfig) -> Result<Option<Arc<RevocationLists>>, String> {
+    let Some(path) = &config.crl_location else {
+        return Ok(None);
+    };
+    let lists = trust::revocation_lists(path)?;
+    for issuer in lists.expired_issuers(UnixTime::now()) {
+        tracing::warn!(
+            "the revocation list of {issuer} in {} has expired. Certificates of that CA are rejected until the file is updated",
+            path.display()
+        );
+    }
+    Ok(Some(lists))
 }
 
 fn text(secret: Option<&Secret>) -> Option<&str> {
@@ -114,7 +160,7 @@ fn trusted_certificates(config: &TlsConfig) -> Result<Vec<CertificateDer<'static
             let read = trusted(text.as_bytes(), None);
             read.map_err(|why| format!("ssl.truststore.certificates cannot be used: {why}"))
         }
-        None => Ok(Vec::new()),
+        None => trust::machine_certificates(),
     }
 }
 
@@ -132,10 +178,11 @@ fn of_file<T>(
     read(&bytes).map_err(|why| {
         let remedy = match why {
             StoreError::PasswordMissing | StoreError::PasswordWrong => {
-                format!("Check {settings}.password and ssl.key.password")
+                format!(". Check {settings}.password and ssl.key.password")
             }
-            _ => "Name a PKCS12, JKS or PEM file".to_owned(),
+            StoreError::Unsupported(_) => String::new(),
+            _ => ". Name a PKCS12, JKS or PEM file".to_owned(),
         };
-        format!("{settings}.location={shown} cannot be used: {why}. {remedy}")
+        format!("{settings}.location={shown} cannot be used: {why}{remedy}")
     })
 }

@@ -6,7 +6,6 @@ use std::sync::Arc;
 use authentication::{Credentials, Mechanism};
 use settings::{LoginModule, Properties, SecurityProtocol};
 use tls::rustls::ClientConfig;
-use tls::rustls::pki_types::CertificateDer;
 use tls::{ClientTls, Offered, client_config};
 
 use super::Failure;
@@ -112,7 +111,7 @@ fn encryption(properties: &Properties) -> Result<Arc<ClientConfig>, Why> {
             .map_err(|why| format!("ssl.truststore.certificates cannot be used: {why}"))?,
         (None, Some(bytes)) => tls::trusted(&bytes?, set("ssl.truststore.password"))
             .map_err(|why| format!("ssl.truststore.location cannot be used: {why}"))?,
-        (None, None) => of_system()?,
+        (None, None) => crate::trust::machine_certificates()?,
     };
     let key_password = set("ssl.key.password");
     let texts = set("ssl.keystore.key").zip(set("ssl.keystore.certificate.chain"));
@@ -127,23 +126,15 @@ fn encryption(properties: &Properties) -> Result<Arc<ClientConfig>, Why> {
         ),
         (None, None) => None,
     };
+    let lists = set("highwater.ssl.crl.location").map(Path::new);
+    let lists = lists.map(crate::trust::revocation_lists);
     // Set to nothing it means something else than not set at all.
     let algorithm = properties.get("ssl.endpoint.identification.algorithm");
     client_config(ClientTls {
         trusted,
+        revocation_lists: lists.transpose()?,
         identity,
         verifies_host: algorithm.is_none_or(|name| !name.trim().is_empty()),
         offered: Offered::default(),
     })
-}
-
-/// The certificates that this machine trusts, as Java trusts those that come with it.
-fn of_system() -> Result<Vec<CertificateDer<'static>>, Why> {
-    let found = rustls_native_certs::load_native_certs();
-    match found.certs.is_empty() {
-        false => Ok(found.certs),
-        true => {
-            Err("this machine has no trusted certificates. Set ssl.truststore.location".to_owned())
-        }
-    }
 }

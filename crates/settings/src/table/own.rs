@@ -32,6 +32,12 @@ pub(super) const SETTINGS: &[Setting] = &[
     Setting::own("highwater.scrub.interval.ms", Kind::Long, "604800000")
         .at_least(0)
         .doc("How often everything that was flushed is read again to find damage; 0 turns it off."),
+    Setting::own("highwater.ssl.crl.location", Kind::Text, "")
+        .per_broker()
+        .doc(
+            "PEM or DER file with a certificate revocation list of every CA whose certificates are accepted. It is read again when it \
+             changes. Without it revocation is not checked.",
+        ),
     Setting::own("highwater.stray.retention.ms", Kind::Long, "604800000")
         .at_least(0)
         .doc(

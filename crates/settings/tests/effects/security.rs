@@ -10,9 +10,11 @@ pub(super) const PROOFS: &[Proof] = &[
             "crates/highwater/tests/tls.rs::a_client_comes_in_if_it_trusts_the_listener_and_both_say_why_if_not",
             "crates/highwater/tests/tls.rs::nodes_connect_to_each_other_over_tls",
             "crates/highwater/tests/tls.rs::clients_need_a_trusted_certificate_if_the_listener_requires_one",
+            "crates/highwater/tests/tls.rs::changed_revocation_list_applies_without_a_restart",
         ],
         levels: &[File, OneBroker],
         keys: &[
+            "highwater.ssl.crl.location",
             "ssl.cipher.suites",
             "ssl.client.auth",
             "ssl.enabled.protocols",

@@ -19,6 +19,8 @@ pub enum StoreError {
     PasswordMissing,
     /// The password is wrong, or the file is damaged: a store cannot tell the two apart.
     PasswordWrong,
+    /// It uses an unsupported kind of key or encryption. The text includes the remedy.
+    Unsupported(String),
     /// What it holds cannot be read.
     Damaged(String),
 }
@@ -35,6 +37,7 @@ impl fmt::Display for StoreError {
             Self::NoCertificate => f.write_str("it has no certificate that can be used"),
             Self::PasswordMissing => f.write_str("it is encrypted, and no password is set"),
             Self::PasswordWrong => f.write_str("the password is wrong, or the file is damaged"),
+            Self::Unsupported(why) => f.write_str(why),
             Self::Damaged(why) => write!(f, "it is damaged: {why}"),
         }
     }

@@ -3,14 +3,13 @@
 //! The format is recognised by the first bytes, because `ssl.keystore.type` is often wrong: Java reads PKCS12 under the name of
 //! JKS. Nothing here reads files.
 
+mod encrypted_key;
 mod error;
 mod jks;
 mod pem;
 mod pkcs12;
 
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
-use x509_cert::Certificate;
-use x509_cert::der::Decode as _;
 
 pub use error::StoreError;
 
@@ -101,12 +100,25 @@ pub fn trusted(
         Format::Pkcs12 => pkcs12::trusted(bytes, store_password)?,
         Format::Jks => jks::trusted(bytes, store_password)?,
     };
-    for certificate in &found {
-        let read = Certificate::from_der(certificate);
-        read.map_err(|error| StoreError::Damaged(format!("a certificate: {error}")))?;
+    if let Some(index) = found
+        .iter()
+        .position(|der| crate::certificate::parse(der).is_none())
+    {
+        return Err(StoreError::Damaged(format!(
+            "certificate {} is not well-formed X.509",
+            index + 1
+        )));
     }
     match found.is_empty() {
         true => Err(StoreError::NoCertificate),
         false => Ok(found),
+    }
+}
+
+/// The revocation lists of a file in PEM or DER, as concatenated DER.
+pub(crate) fn revocation_lists(bytes: &[u8]) -> Result<Vec<u8>, StoreError> {
+    match pem::is_pem(bytes) {
+        true => pem::revocation_lists(bytes),
+        false => Ok(bytes.to_vec()),
     }
 }

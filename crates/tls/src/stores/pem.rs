@@ -3,12 +3,11 @@
 //! People keep notes between the sections, and a properties file joins the lines of a text, so line breaks have no meaning here.
 
 use base64ct::{Base64, Encoding as _};
-use pkcs8::EncryptedPrivateKeyInfoRef;
 use rustls::pki_types::{
     CertificateDer, PrivateKeyDer, PrivatePkcs1KeyDer, PrivatePkcs8KeyDer, PrivateSec1KeyDer,
 };
 
-use super::{Identity, StoreError};
+use super::{Identity, StoreError, encrypted_key};
 
 const BEGIN: &str = "-----BEGIN ";
 const END: &str = "-----END ";
@@ -34,10 +33,10 @@ fn sections(bytes: &[u8]) -> Result<Vec<Section>, StoreError> {
             .split_once(END)
             .ok_or_else(|| damaged(format!("{name} has no end")))?;
         // Old encrypted keys begin with lines such as `Proc-Type: 4,ENCRYPTED`.
-        if body.contains(':') {
-            return Err(damaged(format!(
-                "{name} is encrypted in a way that is not supported. Convert it with openssl pkcs8 -topk8"
-            )));
+        if body.contains("Proc-Type:") {
+            return Err(encrypted_key::unsupported(
+                "the traditional format of OpenSSL (Proc-Type: 4,ENCRYPTED)",
+            ));
         }
         let body: String = body.split_whitespace().collect();
         let content = Base64::decode_vec(&body);
@@ -74,7 +73,12 @@ pub(crate) fn identity(
             "RSA PRIVATE KEY" => PrivatePkcs1KeyDer::from(der).into(),
             "EC PRIVATE KEY" => PrivateSec1KeyDer::from(der).into(),
             "ENCRYPTED PRIVATE KEY" => {
-                decrypted(&der, password.ok_or(StoreError::PasswordMissing)?)?
+                encrypted_key::decrypt(&der, password.ok_or(StoreError::PasswordMissing)?)?.into()
+            }
+            "DSA PRIVATE KEY" => {
+                return Err(StoreError::Unsupported(
+                    "DSA keys are not supported. Use RSA, EC or Ed25519".to_owned(),
+                ));
             }
             _ => continue,
         };
@@ -83,14 +87,10 @@ pub(crate) fn identity(
     Err(StoreError::NoKey)
 }
 
-fn decrypted(der: &[u8], password: &str) -> Result<PrivateKeyDer<'static>, StoreError> {
-    let read = EncryptedPrivateKeyInfoRef::try_from(der);
-    let encrypted = read.map_err(|error| {
-        StoreError::Damaged(format!(
-            "its private key is encrypted in a way that is not supported ({error}). Encrypt it with openssl pkcs8 -topk8 -v2 aes256"
-        ))
-    })?;
-    let key = encrypted.decrypt(password);
-    let key = key.map_err(|_| StoreError::PasswordWrong)?;
-    Ok(PrivatePkcs8KeyDer::from(key.as_bytes().to_vec()).into())
+/// The revocation lists, as concatenated DER.
+pub(crate) fn revocation_lists(bytes: &[u8]) -> Result<Vec<u8>, StoreError> {
+    let lists = sections(bytes)?
+        .into_iter()
+        .filter(|(name, _)| name == "X509 CRL");
+    Ok(lists.flat_map(|(_, der)| der).collect())
 }

@@ -32,6 +32,7 @@ pub(super) fn connector(tls: &EnsembleTls) -> Result<TlsConnector, String> {
     };
     let config = client_config(ClientTls {
         trusted,
+        revocation_lists: None,
         identity,
         verifies_host: tls.verifies_host,
         offered: Offered {

@@ -1,0 +1,31 @@
+//! Loads the machine's trust store and certificate revocation lists, for nodes and for commands.
+
+use std::path::Path;
+use std::sync::Arc;
+
+use tls::RevocationLists;
+use tls::rustls::pki_types::CertificateDer;
+
+/// The certificates that this machine trusts. They replace the JVM's default trust store.
+pub(crate) fn machine_certificates() -> Result<Vec<CertificateDer<'static>>, String> {
+    let found = rustls_native_certs::load_native_certs();
+    match found.certs.is_empty() {
+        false => Ok(found.certs),
+        true => {
+            Err("this machine has no trusted certificates. Set ssl.truststore.location".to_owned())
+        }
+    }
+}
+
+/// Reads the file that `highwater.ssl.crl.location` names.
+pub(crate) fn revocation_lists(path: &Path) -> Result<Arc<RevocationLists>, String> {
+    let setting = format!("highwater.ssl.crl.location={}", path.display());
+    let bytes = std::fs::read(path);
+    let bytes = bytes.map_err(|error| {
+        format!("{setting} cannot be read: {error}. Name a file that this user may read")
+    })?;
+    let lists = RevocationLists::parse(&bytes);
+    lists
+        .map(Arc::new)
+        .map_err(|why| format!("{setting} cannot be used: {why}. Replace the file"))
+}

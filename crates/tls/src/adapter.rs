@@ -1,0 +1,124 @@
+//! Adapts certificates that RFC 5280 and Java allow to the narrower profile that `webpki` parses.
+//!
+//! `webpki` validates an adapted copy of each certificate, while signatures are verified against the original bytes. The copy
+//! differs only in ways that grant nothing:
+//!
+//! - It has version 3. A certificate of version 1 still has no basic constraints, so it cannot act as an intermediate CA.
+//! - An end entity has no basic constraints. `CA:TRUE` therefore does not prevent it from authenticating itself.
+//! - The policy extensions are removed. Every policy is acceptable, so they cannot invalidate a path. Policy constraints could, and
+//!   they are kept: `webpki` rejects them if they are critical.
+//! - The obsolete unique identifiers are removed.
+
+use pkcs8::der::asn1::{Any, ObjectIdentifier};
+use pkcs8::der::{self, Decode as _, Encode as _, Tag, TagNumber, Tagged as _};
+use rustls::pki_types::{
+    AlgorithmIdentifier, CertificateDer, InvalidSignature, SignatureVerificationAlgorithm,
+};
+use x509_parser::prelude::X509Certificate;
+
+use crate::certificate::{self, Signed};
+
+const VERSION: Tag = Tag::ContextSpecific {
+    constructed: true,
+    number: TagNumber(0),
+};
+const EXTENSIONS: Tag = Tag::ContextSpecific {
+    constructed: true,
+    number: TagNumber(3),
+};
+/// The encoded integer that stands for version 3.
+const VERSION_3: [u8; 3] = [2, 1, 2];
+
+const BASIC_CONSTRAINTS: ObjectIdentifier = ObjectIdentifier::new_unwrap("2.5.29.19");
+/// `certificatePolicies`, `policyMappings` and `inhibitAnyPolicy`.
+const POLICY_EXTENSIONS: [ObjectIdentifier; 3] = [
+    ObjectIdentifier::new_unwrap("2.5.29.32"),
+    ObjectIdentifier::new_unwrap("2.5.29.33"),
+    ObjectIdentifier::new_unwrap("2.5.29.54"),
+];
+
+/// A certificate that a peer presented.
+pub(crate) struct Presented<'a> {
+    pub(crate) certificate: X509Certificate<'a>,
+    pub(crate) signed: Signed,
+    /// The copy for `webpki`.
+    pub(crate) adapted: CertificateDer<'static>,
+    adapted_content: Vec<u8>,
+}
+
+impl<'a> Presented<'a> {
+    /// Returns `None` if the certificate is malformed.
+    pub(crate) fn new(der: &'a [u8], is_end_entity: bool) -> Option<Self> {
+        let signed = Signed::from_der(der).ok()?;
+        let content = adapt_content(&signed.content, is_end_entity).ok()?;
+        let adapted_content = content.to_der().ok()?;
+        let signature = Any::encode_from(&signed.signature).ok()?;
+        let adapted = vec![content, signed.algorithm.clone(), signature].to_der();
+        Some(Self {
+            certificate: certificate::parse(der)?,
+            signed,
+            adapted: adapted.ok()?.into(),
+            adapted_content,
+        })
+    }
+}
+
+fn adapt_content(content: &[u8], is_end_entity: bool) -> der::Result<Any> {
+    let mut is_version_3 = false;
+    let mut adapted = vec![Any::new(VERSION, VERSION_3)?];
+    for field in Vec::<Any>::from_der(content)? {
+        match field.tag() {
+            VERSION => is_version_3 = field.value() == VERSION_3,
+            EXTENSIONS if is_version_3 => adapted.push(adapt_extensions(&field, is_end_entity)?),
+            EXTENSIONS => return Err(EXTENSIONS.value_error().into()),
+            Tag::ContextSpecific { .. } => {}
+            _ => adapted.push(field),
+        }
+    }
+    Any::encode_from(&adapted)
+}
+
+fn adapt_extensions(field: &Any, is_end_entity: bool) -> der::Result<Any> {
+    let is_removed =
+        |oid| POLICY_EXTENSIONS.contains(&oid) || (is_end_entity && oid == BASIC_CONSTRAINTS);
+    let mut extensions = Vec::<Vec<Any>>::from_der(field.value())?;
+    extensions.retain(|extension| {
+        let oid = extension.first().and_then(|oid| oid.decode_as().ok());
+        !oid.is_some_and(is_removed)
+    });
+    Any::new(EXTENSIONS, extensions.to_der()?)
+}
+
+/// Verifies the signature of an adapted certificate against the original content.
+pub(crate) struct OriginalContent<'a> {
+    pub(crate) algorithm: &'static dyn SignatureVerificationAlgorithm,
+    /// The end entity comes first, so it is never verified against the content of another certificate with the same adapted form.
+    pub(crate) chain: &'a [Presented<'a>],
+}
+
+impl std::fmt::Debug for OriginalContent<'_> {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        self.algorithm.fmt(f)
+    }
+}
+
+impl SignatureVerificationAlgorithm for OriginalContent<'_> {
+    fn verify_signature(
+        &self,
+        key: &[u8],
+        message: &[u8],
+        signature: &[u8],
+    ) -> Result<(), InvalidSignature> {
+        let presented = self.chain.iter().find(|it| it.adapted_content == message);
+        let original = &presented.ok_or(InvalidSignature)?.signed.content;
+        self.algorithm.verify_signature(key, original, signature)
+    }
+
+    fn public_key_alg_id(&self) -> AlgorithmIdentifier {
+        self.algorithm.public_key_alg_id()
+    }
+
+    fn signature_alg_id(&self) -> AlgorithmIdentifier {
+        self.algorithm.signature_alg_id()
+    }
+}

@@ -1,0 +1,87 @@
+//! Loads the private key with which this end of a connection authenticates.
+
+use std::sync::Arc;
+
+use p521::ecdsa::signature::Signer as _;
+use pkcs8::{EncodePrivateKey, EncodePublicKey as _};
+use rustls::crypto::ring::sign::any_supported_type;
+use rustls::pki_types::{PrivateKeyDer, SubjectPublicKeyInfoDer};
+use rustls::sign::{CertifiedKey, Signer, SigningKey, SingleCertAndKey};
+use rustls::{Error, SignatureAlgorithm, SignatureScheme};
+
+use crate::{Identity, algorithms, certificate};
+
+/// Pairs the key with its chain. rustls would do so too, but only for the certificates that `webpki` parses.
+pub(crate) fn resolver(identity: Identity) -> Result<Arc<SingleCertAndKey>, String> {
+    let own = identity
+        .chain
+        .first()
+        .and_then(|der| certificate::parse(der));
+    let own =
+        own.ok_or("the certificate in the key store is not a well-formed X.509 certificate")?;
+    algorithms::check_key(&own)
+        .map_err(|problem| format!("the certificate in the key store {problem}"))?;
+    let key = signing_key(&identity.key).ok_or(
+        "the private key in the key store is corrupt or not supported. Use RSA with 2048, 3072 or 4096 bits, EC on P-256, P-384 or \
+         P-521, or Ed25519",
+    )?;
+    if key.public_key().as_deref() != Some(own.public_key().raw) {
+        return Err(
+            "the private key in the key store does not belong to its certificate. The key's own certificate must come first".to_owned(),
+        );
+    }
+    Ok(Arc::new(CertifiedKey::new(identity.chain, key).into()))
+}
+
+fn signing_key(key: &PrivateKeyDer<'_>) -> Option<Arc<dyn SigningKey>> {
+    let der = key.secret_der();
+    (any_supported_type(key).ok())
+        .or_else(|| reencoded(&p256::SecretKey::from_der(der).ok()?))
+        .or_else(|| reencoded(&p384::SecretKey::from_der(der).ok()?))
+        .or_else(|| {
+            Some(Arc::new(P521Key(
+                p521::SecretKey::from_der(der).ok()?.into(),
+            )))
+        })
+}
+
+/// `ring` requires the public key inside an EC private key, and Java omits it. Encoding the key again adds it.
+fn reencoded(key: &impl EncodePrivateKey) -> Option<Arc<dyn SigningKey>> {
+    let document = key.to_pkcs8_der().ok()?;
+    any_supported_type(&PrivateKeyDer::Pkcs8(document.as_bytes().into())).ok()
+}
+
+/// A key on the curve that `ring` lacks.
+#[derive(Clone, Debug)]
+struct P521Key(p521::ecdsa::SigningKey);
+
+impl SigningKey for P521Key {
+    fn choose_scheme(&self, offered: &[SignatureScheme]) -> Option<Box<dyn Signer>> {
+        offered
+            .contains(&self.scheme())
+            .then(|| Box::new(self.clone()) as _)
+    }
+
+    fn public_key(&self) -> Option<SubjectPublicKeyInfoDer<'_>> {
+        let key = p521::PublicKey::from(self.0.verifying_key());
+        Some(key.to_public_key_der().ok()?.into_vec().into())
+    }
+
+    fn algorithm(&self) -> SignatureAlgorithm {
+        SignatureAlgorithm::ECDSA
+    }
+}
+
+impl Signer for P521Key {
+    fn sign(&self, message: &[u8]) -> Result<Vec<u8>, Error> {
+        let signature: p521::ecdsa::Signature = self
+            .0
+            .try_sign(message)
+            .map_err(|error| Error::General(error.to_string()))?;
+        Ok(signature.to_der().as_bytes().to_vec())
+    }
+
+    fn scheme(&self) -> SignatureScheme {
+        SignatureScheme::ECDSA_NISTP521_SHA512
+    }
+}

@@ -1,0 +1,235 @@
+//! Certificate revocation lists (CRLs).
+//!
+//! `webpki` has its own support, but it rejects lists of version 1, which `openssl ca -gencrl` writes without a CRL number, and it
+//! verifies the signature of a list again in every handshake.
+
+use std::collections::{HashMap, HashSet};
+use std::sync::OnceLock;
+
+use rustls::pki_types::UnixTime;
+use x509_parser::prelude::{
+    ASN1Time, CertificateRevocationList, DistributionPointName, FromDer as _, ParsedExtension,
+    X509Certificate,
+};
+
+use crate::certificate::{Signed, timestamp};
+use crate::names::quoted;
+use crate::rejection::Rejection;
+use crate::{algorithms, stores};
+
+/// The revocation lists of one file.
+#[derive(Debug)]
+pub struct RevocationLists {
+    /// Keyed by the encoded name of the issuer.
+    by_issuer: HashMap<Vec<u8>, Vec<List>>,
+}
+
+#[derive(Debug)]
+struct List {
+    /// The issuer's name, for messages.
+    issuer: String,
+    signed: Signed,
+    /// The public key that has verified the signature. The issuer may be an intermediate CA that only a handshake supplies.
+    signer: OnceLock<Vec<u8>>,
+    next_update: Option<ASN1Time>,
+    scope: Scope,
+    serial_numbers: HashSet<Vec<u8>>,
+}
+
+/// The certificates of its issuer that a list covers.
+#[derive(Debug, Default)]
+struct Scope {
+    only_end_entities: bool,
+    only_cas: bool,
+    /// Names of the list's distribution point; empty if the issuer does not partition its lists.
+    distribution_point: Vec<String>,
+}
+
+impl RevocationLists {
+    /// Parses one or more lists in PEM or DER.
+    ///
+    /// # Errors
+    /// The file has no list, or one of its lists is corrupt or unsupported.
+    pub fn parse(bytes: &[u8]) -> Result<Self, String> {
+        let der = stores::revocation_lists(bytes).map_err(|error| error.to_string())?;
+        let mut by_issuer: HashMap<_, Vec<_>> = HashMap::new();
+        let mut rest = der.as_slice();
+        while !rest.is_empty() {
+            let (next, list) = CertificateRevocationList::from_der(rest)
+                .map_err(|_| "it is corrupt, or not a certificate revocation list in PEM or DER")?;
+            let parsed = List::new(&list)
+                .map_err(|problem| format!("the list of {} {problem}", quoted(list.issuer())))?;
+            by_issuer
+                .entry(list.issuer().as_raw().to_vec())
+                .or_default()
+                .push(parsed);
+            rest = next;
+        }
+        match by_issuer.is_empty() {
+            true => Err("it contains no certificate revocation list".to_owned()),
+            false => Ok(Self { by_issuer }),
+        }
+    }
+
+    /// The quoted names of the CAs whose lists have all expired.
+    #[must_use]
+    pub fn expired_issuers(&self, now: UnixTime) -> Vec<&str> {
+        let expired = self
+            .by_issuer
+            .values()
+            .filter(|lists| lists.iter().all(|list| list.has_expired(now)));
+        expired
+            .filter_map(|lists| Some(lists.first()?.issuer.as_str()))
+            .collect()
+    }
+
+    fn of_issuer(&self, certificate: &X509Certificate<'_>) -> &[List] {
+        self.by_issuer
+            .get(certificate.issuer().as_raw())
+            .map_or(&[], Vec::as_slice)
+    }
+
+    /// Whether a list with the issuer's name contains the certificate. The signature of the list is not verified.
+    pub(crate) fn contains(&self, certificate: &X509Certificate<'_>) -> bool {
+        self.of_issuer(certificate)
+            .iter()
+            .any(|list| list.contains(certificate))
+    }
+
+    /// Requires that `issuer` has a current list for the certificate, and that none of its lists contains it.
+    pub(crate) fn check(
+        &self,
+        certificate: &X509Certificate<'_>,
+        issuer: &X509Certificate<'_>,
+        now: UnixTime,
+    ) -> Result<(), Rejection> {
+        let mut lists: Vec<&List> = self.of_issuer(certificate).iter().collect();
+        lists.retain(|list| list.is_signed_by(issuer.public_key().raw));
+        if lists.iter().any(|list| list.contains(certificate)) {
+            return Err(Rejection::Revoked);
+        }
+        lists.retain(|list| list.scope.covers(certificate));
+        if lists.iter().any(|list| !list.has_expired(now)) {
+            return Ok(());
+        }
+        let issuer = quoted(issuer.subject());
+        Err(Rejection::Untrusted(
+            match lists.iter().filter_map(|list| list.next_update).max() {
+                Some(time) => format!(
+                    "the revocation list of {issuer} expired on {time}. Update highwater.ssl.crl.location"
+                ),
+                None => format!(
+                    "highwater.ssl.crl.location has no revocation list that covers it and is signed by {issuer}. Add the list of that CA"
+                ),
+            },
+        ))
+    }
+}
+
+impl List {
+    /// The error is the predicate of a sentence about the list.
+    fn new(list: &CertificateRevocationList<'_>) -> Result<Self, String> {
+        let signed =
+            Signed::from_der(list.as_raw()).map_err(|error| format!("is corrupt: {error}"))?;
+        if !algorithms::is_supported(&signed) {
+            return Err(algorithms::describe_signature(&list.signature_algorithm));
+        }
+        let mut scope = Scope::default();
+        let of_entries = list
+            .iter_revoked_certificates()
+            .flat_map(|entry| entry.extensions());
+        for extension in list.extensions().iter().chain(of_entries) {
+            match extension.parsed_extension() {
+                ParsedExtension::IssuingDistributionPoint(point)
+                    if !point.indirect_crl
+                        && !point.only_contains_attribute_certs
+                        && point.only_some_reasons.is_none() =>
+                {
+                    scope = Scope {
+                        only_end_entities: point.only_contains_user_certs,
+                        only_cas: point.only_contains_ca_certs,
+                        distribution_point: point
+                            .distribution_point
+                            .iter()
+                            .flat_map(point_names)
+                            .collect(),
+                    };
+                }
+                ParsedExtension::IssuingDistributionPoint(_) => return Err(unsupported(extension)),
+                _ if extension.critical => return Err(unsupported(extension)),
+                _ => {}
+            }
+        }
+        Ok(Self {
+            issuer: quoted(list.issuer()),
+            signed,
+            signer: OnceLock::new(),
+            next_update: list.next_update(),
+            scope,
+            serial_numbers: list
+                .iter_revoked_certificates()
+                .map(|entry| entry.serial().to_bytes_be())
+                .collect(),
+        })
+    }
+
+    fn contains(&self, certificate: &X509Certificate<'_>) -> bool {
+        self.serial_numbers
+            .contains(&certificate.serial.to_bytes_be())
+    }
+
+    fn has_expired(&self, now: UnixTime) -> bool {
+        self.next_update
+            .is_some_and(|time| time.timestamp() < timestamp(now))
+    }
+
+    fn is_signed_by(&self, key: &[u8]) -> bool {
+        if self.signer.get().is_none() && algorithms::verify(&self.signed, key) {
+            self.signer.get_or_init(|| key.to_vec());
+        }
+        self.signer.get().is_some_and(|signer| signer == key)
+    }
+}
+
+fn unsupported(extension: &x509_parser::prelude::X509Extension<'_>) -> String {
+    format!(
+        "has the unsupported extension {}. Use a complete list instead of a delta list, an indirect list or one for some reasons only",
+        extension.oid
+    )
+}
+
+impl Scope {
+    fn covers(&self, certificate: &X509Certificate<'_>) -> bool {
+        let is_other_kind = match certificate.is_ca() {
+            true => self.only_end_entities,
+            false => self.only_cas,
+        };
+        let mut names = Vec::new();
+        for extension in certificate.extensions() {
+            if let ParsedExtension::CRLDistributionPoints(points) = extension.parsed_extension() {
+                names.extend(
+                    points
+                        .iter()
+                        .flat_map(|point| &point.distribution_point)
+                        .flat_map(point_names),
+                );
+            }
+        }
+        let is_in_partition = self.distribution_point.is_empty()
+            || names.is_empty()
+            || names
+                .iter()
+                .any(|name| self.distribution_point.contains(name));
+        !is_other_kind && is_in_partition
+    }
+}
+
+/// The names of a distribution point, in a form that is only compared.
+fn point_names(point: &DistributionPointName<'_>) -> Vec<String> {
+    match point {
+        DistributionPointName::FullName(names) => names.iter().map(ToString::to_string).collect(),
+        DistributionPointName::NameRelativeToCRLIssuer(name) => {
+            vec![crate::names::relative_name(name)]
+        }
+    }
+}

@@ -1,0 +1,255 @@
+//! Decides whether a certificate chain is trusted. `webpki` builds and validates the path.
+
+use std::cell::Cell;
+use std::sync::Arc;
+
+use rustls::pki_types::{
+    CertificateDer, ServerName, SignatureVerificationAlgorithm, TrustAnchor, UnixTime,
+};
+use webpki::{
+    EndEntityCert, ExtendedKeyUsageValidator, KeyPurposeId, KeyPurposeIdIter, VerifiedPath,
+};
+use x509_parser::prelude::X509Certificate;
+
+use crate::adapter::{OriginalContent, Presented};
+use crate::certificate::{is_ca, is_self_issued, parse, timestamp};
+use crate::hosts::check_host;
+use crate::rejection::{Rejection, check_key, diagnose};
+use crate::{Identity, RevocationLists, algorithms};
+
+/// Maximum number of certificates that a peer may present; Java's default.
+const CHAIN_LENGTH_MAX: usize = 10;
+
+/// The end of a connection that a certificate authenticates.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Role {
+    /// The end that connects.
+    Client,
+    /// The end that accepts.
+    Server,
+}
+
+/// Checks that peers can accept a node's own certificate in `role`: its validity period, extended key usage and algorithms.
+///
+/// The signer need not be in `trusted`, because peers may have other trust stores.
+///
+/// # Errors
+/// The reason why peers would reject the certificate.
+pub fn check_own_certificate(
+    identity: &Identity,
+    trusted: Vec<CertificateDer<'static>>,
+    role: Role,
+    now: UnixTime,
+) -> Result<(), String> {
+    let (own, intermediates) = identity
+        .chain
+        .split_first()
+        .ok_or("the key has no certificate")?;
+    match TrustStore::new(trusted, None).verify(own, intermediates, role, now) {
+        Ok(()) | Err(Rejection::UnknownIssuer | Rejection::Untrusted(_)) => Ok(()),
+        Err(rejection) => Err(rejection.to_string()),
+    }
+}
+
+/// Selects the trusted certificates that may authenticate `host`, for an HTTPS client that treats every trusted certificate as a
+/// CA. An end entity is kept only if it is that host's own certificate.
+#[must_use]
+pub fn anchors_for_host(
+    mut trusted: Vec<CertificateDer<'static>>,
+    host: &str,
+) -> Vec<CertificateDer<'static>> {
+    let host = ServerName::try_from(host.trim_matches(['[', ']'])).ok();
+    let names_host = |certificate: &X509Certificate<'_>| {
+        host.as_ref()
+            .is_some_and(|host| check_host(certificate, host).is_ok())
+    };
+    trusted.retain(|der| parse(der).is_some_and(|it| is_ca(&it) || names_host(&it)));
+    trusted
+}
+
+/// Trusted certificates. Each one authenticates itself; only CAs authenticate others.
+#[derive(Debug)]
+pub(crate) struct TrustStore {
+    trusted: Vec<CertificateDer<'static>>,
+    anchors: Vec<TrustAnchor<'static>>,
+    /// The certificate of each element of `anchors`.
+    anchor_certificates: Vec<CertificateDer<'static>>,
+    revocation_lists: Option<Arc<RevocationLists>>,
+}
+
+impl TrustStore {
+    pub(crate) fn new(
+        trusted: Vec<CertificateDer<'static>>,
+        revocation_lists: Option<Arc<RevocationLists>>,
+    ) -> Self {
+        let cas = trusted
+            .iter()
+            .filter(|der| parse(der).is_some_and(|it| is_ca(&it)));
+        let (anchors, anchor_certificates) = cas
+            .filter_map(|der| {
+                Some((
+                    webpki::anchor_from_trusted_cert(der).ok()?.to_owned(),
+                    der.clone(),
+                ))
+            })
+            .unzip();
+        Self {
+            trusted,
+            anchors,
+            anchor_certificates,
+            revocation_lists,
+        }
+    }
+
+    pub(crate) fn certificates(&self) -> impl Iterator<Item = X509Certificate<'_>> {
+        self.trusted.iter().filter_map(|der| parse(der))
+    }
+
+    /// Verifies the chain of a peer. The host name is not checked.
+    pub(crate) fn verify(
+        &self,
+        end_entity: &CertificateDer<'_>,
+        intermediates: &[CertificateDer<'_>],
+        role: Role,
+        now: UnixTime,
+    ) -> Result<(), Rejection> {
+        let length = intermediates.len() + 1;
+        if length > CHAIN_LENGTH_MAX {
+            return Err(Rejection::Invalid(format!(
+                "its chain has {length} certificates, and the limit is {CHAIN_LENGTH_MAX}. Remove the unrelated ones"
+            )));
+        }
+        let leaf = Presented::new(end_entity, true).ok_or_else(Rejection::malformed)?;
+        check_key(&leaf.certificate)?;
+        if self.trusted.contains(end_entity) {
+            check_validity(&leaf.certificate, now)?;
+            return self.check_not_listed(&leaf.certificate);
+        }
+        let mut chain = vec![leaf];
+        chain.extend(
+            intermediates
+                .iter()
+                .filter_map(|der| Presented::new(der, false)),
+        );
+        self.validate_path(&chain, role, now)
+    }
+
+    fn validate_path(
+        &self,
+        chain: &[Presented<'_>],
+        role: Role,
+        now: UnixTime,
+    ) -> Result<(), Rejection> {
+        let supported = algorithms::supported().all.iter();
+        let wrapped: Vec<_> = supported
+            .map(|&algorithm| OriginalContent { algorithm, chain })
+            .collect();
+        let algorithms: Vec<&dyn SignatureVerificationAlgorithm> =
+            wrapped.iter().map(|it| it as _).collect();
+        let intermediates: Vec<_> = chain[1..]
+            .iter()
+            .map(|it| CertificateDer::from(&*it.adapted))
+            .collect();
+        // The callback can only return an error of `webpki`, which then tries other paths.
+        let rejection = Cell::new(None);
+        let check_path = |path: &VerifiedPath<'_>| {
+            self.check_path(chain, path, now).map_err(|reason| {
+                rejection.set(Some(reason));
+                webpki::Error::UnknownIssuer
+            })
+        };
+        let result = EndEntityCert::try_from(&chain[0].adapted).and_then(|leaf| {
+            let anchors = &self.anchors;
+            let path = leaf.verify_for_usage(
+                &algorithms,
+                anchors,
+                &intermediates,
+                now,
+                role,
+                None,
+                Some(&check_path),
+            );
+            path.map(drop)
+        });
+        result.map_err(|error| {
+            rejection
+                .take()
+                .unwrap_or_else(|| diagnose(&error, chain, self, role))
+        })
+    }
+
+    /// Adds the checks that `webpki` omits to a path that it has validated: the key usage of CAs, and revocation.
+    fn check_path(
+        &self,
+        chain: &[Presented<'_>],
+        path: &VerifiedPath<'_>,
+        now: UnixTime,
+    ) -> Result<(), Rejection> {
+        let index = self
+            .anchors
+            .iter()
+            .position(|anchor| std::ptr::eq(anchor, path.anchor()));
+        let anchor = index.and_then(|index| parse(&self.anchor_certificates[index]));
+        let anchor = anchor.ok_or_else(Rejection::malformed)?;
+        let mut certificates = vec![&chain[0].certificate];
+        for intermediate in path.intermediate_certificates() {
+            let presented = chain.iter().find(|it| it.adapted == intermediate.der());
+            let certificate = &presented.ok_or_else(Rejection::malformed)?.certificate;
+            if !is_ca(certificate) {
+                return Err(Rejection::not_a_ca(certificate));
+            }
+            certificates.push(certificate);
+        }
+        certificates.push(&anchor);
+        if !is_self_issued(&anchor) {
+            self.check_not_listed(&anchor)?;
+        }
+        let Some(lists) = &self.revocation_lists else {
+            return Ok(());
+        };
+        certificates
+            .windows(2)
+            .try_for_each(|pair| lists.check(pair[0], pair[1], now))
+    }
+
+    /// A certificate in the trust store needs no revocation list, but a list can still revoke it.
+    fn check_not_listed(&self, trusted: &X509Certificate<'_>) -> Result<(), Rejection> {
+        match &self.revocation_lists {
+            Some(lists) if lists.contains(trusted) => Err(Rejection::Revoked),
+            _ => Ok(()),
+        }
+    }
+}
+
+fn check_validity(certificate: &X509Certificate<'_>, now: UnixTime) -> Result<(), Rejection> {
+    let validity = certificate.validity();
+    if timestamp(now) > validity.not_after.timestamp() {
+        return Err(Rejection::Expired);
+    }
+    if timestamp(now) < validity.not_before.timestamp() {
+        return Err(Rejection::NotYetValid);
+    }
+    Ok(())
+}
+
+impl ExtendedKeyUsageValidator for Role {
+    #[expect(
+        deprecated,
+        reason = "its replacement cannot be constructed outside of webpki"
+    )]
+    fn validate(&self, purposes: KeyPurposeIdIter<'_, '_>) -> Result<(), webpki::Error> {
+        const ANY: &[u8] = &[0x55, 0x1d, 0x25, 0];
+        const SERVER_AUTH: &[u8] = &[0x2b, 6, 1, 5, 5, 7, 3, 1];
+        const CLIENT_AUTH: &[u8] = &[0x2b, 6, 1, 5, 5, 7, 3, 2];
+        let required = match self {
+            Self::Client => CLIENT_AUTH,
+            Self::Server => SERVER_AUTH,
+        };
+        let purposes = purposes.collect::<Result<Vec<_>, _>>()?;
+        let allows = |oid| purposes.contains(&KeyPurposeId::new(oid));
+        match purposes.is_empty() || allows(required) || allows(ANY) {
+            true => Ok(()),
+            false => Err(webpki::Error::RequiredEkuNotFound),
+        }
+    }
+}

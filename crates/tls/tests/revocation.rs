@@ -1,0 +1,186 @@
+//! Certificate revocation lists, for clients and for servers.
+
+mod handshake;
+
+use std::sync::Arc;
+
+use handshake::{NOW, Pair, chain, client, file, identity, server};
+use tls::rustls::HandshakeKind;
+use tls::{Offered, RevocationLists};
+
+const NO_LIST: &str = "has no revocation list";
+const REVOKED: &str = "revokes it";
+
+fn contents(names: &[&str]) -> Vec<u8> {
+    names
+        .iter()
+        .flat_map(|name| file(&format!("{name}.crl")))
+        .collect()
+}
+
+fn lists(names: &[&str]) -> Arc<RevocationLists> {
+    Arc::new(RevocationLists::parse(&contents(names)).expect("revocation lists"))
+}
+
+/// Checks the outcome for `peer` both as a client and as a server.
+fn assert_outcome(peer: &str, trusted: &[&str], names: &[&str], expected: Result<(), &str>) {
+    let trusted: Vec<_> = trusted.iter().map(|name| chain(name).remove(0)).collect();
+    let mut checking_server = server(identity("plain"), trusted.clone());
+    checking_server.revocation_lists = Some(lists(names));
+    let mut checking_client = client(identity("plain"), trusted);
+    checking_client.revocation_lists = Some(lists(names));
+    for pair in [
+        Pair::new(client(identity(peer), chain("root")), checking_server),
+        Pair::new(checking_client, server(identity(peer), chain("root"))),
+    ] {
+        match (pair.connect("host"), expected) {
+            (Ok(_), Ok(())) => {}
+            (Err(why), Err(reason)) if why.contains(reason) => {}
+            (outcome, _) => panic!("{peer} with {names:?}: {outcome:?}, expected {expected:?}"),
+        }
+    }
+}
+
+#[test]
+fn listed_certificates_are_rejected() {
+    for peer in ["plain", "v1", "long-serial"] {
+        assert_outcome(peer, &["root"], &["root"], Ok(()));
+        for names in [
+            &["root-revokes"][..],
+            &["root-revokes-der", "root-revokes-der"],
+            &["other-root", "root", "root-revokes"],
+        ] {
+            assert_outcome(peer, &["root"], names, Err(REVOKED));
+            assert_outcome("policy", &["root"], names, Ok(()));
+        }
+    }
+}
+
+#[test]
+fn revoked_intermediate_ca_authenticates_no_peer() {
+    for trusted in [&["root"][..], &["root", "intermediate"], &["intermediate"]] {
+        assert_outcome(
+            "by-intermediate",
+            trusted,
+            &["root", "intermediate"],
+            Ok(()),
+        );
+        assert_outcome(
+            "by-intermediate",
+            trusted,
+            &["root-revokes", "intermediate"],
+            Err(REVOKED),
+        );
+    }
+}
+
+#[test]
+fn trusted_end_entity_needs_no_list_but_can_be_revoked() {
+    assert_outcome("not-ca", &["not-ca"], &["root"], Ok(()));
+    assert_outcome("plain", &["plain"], &["root-revokes"], Err(REVOKED));
+}
+
+#[test]
+fn every_ca_in_the_path_needs_a_list_that_it_signed() {
+    assert_outcome("by-intermediate", &["root"], &["root"], Err(NO_LIST));
+    assert_outcome(
+        "by-intermediate",
+        &["root"],
+        &["intermediate"],
+        Err(NO_LIST),
+    );
+    assert_outcome("plain", &["root"], &["other-root"], Err(NO_LIST));
+}
+
+#[test]
+fn expired_list_rejects_the_certificates_of_its_ca() {
+    assert_outcome("plain", &["root"], &["root-expired"], Err("expired on"));
+    assert_outcome("plain", &["root"], &["root-expired", "root"], Ok(()));
+    assert_eq!(
+        lists(&["root-expired", "intermediate"]).expired_issuers(NOW),
+        ["\"CN=root\""]
+    );
+    assert!(
+        lists(&["root-expired", "root"])
+            .expired_issuers(NOW)
+            .is_empty()
+    );
+}
+
+#[test]
+fn partial_list_covers_only_its_scope() {
+    assert_outcome("in-part-1", &["root"], &["root-part-1"], Ok(()));
+    assert_outcome("in-part-2", &["root"], &["root-part-1"], Err(NO_LIST));
+    assert_outcome("plain", &["root"], &["root-only-cas"], Err(NO_LIST));
+    assert_outcome(
+        "by-intermediate",
+        &["root"],
+        &["root-only-cas", "intermediate"],
+        Ok(()),
+    );
+}
+
+#[test]
+fn invalid_file_is_an_error() {
+    let truncated = |names| {
+        let mut bytes = contents(names);
+        bytes.truncate(bytes.len() - 40);
+        bytes
+    };
+    for (bytes, reason) in [
+        (Vec::new(), "contains no"),
+        (file("root.crt"), "contains no"),
+        (b"<html>Not Found</html>".to_vec(), "corrupt"),
+        (truncated(&["root", "root-revokes"]), "has no end"),
+        (
+            truncated(&["root-revokes-der", "root-revokes-der"]),
+            "corrupt",
+        ),
+        (contents(&["root", "root-delta"]), "delta"),
+    ] {
+        let why = RevocationLists::parse(&bytes).expect_err(reason);
+        assert!(why.contains(reason), "{why}");
+    }
+}
+
+#[test]
+fn session_resumption_does_not_bypass_a_new_configuration() {
+    for tls_1_3 in [true, false] {
+        let pair = |trusted: &str, revocation_lists| {
+            let mut server = server(identity("policy"), chain(trusted));
+            server.revocation_lists = revocation_lists;
+            server.offered = Offered {
+                tls_1_3,
+                ..Offered::default()
+            };
+            Pair::new(client(identity("plain"), chain("root")), server)
+        };
+        for (next, reason) in [
+            (pair("root", Some(lists(&["root-revokes"]))), REVOKED),
+            (pair("v1-root", None), "issuer is unknown"),
+        ] {
+            let mut pair = pair("root", None);
+            assert_eq!(pair.connect("host"), Ok(HandshakeKind::Full));
+            assert_eq!(pair.connect("host"), Ok(HandshakeKind::Resumed));
+            pair.server = next.server;
+            let why = pair.connect("host").expect_err(reason);
+            assert!(why.contains(reason), "{why}");
+        }
+    }
+}
+
+#[test]
+fn sessions_are_not_resumed_while_revocation_is_checked() {
+    for on_server in [true, false] {
+        let mut client = client(identity("plain"), chain("root"));
+        let mut server = server(identity("plain"), chain("root"));
+        match on_server {
+            true => server.revocation_lists = Some(lists(&["root"])),
+            false => client.revocation_lists = Some(lists(&["root"])),
+        }
+        let pair = Pair::new(client, server);
+        for _ in 0..2 {
+            assert_eq!(pair.connect("host"), Ok(HandshakeKind::Full));
+        }
+    }
+}
