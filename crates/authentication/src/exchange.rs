@@ -32,6 +32,8 @@ pub struct Proven {
     pub principal: Principal,
     /// When the proof ends; none if it never does.
     pub until: Option<Timestamp>,
+    /// The id of the delegation token, if the client used one.
+    pub token_id: Option<String>,
 }
 
 /// Why an exchange failed.
@@ -43,15 +45,19 @@ pub struct Refusal {
     pub why: String,
     /// The name that the other end gave, if it got so far.
     pub user: Option<String>,
+    /// Whether `user` is the id of a delegation token.
+    pub is_token: bool,
 }
 
 impl Refusal {
-    /// One whose reason the other end may know.
-    pub(crate) fn open(reported: &str) -> Self {
+    /// A rejection whose reason may be sent to the client.
+    #[must_use]
+    pub fn open(reported: &str) -> Self {
         Self {
             reported: Some(reported.to_owned()),
             why: reported.to_owned(),
             user: None,
+            is_token: false,
         }
     }
 

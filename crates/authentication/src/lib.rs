@@ -4,8 +4,10 @@
 //! or randomness: the caller brings a nonce.
 
 mod attempt;
+mod client_text;
 mod delegation;
 mod exchange;
+mod failure_limiter;
 mod mechanism;
 mod name_rules;
 mod oauth;
@@ -14,10 +16,12 @@ mod scram;
 mod secret;
 
 pub use attempt::{Attempt, Credentials, Failed};
+pub use client_text::ClientText;
 pub use delegation::{DelegationToken, DelegationTokenKey};
 pub use exchange::{Exchange, Proven, Refusal, Step, Users};
+pub use failure_limiter::FailureLimiter;
 pub use mechanism::Mechanism;
-pub use name_rules::{NameRules, NameRulesError};
+pub use name_rules::{JavaPattern, NameRules, NameRulesError};
 pub use oauth::{Bearer, KeySet, KeySetError, TokenRules, token_expiry};
 pub use scram::{Hash, ITERATIONS_MAX, ITERATIONS_MIN, ScramKeys};
 pub use secret::Secret;

@@ -2,6 +2,7 @@
 
 use types::Principal;
 
+use crate::ClientText;
 use crate::exchange::{Proven, Refusal, Step, Users};
 
 /// The only message: whom to act as, a name, and a password, with a zero byte between them.
@@ -35,9 +36,10 @@ pub(crate) fn check(message: &[u8], users: &dyn Users) -> Step {
             reported: Some("Authentication failed: Invalid username or password".to_owned()),
             why: format!(
                 "there is no user {}, or the password is wrong",
-                user.escape_debug()
+                ClientText::new(user)
             ),
             user: Some(user.to_owned()),
+            is_token: false,
         });
     }
     if !act_as.is_empty() && act_as != user {
@@ -51,6 +53,7 @@ pub(crate) fn check(message: &[u8], users: &dyn Users) -> Step {
         Proven {
             principal,
             until: None,
+            token_id: None,
         },
     )
 }

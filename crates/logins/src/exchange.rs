@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use authentication::{Exchange, Mechanism, Proven, Refusal, Step};
+use authentication::{ClientText, Exchange, Mechanism, Proven, Refusal, Step};
 use bytes::Bytes;
 use codec::{Frame, Message, Reader};
 use environment::{LoginState, Reply};
@@ -60,10 +60,10 @@ impl Open {
             let names: Vec<&str> = settings.mechanisms.iter().map(|it| it.name()).collect();
             let why = format!(
                 "the client requested the mechanism {}, and the listener has {}",
-                named.escape_debug(),
+                ClientText::new(named),
                 names.join(", ")
             );
-            asked.refused(None, named, &why);
+            asked.report_refusal(named, &Refusal::open(&why));
             return (Reply::Refused(frame, why), None);
         };
         let (principal, before) = match asked.from.login {
@@ -118,7 +118,7 @@ impl Open {
                 )
             }
             Step::Refused(refusal) => {
-                self.report_refusal(asked, &refusal);
+                asked.report_refusal(self.mechanism.name(), &refusal);
                 response.error_code = ErrorCode::SaslAuthenticationFailed.code();
                 response.error_message = Some(self.reported(&refusal).into());
                 encoded(&header, &response).map_or_else(
@@ -138,24 +138,14 @@ impl Open {
                 self.identified(asked, frame(answer), proven, valid_for)
             }
             Step::Refused(refusal) => {
-                self.report_refusal(asked, &refusal);
+                asked.report_refusal(self.mechanism.name(), &refusal);
                 Reply::Close(format!("login failed: {}", refusal.why))
             }
         }
     }
 
-    fn report_refusal(&self, asked: &Asked<'_>, refusal: &Refusal) {
-        asked.refused(refusal.user.as_deref(), self.mechanism.name(), &refusal.why);
-    }
-
     fn step(&mut self, asked: &Asked<'_>, message: &[u8]) -> Step {
-        let refuse = |reported: String| {
-            Step::Refused(Refusal {
-                why: reported.clone(),
-                reported: Some(reported),
-                user: None,
-            })
-        };
+        let refuse = |reported: String| Step::Refused(Refusal::open(&reported));
         let (mechanism, before) = (self.mechanism.name(), &self.before);
         if let Some((_, earlier)) = before.as_ref().filter(|(_, it)| *it != mechanism) {
             return refuse(format!(
@@ -182,7 +172,7 @@ impl Open {
         }
     }
 
-    /// What a client learns is the same whether its user exists or not.
+    /// The error message for the client, which is the same for an unknown user and a wrong password.
     fn reported(&self, refusal: &Refusal) -> String {
         let what = match self.before {
             Some(_) => "re-authentication",
@@ -215,7 +205,9 @@ impl Open {
             from: asked.from,
             principal: &proven.principal,
             mechanism: self.mechanism.name(),
+            token_id: proven.token_id.as_deref(),
             refused: None,
+            suppressed: 0,
         });
         let login = LoginState::Proven {
             mechanism: self.mechanism.name(),

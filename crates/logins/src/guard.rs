@@ -3,6 +3,7 @@
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
+use authentication::{FailureLimiter, KeySet};
 use bytes::Bytes;
 use environment::{ConnectionInfo, Entropy, Event, LoginState, Node, Output, Reply, RequestId};
 use metadata::Image;
@@ -22,11 +23,11 @@ pub trait Knows: Send + Sync {
     /// The metadata: the users of SCRAM are there.
     fn image(&self) -> Image;
 
-    /// The public keys of who signs tokens, as JSON.
+    /// The cached public keys that verify OAuth tokens.
     ///
     /// # Errors
     /// Why there are none.
-    fn signing_keys(&self, keys: &SigningKeys) -> Result<Vec<u8>, String>;
+    fn signing_keys(&self, keys: &SigningKeys) -> Result<Arc<KeySet>, String>;
 
     /// A token names a key that is not among [`Knows::signing_keys`]: there may be new ones.
     fn on_unknown_key(&self, keys: &SigningKeys);
@@ -43,6 +44,7 @@ pub struct Guard {
     node: Arc<dyn Node>,
     logins: Logins,
     keys: KnownKeys,
+    failures: FailureLimiter,
     knows: Box<dyn Knows>,
     /// False until the node serves clients: before that it may not know its users.
     is_ready: AtomicBool,
@@ -64,6 +66,7 @@ impl Guard {
         Self {
             node,
             keys: KnownKeys::new(salt),
+            failures: FailureLimiter::default(),
             logins: Logins::new(entropy),
             knows: Box::new(knows),
             is_ready: AtomicBool::new(!says_ready),
@@ -81,6 +84,7 @@ impl Guard {
             from,
             knows: &*self.knows,
             keys: &self.keys,
+            failures: &self.failures,
         };
         self.logins.admit(&asked, request)
     }

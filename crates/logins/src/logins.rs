@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
+use authentication::{ClientText, FailureLimiter, Refusal};
 use bytes::Bytes;
 use environment::{ConnectionId, ConnectionInfo, Entropy, LoginState, Reply};
 use protocol::{ApiKey, decode_request_header};
@@ -13,23 +14,36 @@ use crate::guard::Knows;
 use crate::registered::KnownKeys;
 use crate::report::LoginReport;
 
+/// Maximum length of the reason in a report.
+const REASON_BYTES_MAX: usize = 768;
+
 /// A request, and what the node knows.
 pub(crate) struct Asked<'a> {
     pub(crate) now: Now,
     pub(crate) from: &'a ConnectionInfo,
     pub(crate) knows: &'a dyn Knows,
     pub(crate) keys: &'a KnownKeys,
+    pub(crate) failures: &'a FailureLimiter,
 }
 
 impl Asked<'_> {
-    /// Reports that a login was refused to who gave this name, if any.
-    pub(crate) fn refused(&self, user: Option<&str>, mechanism: &str, why: &str) {
-        let named = user.map(Principal::user);
+    /// Reports a rejected login, unless the rate limit suppresses it.
+    pub(crate) fn report_refusal(&self, mechanism: &str, refusal: &Refusal) {
+        let Some(suppressed) = self.failures.admit(self.now.instant, &self.from.host) else {
+            return;
+        };
+        let user = refusal
+            .user
+            .as_ref()
+            .map(|user| ClientText::new(user).to_string());
+        let named = user.as_deref().map(Principal::user);
         self.knows.on_login(LoginReport {
             from: self.from,
             principal: named.as_ref().unwrap_or(&self.from.principal),
-            mechanism,
-            refused: Some(why),
+            mechanism: &ClientText::new(mechanism).to_string(),
+            token_id: user.as_deref().filter(|_| refusal.is_token),
+            refused: Some(&ClientText::with_limit(&refusal.why, REASON_BYTES_MAX).to_string()),
+            suppressed,
         });
     }
 }
@@ -93,7 +107,7 @@ impl Logins {
             Some(ApiKey::ApiVersions) => Ok(request),
             Some(ApiKey::SaslHandshake) => Err(self.begin(asked, request)),
             Some(other) => {
-                asked.refused(None, "", "it did not log in");
+                asked.report_refusal("", &Refusal::open("it did not log in"));
                 Err(Reply::Close(format!(
                     "the client sent {other} before it logged in. Listener {listener} has SASL: set security.protocol and \
                      sasl.mechanism in the settings of the client"

@@ -5,8 +5,7 @@ use std::num::NonZeroU32;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use authentication::{
-    Bearer, DelegationToken, DelegationTokenKey, Hash, ITERATIONS_MIN, KeySet, ScramKeys, Secret,
-    Users,
+    Bearer, DelegationToken, DelegationTokenKey, Hash, ITERATIONS_MIN, ScramKeys, Secret, Users,
 };
 use metadata::Image;
 use settings::SaslConfig;
@@ -69,12 +68,9 @@ impl Users for Registered<'_> {
     fn bearer(&self, token: &str) -> Result<Bearer, String> {
         let tokens = self.settings.tokens.as_ref();
         let tokens = tokens.ok_or("the listener takes none")?;
-        let unusable = |why: &dyn std::fmt::Display| {
+        let keys = self.knows.signing_keys(&tokens.keys).map_err(|why| {
             format!("the keys of sasl.oauthbearer.jwks.endpoint.url cannot be used: {why}")
-        };
-        let text = self.knows.signing_keys(&tokens.keys);
-        let text = text.map_err(|error| unusable(&error))?;
-        let keys = KeySet::parse(&text).map_err(|error| unusable(&error))?;
+        })?;
         let checked = tokens.rules.check(token, &keys, self.now);
         if checked.is_err() && keys.lacks_key_of(token) {
             self.knows.on_unknown_key(&tokens.keys);

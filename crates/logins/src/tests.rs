@@ -5,7 +5,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use authentication::{
-    Attempt, Credentials, DelegationTokenKey, Hash, Mechanism, ScramKeys, Secret,
+    Attempt, Credentials, DelegationTokenKey, Hash, KeySet, Mechanism, ScramKeys, Secret,
 };
 use bytes::Bytes;
 use codec::Frame;
@@ -27,6 +27,7 @@ use types::{ControllerEpoch, Instant, Now, Offset, Timestamp};
 use super::*;
 
 mod node_user;
+mod reports;
 
 const SETTINGS: &str = "listeners=CLIENTS://:9092,INSIDE://:9094\n\
     listener.security.protocol.map=CLIENTS:SASL_PLAINTEXT,INSIDE:PLAINTEXT\ninter.broker.listener.name=INSIDE\n\
@@ -89,9 +90,10 @@ impl Knows for Memory {
         self.image.lock().expect("sound").clone()
     }
 
-    fn signing_keys(&self, keys: &SigningKeys) -> Result<Vec<u8>, String> {
+    fn signing_keys(&self, keys: &SigningKeys) -> Result<Arc<KeySet>, String> {
         assert_eq!(*keys, SigningKeys::File("/keys.json".into()));
-        Ok(self.keys.into())
+        let keys = KeySet::parse(self.keys.as_bytes());
+        keys.map(Arc::new).map_err(|error| error.to_string())
     }
 
     fn on_unknown_key(&self, _: &SigningKeys) {
@@ -107,7 +109,11 @@ impl Knows for Memory {
 
     fn on_login(&self, report: LoginReport<'_>) {
         let why = report.refused.unwrap_or("let in");
-        let text = format!("{} {}: {why}", report.principal, report.mechanism);
+        let mut text = format!("{} {}: {why}", report.principal, report.mechanism);
+        text.extend(report.token_id.map(|id| format!(" [token {id}]")));
+        if report.suppressed > 0 {
+            text.push_str(&format!(" [{} suppressed]", report.suppressed));
+        }
         self.reports.lock().expect("sound").push(text);
     }
 }

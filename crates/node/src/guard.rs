@@ -4,10 +4,11 @@ use std::collections::BTreeMap;
 use std::fmt::Display;
 use std::sync::Arc;
 
+use authentication::KeySet;
 use authorizer_core::{AUDIT, AuditLine, Client};
 use broker::Broker;
 use controller::Controller;
-use environment::{Disk, Node};
+use environment::Node;
 use logins::{Guard, Knows, LoginReport};
 use metadata::Image;
 use peers::NodeLogins;
@@ -21,48 +22,28 @@ fn audit(report: LoginReport<'_>) {
         principal: Arc::new(report.principal.clone()),
         host: Arc::clone(&report.from.host),
     };
-    let reason = report.refused.unwrap_or_default();
-    let more: [(_, &dyn Display); 3] = [
+    let mut more: Vec<(_, &dyn Display)> = vec![
         ("listener", &report.from.listener),
         ("mechanism", &report.mechanism),
-        ("reason", &reason),
     ];
-    let (event, shown) = match report.refused {
-        Some(_) => ("login_refused", 3),
-        None => ("login", 2),
-    };
+    if let Some(id) = &report.token_id {
+        more.push(("token_id", id));
+    }
+    if let Some(reason) = &report.refused {
+        more.push(("reason", reason));
+    }
+    if report.suppressed > 0 {
+        more.push(("suppressed", &report.suppressed));
+    }
     let line = AuditLine {
-        event,
+        event: report.refused.map_or("login", |_| "login_refused"),
         client: &client,
-        more: more.get(..shown).unwrap_or(&more),
+        more: &more,
     };
     tracing::info!(target: AUDIT, "{line}");
 }
 
-/// Where the keys that sign tokens are.
-struct KeySources(Arc<dyn Disk>, Arc<dyn KeyServers>);
-
-impl KeySources {
-    fn of(ports: &Ports) -> Self {
-        Self(Arc::clone(&ports.disk), Arc::clone(&ports.key_servers))
-    }
-
-    /// A file is read fast enough.
-    fn signing_keys(&self, keys: &SigningKeys) -> Result<Vec<u8>, String> {
-        match keys {
-            SigningKeys::File(path) => self.0.read(path).map_err(|error| error.to_string()),
-            SigningKeys::Endpoint(endpoint) => self.1.newest(endpoint),
-        }
-    }
-
-    fn on_unknown_key(&self, keys: &SigningKeys) {
-        if let SigningKeys::Endpoint(endpoint) = keys {
-            self.1.fetch_soon(endpoint);
-        }
-    }
-}
-
-struct OfBroker(Arc<Broker>, KeySources);
+struct OfBroker(Arc<Broker>, Arc<dyn KeyServers>);
 
 impl Knows for OfBroker {
     fn sasl(&self, listener: &str) -> Option<SaslConfig> {
@@ -73,12 +54,12 @@ impl Knows for OfBroker {
         self.0.image()
     }
 
-    fn signing_keys(&self, keys: &SigningKeys) -> Result<Vec<u8>, String> {
-        self.1.signing_keys(keys)
+    fn signing_keys(&self, keys: &SigningKeys) -> Result<Arc<KeySet>, String> {
+        self.1.newest(keys)
     }
 
     fn on_unknown_key(&self, keys: &SigningKeys) {
-        self.1.on_unknown_key(keys);
+        self.1.fetch_soon(keys);
     }
 
     fn token_secret(&self) -> Option<Secret> {
@@ -92,7 +73,11 @@ impl Knows for OfBroker {
 }
 
 /// The controller, and the settings of its listeners in the file.
-struct OfController(Arc<Controller>, BTreeMap<String, SaslConfig>, KeySources);
+struct OfController(
+    Arc<Controller>,
+    BTreeMap<String, SaslConfig>,
+    Arc<dyn KeyServers>,
+);
 
 impl Knows for OfController {
     fn sasl(&self, listener: &str) -> Option<SaslConfig> {
@@ -103,12 +88,12 @@ impl Knows for OfController {
         self.0.image()
     }
 
-    fn signing_keys(&self, keys: &SigningKeys) -> Result<Vec<u8>, String> {
-        self.2.signing_keys(keys)
+    fn signing_keys(&self, keys: &SigningKeys) -> Result<Arc<KeySet>, String> {
+        self.2.newest(keys)
     }
 
     fn on_unknown_key(&self, keys: &SigningKeys) {
-        self.2.on_unknown_key(keys);
+        self.2.fetch_soon(keys);
     }
 
     fn token_secret(&self) -> Option<Secret> {
@@ -142,7 +127,7 @@ pub fn guard_broker(node: Arc<dyn Node>, broker: &Arc<Broker>, ports: &Ports) ->
     if !has_logins(&broker.live_config().sasl) {
         return node;
     }
-    let knows = OfBroker(Arc::clone(broker), KeySources::of(ports));
+    let knows = OfBroker(Arc::clone(broker), Arc::clone(&ports.key_servers));
     Arc::new(Guard::new(node, Arc::clone(&ports.entropy), true, knows))
 }
 
@@ -156,7 +141,11 @@ pub fn guard_controller(
     if !has_logins(&listeners) {
         return controller;
     }
-    let knows = OfController(Arc::clone(&controller), listeners, KeySources::of(ports));
+    let knows = OfController(
+        Arc::clone(&controller),
+        listeners,
+        Arc::clone(&ports.key_servers),
+    );
     Arc::new(Guard::new(
         controller,
         Arc::clone(&ports.entropy),

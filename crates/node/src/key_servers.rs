@@ -1,27 +1,30 @@
-//! Authorization servers, as a node sees them: their newest keys.
+//! The source of the public keys that verify OAuth tokens.
 
-use settings::KeysEndpoint;
+use std::sync::Arc;
 
-/// Fetches the public keys of authorization servers, again and again.
+use authentication::KeySet;
+use settings::SigningKeys;
+
+/// Caches the key sets of authorization servers and files, and refreshes them in the background.
 pub trait KeyServers: Send + Sync {
-    /// The newest keys, as JSON. Never waits.
+    /// Returns the cached keys. Never waits for a server.
     ///
     /// # Errors
-    /// Why there are none yet.
-    fn newest(&self, endpoint: &KeysEndpoint) -> Result<Vec<u8>, String>;
+    /// Why there are no keys.
+    fn newest(&self, source: &SigningKeys) -> Result<Arc<KeySet>, String>;
 
-    /// A token names a key that is not among them: they are to be fetched soon.
-    fn fetch_soon(&self, endpoint: &KeysEndpoint);
+    /// Requests an early refresh, because a token names an unknown key.
+    fn fetch_soon(&self, source: &SigningKeys);
 }
 
-/// Where there is no network.
+/// For nodes that never verify tokens.
 #[derive(Clone, Copy, Debug)]
 pub struct NoKeyServers;
 
 impl KeyServers for NoKeyServers {
-    fn newest(&self, _: &KeysEndpoint) -> Result<Vec<u8>, String> {
-        Err("there is no network".to_owned())
+    fn newest(&self, _: &SigningKeys) -> Result<Arc<KeySet>, String> {
+        Err("this node does not load keys".to_owned())
     }
 
-    fn fetch_soon(&self, _: &KeysEndpoint) {}
+    fn fetch_soon(&self, _: &SigningKeys) {}
 }

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::path::{Component, Path, PathBuf};
 
-use regex_lite::Regex;
+use authentication::JavaPattern;
 
 use crate::error::ConfigError;
 use crate::properties::Properties;
@@ -36,7 +36,7 @@ enum Kind {
     /// The content of a file in a directory.
     Directory,
     /// An environment variable whose name matches `param.allowlist.pattern`, if that is set.
-    Environment(Option<Regex>),
+    Environment(Option<JavaPattern>),
     /// None, for this reason. Generated files declare providers that they do not use, so only a reference is an error.
     Unavailable(String),
 }
@@ -126,11 +126,11 @@ fn kind(properties: &Properties, name: &str, class: Option<&str>) -> Result<Kind
 }
 
 /// Compiles `param.allowlist.pattern`, which must match the whole name of a variable.
-fn allowlist(properties: &Properties, name: &str) -> Result<Option<Regex>, ConfigError> {
+fn allowlist(properties: &Properties, name: &str) -> Result<Option<JavaPattern>, ConfigError> {
     let key = format!("{PROVIDERS}.{name}.param.allowlist.pattern");
     let compile = |pattern: &str| {
-        let regex = Regex::new(&format!("^(?:{})$", pattern.trim()));
-        regex.map_err(|error| ConfigError::new(&key, Some(pattern), error.to_string()))
+        let compiled = JavaPattern::compile(pattern.trim());
+        compiled.map_err(|reason| ConfigError::new(&key, Some(pattern), reason))
     };
     properties.get(&key).map(compile).transpose()
 }
@@ -171,7 +171,7 @@ impl Provider {
         let path = Path::new(path);
         match &self.kind {
             Kind::Unavailable(why) => Err(why.clone()),
-            Kind::Environment(Some(allowlist)) if !allowlist.is_match(key) => {
+            Kind::Environment(Some(allowlist)) if !allowlist.matches(key) => {
                 Err("param.allowlist.pattern does not allow this variable".to_owned())
             }
             Kind::Environment(_) => elsewhere

@@ -3,6 +3,7 @@
 use std::fmt;
 
 use base64ct::{Base64UrlUnpadded, Encoding as _};
+use p521::ecdsa::signature::Verifier as _;
 use ring::signature::{self, RsaParameters, RsaPublicKeyComponents, UnparsedPublicKey};
 use serde_json::Value;
 
@@ -22,11 +23,11 @@ enum Material {
         modulus: Vec<u8>,
         exponent: Vec<u8>,
     },
-    /// A point on the curve of that name.
-    Elliptic {
-        curve: String,
-        point: Vec<u8>,
-    },
+    /// An uncompressed point, as are the next two.
+    P256(Vec<u8>),
+    P384(Vec<u8>),
+    P521(Vec<u8>),
+    Ed25519(Vec<u8>),
 }
 
 /// A text that is no set of keys.
@@ -53,7 +54,7 @@ impl KeySet {
         let keys: Vec<Key> = keys.into_iter().flatten().filter_map(Key::of).collect();
         match keys.is_empty() {
             true => Err(KeySetError(
-                "it has no RSA or EC key in \"keys\"".to_owned(),
+                "it has no RSA, EC or Ed25519 signing key in \"keys\"".to_owned(),
             )),
             false => Ok(Self(keys)),
         }
@@ -81,22 +82,41 @@ impl KeySet {
 }
 
 impl Key {
+    /// Returns `None` for a key that is malformed, has an unsupported type, or is not meant for signatures.
     fn of(key: &Value) -> Option<Self> {
         let text = |name: &str| key.get(name).and_then(Value::as_str);
-        let bytes = |name: &str| Base64UrlUnpadded::decode_vec(text(name)?).ok();
-        if text("use").is_some_and(|purpose| purpose != "sig") {
+        let is_signing = |operation: &Value| operation == "verify" || operation == "sign";
+        let operations = key.get("key_ops").and_then(Value::as_array);
+        if text("use").is_some_and(|purpose| purpose != "sig")
+            || operations.is_some_and(|all| !all.is_empty() && !all.iter().any(is_signing))
+        {
             return None;
         }
-        let material = match text("kty")? {
-            "RSA" => Material::Rsa {
-                modulus: bytes("n")?,
-                exponent: bytes("e")?,
+        let bytes = |name: &str| decode_any_base64(text(name)?);
+        // Providers that use Java's `BigInteger` add a zero byte for the sign, and omit other leading zeros.
+        let integer = |name: &str| {
+            Some(
+                bytes(name)?
+                    .into_iter()
+                    .skip_while(|byte| *byte == 0)
+                    .collect::<Vec<u8>>(),
+            )
+        };
+        let coordinate = |name: &str, length: usize| {
+            let digits = integer(name)?;
+            Some([vec![0; length.checked_sub(digits.len())?], digits].concat())
+        };
+        let point =
+            |length| Some([vec![4], coordinate("x", length)?, coordinate("y", length)?].concat());
+        let material = match (text("kty")?, text("crv")) {
+            ("RSA", _) => Material::Rsa {
+                modulus: integer("n")?,
+                exponent: integer("e")?,
             },
-            "EC" => {
-                let point = [vec![4], bytes("x")?, bytes("y")?].concat();
-                let curve = text("crv")?.to_owned();
-                Material::Elliptic { curve, point }
-            }
+            ("EC", Some("P-256")) => Material::P256(point(32)?),
+            ("EC", Some("P-384")) => Material::P384(point(48)?),
+            ("EC", Some("P-521")) => Material::P521(point(66)?),
+            ("OKP", Some("Ed25519")) => Material::Ed25519(bytes("x")?),
             _ => return None,
         };
         let id = text("kid").map(str::to_owned);
@@ -104,34 +124,54 @@ impl Key {
     }
 
     fn verifies(&self, algorithm: &str, message: &[u8], signed: &[u8]) -> bool {
-        match &self.material {
-            Material::Rsa { modulus, exponent } => {
-                let parameters: &RsaParameters = match algorithm {
-                    "RS256" => &signature::RSA_PKCS1_2048_8192_SHA256,
-                    "RS384" => &signature::RSA_PKCS1_2048_8192_SHA384,
-                    "RS512" => &signature::RSA_PKCS1_2048_8192_SHA512,
-                    "PS256" => &signature::RSA_PSS_2048_8192_SHA256,
-                    "PS384" => &signature::RSA_PSS_2048_8192_SHA384,
-                    "PS512" => &signature::RSA_PSS_2048_8192_SHA512,
-                    _ => return false,
-                };
-                let key = RsaPublicKeyComponents {
-                    n: modulus,
-                    e: exponent,
-                };
-                key.verify(parameters, message, signed).is_ok()
-            }
-            Material::Elliptic { curve, point } => match (algorithm, &**curve) {
-                ("ES256", "P-256") => {
-                    let key = UnparsedPublicKey::new(&signature::ECDSA_P256_SHA256_FIXED, point);
-                    key.verify(message, signed).is_ok()
+        let (scheme, key): (&'static dyn signature::VerificationAlgorithm, _) =
+            match (&self.material, algorithm) {
+                (Material::Rsa { modulus, exponent }, _) => {
+                    let key = RsaPublicKeyComponents {
+                        n: modulus,
+                        e: exponent,
+                    };
+                    let parameters = rsa_parameters(algorithm);
+                    return parameters.is_some_and(|it| key.verify(it, message, signed).is_ok());
                 }
-                ("ES384", "P-384") => {
-                    let key = UnparsedPublicKey::new(&signature::ECDSA_P384_SHA384_FIXED, point);
-                    key.verify(message, signed).is_ok()
+                (Material::P521(point), "ES512") => {
+                    return verify_p521(point, message, signed).is_ok();
                 }
-                _ => false,
-            },
-        }
+                (Material::P256(point), "ES256") => (&signature::ECDSA_P256_SHA256_FIXED, point),
+                (Material::P384(point), "ES384") => (&signature::ECDSA_P384_SHA384_FIXED, point),
+                (Material::Ed25519(key), "EdDSA" | "Ed25519") => (&signature::ED25519, key),
+                _ => return false,
+            };
+        UnparsedPublicKey::new(scheme, key)
+            .verify(message, signed)
+            .is_ok()
     }
+}
+
+fn rsa_parameters(algorithm: &str) -> Option<&'static RsaParameters> {
+    Some(match algorithm {
+        "RS256" => &signature::RSA_PKCS1_2048_8192_SHA256,
+        "RS384" => &signature::RSA_PKCS1_2048_8192_SHA384,
+        "RS512" => &signature::RSA_PKCS1_2048_8192_SHA512,
+        "PS256" => &signature::RSA_PSS_2048_8192_SHA256,
+        "PS384" => &signature::RSA_PSS_2048_8192_SHA384,
+        "PS512" => &signature::RSA_PSS_2048_8192_SHA512,
+        _ => return None,
+    })
+}
+
+fn verify_p521(point: &[u8], message: &[u8], signed: &[u8]) -> Result<(), p521::ecdsa::Error> {
+    let signature = p521::ecdsa::Signature::from_slice(signed)?;
+    p521::ecdsa::VerifyingKey::from_sec1_bytes(point)?.verify(message, &signature)
+}
+
+/// Decodes either Base64 alphabet, with or without padding and line breaks. The standard allows only unpadded Base64url.
+fn decode_any_base64(text: &str) -> Option<Vec<u8>> {
+    let normalized = text.chars().filter_map(|character| match character {
+        '+' => Some('-'),
+        '/' => Some('_'),
+        '=' | '\r' | '\n' => None,
+        other => Some(other),
+    });
+    Base64UrlUnpadded::decode_vec(&normalized.collect::<String>()).ok()
 }

@@ -5,6 +5,7 @@ mod token;
 
 use types::Principal;
 
+use crate::ClientText;
 use crate::exchange::{Proven, Refusal, Step, Users};
 
 pub use keys::{KeySet, KeySetError};
@@ -26,6 +27,7 @@ impl OauthServer {
                 reported: Some(INVALID.to_owned()),
                 why,
                 user: None,
+                is_token: false,
             });
         }
         let Some((act_as, token)) = read(message) else {
@@ -37,13 +39,15 @@ impl OauthServer {
                 Proven {
                     principal: Principal::user(&bearer.name),
                     until: Some(bearer.expires),
+                    token_id: None,
                 },
             ),
             Ok(bearer) => {
                 let refusal = Refusal::open(&format!(
-                    "Authentication failed: Client requested an authorization id ({act_as}) \
+                    "Authentication failed: Client requested an authorization id ({}) \
                      that is different from the token's principal name ({})",
-                    bearer.name
+                    ClientText::new(act_as),
+                    ClientText::new(&bearer.name)
                 ));
                 Step::Refused(refusal.of(&bearer.name))
             }

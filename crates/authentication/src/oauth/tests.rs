@@ -115,6 +115,38 @@ fn a_token_that_no_known_key_signed_is_never_accepted() {
     }
 }
 
+/// Keys in the forms that identity providers publish, with one token for each. OpenSSL generated the keys and signatures.
+#[test]
+fn published_key_forms_verify_their_tokens_except_for_encryption_keys() {
+    let keys = KeySet::parse(include_bytes!("published-keys.json")).expect("a key set");
+    let forged_claims = Base64UrlUnpadded::encode_string(CLAIMS.as_bytes());
+    let mut rejected = Vec::new();
+    for line in include_str!("published-tokens.txt").lines() {
+        let (form, token) = line.split_once(' ').expect("two fields");
+        if rules().check(token, &keys, NOW).is_err() {
+            rejected.push(form);
+        }
+        let claims = token.split('.').nth(1).expect("claims");
+        let forged = token.replace(claims, &forged_claims);
+        assert!(rules().check(&forged, &keys, NOW).is_err(), "{form}");
+    }
+    assert_eq!(rejected, ["encryption-use", "encryption-ops"]);
+}
+
+#[test]
+fn algorithm_in_a_rejection_is_escaped_and_truncated() {
+    let server = Server::new();
+    let keys = KeySet::parse(server.keys().as_bytes()).expect("a key set");
+    let header = format!(r#"{{"alg":"x\n{}"}}"#, "y".repeat(100_000));
+    let rejected = rules().check(&server.token(&header, CLAIMS), &keys, NOW);
+    let reason = rejected.expect_err("unknown algorithm");
+    assert!(
+        reason.len() < 400 && !reason.contains('\n'),
+        "{}",
+        reason.len()
+    );
+}
+
 struct OneToken;
 
 impl Users for OneToken {
@@ -156,6 +188,7 @@ fn a_client_comes_in_with_its_token_and_acknowledges_a_refusal() {
     let proven = Proven {
         principal: Principal::user("alice"),
         until: Some(NOW),
+        token_id: None,
     };
     let first = attempt("good").first();
     assert_eq!(

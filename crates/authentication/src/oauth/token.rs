@@ -7,6 +7,7 @@ use serde_json::Value;
 use types::Timestamp;
 
 use super::KeySet;
+use crate::ClientText;
 
 /// What a token must say.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -58,6 +59,7 @@ impl TokenRules {
         let text = |name: &str| header.get(name).and_then(Value::as_str);
         let algorithm = text("alg").unwrap_or("none");
         if !keys.verifies((text("kid"), algorithm), signed.as_bytes(), &signature) {
+            let algorithm = ClientText::new(algorithm);
             return Err(format!("no known key has signed it ({algorithm})"));
         }
         self.check_claims(&claims, now)
@@ -83,7 +85,10 @@ impl TokenRules {
         }
         let issuer = claims.get("iss").and_then(Value::as_str);
         if self.issuer.is_some() && self.issuer.as_deref() != issuer {
-            return Err(format!("its issuer is {}", issuer.unwrap_or("missing")));
+            return Err(format!(
+                "its issuer is {}",
+                ClientText::new(issuer.unwrap_or("missing"))
+            ));
         }
         let audiences: Vec<&str> = match claims.get("aud") {
             Some(Value::String(one)) => vec![one],
@@ -92,7 +97,10 @@ impl TokenRules {
         };
         let is_meant = |audience: &&str| self.audiences.iter().any(|known| known == audience);
         if !self.audiences.is_empty() && !audiences.iter().any(is_meant) {
-            return Err(format!("it is for {}", audiences.join(", ")));
+            return Err(format!(
+                "it is for {}",
+                ClientText::new(audiences.join(", "))
+            ));
         }
         let name = claims.get(&self.name_claim).and_then(Value::as_str);
         let name = name.map(str::trim).filter(|name| !name.is_empty());

@@ -1,35 +1,36 @@
-//! SCRAM at the end that asks.
+//! The server side of SCRAM.
 
 use types::Principal;
 
 use super::keys::{Hash, ITERATIONS_MIN, ScramKeys};
 use super::messages::{ClientFinal, ClientFirst, ServerFirst, base64};
-use crate::Mechanism;
 use crate::exchange::{Proven, Refusal, Step, Users};
+use crate::{ClientText, Mechanism};
+
+/// Logged length of an unknown token id. Ids are shorter, and an HMAC that a client sends in place of the id is much longer.
+const TOKEN_ID_BYTES_MAX: usize = 36;
 
 #[derive(Debug)]
 pub(crate) struct ScramServer {
     hash: Hash,
     nonce: String,
-    state: State,
+    /// `None` until the client has sent its first message.
+    challenge: Option<Box<Challenge>>,
 }
 
+/// The state between the server's challenge and the client's proof.
 #[derive(Debug)]
-enum State {
-    /// The client has not said who it is.
-    First,
-    /// It has, and must prove it.
-    Final {
-        keys: Box<ScramKeys>,
-        /// The name, or the id of a delegation token.
-        user: String,
-        /// Who it is then.
-        proven: Proven,
-        /// Both nonces.
-        nonce: String,
-        /// What was said so far, as it is signed.
-        messages: String,
-    },
+struct Challenge {
+    keys: ScramKeys,
+    /// The user name, or the id of a delegation token.
+    user: String,
+    /// The client's identity if its proof is valid.
+    proven: Proven,
+    client_nonce: String,
+    /// The client's nonce followed by the server's.
+    nonce: String,
+    /// The messages so far, in the form that is signed.
+    messages: String,
 }
 
 impl ScramServer {
@@ -37,125 +38,120 @@ impl ScramServer {
         Self {
             hash,
             nonce,
-            state: State::First,
+            challenge: None,
         }
     }
 
     pub(crate) fn next(&mut self, message: &[u8], users: &dyn Users) -> Step {
-        let Ok(message) = std::str::from_utf8(message) else {
-            return refuse(None, "its message is not text".to_owned());
+        let step = match (std::str::from_utf8(message), &self.challenge) {
+            (Err(_), _) => Err(invalid_credentials("the SCRAM message is not UTF-8")),
+            (Ok(message), None) => self.first(message, users),
+            (Ok(message), Some(challenge)) => {
+                challenge.verify(self.hash, message).map_err(|why| Refusal {
+                    is_token: challenge.proven.token_id.is_some(),
+                    ..invalid_credentials(&why).of(&challenge.user)
+                })
+            }
         };
-        match &self.state {
-            State::First => self.first(message, users),
-            State::Final { .. } => self.last(message),
-        }
+        step.unwrap_or_else(Step::Refused)
     }
 
-    fn first(&mut self, message: &str, users: &dyn Users) -> Step {
-        let Some(first) = ClientFirst::read(message) else {
-            return refuse(None, "its first message is not SCRAM's".to_owned());
+    /// As in Kafka, an unknown user is rejected here, without a challenge.
+    fn first(&mut self, message: &str, users: &dyn Users) -> Result<Step, Refusal> {
+        let first = ClientFirst::read(message);
+        let first =
+            first.ok_or_else(|| invalid_credentials("the first SCRAM message is malformed"))?;
+        let (user, is_token) = (first.user, first.is_token);
+        let shown = match is_token {
+            true => ClientText::with_limit(&user, TOKEN_ID_BYTES_MAX).to_string(),
+            false => ClientText::new(&user).to_string(),
         };
-        let user = first.user;
-        let shown = user.escape_debug();
-        let found = match first.is_token {
-            true => self.find_token(&user, users),
-            false => self.find_user(&user, users),
+        let reject = |refusal: Refusal| Refusal {
+            is_token,
+            ..refusal.of(if is_token { &shown } else { &user })
         };
-        let (keys, proven) = match found {
-            Ok(found) => found,
-            Err(why) => return refuse(Some(&user), why),
+        let Some((keys, proven)) = self.find(&user, is_token, users) else {
+            let why = match is_token {
+                true => format!("there is no delegation token {shown}, or it has expired"),
+                false => format!(
+                    "user {shown} has no credentials for {}",
+                    Mechanism::Scram(self.hash)
+                ),
+            };
+            return Err(reject(invalid_credentials(&why)));
         };
         if !first.act_as.is_empty() && first.act_as != user {
-            let refusal = Refusal::open(
+            return Err(reject(Refusal::open(
                 "Authentication failed: Client requested an authorization id that is different from username",
-            );
-            return Step::Refused(refusal.of(&user));
+            )));
         }
         if keys.iterations < ITERATIONS_MIN {
-            let why = format!(
+            return Err(reject(invalid_credentials(&format!(
                 "the credentials of {shown} have {} iterations, and {ITERATIONS_MIN} are the minimum",
                 keys.iterations
-            );
-            return refuse(Some(&user), why);
+            ))));
         }
         let nonce = format!("{}{}", first.nonce, self.nonce);
-        let answer = ServerFirst::write(&nonce, &keys.salt, keys.iterations);
-        self.state = State::Final {
-            keys: Box::new(keys),
+        let response = ServerFirst::write(&nonce, &keys.salt, keys.iterations);
+        self.challenge = Some(Box::new(Challenge {
+            keys,
             user,
             proven,
+            client_nonce: first.nonce.to_owned(),
             nonce,
-            messages: format!("{},{answer}", first.bare),
-        };
-        Step::Continue(answer.into_bytes())
+            messages: format!("{},{response}", first.bare),
+        }));
+        Ok(Step::Continue(response.into_bytes()))
     }
 
-    fn find_user(&self, user: &str, users: &dyn Users) -> Result<(ScramKeys, Proven), String> {
-        let keys = users.scram(self.hash, user).ok_or_else(|| {
-            let mechanism = Mechanism::Scram(self.hash);
-            let shown = user.escape_debug();
-            format!("user {shown} has no credentials for {mechanism}")
-        })?;
-        let proven = Proven {
-            principal: Principal::user(user),
-            until: None,
-        };
-        Ok((keys, proven))
-    }
-
-    /// Who logs in with a delegation token is its owner, until it expires.
-    fn find_token(&self, id: &str, users: &dyn Users) -> Result<(ScramKeys, Proven), String> {
-        let token = users.delegation_token(self.hash, id);
-        let token = token.ok_or_else(|| {
-            let shown = id.escape_debug();
-            format!("there is no delegation token {shown}, or it has expired")
-        })?;
+    /// A delegation token authenticates its owner until it expires.
+    fn find(&self, name: &str, is_token: bool, users: &dyn Users) -> Option<(ScramKeys, Proven)> {
+        if !is_token {
+            let proven = Proven {
+                principal: Principal::user(name),
+                until: None,
+                token_id: None,
+            };
+            return Some((users.scram(self.hash, name)?, proven));
+        }
+        let token = users.delegation_token(self.hash, name)?;
         let proven = Proven {
             principal: Principal {
                 token_authenticated: true,
                 ..Principal::user(&token.owner)
             },
             until: Some(token.expires),
+            token_id: Some(name.to_owned()),
         };
-        Ok((token.keys, proven))
-    }
-
-    fn last(&self, message: &str) -> Step {
-        let State::Final {
-            keys,
-            user,
-            proven,
-            nonce,
-            messages,
-        } = &self.state
-        else {
-            return refuse(None, "it sends its messages in another order".to_owned());
-        };
-        let shown = user.escape_debug();
-        let refuse = |why: String| refuse(Some(user), why);
-        let Some(last) = ClientFinal::read(message) else {
-            return refuse("its last message is not SCRAM's".to_owned());
-        };
-        if last.nonce != nonce {
-            return refuse(format!(
-                "the message of {shown} belongs to another login: it may have been recorded"
-            ));
-        }
-        let messages = format!("{messages},{}", last.without_proof);
-        if !keys.accepts(self.hash, messages.as_bytes(), &last.proof) {
-            return refuse(format!("the password of {shown} is wrong"));
-        }
-        let signature = self.hash.sign(&keys.server_key, messages.as_bytes());
-        let answer = format!("v={}", base64(&signature));
-        Step::Done(answer.into_bytes(), proven.clone())
+        Some((token.keys, proven))
     }
 }
 
-/// What a client learns is the same whether its user exists or not.
-fn refuse(user: Option<&str>, why: String) -> Step {
-    Step::Refused(Refusal {
+impl Challenge {
+    fn verify(&self, hash: Hash, message: &str) -> Result<Step, String> {
+        let shown = ClientText::new(&self.user);
+        let last = ClientFinal::read(message).ok_or("the final SCRAM message is malformed")?;
+        // librdkafka before 2.6.1 repeats its own nonce, which Kafka 3.9 accepts. The proof still covers the server's nonce.
+        let prefix = last.nonce.strip_suffix(&self.nonce);
+        if !prefix.is_some_and(|prefix| prefix.is_empty() || prefix == self.client_nonce) {
+            return Err(format!(
+                "the SCRAM nonce of {shown} does not match the challenge"
+            ));
+        }
+        let messages = format!("{},{}", self.messages, last.without_proof);
+        if !self.keys.accepts(hash, messages.as_bytes(), &last.proof) {
+            return Err(format!("the password of {shown} is wrong"));
+        }
+        let signature = hash.sign(&self.keys.server_key, messages.as_bytes());
+        let response = format!("v={}", base64(&signature));
+        Ok(Step::Done(response.into_bytes(), self.proven.clone()))
+    }
+}
+
+/// A rejection whose reason is logged but not sent to the client.
+fn invalid_credentials(why: &str) -> Refusal {
+    Refusal {
         reported: None,
-        why,
-        user: user.map(str::to_owned),
-    })
+        ..Refusal::open(why)
+    }
 }

@@ -62,7 +62,7 @@ fn login(credentials: &Credentials, users: &One) -> Result<String, String> {
             Step::Continue(answer) => (answer, None),
             Step::Done(answer, proven) => (answer, Some(proven)),
             Step::Refused(refusal) => {
-                assert_eq!(refusal.reported, None, "a client learns nothing of users");
+                assert_eq!(refusal.reported, None, "the reason is only logged");
                 return Err(refusal.why);
             }
         };
@@ -179,7 +179,7 @@ fn a_recorded_login_proves_nothing() {
     let Step::Refused(refusal) = later.next(&last, &users) else {
         panic!("a replay came in");
     };
-    assert!(refusal.why.contains("recorded"), "{refusal:?}");
+    assert!(refusal.why.contains("nonce"), "{refusal:?}");
 }
 
 #[test]
@@ -219,4 +219,26 @@ fn secrets_are_not_shown() {
     let shown = format!("{known:?} {attempts:?} {server:?} {:?}", users.2);
     assert!(!shown.contains("hunter2"), "{shown}");
     assert!(!shown.contains("104, 117, 110"), "{shown}");
+}
+
+#[test]
+fn client_nonce_repeated_by_older_librdkafka_is_accepted_with_the_right_password_only() {
+    let users = one("alice", Hash::Sha256, "secret");
+    let is_accepted = |nonce: &str, password: &str| {
+        let mut server = Exchange::new(Mechanism::Scram(Hash::Sha256), "server".to_owned());
+        let Step::Continue(challenge) = server.next(b"n,,n=alice,r=client", &users) else {
+            panic!("no challenge");
+        };
+        let challenge = String::from_utf8(challenge).expect("text");
+        let signed = format!("n=alice,r=client,{challenge},c=biws,r={nonce}");
+        let iterations = NonZeroU32::new(ITERATIONS_MIN).expect("not zero");
+        let salted = Hash::Sha256.salted(password, &users.2.salt, iterations);
+        let proof = messages::base64(&keys::proof(Hash::Sha256, &salted, signed.as_bytes()));
+        let last = format!("c=biws,r={nonce},p={proof}");
+        matches!(server.next(last.as_bytes(), &users), Step::Done(..))
+    };
+    assert!(is_accepted("clientclientserver", "secret"));
+    assert!(!is_accepted("clientclientserver", "wrong"));
+    assert!(!is_accepted("otherclientserver", "secret"));
+    assert!(!is_accepted("clientclient", "secret"));
 }

@@ -15,6 +15,7 @@ use tokio::net::TcpStream;
 use tracing::{debug, warn};
 
 use super::DriverSettings;
+use super::login_log::FailureLimits;
 use super::serve;
 use super::shared::Shared;
 use super::stream::Stream;
@@ -52,6 +53,7 @@ pub struct Bound {
     listener: Option<TcpListener>,
     address: SocketAddr,
     known_as: Vec<Endpoint>,
+    failures: Arc<FailureLimits>,
 }
 
 impl Bound {
@@ -67,6 +69,7 @@ impl Bound {
             listener: Some(listener),
             address,
             known_as: Vec::new(),
+            failures: Arc::default(),
         })
     }
 
@@ -88,6 +91,7 @@ impl Bound {
             listener: None,
             address,
             known_as: vec![endpoint],
+            failures: Arc::default(),
         }
     }
 
@@ -120,6 +124,7 @@ impl Bound {
             tls: self.spec.tls.clone(),
             has_sasl: self.spec.has_sasl,
             names: self.spec.names.clone(),
+            failures: Arc::clone(&self.failures),
         }
     }
 }
@@ -132,6 +137,7 @@ pub(super) struct ListenerInfo {
     pub(super) tls: Option<TlsRules<ServerConfig>>,
     pub(super) has_sasl: bool,
     pub(super) names: Arc<NameRules>,
+    pub(super) failures: Arc<FailureLimits>,
 }
 
 /// A listener and the node behind it.

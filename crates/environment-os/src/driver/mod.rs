@@ -1,11 +1,11 @@
 //! Runs nodes on threads and sockets.
 
-mod certificate_logins;
 mod dial;
 mod dialer;
 mod ensemble;
 mod jobs;
 mod listen;
+mod login_log;
 mod peer;
 mod pool;
 mod quotas;

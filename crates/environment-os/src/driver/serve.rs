@@ -13,8 +13,8 @@ use tokio::time::Sleep;
 use tracing::{debug, info};
 use types::{Instant, Principal};
 
-use super::certificate_logins::audit;
 use super::listen::ListenerInfo;
+use super::login_log::NewClient;
 use super::shared::{Mailbox, Shared};
 use super::stream::Stream;
 use super::warm::Warming;
@@ -42,10 +42,11 @@ pub(super) fn start(
                 return;
             }
         }
-        let Some(stream) = encrypted(&listener, &host, stream).await else {
+        let client = NewClient::new(&listener, &host);
+        let Some(stream) = encrypted(&shared, &client, stream).await else {
             return;
         };
-        let Some(principal) = identified(&stream, &listener, &host) else {
+        let Some(principal) = identified(&shared, &client, &stream) else {
             return;
         };
         let (id, mailbox) = shared.connections().add();
@@ -57,9 +58,9 @@ pub(super) fn start(
         }
         let info = ConnectionInfo {
             id,
-            listener: listener.name,
+            listener: Arc::clone(&listener.name),
             privileged: listener.privileged,
-            host,
+            host: Arc::clone(&host),
             principal: Arc::new(principal),
             login: login_at_start(&stream, listener.has_sasl),
         };
@@ -85,7 +86,7 @@ pub(super) fn start(
         };
         let ended = (&mut serving).await;
         serving.stream.end().await;
-        report_end(serving.machine.info(), serving.machine.closing(), ended);
+        report_end(&shared, &client, &serving.machine, ended);
         drop(serving);
         drop(slot);
         shared.connections().remove(id);
@@ -93,19 +94,20 @@ pub(super) fn start(
     });
 }
 
-/// Whom the certificate of the client names; none when no rule applies to it, and the connection ends.
-fn identified(stream: &Stream, listener: &ListenerInfo, host: &Arc<str>) -> Option<Principal> {
-    let Some(principal) = stream.principal(&listener.names) else {
-        let why = "no rule of ssl.principal.mapping.rules applies to the certificate of the client";
-        audit(listener, host, &Principal::anonymous(), Some(why));
-        info!(listener = %listener.name, %host, "connection closed: {why}");
-        return None;
-    };
-    // A login follows where there is SASL.
-    if !listener.has_sasl && principal != Principal::anonymous() {
-        audit(listener, host, &principal, None);
+/// The principal from the client's certificate. Returns `None`, and logs why, if the certificate maps to no name.
+fn identified(shared: &Shared, client: &NewClient<'_>, stream: &Stream) -> Option<Principal> {
+    let principal = stream.principal(&client.listener.names);
+    match &principal {
+        Err(why) => {
+            let now = shared.now().instant;
+            client.audit_rejection(now, why);
+            client.log_failure(now, &format_args!("connection closed: {why}"));
+        }
+        // With SASL, the login is still to come.
+        Ok(principal) if client.listener.has_sasl || *principal == Principal::anonymous() => {}
+        Ok(principal) => client.audit_login(principal),
     }
-    Some(principal)
+    principal.ok()
 }
 
 fn login_at_start(stream: &Stream, has_sasl: bool) -> LoginState {
@@ -116,10 +118,22 @@ fn login_at_start(stream: &Stream, has_sasl: bool) -> LoginState {
     }
 }
 
-fn report_end(info: &ConnectionInfo, closing: Option<&CloseReason>, ended: io::Result<()>) {
-    match (ended, closing) {
+fn report_end(
+    shared: &Shared,
+    client: &NewClient<'_>,
+    connection: &Connection,
+    ended: io::Result<()>,
+) {
+    let info = connection.info();
+    match (ended, connection.closing()) {
         (_, Some(reason @ CloseReason::Idle(_))) => {
             debug!(listener = %info.listener, host = %info.host, "connection closed: {reason}");
+        }
+        (_, Some(reason)) if info.login == LoginState::Missing => {
+            client.log_failure(
+                shared.now().instant,
+                &format_args!("connection closed: {reason}"),
+            );
         }
         (_, Some(reason)) => {
             info!(listener = %info.listener, host = %info.host, "connection closed: {reason}");
@@ -130,15 +144,16 @@ fn report_end(info: &ConnectionInfo, closing: Option<&CloseReason>, ended: io::R
 }
 
 /// Does the handshake of a connection to a listener with TLS. None if it failed, which is logged.
-async fn encrypted(listener: &ListenerInfo, host: &Arc<str>, stream: Stream) -> Option<Stream> {
-    match (stream, &listener.tls) {
+async fn encrypted(shared: &Shared, client: &NewClient<'_>, stream: Stream) -> Option<Stream> {
+    match (stream, &client.listener.tls) {
         (Stream::Tcp(plain), Some(tls)) => match tls.accept(plain.socket).await {
             Ok(stream) => Some(Stream::Tls(Box::new(stream))),
             Err(FailedHandshake { why, is_untrusted }) => {
+                let now = shared.now().instant;
                 if is_untrusted {
-                    audit(listener, host, &Principal::anonymous(), Some(&why));
+                    client.audit_rejection(now, &why);
                 }
-                info!(listener = %listener.name, %host, "TLS handshake failed: {why}");
+                client.log_failure(now, &format_args!("TLS handshake failed: {why}"));
                 None
             }
         },

@@ -6,7 +6,7 @@ use std::pin::{Pin, pin};
 use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
-use authentication::NameRules;
+use authentication::{ClientText, NameRules};
 use bytes::BytesMut;
 use bytes::buf::Limit;
 use codec::FileRange;
@@ -38,19 +38,22 @@ pub(super) enum Stream {
 }
 
 impl Stream {
-    /// Who is at the other end, as far as the stream can tell: the name in its certificate, or anonymous. None where the rules
-    /// give a certificate no name.
-    pub(super) fn principal(&self, names: &NameRules) -> Option<Principal> {
+    /// The principal from the client's certificate, or anonymous if there is none. Fails if the rules give the certificate no name.
+    pub(super) fn principal(&self, names: &NameRules) -> Result<Principal, String> {
         let shown = match self {
             Self::Tls(stream) => stream.get_ref().1.peer_certificates(),
             Self::Tcp(_) | Self::Memory(_) => None,
         };
         match shown.and_then(|chain| chain.first()) {
             Some(certificate) => {
-                let name = names.apply(&tls::subject(certificate)?)?;
-                Some(Principal::user(&name))
+                let subject = tls::subject(certificate)
+                    .ok_or("the subject of the client's certificate cannot be parsed")?;
+                let name = names
+                    .apply(&subject)
+                    .map_err(|error| format!("{error}: {}", ClientText::new(&subject)))?;
+                Ok(Principal::user(&name))
             }
-            None => Some(Principal::anonymous()),
+            None => Ok(Principal::anonymous()),
         }
     }
 

@@ -1,7 +1,7 @@
-//! The keys of authorization servers, fetched again and again by a thread for each.
+//! The public keys that verify OAuth tokens: one cached key set for each server or file, refreshed by its own thread.
 
-use std::collections::BTreeMap;
-use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
+use std::path::Path;
+use std::sync::mpsc::{Receiver, RecvTimeoutError, SyncSender, sync_channel};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::thread;
 use std::time::Duration;
@@ -12,134 +12,157 @@ use settings::{BrokerConfig, KeysEndpoint, SigningKeys};
 
 use super::{Backoff, http};
 
-/// Who forges tokens with names of keys has the server asked no more often than this.
-const FETCHES_APART_MIN: Duration = Duration::from_secs(10);
+/// Tokens that name unknown keys cannot cause more frequent requests than this.
+const FETCH_INTERVAL_MIN: Duration = Duration::from_secs(10);
+/// How often a file is read.
+const FILE_INTERVAL: Duration = Duration::from_secs(1);
 
-const NOT_YET: &str = "they are being fetched";
+/// A key set, or why there is none.
+type Loaded = Result<Arc<KeySet>, String>;
 
-type Newest = Arc<Mutex<Result<Vec<u8>, String>>>;
-
-/// The keys of one server.
-struct Followed {
-    endpoint: KeysEndpoint,
-    newest: Newest,
-    /// Has them fetched before their time.
+struct Entry {
+    source: SigningKeys,
+    newest: Arc<Mutex<Loaded>>,
+    /// Requests an early refresh. Dropping it ends the thread.
     soon: SyncSender<()>,
 }
 
-/// The keys of all servers that settings name.
+/// The key sets of all sources that the configuration has named.
 #[derive(Default)]
-pub(crate) struct FetchedKeys(Mutex<BTreeMap<String, Followed>>);
+pub(crate) struct FetchedKeys(Mutex<Vec<Entry>>);
 
 fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-fn fetch(endpoint: &KeysEndpoint) -> Result<Vec<u8>, String> {
-    let text = http::get(&endpoint.server)?;
-    match KeySet::parse(&text) {
-        Ok(_) => Ok(text),
-        Err(error) => Err(error.to_string()),
-    }
+fn parse(text: &[u8]) -> Loaded {
+    KeySet::parse(text)
+        .map(Arc::new)
+        .map_err(|error| error.to_string())
 }
 
 impl FetchedKeys {
-    /// Fetches the keys that a node needs at its start. The log says which there are not.
+    /// Loads the keys that the listeners need at startup, and logs failures.
     pub(crate) fn begin(&self, config: &BrokerConfig) {
-        let tokens = config.sasl.values().filter_map(|it| it.tokens.as_ref());
-        for tokens in tokens {
-            if let SigningKeys::Endpoint(endpoint) = &tokens.keys {
-                self.follow(endpoint, Some(fetch(endpoint)));
+        let mut entries = lock(&self.0);
+        for tokens in config.sasl.values().filter_map(|it| it.tokens.as_ref()) {
+            if entries.iter().all(|entry| entry.source != tokens.keys) {
+                entries.push(Entry::start(&tokens.keys, true));
             }
         }
-    }
-
-    /// Fetches keys from now on. `first` is what was fetched before, if anything was.
-    fn follow(&self, endpoint: &KeysEndpoint, first: Option<Result<Vec<u8>, String>>) {
-        let mut backoff = Backoff::new(&endpoint.server);
-        let wait = match &first {
-            None => Duration::ZERO,
-            Some(Ok(_)) => endpoint.refresh,
-            Some(Err(why)) => backoff.failed(&endpoint.server, "the keys that sign tokens", why),
-        };
-        let first = first.unwrap_or_else(|| Err(NOT_YET.to_owned()));
-        let newest: Newest = Arc::new(Mutex::new(first));
-        let (soon, asked) = sync_channel(1);
-        let followed = Followed {
-            endpoint: endpoint.clone(),
-            newest: Arc::clone(&newest),
-            soon,
-        };
-        let endpoint = endpoint.clone();
-        let url = endpoint.server.url.clone();
-        let thread = thread::Builder::new().name("token keys".to_owned());
-        let started = thread.spawn(move || fetch_all(&endpoint, &newest, &asked, backoff, wait));
-        if let Err(error) = started {
-            tracing::error!("cannot fetch keys from {url}: {error}");
-        }
-        // The thread of an endpoint with other settings ends when its channel does.
-        lock(&self.0).insert(url, followed);
-    }
-
-    fn is_followed(&self, endpoint: &KeysEndpoint) -> bool {
-        let known = lock(&self.0);
-        let known = known.get(&endpoint.server.url);
-        known.is_some_and(|known| known.endpoint == *endpoint)
     }
 }
 
-fn fetch_all(
-    endpoint: &KeysEndpoint,
-    newest: &Newest,
-    asked: &Receiver<()>,
-    mut backoff: Backoff,
-    mut wait: Duration,
-) {
-    use std::sync::mpsc::RecvTimeoutError::{Disconnected, Timeout};
-    loop {
-        let pause = wait.min(FETCHES_APART_MIN);
-        thread::sleep(pause);
-        match asked.recv_timeout(wait - pause) {
-            Ok(()) | Err(Timeout) => {}
-            Err(Disconnected) => return,
+impl Entry {
+    /// Starts the refresh thread. If `load_now` is set, the first load happens on the calling thread.
+    fn start(source: &SigningKeys, load_now: bool) -> Self {
+        let newest = Arc::new(Mutex::new(Err("they are being fetched".to_owned())));
+        let mut refresher = Refresher {
+            source: source.clone(),
+            newest: Arc::clone(&newest),
+            backoff: None,
+        };
+        let delay = match load_now {
+            true => refresher.refresh(),
+            false => Duration::ZERO,
+        };
+        let (soon, requests) = sync_channel(1);
+        let thread = thread::Builder::new().name("token keys".to_owned());
+        if let Err(error) = thread.spawn(move || refresher.run(delay, &requests)) {
+            tracing::error!(
+                "cannot start the thread that refreshes the keys of sasl.oauthbearer.jwks.endpoint.url: {error}"
+            );
         }
-        wait = match fetch(endpoint) {
-            Ok(text) => {
-                *lock(newest) = Ok(text);
-                backoff.succeeded(&endpoint.server);
+        Self {
+            source: source.clone(),
+            newest,
+            soon,
+        }
+    }
+}
+
+struct Refresher {
+    source: SigningKeys,
+    newest: Arc<Mutex<Loaded>>,
+    /// Set while requests to the server fail.
+    backoff: Option<Backoff>,
+}
+
+impl Refresher {
+    fn run(mut self, mut delay: Duration, requests: &Receiver<()>) {
+        loop {
+            let pause = delay.min(FETCH_INTERVAL_MIN);
+            thread::sleep(pause);
+            if requests.recv_timeout(delay - pause) == Err(RecvTimeoutError::Disconnected) {
+                return;
+            }
+            delay = self.refresh();
+        }
+    }
+
+    /// Loads the keys, and returns the delay until the next refresh.
+    fn refresh(&mut self) -> Duration {
+        match self.source.clone() {
+            SigningKeys::File(path) => self.read(&path),
+            SigningKeys::Endpoint(endpoint) => self.fetch(&endpoint),
+        }
+    }
+
+    /// Emptying or deleting the file revokes its keys.
+    fn read(&self, path: &Path) -> Duration {
+        let text = std::fs::read(path).map_err(|error| error.to_string());
+        let loaded = text.and_then(|text| parse(&text));
+        let previous = std::mem::replace(&mut *lock(&self.newest), loaded.clone());
+        if let Err(why) = &loaded
+            && previous != loaded
+        {
+            tracing::warn!(
+                "cannot load the keys that sign tokens from {}: {why}",
+                path.display()
+            );
+        }
+        FILE_INTERVAL
+    }
+
+    /// The previous keys stay in use while the server fails.
+    fn fetch(&mut self, endpoint: &KeysEndpoint) -> Duration {
+        let server = &endpoint.server;
+        let loaded = http::get(server).and_then(|text| parse(&text));
+        let delay = match &loaded {
+            Ok(_) => {
+                self.backoff = None;
                 endpoint.refresh
             }
             Err(why) => {
-                let wait = backoff.failed(&endpoint.server, "the keys that sign tokens", &why);
-                // Earlier keys stay in use.
-                let mut newest = lock(newest);
-                if newest.is_err() {
-                    *newest = Err(why);
-                }
-                wait
+                let backoff = self.backoff.get_or_insert_with(|| Backoff::new(server));
+                backoff.failed(server, "the keys that sign tokens", why)
             }
         };
+        let mut newest = lock(&self.newest);
+        if loaded.is_ok() || newest.is_err() {
+            *newest = loaded;
+        }
+        delay
     }
 }
 
 impl KeyServers for FetchedKeys {
-    fn newest(&self, endpoint: &KeysEndpoint) -> Result<Vec<u8>, String> {
-        if !self.is_followed(endpoint) {
-            // A setting was changed while the node runs.
-            self.follow(endpoint, None);
+    fn newest(&self, source: &SigningKeys) -> Loaded {
+        let mut entries = lock(&self.0);
+        if let Some(entry) = entries.iter().find(|entry| entry.source == *source) {
+            return lock(&entry.newest).clone();
         }
-        let known = lock(&self.0);
-        let known = known.get(&endpoint.server.url);
-        known.map_or_else(
-            || Err(NOT_YET.to_owned()),
-            |known| lock(&known.newest).clone(),
-        )
+        // The setting was changed dynamically. A file is read here once, so that the first login does not fail.
+        let entry = Entry::start(source, matches!(source, SigningKeys::File(_)));
+        let newest = lock(&entry.newest).clone();
+        entries.push(entry);
+        newest
     }
 
-    fn fetch_soon(&self, endpoint: &KeysEndpoint) {
-        if let Some(known) = lock(&self.0).get(&endpoint.server.url) {
-            // One wish is enough.
-            let _ = known.soon.try_send(());
+    fn fetch_soon(&self, source: &SigningKeys) {
+        if let Some(entry) = lock(&self.0).iter().find(|entry| entry.source == *source) {
+            // A request may already be pending.
+            let _ = entry.soon.try_send(());
         }
     }
 }

@@ -2,8 +2,10 @@
 
 use std::io::{BufRead as _, BufReader, Read as _, Write as _};
 use std::net::TcpListener;
+use std::sync::Arc;
 use std::thread::JoinHandle;
 
+use authentication::KeySet;
 use node::KeyServers as _;
 use settings::{BrokerConfig, Properties};
 
@@ -87,13 +89,13 @@ fn keys_come_from_the_url_and_errors_are_explained() {
         .tokens
         .clone()
         .expect("tokens");
-    let settings::SigningKeys::Endpoint(endpoint) = tokens.keys else {
-        panic!("no endpoint");
-    };
+    let endpoint = tokens.keys;
     let fetched = FetchedKeys::default();
     fetched.begin(&config);
-    assert_eq!(fetched.newest(&endpoint), Ok(KEYS.as_bytes().to_vec()));
-    for why in ["302", "no RSA or EC key"] {
+    let [first, second] = [(); 2].map(|()| fetched.newest(&endpoint).expect("keys"));
+    assert_eq!(Ok(&*first), KeySet::parse(KEYS.as_bytes()).as_ref());
+    assert!(Arc::ptr_eq(&first, &second), "parsed once");
+    for why in ["302", "no RSA, EC or Ed25519"] {
         let other = FetchedKeys::default();
         other.begin(&config);
         let error = other.newest(&endpoint).expect_err(why);
@@ -101,6 +103,39 @@ fn keys_come_from_the_url_and_errors_are_explained() {
     }
     let requests = serving.join().expect("it served");
     assert!(requests[0].starts_with("GET /it HTTP/1.1"), "{requests:?}");
+}
+
+#[test]
+fn listeners_with_one_url_and_different_settings_do_not_evict_each_other() {
+    let (url, serving) = server(vec![("200 OK", KEYS.to_owned()); 2]);
+    let fetched = FetchedKeys::default();
+    let sources = [80_000, 90_000].map(|refresh| {
+        let refresh = format!("sasl.oauthbearer.jwks.endpoint.refresh.ms={refresh}");
+        let config = config_with(&url, "http://127.0.0.1:1/unused", &refresh);
+        fetched.begin(&config);
+        config.sasl["SASL_PLAINTEXT"]
+            .tokens
+            .clone()
+            .expect("tokens")
+            .keys
+    });
+    serving.join().expect("it served");
+    assert!(sources.iter().all(|source| fetched.newest(source).is_ok()));
+}
+
+#[test]
+fn file_keys_are_loaded_on_first_use_and_refreshed_in_the_background() {
+    let file = tempfile::NamedTempFile::new().expect("a file");
+    std::fs::write(file.path(), KEYS).expect("written");
+    let source = settings::SigningKeys::File(file.path().to_owned());
+    let fetched = FetchedKeys::default();
+    assert!(fetched.newest(&source).is_ok());
+    file.close().expect("deleted");
+    let deadline = Instant::now() + Duration::from_secs(120);
+    while fetched.newest(&source).is_ok() {
+        assert!(Instant::now() < deadline, "the keys are never revoked");
+        std::thread::park_timeout(Duration::from_millis(20));
+    }
 }
 
 #[test]

@@ -11,6 +11,7 @@ use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 use std::thread;
 use std::time::Duration;
 
+use authentication::ClientText;
 use authorizer_core::AUDIT;
 use tracing::{Level, Metadata};
 use tracing_subscriber::filter::{LevelFilter, Targets};
@@ -18,6 +19,7 @@ use tracing_subscriber::fmt::MakeWriter;
 use tracing_subscriber::layer::SubscriberExt as _;
 use tracing_subscriber::util::SubscriberInitExt as _;
 
+use super::log_format::{MESSAGE_BYTES_MAX, RawAudit, escaped_fields};
 use crate::audit;
 
 /// Which lines are wanted, such as `info` or `warn,broker=debug`.
@@ -43,17 +45,24 @@ pub(crate) fn start(level: &str) -> Finish {
             is_journal,
         })
         .with_ansi(io::stderr().is_terminal())
-        .log_internal_errors(false);
+        .log_internal_errors(false)
+        .fmt_fields(escaped_fields());
     let limit = audit::DenialRateLimit::start();
     // A second start in one process changes nothing.
     let started = match is_journal {
         true => subscriber
             .without_time()
+            .map_event_format(RawAudit)
             .finish()
             .with(limit)
             .with(wanted)
             .try_init(),
-        false => subscriber.finish().with(limit).with(wanted).try_init(),
+        false => subscriber
+            .map_event_format(RawAudit)
+            .finish()
+            .with(limit)
+            .with(wanted)
+            .try_init(),
     };
     if started.is_ok() {
         let written = Arc::clone(&lines);
@@ -93,6 +102,7 @@ fn describe(panic: &PanicHookInfo<'_>) -> Vec<u8> {
         BacktraceStatus::Captured => format!("{backtrace}"),
         _ => String::new(),
     };
+    let panic = ClientText::with_limit(panic, MESSAGE_BYTES_MAX);
     format!("thread '{thread}' {panic}\n{backtrace}").into_bytes()
 }
 

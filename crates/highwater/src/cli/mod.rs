@@ -21,6 +21,7 @@ mod group;
 mod health;
 mod import;
 mod log;
+mod log_format;
 mod output;
 mod plan;
 mod produce;

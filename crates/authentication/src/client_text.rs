@@ -1,0 +1,92 @@
+//! Text from clients, made safe for logs.
+
+use std::fmt::{self, Display, Write};
+
+/// Default limit, which is enough for any ordinary name.
+const NAME_BYTES_MAX: usize = 256;
+
+/// Displays a value on one line and with a bounded length.
+///
+/// Control characters, line separators and bidirectional overrides are escaped. Backslashes are not, so applying this twice does not
+/// change the escapes. A truncated value ends with its full length.
+#[derive(Clone, Copy, Debug)]
+pub struct ClientText<T> {
+    value: T,
+    bytes_max: usize,
+}
+
+impl<T: Display> ClientText<T> {
+    /// Wraps a name or another short value.
+    pub fn new(value: T) -> Self {
+        Self::with_limit(value, NAME_BYTES_MAX)
+    }
+
+    /// Wraps a value of which at most `bytes_max` bytes are shown, counted after escaping.
+    pub fn with_limit(value: T, bytes_max: usize) -> Self {
+        Self { value, bytes_max }
+    }
+}
+
+impl<T: Display> Display for ClientText<T> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let mut writer = Escaper {
+            out: f,
+            remaining: Some(self.bytes_max),
+            input_bytes: 0,
+        };
+        write!(writer, "{}", self.value)?;
+        match (writer.remaining, writer.input_bytes) {
+            (Some(_), _) => Ok(()),
+            (None, bytes) => write!(f, "... ({bytes} bytes)"),
+        }
+    }
+}
+
+struct Escaper<'a> {
+    out: &'a mut dyn Write,
+    /// `None` once the output is truncated.
+    remaining: Option<usize>,
+    input_bytes: usize,
+}
+
+impl Write for Escaper<'_> {
+    fn write_str(&mut self, text: &str) -> fmt::Result {
+        self.input_bytes += text.len();
+        for character in text.chars() {
+            let is_unsafe = character.is_control()
+                || matches!(character, '\u{2028}'..='\u{202e}' | '\u{2066}'..='\u{2069}');
+            let escape = is_unsafe.then(|| character.escape_default());
+            let bytes = escape
+                .as_ref()
+                .map_or(character.len_utf8(), ExactSizeIterator::len);
+            self.remaining = self.remaining.and_then(|it| it.checked_sub(bytes));
+            match (self.remaining, escape) {
+                (None, _) => break,
+                (Some(_), Some(escape)) => write!(self.out, "{escape}")?,
+                (Some(_), None) => self.out.write_char(character)?,
+            }
+        }
+        Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn control_characters_are_escaped_once() {
+        let text = ClientText::new("é\\,\r\n\u{1b}[1m\u{85}\u{2028}\u{202e}");
+        let expected = r"é\,\r\n\u{1b}[1m\u{85}\u{2028}\u{202e}";
+        assert_eq!(text.to_string(), expected);
+        assert_eq!(ClientText::new(text).to_string(), expected);
+    }
+
+    #[test]
+    fn long_text_is_truncated_between_characters() {
+        let shown = |text: &str| ClientText::with_limit(text, 5).to_string();
+        assert_eq!(shown("abcde"), "abcde");
+        assert_eq!(shown("abcdé1"), "abcd... (7 bytes)");
+        assert_eq!(shown("\n\n\n"), r"\n\n... (3 bytes)");
+    }
+}

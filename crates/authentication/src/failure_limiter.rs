@@ -1,0 +1,71 @@
+//! Limits the log lines that unauthenticated clients can cause.
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
+
+use types::Instant;
+
+const WINDOW: Duration = Duration::from_secs(60);
+/// Lines in one window for one host, so that a flood from one host does not hide the failures of others.
+const HOST_LINES_MAX: u32 = 60;
+/// Lines in one window for all hosts. This also bounds the number of hosts in memory.
+const LINES_MAX: u32 = 300;
+
+/// Decides which authentication failures are logged, and counts the others. A leaf lock.
+#[derive(Debug, Default)]
+pub struct FailureLimiter(Mutex<State>);
+
+#[derive(Debug, Default)]
+struct State {
+    window_end: Instant,
+    lines: u32,
+    lines_by_host: BTreeMap<Arc<str>, u32>,
+    suppressed: u64,
+}
+
+impl FailureLimiter {
+    /// Returns `None` if this failure must not be logged. Otherwise returns the number of failures suppressed since the last line.
+    pub fn admit(&self, now: Instant, host: &Arc<str>) -> Option<u64> {
+        let mut state = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        if now >= state.window_end {
+            *state = State {
+                window_end: now + WINDOW,
+                suppressed: state.suppressed,
+                ..State::default()
+            };
+        }
+        if state.lines >= LINES_MAX || state.lines_by_host.get(host) == Some(&HOST_LINES_MAX) {
+            state.suppressed += 1;
+            return None;
+        }
+        state.lines += 1;
+        *state.lines_by_host.entry(Arc::clone(host)).or_default() += 1;
+        Some(std::mem::take(&mut state.suppressed))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const START: Instant = Instant(1);
+
+    #[test]
+    fn flood_from_one_host_is_counted_and_does_not_hide_other_hosts() {
+        let (limiter, flooding) = (FailureLimiter::default(), "10.0.0.1".into());
+        let logged = (0..1000).filter_map(|_| limiter.admit(START, &flooding));
+        assert_eq!(logged.count(), 60);
+        assert_eq!(limiter.admit(START, &"10.0.0.2".into()), Some(940));
+        assert_eq!(limiter.admit(START + WINDOW / 2, &flooding), None);
+        assert_eq!(limiter.admit(START + WINDOW, &flooding), Some(1));
+    }
+
+    #[test]
+    fn many_hosts_cause_bounded_lines_and_memory() {
+        let limiter = FailureLimiter::default();
+        let logged = (0..10_000).filter_map(|host| limiter.admit(START, &host.to_string().into()));
+        assert_eq!(logged.count(), 300);
+        assert_eq!(limiter.0.lock().unwrap().lines_by_host.len(), 300);
+    }
+}
