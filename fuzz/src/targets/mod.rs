@@ -1,9 +1,12 @@
 //! What is tried: each parser with whole input to damage, and a bound of what it may allocate.
 
 mod batches;
+mod credential_files;
 mod log_directories;
 mod messages;
 mod metadata_records;
+mod oauth;
+mod scram;
 mod state_files;
 mod znodes;
 
@@ -26,7 +29,7 @@ pub(crate) struct Target {
 }
 
 /// All of them.
-pub(crate) const TARGETS: [&Target; 9] = [
+pub(crate) const TARGETS: [&Target; 14] = [
     &messages::MESSAGES,
     &batches::BATCHES,
     &metadata_records::RECORDS,
@@ -36,6 +39,11 @@ pub(crate) const TARGETS: [&Target; 9] = [
     &znodes::ZNODES,
     &log_directories::CLOSED,
     &log_directories::KILLED,
+    &scram::SCRAM,
+    &oauth::TOKENS,
+    &oauth::KEY_SETS,
+    &credential_files::JAAS,
+    &credential_files::JKS,
 ];
 
 /// Lines of a name, a version and hexadecimal digits, as the golden files have them.

@@ -1,0 +1,109 @@
+//! The four messages of a SCRAM exchange, as the server and the client parse them.
+
+use std::num::NonZeroU32;
+use std::sync::LazyLock;
+
+use authentication::{
+    Attempt, Bearer, Credentials, DelegationToken, Exchange, Hash, ITERATIONS_MIN, Mechanism,
+    ScramKeys, Secret, Step, Users,
+};
+use bytes::Bytes;
+
+use super::Target;
+use crate::damage::{Random, damage};
+
+pub(super) const SCRAM: Target = Target {
+    name: "scram",
+    about: "SCRAM messages of clients and servers",
+    make,
+    read,
+    bytes_per_byte: 64,
+    bytes_beside: 64 << 10,
+};
+
+const HASH: Hash = Hash::Sha256;
+const USER: &str = "a,b=c";
+const PASSWORD: &str = "secret";
+
+/// The only user.
+struct OneUser(ScramKeys);
+
+impl Users for OneUser {
+    fn has_password(&self, _: &str, _: &str) -> bool {
+        false
+    }
+
+    fn scram(&self, _: Hash, user: &str) -> Option<ScramKeys> {
+        (user == USER).then(|| self.0.clone())
+    }
+
+    fn delegation_token(&self, _: Hash, _: &str) -> Option<DelegationToken> {
+        None
+    }
+
+    fn bearer(&self, _: &str) -> Result<Bearer, String> {
+        Err("not enabled".to_owned())
+    }
+}
+
+static USERS: LazyLock<OneUser> = LazyLock::new(|| {
+    let iterations = NonZeroU32::new(ITERATIONS_MIN).expect("not zero");
+    let salted = HASH.salted(PASSWORD, b"salt", iterations);
+    OneUser(ScramKeys::of_salted(
+        HASH,
+        &salted,
+        b"salt".to_vec(),
+        ITERATIONS_MIN,
+    ))
+});
+
+/// The messages of a successful login, in order.
+static TRANSCRIPT: LazyLock<Vec<Vec<u8>>> = LazyLock::new(|| {
+    let (mut client, mut server) = peers();
+    let (mut transcript, mut next) = (Vec::new(), Some(client.first()));
+    while let Some(request) = next {
+        let (Step::Continue(response) | Step::Done(response, _)) = server.next(&request, &*USERS)
+        else {
+            panic!("a valid login is rejected");
+        };
+        next = client.next(&response).expect("a valid response");
+        transcript.extend([request, response]);
+    }
+    transcript
+});
+
+fn peers() -> (Attempt, Exchange) {
+    let credentials = Credentials {
+        mechanism: Mechanism::Scram(HASH),
+        user: USER.to_owned(),
+        password: Secret(PASSWORD.to_owned()),
+        is_token: false,
+    };
+    let server = Exchange::new(credentials.mechanism, "server".to_owned());
+    (Attempt::new(&credentials, "client".to_owned()), server)
+}
+
+/// The index of a message, followed by its corrupted text.
+fn make(random: &mut Random) -> Vec<u8> {
+    let index = *random.one_of(&[0, 1, 2, 3]);
+    let mut message = TRANSCRIPT[usize::from(index)].clone();
+    damage(random, &mut message);
+    [vec![index], message].concat()
+}
+
+fn read(input: &Bytes) -> bool {
+    let (index, corrupt) = (usize::from(input[0]), &input[1..]);
+    let mut messages: Vec<&[u8]> = TRANSCRIPT.iter().map(Vec::as_slice).collect();
+    messages[index] = corrupt;
+    let (mut client, mut server) = peers();
+    if index % 2 == 1 {
+        return client.next(messages[1]).is_ok() && client.next(messages[3]).is_ok();
+    }
+    let has_challenge = matches!(server.next(messages[0], &*USERS), Step::Continue(_));
+    let is_authenticated = matches!(server.next(messages[2], &*USERS), Step::Done(..));
+    assert!(
+        !is_authenticated || corrupt == TRANSCRIPT[index],
+        "a modified message authenticates"
+    );
+    has_challenge && (index == 0 || is_authenticated)
+}
