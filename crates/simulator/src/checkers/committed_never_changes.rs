@@ -63,9 +63,23 @@ impl CommittedLog {
             (_, [.., last]) => last.end,
             ([first, ..], []) => first.base,
         };
-        self.end = same_end.min(before);
+        let replaced = self.first_replaced(batches).unwrap_or(before);
+        self.end = same_end.min(replaced);
         self.batches.retain(|batch| batch.end <= self.end);
         u64::try_from(before - self.end).unwrap_or(0)
+    }
+
+    /// Returns the offset of the first committed batch whose epoch is newer than that of the next of `batches`.
+    ///
+    /// Epochs never decrease within a log. The replica therefore never had that batch, even if compaction has removed what it had there.
+    fn first_replaced(&self, batches: &[BatchMark]) -> Option<i64> {
+        let replaced = self.batches.iter().find(|known| {
+            let next = batches.partition_point(|batch| batch.base < known.base);
+            batches
+                .get(next)
+                .is_some_and(|next| next.epoch < known.epoch)
+        });
+        replaced.map(|known| known.base)
     }
 
     fn counts(&self, replica: &ReplicaView) -> bool {

@@ -388,3 +388,9 @@ fn a_log_whose_truncation_fails_keeps_its_leader_epochs() {
 fn a_repair_continues_soon_after_a_long_outage_of_the_other_replicas() {
     holds(16, 116_839_552_669_010);
 }
+
+/// The checker took batches of a newer epoch for ones that the uncleanly elected leader had compacted away.
+#[test]
+fn an_unclean_leader_with_a_compacted_log_replaces_the_batches_of_a_newer_epoch() {
+    holds(16, 1_798_297_984_000_261);
+}
