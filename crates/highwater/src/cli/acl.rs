@@ -30,14 +30,14 @@ pub(crate) fn run(
             resource,
         } => list(principal.as_deref(), resource.as_ref(), cluster, output),
         AclCommand::Add(arguments) => {
-            let entries = entries(arguments);
+            let entries = entries(arguments)?;
             cluster.create_acls(&entries)?;
             let reported = entries.iter().map(reported).collect::<Vec<_>>();
             let text = format!("added: {}", reported.join("; "));
             output.done(&text, &json!({"added": reported}))
         }
         AclCommand::Remove(arguments) => {
-            let entries = entries(arguments);
+            let entries = entries(arguments)?;
             match cluster.delete_acls(&entries)? {
                 0 => {
                     let reported = entries.iter().map(reported).collect::<Vec<_>>();
@@ -73,11 +73,53 @@ fn principal(text: &str) -> String {
     }
 }
 
-fn entries(arguments: &AclArguments) -> Vec<AccessControlEntryRecord> {
+/// Returns the operations and resources that the arguments name, with `--producer` and `--consumer` expanded as in `kafka-acls`.
+fn actions(arguments: &AclArguments) -> Result<Vec<(Operation, Resource<'_>)>, Failure> {
+    use Operation::{Create, Describe, Read, Write};
+
     let ResourceName {
         resource_type,
         name,
     } = &arguments.resource;
+    let operations: &[Operation] = match (arguments.producer, arguments.consumer) {
+        (false, false) => &arguments.operations,
+        _ if *resource_type != ResourceType::Topic => {
+            return Err(Failure::usage(format!(
+                "--producer and --consumer need a topic, such as topic:orders, but the resource is a {}",
+                written(resource_type.name())
+            )));
+        }
+        (true, false) => &[Write, Describe, Create],
+        (false, true) => &[Read, Describe],
+        (true, true) => &[Read, Write, Describe, Create],
+    };
+    let resources = [
+        (*resource_type, Some(name), operations),
+        (ResourceType::Group, arguments.group.as_ref(), &[Read]),
+        (
+            ResourceType::TransactionalId,
+            arguments.transactional_id.as_ref(),
+            &[Write, Describe],
+        ),
+    ];
+    let mut actions = Vec::new();
+    for (resource_type, name, operations) in resources {
+        if let Some(name) = name {
+            actions.extend(operations.iter().map(|operation| {
+                (
+                    *operation,
+                    Resource {
+                        resource_type,
+                        name,
+                    },
+                )
+            }));
+        }
+    }
+    Ok(actions)
+}
+
+fn entries(arguments: &AclArguments) -> Result<Vec<AccessControlEntryRecord>, Failure> {
     let pattern = match arguments.prefixed {
         true => PatternType::Prefixed,
         false => PatternType::Literal,
@@ -86,18 +128,19 @@ fn entries(arguments: &AclArguments) -> Vec<AccessControlEntryRecord> {
         true => Permission::Deny,
         false => Permission::Allow,
     };
-    let operations = arguments.operations.iter();
-    let entries = operations.map(|operation| AccessControlEntryRecord {
-        resource_type: resource_type.number(),
-        resource_name: name.into(),
-        pattern_type: pattern.number(),
-        principal: principal(&arguments.principal).into(),
-        host: (&arguments.host).into(),
-        operation: operation.number(),
-        permission_type: permission.number(),
-        ..AccessControlEntryRecord::default()
-    });
-    entries.collect()
+    let entries = actions(arguments)?
+        .into_iter()
+        .map(|(operation, resource)| AccessControlEntryRecord {
+            resource_type: resource.resource_type.number(),
+            resource_name: resource.name.into(),
+            pattern_type: pattern.number(),
+            principal: principal(&arguments.principal).into(),
+            host: (&arguments.host).into(),
+            operation: operation.number(),
+            permission_type: permission.number(),
+            ..AccessControlEntryRecord::default()
+        });
+    Ok(entries.collect())
 }
 
 /// One entry in the columns of the list.
@@ -234,4 +277,80 @@ fn settings(cluster: &mut Cluster) -> Result<(BTreeSet<Principal>, bool), Failur
     let by_default = value("allow.everyone.if.no.acl.found");
     let by_default = by_default.eq_ignore_ascii_case("true");
     Ok((super_users.collect(), by_default))
+}
+
+#[cfg(test)]
+mod tests {
+    use clap::Parser;
+
+    use super::*;
+
+    #[derive(Parser)]
+    struct Add {
+        #[command(flatten)]
+        arguments: AclArguments,
+    }
+
+    /// Returns the ACLs that `acl add` creates, or `None` if it rejects the arguments.
+    fn added(words: &str) -> Option<String> {
+        let parsed = Add::try_parse_from(["add"].into_iter().chain(words.split(' '))).ok()?;
+        let entries = entries(&parsed.arguments).ok()?;
+        let text: Vec<String> = entries.iter().map(reported).collect();
+        Some(text.join(", ").replace("allow User:alice ", ""))
+    }
+
+    #[test]
+    fn roles_expand_to_the_acls_of_kafkas_tool() {
+        for (words, expected) in [
+            (
+                "alice --producer topic:t",
+                "write topic:t, describe topic:t, create topic:t",
+            ),
+            (
+                "alice topic:t --producer --transactional-id x",
+                "write topic:t, describe topic:t, create topic:t, write transactional-id:x, describe transactional-id:x",
+            ),
+            (
+                "alice --consumer topic:t --group g --prefixed",
+                "read topic:t (prefixed), describe topic:t (prefixed), read group:g (prefixed)",
+            ),
+            (
+                "--producer --consumer --group g alice topic:t",
+                "read topic:t, write topic:t, describe topic:t, create topic:t, read group:g",
+            ),
+        ] {
+            assert_eq!(added(words).as_deref(), Some(expected), "{words}");
+        }
+    }
+
+    #[test]
+    fn operations_are_separated_by_commas_or_spaces() {
+        for words in [
+            "alice read,write topic:t",
+            "alice read write topic:t",
+            "alice --host * read,write topic:t",
+        ] {
+            assert_eq!(
+                added(words).as_deref(),
+                Some("read topic:t, write topic:t"),
+                "{words}"
+            );
+        }
+    }
+
+    #[test]
+    fn incomplete_or_contradictory_arguments_are_rejected() {
+        for words in [
+            "alice topic:t",
+            "alice --producer",
+            "alice --producer group:g",
+            "alice --consumer topic:t",
+            "alice read topic:t --producer",
+            "alice read topic:t --group g",
+            "alice --producer topic:t --group g",
+            "alice --consumer topic:t --group g --transactional-id x",
+        ] {
+            assert_eq!(added(words), None, "{words}");
+        }
+    }
 }

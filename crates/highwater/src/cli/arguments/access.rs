@@ -1,6 +1,7 @@
 //! What can be written about permissions.
 
 use authorizer_core::{Operation, ResourceType};
+use clap::builder::NonEmptyStringValueParser;
 use clap::{Args, Subcommand};
 
 /// List, add, remove and explain permissions (ACLs).
@@ -9,6 +10,8 @@ use clap::{Args, Subcommand};
     after_help = "A principal is TYPE:NAME, or the name of a user. A resource is topic:NAME, group:NAME, transactional-id:NAME, \
     delegation-token:ID, user:PRINCIPAL or cluster; the name * stands for all.\n\n\
     Examples:\n  \
+    highwater acl add shop --producer topic:orders\n  \
+    highwater acl add billing --consumer topic:orders --group billing\n  \
     highwater acl add alice read,write topic:orders\n  \
     highwater acl add alice read group:billing- --prefixed\n  \
     highwater acl add '*' write topic:orders --deny --host 10.9.0.0/16\n  \
@@ -45,13 +48,27 @@ pub(crate) enum AclCommand {
 
 /// One or more permissions.
 #[derive(Args, Debug)]
+#[command(allow_missing_positional = true)]
 pub(crate) struct AclArguments {
     pub(crate) principal: String,
     /// Operations, such as read,write, or all.
-    #[arg(required = true, value_delimiter = ',', value_name = "OPERATION[,OPERATION]", value_parser = operation)]
+    #[arg(value_delimiter = ',', value_name = "OPERATION[,OPERATION]", value_parser = operation)]
+    #[arg(required_unless_present_any = ["producer", "consumer"], conflicts_with_all = ["producer", "consumer"])]
     pub(crate) operations: Vec<Operation>,
     #[arg(value_parser = resource)]
     pub(crate) resource: ResourceName,
+    /// Instead of operations: what a producer needs on the topic (write, describe, create).
+    #[arg(long)]
+    pub(crate) producer: bool,
+    /// With --producer: also allow transactions with this id.
+    #[arg(long, value_name = "ID", requires = "producer", conflicts_with = "operations", value_parser = NonEmptyStringValueParser::new())]
+    pub(crate) transactional_id: Option<String>,
+    /// Instead of operations: what a consumer needs on the topic (read, describe) and on its group (read).
+    #[arg(long, requires = "group")]
+    pub(crate) consumer: bool,
+    /// With --consumer: the consumer group.
+    #[arg(long, requires = "consumer", conflicts_with = "operations", value_parser = NonEmptyStringValueParser::new())]
+    pub(crate) group: Option<String>,
     /// All resources whose name begins so.
     #[arg(long)]
     pub(crate) prefixed: bool,
