@@ -3,10 +3,12 @@
 use std::fmt;
 use std::io::{Read, Write};
 use std::net::{SocketAddr, TcpStream};
+use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
 use protocol::{Request, decode_response, encode_request};
+use rustls::{ClientConfig, ClientConnection, StreamOwned};
 
 use crate::Failure;
 
@@ -15,10 +17,15 @@ const ANSWER_LIMIT: Duration = Duration::from_secs(20);
 /// The largest answer that is taken.
 const ANSWER_BYTES_MAX: usize = 16 << 20;
 
+/// A TCP or TLS stream.
+trait Stream: Read + Write + Send + fmt::Debug {}
+
+impl<T: Read + Write + Send + fmt::Debug> Stream for T {}
+
 /// One connection; requests on it are answered in order.
 #[derive(Debug)]
 pub struct Connection {
-    stream: TcpStream,
+    stream: Box<dyn Stream>,
     correlation_id: i32,
 }
 
@@ -36,19 +43,30 @@ impl Connection {
     /// # Errors
     /// Nobody listens there.
     pub fn open_within(bootstrap: &str, limit: Duration) -> Result<Self, Failure> {
-        let open = || {
-            let address: SocketAddr = bootstrap
-                .parse()
-                .map_err(|_| std::io::Error::other("not an address and a port"))?;
-            let stream = TcpStream::connect_timeout(&address, limit)?;
-            stream.set_read_timeout(Some(limit))?;
-            stream.set_nodelay(true)?;
-            Ok(Self {
-                stream,
-                correlation_id: 0,
-            })
-        };
-        open().map_err(|error: std::io::Error| format!("{bootstrap}: {error}"))
+        let (stream, _) = connect(bootstrap, limit)?;
+        Ok(Self::over(stream))
+    }
+
+    /// As [`Connection::open_within`], with TLS. The handshake is part of the first request.
+    ///
+    /// # Errors
+    /// The connection fails.
+    pub fn open_tls(
+        bootstrap: &str,
+        limit: Duration,
+        config: Arc<ClientConfig>,
+    ) -> Result<Self, Failure> {
+        let (stream, address) = connect(bootstrap, limit)?;
+        let session = ClientConnection::new(config, address.ip().into())
+            .map_err(|error| format!("{bootstrap}: {error}"))?;
+        Ok(Self::over(StreamOwned::new(session, stream)))
+    }
+
+    fn over(stream: impl Stream + 'static) -> Self {
+        Self {
+            stream: Box::new(stream),
+            correlation_id: 0,
+        }
     }
 
     /// Sends a request.
@@ -95,6 +113,19 @@ impl Connection {
         self.send(version, request)?;
         self.receive::<R>(version)
     }
+}
+
+fn connect(bootstrap: &str, limit: Duration) -> Result<(TcpStream, SocketAddr), Failure> {
+    let open = || {
+        let address: SocketAddr = bootstrap
+            .parse()
+            .map_err(|_| std::io::Error::other("not an address and a port"))?;
+        let stream = TcpStream::connect_timeout(&address, limit)?;
+        stream.set_read_timeout(Some(limit))?;
+        stream.set_nodelay(true)?;
+        Ok((stream, address))
+    };
+    open().map_err(|error: std::io::Error| format!("{bootstrap}: {error}"))
 }
 
 /// What a broker said, in lines that two brokers' runs have in common: names that are made by chance are numbered in the order

@@ -9,7 +9,7 @@ use types::{Offset, Timestamp};
 use super::client::{Client, Error, Route};
 use super::producer::{PRODUCE_BY_ID, produce};
 use super::reader::Log;
-use super::setup::{CONSUMER, PRODUCER};
+use super::security::{CONSUMER, PRODUCER};
 use super::topics::{CHURN, Partition};
 use super::{Context, NODES, Random, now_ms};
 use crate::cluster::Admin;

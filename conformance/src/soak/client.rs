@@ -226,8 +226,11 @@ fn connect(context: &Context, node: i32, user: Option<&str>) -> Result<Connectio
         .and_then(|node| addresses.get(node));
     let address =
         address.ok_or_else(|| Error::NoResponse(format!("node {node} does not exist")))?;
-    let mut connection =
-        Connection::open_within(address, REQUEST_TIMEOUT).map_err(Error::NoResponse)?;
+    let mut connection = match user {
+        Some(_) => Connection::open_tls(address, REQUEST_TIMEOUT, context.deployment.tls.clone()),
+        None => Connection::open_within(address, REQUEST_TIMEOUT),
+    }
+    .map_err(Error::NoResponse)?;
     if let Some(user) = user {
         let handshake = SaslHandshakeRequest {
             mechanism: Text::from("PLAIN"),

@@ -14,7 +14,7 @@ use protocol::messages::sync_group::SyncGroupRequest;
 
 use super::client::{Client, Error, Route, check, single};
 use super::history::Outcome;
-use super::setup::CONSUMER;
+use super::security::CONSUMER;
 use super::topics::LEDGER;
 use super::{Context, Random};
 

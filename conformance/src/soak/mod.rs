@@ -13,6 +13,7 @@ mod history;
 mod producer;
 mod reader;
 mod replicas;
+mod security;
 mod setup;
 mod topics;
 mod writers;
@@ -66,7 +67,7 @@ pub struct Options {
 }
 
 /// The state that all threads of a run share.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 struct Context {
     deployment: Deployment,
     history: Mutex<History>,
@@ -149,7 +150,10 @@ pub fn run(kind: &Kind, options: Options) -> Result<(), Failure> {
 fn exercise(cluster: &mut Cluster, options: Options) -> Result<Vec<Failure>, Failure> {
     let context = Context {
         deployment: setup::start(cluster)?,
-        ..Context::default()
+        history: Mutex::default(),
+        counters: Mutex::default(),
+        failures: Mutex::default(),
+        is_stopping: AtomicBool::new(false),
     };
     let live = run_workloads(cluster, &context, options);
     let counters = lock(&context.counters).clone();

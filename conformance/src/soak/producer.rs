@@ -19,7 +19,7 @@ use types::{Offset, ProducerEpoch, ProducerId, Timestamp};
 
 use super::client::{Client, Error, Route, check, single};
 use super::history::Write;
-use super::setup::PRODUCER;
+use super::security::PRODUCER;
 use super::topics::{LEDGER, Partition, RETENTION_MS};
 use super::{Context, now_ms};
 

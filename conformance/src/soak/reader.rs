@@ -13,7 +13,7 @@ use protocol::messages::list_offsets::{
 use records::{Batch, ControlRecordType};
 
 use super::client::{Client, Error, Route, check, single};
-use super::setup::CONSUMER;
+use super::security::CONSUMER;
 use super::topics::{Partition, TRACKED, select};
 use super::{Context, now_ms};
 

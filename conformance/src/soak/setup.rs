@@ -1,9 +1,13 @@
-//! Starts the cluster of the soak test: short background intervals, SASL and least-privilege ACLs.
+//! Starts the cluster of the soak test: short background intervals, TLS, SASL and least-privilege ACLs.
+
+use std::sync::Arc;
 
 use codec::Text;
 use protocol::messages::api_versions::ApiVersionsRequest;
 use protocol::messages::create_acls::{AclCreation, CreateAclsRequest};
+use rustls::ClientConfig;
 
+use super::security::{self, CONSUMER, PRODUCER};
 use super::topics::{INTERNAL, LEDGER, OFFSETS, Partition, TRACKED, TRANSACTIONS};
 use super::{LIMIT, NODES, Store};
 use crate::Failure;
@@ -11,11 +15,6 @@ use crate::brokers::{Kind, free_address};
 use crate::cluster::{Cluster, Layout, until};
 use crate::transactor;
 use crate::wire::Connection;
-
-/// The user that may write. Its password, like the consumer's, is the name followed by `-secret`.
-pub(super) const PRODUCER: &str = "producer";
-/// The user that may read.
-pub(super) const CONSUMER: &str = "consumer";
 
 /// Background intervals and delays that are set to 1, the smallest value that keeps them periodic.
 const INTERVALS: [&str; 13] = [
@@ -72,11 +71,13 @@ const ACLS: [(&str, i8, i8, i8, &str); 7] = [
 ];
 
 /// The addresses and partitions of a started cluster. Addresses are indexed by node id.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub(super) struct Deployment {
-    /// The SASL listeners, for applications and replication.
+    /// The SASL_SSL listeners, for applications and replication.
     pub(super) sasl: Vec<String>,
-    /// The plaintext listeners, whose anonymous user is the only super user.
+    /// Trusts the certificate of those listeners.
+    pub(super) tls: Arc<ClientConfig>,
+    /// The plaintext listeners, whose anonymous user is a super user.
     pub(super) admin: Vec<String>,
     /// The partitions of the tracked and the internal topics.
     pub(super) partitions: Vec<Partition>,
@@ -107,35 +108,27 @@ pub(super) fn prepare(kind: &Kind, store: Store) -> Result<Cluster, Failure> {
             TRANSACTIONS.partitions
         ),
         format!("authorizer.class.name={authorizer}"),
-        "super.users=User:ANONYMOUS".to_owned(),
+        "super.users=User:ANONYMOUS;User:controller".to_owned(),
         // Brokers could not form a cluster without this until their ACL exists.
         "allow.everyone.if.no.acl.found=true".to_owned(),
     ]);
     Cluster::prepare(kind, &layout)
 }
 
-fn sasl_settings() -> String {
-    let modules = "org.apache.kafka.common.security";
-    let users =
-        format!("user_{PRODUCER}=\"{PRODUCER}-secret\" user_{CONSUMER}=\"{CONSUMER}-secret\"");
-    let node = "username=\"node\" password=\"node-secret\"";
-    format!(
-        "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,SASL:SASL_PLAINTEXT\n\
-         inter.broker.listener.name=SASL\n\
-         sasl.enabled.mechanisms=SCRAM-SHA-512,PLAIN\n\
-         sasl.mechanism.inter.broker.protocol=SCRAM-SHA-512\n\
-         listener.name.sasl.scram-sha-512.sasl.jaas.config={modules}.scram.ScramLoginModule required {node};\n\
-         listener.name.sasl.plain.sasl.jaas.config={modules}.plain.PlainLoginModule required {users};"
-    )
-}
-
 /// Starts the nodes, creates topics and ACLs, and restarts the nodes with everything else denied.
 pub(super) fn start(cluster: &mut Cluster) -> Result<Deployment, Failure> {
-    let mut deployment = Deployment::default();
+    let (settings, tls) = security::prepare(cluster.folder())?;
+    let mut deployment = Deployment {
+        sasl: Vec::new(),
+        tls,
+        admin: Vec::new(),
+        partitions: Vec::new(),
+        has_transactions_v2: false,
+    };
     for id in NODES {
         let (node, address) = (cluster.node(id)?, free_address()?.to_string());
         node.add_listener("SASL", &address)?;
-        node.set(&sasl_settings())?;
+        node.set(&settings)?;
         deployment.sasl.push(address);
         deployment.admin.push(node.bootstrap());
     }
