@@ -21,6 +21,7 @@ pub mod packages;
 pub mod partition;
 pub mod permissions;
 mod ports;
+pub mod procedures;
 pub mod process;
 pub mod programs;
 pub mod quotas;

@@ -6,7 +6,7 @@ use conformance::brokers::highwater;
 use conformance::process::Run;
 use conformance::report::{Outcome, Tally};
 use conformance::smoke::manual::{self, Choice};
-use conformance::{budgets, build, root, smoke};
+use conformance::{budgets, build, procedures, root, smoke};
 
 use crate::steps::{Steps, cargo, cargo_with, git};
 use crate::{codegen, conform, layers, mutants, structure, tidy};
@@ -135,6 +135,10 @@ pub(crate) fn run(only: &[String]) -> Result<(), String> {
     }
     if wanted("manual") {
         gather(&mut steps, "manual", examples());
+    }
+    if wanted("procedures") {
+        let outcomes = highwater().map(|kind| procedures::check(&kind));
+        gather(&mut steps, "procedures", outcomes);
     }
     if wanted("budgets") {
         gather(

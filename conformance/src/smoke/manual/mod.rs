@@ -10,7 +10,7 @@ use std::time::Duration;
 use crate::brokers::Kind;
 use crate::cluster::until;
 use crate::report::Outcome;
-use crate::{Failure, root};
+use crate::{Failure, procedures, root};
 use page::{Shown, Step, What};
 use stage::Stage;
 
@@ -113,6 +113,8 @@ fn pages() -> Result<Vec<PathBuf>, Failure> {
     let found = std::fs::read_dir(&docs).map_err(|error| format!("{}: {error}", docs.display()))?;
     let mut pages: Vec<PathBuf> = found.flatten().map(|entry| entry.path()).collect();
     pages.retain(|path| path.extension().is_some_and(|extension| extension == "md"));
+    // That page needs clusters of its own, which `procedures` starts.
+    pages.retain(|path| !path.ends_with(procedures::PAGE));
     pages.sort();
     pages.insert(0, root().join("CHANGELOG.md"));
     pages.insert(0, root().join("README.md"));
