@@ -5,6 +5,7 @@
 //! and compared with the history of the clients and with the other replicas.
 
 mod administration;
+mod audit;
 mod check;
 mod client;
 mod faults;
@@ -186,6 +187,7 @@ fn exercise(cluster: &mut Cluster, options: Options) -> Result<Vec<Failure>, Fai
             .chain(v2)
             .filter(|event| !counters.contains_key(*event));
         failures.extend(absent.map(|event| format!("the run is inconclusive: it had no {event}")));
+        failures.extend(audit::violations(cluster)?);
     }
     Ok(failures)
 }

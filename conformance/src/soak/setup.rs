@@ -9,7 +9,7 @@ use rustls::ClientConfig;
 
 use super::security::{self, CONSUMER, PRODUCER};
 use super::topics::{INTERNAL, LEDGER, OFFSETS, Partition, TRACKED, TRANSACTIONS};
-use super::{LIMIT, NODES, Store};
+use super::{LIMIT, NODES, Store, audit};
 use crate::Failure;
 use crate::brokers::{Kind, free_address};
 use crate::cluster::{Cluster, Layout, until};
@@ -129,6 +129,8 @@ pub(super) fn start(cluster: &mut Cluster) -> Result<Deployment, Failure> {
         let (node, address) = (cluster.node(id)?, free_address()?.to_string());
         node.add_listener("SASL", &address)?;
         node.set(&settings)?;
+        let audit_log = node.folder().join(audit::FILE);
+        node.set(&format!("highwater.audit.log={}", audit_log.display()))?;
         deployment.sasl.push(address);
         deployment.admin.push(node.bootstrap());
     }
