@@ -25,6 +25,7 @@ use crate::handlers::{expire_delete, fetch, produce, settle_delete, write_txn_ma
 use crate::hanging_transactions::{self, HangingTransactions};
 use crate::leader_queries::{self, LeaderQueries};
 use crate::lifecycle::{self, Lifecycle, startup_deadline};
+use crate::listener_security::{ListenerSecurity, SecurityPlatform};
 use crate::markers;
 use crate::producer_ids::{self, ProducerIds};
 use crate::quotas::ClientQuotas;
@@ -50,6 +51,8 @@ pub struct BrokerParts {
     pub entropy: Arc<dyn Entropy>,
     /// For the time that requests take.
     pub clock: Arc<dyn Clock>,
+    /// Loads key stores and resolves config providers for dynamic settings.
+    pub security: Arc<dyn SecurityPlatform>,
     /// The typed settings of the file.
     pub config: Arc<BrokerConfig>,
     /// The cluster that the directories belong to; none while they are new, and the controllers are to say.
@@ -98,8 +101,9 @@ pub(crate) struct Waits {
     pub(crate) verifications: Verifications,
 }
 
-/// The quotas of clients, the ids of new producers, and transactions that producers left open.
+/// The security settings and quotas of clients, the ids of new producers, and transactions that producers left open.
 pub(crate) struct Clients {
+    pub(crate) security: Arc<ListenerSecurity>,
     pub(crate) quotas: ClientQuotas,
     pub(crate) producer_ids: Arc<ProducerIds>,
     pub(crate) hanging_transactions: HangingTransactions,
@@ -128,6 +132,7 @@ impl Broker {
         let BrokerParts {
             entropy,
             clock,
+            security,
             config,
             cluster_id,
             directories,
@@ -181,6 +186,7 @@ impl Broker {
             background: Background::default(),
             forwarding: Forwarding::default(),
             clients: Clients {
+                security: Arc::new(ListenerSecurity::new(shared.config.clone(), security)),
                 quotas: ClientQuotas::new(clock, shared.config.quotas.clients),
                 producer_ids,
                 hanging_transactions: HangingTransactions::default(),
@@ -331,10 +337,10 @@ impl Broker {
         self.shared.controllers.broker_epoch().is_some()
     }
 
-    /// The settings of this broker as they hold now, with those that were changed while it runs.
+    /// The TLS and SASL settings that are in effect.
     #[must_use]
-    pub fn live_config(&self) -> BrokerConfig {
-        self.shared.live_config(&self.shared.image.load())
+    pub fn listener_security(&self) -> Arc<ListenerSecurity> {
+        Arc::clone(&self.clients.security)
     }
 
     /// All replicas that this broker hosts.

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use codec::Text;
-use environment::{CallError, Output, Reply};
+use environment::{CallError, ConnectionInfo, Output, Reply};
 use metadata::ConfigResource;
 use protocol::messages::create_topics::CreateTopicsRequest;
 use protocol::messages::create_topics::request::{CreatableTopic, CreatableTopicConfig};
@@ -69,35 +69,44 @@ pub(crate) fn forward(
     frame: Bytes,
     reads: bool,
 ) -> Reply {
-    send(broker, cx, request, frame, (reads, Refused::new()))
+    send(
+        broker,
+        cx,
+        request.from,
+        request.to,
+        frame,
+        (reads, Refused::new()),
+    )
 }
 
 /// As [`forward`], where this broker has refused a part of a change.
 pub(crate) fn forward_part(
     broker: &Broker,
     cx: &mut Context<'_>,
-    request: &Request<'_>,
+    from: &ConnectionInfo,
+    to: ReturnAddress,
     frame: Bytes,
     refused: Refused,
 ) -> Reply {
-    send(broker, cx, request, frame, (false, refused))
+    send(broker, cx, from, to, frame, (false, refused))
 }
 
 fn send(
     broker: &Broker,
     cx: &mut Context<'_>,
-    request: &Request<'_>,
+    from: &ConnectionInfo,
+    to: ReturnAddress,
     frame: Bytes,
     (reads, refused): (bool, Refused),
 ) -> Reply {
-    let principal = match encode_principal(request.principal()) {
+    let principal = match encode_principal(&from.principal) {
         Ok(principal) => principal,
         Err(error) => return Reply::Close(format!("a request cannot be forwarded: {error}")),
     };
     let envelope = EnvelopeRequest {
         request_data: frame,
         request_principal: Some(principal),
-        client_host_address: Bytes::from(address_bytes(&request.from.host)),
+        client_host_address: Bytes::from(address_bytes(&from.host)),
     };
     let deadline = cx.now.instant + broker.shared.config.request_timeout;
     let number = {
@@ -105,7 +114,7 @@ fn send(
         state.next += 1;
         let number = state.next;
         let forwarded = Forwarded {
-            to: request.to,
+            to,
             reads,
             envelope: envelope.clone(),
             deadline,

@@ -19,6 +19,7 @@ mod hanging_transactions;
 mod identity;
 mod leader_queries;
 mod lifecycle;
+mod listener_security;
 mod markers;
 mod metadata_applier;
 mod metadata_log;
@@ -34,4 +35,7 @@ mod verification;
 mod versions;
 
 pub use broker::{Broker, BrokerParts, StartError};
+pub use listener_security::{
+    ListenerSecurity, NoSecurityPlatform, SecurityPlatform, stored_listener_settings,
+};
 pub use replicas::{Loss, ReplicaView, Voter};

@@ -8,6 +8,7 @@ use crate::broker::Broker;
 use crate::forwarding;
 use crate::leader_queries;
 use crate::lifecycle;
+use crate::listener_security;
 use crate::metadata_log;
 use crate::metadata_log::Acting;
 use crate::topic_creation;
@@ -30,6 +31,10 @@ pub(crate) fn apply(broker: &Broker, cx: &mut Context<'_>, image: Image, delta: 
         .leader_queries
         .fenced
         .note(cx.now.instant, delta);
+    // Before the image is published: that releases the response to a change, which must be in effect by then.
+    if broker.lifecycle.metadata_log.is_acting() {
+        listener_security::stored::update(broker, &image, delta);
+    }
     let image = Arc::new(image);
     broker.shared.image.store(image.clone());
     if delta.security_or_quotas {
@@ -50,6 +55,7 @@ pub(crate) fn apply(broker: &Broker, cx: &mut Context<'_>, image: Image, delta: 
         Acting::NotYet => return,
         Acting::Already => delta,
         Acting::FromNow(removed) => {
+            listener_security::stored::initialize(broker, cx, &image);
             removed
                 .iter()
                 .for_each(|topic| broker.replicas.remove_leftovers(cx, &image, topic));

@@ -111,6 +111,11 @@ impl MetadataFetcher {
         locked(&self.state).is_stalled
     }
 
+    /// Whether the metadata has reached the registration of this process.
+    pub(crate) fn is_acting(&self) -> bool {
+        locked(&self.state).acts
+    }
+
     /// The answer is applied: the next question may be asked. Not before, or another thread would ask from where this answer
     /// begins, and it would be applied twice.
     fn end_fetch(&self) {

@@ -13,7 +13,7 @@ use crate::partitions::change::PartitionChange;
 use crate::policy::{Cluster, MIN_IN_SYNC_REPLICAS, TopicPolicy};
 
 /// The longest key or value, in bytes: what a string in a record can hold.
-const VALUE_BYTES_MAX: usize = 32_767;
+pub const VALUE_BYTES_MAX: usize = 32_767;
 
 /// What to do with one key.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -26,6 +26,29 @@ pub enum ConfigOperation {
     Append(String),
     /// Take these entries, separated by commas, out of a list.
     Subtract(String),
+}
+
+impl ConfigOperation {
+    /// Returns the operation with Kafka's code, or `None` if the code is unknown or a required value is missing.
+    pub fn from_code(code: i8, value: Option<&str>) -> Option<Self> {
+        let value = value.map(str::to_owned);
+        Some(match code {
+            0 => Self::Set(value),
+            1 => Self::Delete,
+            2 => Self::Append(value?),
+            3 => Self::Subtract(value?),
+            _ => return None,
+        })
+    }
+}
+
+/// How a request to alter configurations is handled.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub struct AlterOptions {
+    /// The outcome is the same, but nothing is recorded.
+    pub validate_only: bool,
+    /// A broker forwarded the request, and has validated its TLS and SASL settings.
+    pub is_forwarded: bool,
 }
 
 /// What to do with the configuration of one resource.
@@ -60,6 +83,8 @@ pub enum AlterConfigError {
     MinimumOfOneBroker,
     /// The cluster's `min.insync.replicas` would go, while eligible leader replicas are on.
     MinimumOfClusterRemoved,
+    /// The broker with this name has not validated a change of its TLS or SASL settings. The name is empty for all brokers.
+    UnvalidatedSecurity(String),
 }
 
 impl fmt::Display for AlterConfigError {
@@ -102,6 +127,16 @@ impl fmt::Display for AlterConfigError {
                 "Cluster-level min.insync.replicas cannot be removed while ELR is enabled. Set it \
                  to another value.",
             ),
+            Self::UnvalidatedSecurity(broker) if broker.is_empty() => f.write_str(
+                "Cannot update TLS or SASL settings at default cluster level. Set them for each \
+                 broker. Existing defaults can only be deleted all at once.",
+            ),
+            Self::UnvalidatedSecurity(broker) => write!(
+                f,
+                "Only broker {broker} can validate its TLS and SASL settings. Send the request to \
+                 that broker, or delete all of them at once. Controllers without the broker role \
+                 take them from their properties file."
+            ),
         }
     }
 }
@@ -112,25 +147,13 @@ impl std::error::Error for AlterConfigError {}
 pub type AlterConfigAnswers = Vec<Result<(), AlterConfigError>>;
 
 /// Changes single keys (KIP-339): one answer for each resource, in order; a resource is changed as
-/// a whole or not at all. With
-/// `validate_only` the answers are the same and nothing is recorded.
+/// a whole or not at all.
 pub fn decide_incremental_alter_configs(
     cluster: Cluster<'_>,
     alterations: &[ConfigAlteration<ConfigOperation>],
-    validate_only: bool,
+    options: AlterOptions,
 ) -> Decision<AlterConfigAnswers> {
-    decide(
-        cluster,
-        alterations,
-        validate_only,
-        |resource, current, keys| {
-            let mut values = BTreeMap::new();
-            for (key, operation) in keys {
-                values.insert(key.clone(), new_value(resource, current, key, operation)?);
-            }
-            Ok(values)
-        },
-    )
+    decide(cluster, alterations, options, incremental_values)
 }
 
 /// Replaces whole configurations: keys that are not named lose their value. One answer for each
@@ -138,28 +161,66 @@ pub fn decide_incremental_alter_configs(
 pub fn decide_alter_configs(
     cluster: Cluster<'_>,
     alterations: &[ConfigAlteration<Option<String>>],
-    validate_only: bool,
+    options: AlterOptions,
 ) -> Decision<AlterConfigAnswers> {
-    decide(cluster, alterations, validate_only, |_, current, keys| {
-        let mut values: BTreeMap<_, _> =
-            current.keys().map(|key| (key.to_string(), None)).collect();
-        for (key, value) in keys {
-            let value = value
-                .clone()
-                .ok_or_else(|| AlterConfigError::NullValue(key.clone()))?;
-            values.insert(key.clone(), Some(value));
-        }
-        Ok(values)
+    decide(cluster, alterations, options, |_, current, keys| {
+        replacing_values(current, keys)
     })
 }
 
-/// What each key shall be; none for a key that loses its value.
-type NewValues = BTreeMap<String, Option<String>>;
+/// The new value of each altered key; `None` for a deleted key.
+pub type NewValues = BTreeMap<String, Option<String>>;
+
+/// Returns the values that result from applying operations to `current`.
+///
+/// # Errors
+/// If an operation has no value or does not fit the type of its key.
+pub fn incremental_values(
+    resource: &ConfigResource,
+    current: &Config,
+    keys: &[(String, ConfigOperation)],
+) -> Result<NewValues, AlterConfigError> {
+    let mut values = BTreeMap::new();
+    for (key, operation) in keys {
+        values.insert(key.clone(), new_value(resource, current, key, operation)?);
+    }
+    Ok(values)
+}
+
+/// Returns the values that result from replacing `current` with `keys`.
+///
+/// # Errors
+/// If a key has no value.
+pub fn replacing_values(
+    current: &Config,
+    keys: &[(String, Option<String>)],
+) -> Result<NewValues, AlterConfigError> {
+    let mut values: NewValues = current.keys().map(|key| (key.to_string(), None)).collect();
+    for (key, value) in keys {
+        let value = value
+            .clone()
+            .ok_or_else(|| AlterConfigError::NullValue(key.clone()))?;
+        values.insert(key.clone(), Some(value));
+    }
+    Ok(values)
+}
+
+/// Returns whether a change of broker settings must be validated by the broker that it configures.
+///
+/// That is every change of TLS or SASL settings except deleting all of them, which restores the properties file and
+/// must be possible while the broker is unreachable.
+pub fn needs_broker_validation(current: &Config, values: &NewValues) -> bool {
+    let is_security = |key: &str| settings::security_setting(key).is_some();
+    let mut altered = values.iter().filter(|(key, _)| is_security(key)).peekable();
+    let mut kept = current.keys().filter(|key| !values.contains_key(&***key));
+    altered.peek().is_some()
+        && (altered.any(|(_, value)| value.is_some()) || kept.any(|key| is_security(key)))
+}
 
 fn decide<Operation>(
     cluster: Cluster<'_>,
     alterations: &[ConfigAlteration<Operation>],
-    validate_only: bool,
+    options: AlterOptions,
     new_values: impl Fn(
         &ConfigResource,
         &Config,
@@ -184,6 +245,13 @@ fn decide<Operation>(
         let current = cluster.image.config(resource).unwrap_or(&none);
         let values = new_values(resource, current, &alteration.keys)?;
         check_values(cluster.image, resource, current, &values)?;
+        let is_broker = resource.resource_type == ConfigResourceType::BROKER;
+        let is_validated = options.is_forwarded && !resource.name.is_empty();
+        if is_broker && !is_validated && needs_broker_validation(current, &values) {
+            return Err(AlterConfigError::UnvalidatedSecurity(
+                resource.name.to_string(),
+            ));
+        }
         records.extend(changed_records(resource, current, &values));
         Ok(values
             .into_iter()
@@ -197,7 +265,7 @@ fn decide<Operation>(
         }));
     }
     clear_eligible_leaders(cluster, &minimum, &mut records);
-    if validate_only {
+    if options.validate_only {
         records.clear();
     }
     Decision::atomic(records, answers)

@@ -40,8 +40,9 @@ pub use brokers::register::{
 pub use brokers::unregister::{UnknownBroker, decide_unregister_broker};
 pub use brokers::{StaleBrokerEpoch, check_broker_epoch};
 pub use configs::{
-    AlterConfigAnswers, AlterConfigError, ConfigAlteration, ConfigOperation, decide_alter_configs,
-    decide_incremental_alter_configs,
+    AlterConfigAnswers, AlterConfigError, AlterOptions, ConfigAlteration, ConfigOperation,
+    NewValues, VALUE_BYTES_MAX, decide_alter_configs, decide_incremental_alter_configs,
+    incremental_values, needs_broker_validation, replacing_values,
 };
 pub use decision::Decision;
 pub use delegation_tokens::{

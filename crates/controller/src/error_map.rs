@@ -126,6 +126,7 @@ impl ToErrorCode for AlterConfigError {
             Self::UnsupportedResource(_)
             | Self::NotABrokerId(_)
             | Self::NamedTwice(_)
+            | Self::UnvalidatedSecurity(_)
             | Self::NullValue(_) => ErrorCode::InvalidRequest,
             Self::Invalid(_)
             | Self::NotAList(_)

@@ -56,6 +56,8 @@ pub(crate) struct DecisionContext<'a> {
     pub(crate) mutations: Option<&'a MutationQuota>,
     /// Who the requester is.
     pub(crate) principal: &'a Principal,
+    /// Whether a broker forwarded the request in an envelope.
+    pub(crate) is_forwarded: bool,
     /// To be asked for its own sessions of brokers.
     pub(crate) store: &'a dyn Store,
     pub(crate) entropy: &'a dyn Entropy,
@@ -82,6 +84,7 @@ impl<'a> DecisionContext<'a> {
             access: Access::trusted(&image.security_and_quotas().access_control),
             mutations: None,
             principal: &NOBODY,
+            is_forwarded: false,
             store,
             entropy: inputs.entropy,
             now: inputs.now,
@@ -325,6 +328,7 @@ impl<R: Decide> Job for Requested<R> {
         let context = DecisionContext {
             access,
             principal: &self.client.0,
+            is_forwarded: self.to.envelope.is_some(),
             ..*context
         };
         let mut outcome = self.request.decide(self.to.version, &context);

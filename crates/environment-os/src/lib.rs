@@ -25,4 +25,4 @@ pub use dry_run::DryRunDisk;
 pub use peers::{Limits as PeerLimits, NodeLogins};
 pub use server::Limits as ConnectionLimits;
 pub use text_file::read_text;
-pub use tls_rules::TlsRules;
+pub use tls_rules::{Admission, TlsRules};

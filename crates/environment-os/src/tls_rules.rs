@@ -8,6 +8,7 @@ use std::time::Duration;
 use tls::rustls::pki_types::ServerName;
 use tls::rustls::{ClientConfig, ServerConfig};
 use tokio::net::TcpStream;
+use tokio::sync::watch;
 use tokio_rustls::{TlsAcceptor, TlsConnector, TlsStream};
 
 use crate::read_ahead::ReadAhead;
@@ -17,11 +18,28 @@ const HANDSHAKE_MAX: Duration = Duration::from_secs(30);
 
 /// Certificates and rules of connections that are accepted (`ServerConfig`) or made (`ClientConfig`). New ones count for
 /// connections that begin from then on.
-pub struct TlsRules<T>(Arc<RwLock<Arc<T>>>);
+pub struct TlsRules<T> {
+    current: Arc<RwLock<Arc<T>>>,
+    admission: watch::Sender<Admission>,
+}
+
+/// Whether a listener begins handshakes.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Admission {
+    /// Its settings are not known yet, and connections wait.
+    Pending,
+    /// It accepts connections.
+    Open,
+    /// Its settings are unusable, and connections are closed.
+    Closed,
+}
 
 impl<T> Clone for TlsRules<T> {
     fn clone(&self) -> Self {
-        Self(Arc::clone(&self.0))
+        Self {
+            current: Arc::clone(&self.current),
+            admission: self.admission.clone(),
+        }
     }
 }
 
@@ -35,16 +53,19 @@ impl<T> TlsRules<T> {
     /// The rules to begin with.
     #[must_use]
     pub fn new(rules: Arc<T>) -> Self {
-        Self(Arc::new(RwLock::new(rules)))
+        Self {
+            current: Arc::new(RwLock::new(rules)),
+            admission: watch::Sender::new(Admission::Open),
+        }
     }
 
     /// Uses others from now on.
     pub fn replace(&self, rules: Arc<T>) {
-        *self.0.write().unwrap_or_else(PoisonError::into_inner) = rules;
+        *self.current.write().unwrap_or_else(PoisonError::into_inner) = rules;
     }
 
     fn current(&self) -> Arc<T> {
-        Arc::clone(&self.0.read().unwrap_or_else(PoisonError::into_inner))
+        Arc::clone(&self.current.read().unwrap_or_else(PoisonError::into_inner))
     }
 }
 
@@ -58,11 +79,31 @@ pub(crate) struct FailedHandshake {
 }
 
 impl TlsRules<ServerConfig> {
+    /// Sets whether new and waiting connections may begin their handshake.
+    pub fn set_admission(&self, admission: Admission) {
+        self.admission.send_replace(admission);
+    }
+
+    async fn wait_for_admission(&self) -> Result<(), FailedHandshake> {
+        let mut admission = self.admission.subscribe();
+        let decided = admission.wait_for(|it| *it != Admission::Pending);
+        let why = match tokio::time::timeout(HANDSHAKE_MAX, decided).await {
+            Ok(Ok(admission)) if *admission == Admission::Open => return Ok(()),
+            Ok(_) => "the dynamic settings of this listener cannot be used",
+            Err(_) => "this broker has not received its settings from the controller yet",
+        };
+        Err(FailedHandshake {
+            why: why.to_owned(),
+            is_untrusted: false,
+        })
+    }
+
     /// Does the handshake of an accepted connection, or says why it failed.
     pub(crate) async fn accept(
         &self,
         stream: TcpStream,
     ) -> Result<TlsStream<ReadAhead>, FailedHandshake> {
+        self.wait_for_admission().await?;
         let handshake = TlsAcceptor::from(self.current()).accept(ReadAhead::new(stream));
         match tokio::time::timeout(HANDSHAKE_MAX, handshake).await {
             Ok(Ok(stream)) => Ok(stream.into()),

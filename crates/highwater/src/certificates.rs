@@ -1,10 +1,10 @@
-//! Keys and certificates of listeners: read at the start, and again when their files change.
+//! Keys and certificates of listeners: read at the start, and again when their files or settings change.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
+use std::time::{SystemTime, UNIX_EPOCH};
 
-use environment_os::TlsRules;
+use environment_os::{Admission, TlsRules};
 use metrics::{Exposition, metric};
 use settings::{BrokerConfig, TlsConfig};
 use tls::rustls::{ClientConfig, ServerConfig};
@@ -13,12 +13,14 @@ use self::rules::{Rules, Seen, look_at, rules};
 
 mod rules;
 
-/// How often the files are looked at.
-const LOOK_EVERY: Duration = Duration::from_secs(5);
-
 /// What keeps a node from using its keys and certificates.
 pub(crate) fn check(config: &BrokerConfig) -> Option<String> {
     Certificates::open(config).err()
+}
+
+/// Builds the TLS configuration of a listener without using it.
+pub(crate) fn validate(config: &TlsConfig) -> Result<(), String> {
+    rules(config).map(drop)
 }
 
 /// When the certificate of each listener expires, in seconds since 1970.
@@ -52,27 +54,37 @@ pub(crate) struct Certificates {
     pub(crate) expiries: Expiries,
 }
 
-struct OfListener {
+/// The settings that a listener uses, and the state of their files when they were last read.
+struct Loaded {
     config: TlsConfig,
     files: Vec<Seen>,
+}
+
+struct OfListener {
+    /// Held while the files are read.
+    loaded: Mutex<Loaded>,
     server: Option<TlsRules<ServerConfig>>,
     client: Option<TlsRules<ClientConfig>>,
 }
 
 impl Certificates {
-    /// Reads all that the node needs.
-    pub(crate) fn open(config: &BrokerConfig) -> Result<Self, String> {
+    /// Loads all stores. Broker listeners accept no connection before [`Certificates::install`], because dynamic settings may
+    /// override `node`. Controller listeners cannot wait for the metadata.
+    pub(crate) fn open(node: &BrokerConfig) -> Result<Self, String> {
         let (mut listeners, expiries) = (BTreeMap::new(), Expiries::default());
-        for (name, config) in &config.tls {
+        for (name, config) in &node.tls {
             let files = look_at(config);
             let rules = rules(config).map_err(|why| format!("TLS of listener {name}: {why}"))?;
             expiries.learn(name, &rules);
+            let config = config.clone();
             let of_listener = OfListener {
-                config: config.clone(),
-                files,
+                loaded: Mutex::new(Loaded { config, files }),
                 server: rules.server.map(TlsRules::new),
                 client: rules.client.map(TlsRules::new),
             };
+            if node.roles.broker && !node.controller_listener_names.contains(name) {
+                of_listener.set_admission(Admission::Pending);
+            }
             listeners.insert(name.clone(), of_listener);
         }
         Ok(Self {
@@ -91,53 +103,75 @@ impl Certificates {
         self.listeners.get(listener)?.client.clone()
     }
 
-    /// Reads keys and certificates again when their files or settings change, for as long as the process runs. `current` gives the
-    /// settings that hold.
-    pub(crate) fn follow(
-        mut self,
-        current: impl Fn() -> BrokerConfig + Send + 'static,
-    ) -> std::io::Result<()> {
-        if self.listeners.is_empty() {
+    /// Switches a listener to `config` and opens it. With `reload`, the stores are loaded even if `config` is already in use.
+    pub(crate) fn install(
+        &self,
+        name: &str,
+        config: &TlsConfig,
+        reload: bool,
+    ) -> Result<(), String> {
+        let Some(listener) = self.listeners.get(name) else {
             return Ok(());
+        };
+        let mut loaded = listener.loaded();
+        if reload || loaded.config != *config {
+            let files = look_at(config);
+            listener.load(name, config, &self.expiries)?;
+            let config = config.clone();
+            *loaded = Loaded { config, files };
         }
-        let thread = std::thread::Builder::new().name("certificates".to_owned());
-        thread.spawn(move || {
-            loop {
-                std::thread::sleep(LOOK_EVERY);
-                for (name, config) in current().tls {
-                    if let Some(known) = self.listeners.get_mut(&name) {
-                        known.follow(&name, config, &self.expiries);
-                    }
-                }
-            }
-        })?;
+        listener.set_admission(Admission::Open);
         Ok(())
+    }
+
+    /// Rejects connections to a listener until the next successful [`Certificates::install`].
+    pub(crate) fn close(&self, name: &str) {
+        if let Some(listener) = self.listeners.get(name) {
+            listener.set_admission(Admission::Closed);
+        }
+    }
+
+    /// Reloads the stores whose files have changed. If they are unusable, the previous certificates stay in use.
+    pub(crate) fn reload_changed_files(&self) {
+        for (name, listener) in &self.listeners {
+            let mut loaded = listener.loaded();
+            let files = look_at(&loaded.config);
+            if files == loaded.files {
+                continue;
+            }
+            loaded.files = files;
+            if let Err(why) = listener.load(name, &loaded.config, &self.expiries) {
+                tracing::error!(
+                    "listener {name} goes on with its earlier certificates, because the new ones cannot be used: {why}"
+                );
+            }
+        }
     }
 }
 
 impl OfListener {
-    /// Reads the certificates again if a file or a setting changed. What cannot be used leaves those of before in use.
-    fn follow(&mut self, name: &str, config: TlsConfig, expiries: &Expiries) {
-        let files = look_at(&config);
-        if files == self.files && config == self.config {
-            return;
+    fn loaded(&self) -> MutexGuard<'_, Loaded> {
+        self.loaded.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn set_admission(&self, admission: Admission) {
+        if let Some(server) = &self.server {
+            server.set_admission(admission);
         }
-        match rules(&config) {
-            Ok(new) => {
-                expiries.learn(name, &new);
-                if let (Some(rules), Some(server)) = (&self.server, new.server) {
-                    rules.replace(server);
-                }
-                if let (Some(rules), Some(client)) = (&self.client, new.client) {
-                    rules.replace(client);
-                }
-                tracing::info!("listener {name} uses its new certificates");
-            }
-            Err(why) => tracing::error!(
-                "listener {name} goes on with its earlier certificates, because the new ones cannot be used: {why}"
-            ),
+    }
+
+    /// Loads the stores of `config` and uses them for new connections.
+    fn load(&self, name: &str, config: &TlsConfig, expiries: &Expiries) -> Result<(), String> {
+        let new = rules(config)?;
+        expiries.learn(name, &new);
+        if let (Some(rules), Some(server)) = (&self.server, new.server) {
+            rules.replace(server);
         }
-        (self.files, self.config) = (files, config);
+        if let (Some(rules), Some(client)) = (&self.client, new.client) {
+            rules.replace(client);
+        }
+        tracing::info!("listener {name} uses its new certificates");
+        Ok(())
     }
 }
 

@@ -7,6 +7,7 @@ mod authorization;
 mod certificates;
 mod cli;
 mod client;
+mod dynamic_security;
 mod lifecycle;
 mod process;
 mod scrape;

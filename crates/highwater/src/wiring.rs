@@ -2,9 +2,10 @@
 
 use std::fmt::Display;
 use std::io::ErrorKind;
-use std::sync::{Arc, Weak};
+use std::sync::Arc;
 use std::time::Duration;
 
+use broker::ListenerSecurity;
 use environment::{Clock as _, Endpoint};
 use environment_os::{
     AskLogins, Bound, ConnectionLimits, Driver, DriverSettings, Ended, Hosted, ListenerSpec,
@@ -15,6 +16,7 @@ use settings::{BrokerConfig, ClientAuth, Properties};
 
 use crate::authorization::{FetchedKeys, OwnTokens};
 use crate::certificates::{Certificates, Expiries};
+use crate::dynamic_security::{self, OsSecurity};
 use crate::lifecycle;
 use crate::scrape::{self, Sources};
 use crate::watched::{Watch, Watched};
@@ -23,7 +25,7 @@ mod check;
 mod own_address;
 
 use check::check;
-pub(crate) use check::check_all;
+pub(crate) use check::{check_all, check_token_keys};
 
 /// How long a stop may take before the rest is cut off.
 const STOP_GRACE: Duration = Duration::from_secs(30);
@@ -53,6 +55,7 @@ pub(crate) fn known_node(config: &BrokerConfig) -> Option<String> {
 pub(crate) fn run(mut config: BrokerConfig) -> Result<(), String> {
     lifecycle::on_start(&config);
     let clock = OsClock::new();
+    let saved = dynamic_security::restore(&mut config)?;
     let found = check(&config);
     for warning in &found.warnings {
         tracing::warn!("{warning}");
@@ -61,10 +64,10 @@ pub(crate) fn run(mut config: BrokerConfig) -> Result<(), String> {
         return Err(found.errors.join("\n       "));
     }
     limit_open_logs(&mut config, raise_open_files_limit());
-    let certificates = Certificates::open(&config)?;
+    let certificates = Arc::new(Certificates::open(&config)?);
     let tls = node_tls(&config, &certificates);
     let bound = bind(&mut config, &certificates)?;
-    let file = config.clone();
+    let at_startup = Arc::new(config.clone());
     let scraped = config.metrics_listener.as_ref();
     let scraped = scraped.map(|(host, port)| scrape::bind(host, *port));
     let scraped = scraped.transpose()?;
@@ -75,18 +78,21 @@ pub(crate) fn run(mut config: BrokerConfig) -> Result<(), String> {
     let watch = Arc::new(Watch::new(listeners.collect(), settings.data_workers));
     let (keys, tokens) = (FetchedKeys::default(), OwnTokens::begin(&config));
     keys.begin(&config);
-    let (mut hosted, mut sources, kept) = host(config, &clock, bound, (&watch, keys))?;
-    sources.certificates = certificates.expiries.clone();
-    let broker = sources.broker.as_ref().map(Arc::downgrade);
-    let current = move || match broker.as_ref().and_then(Weak::upgrade) {
-        Some(broker) => broker.live_config(),
-        None => file.clone(),
+    let ports = node::Ports {
+        disk: Arc::new(OsDisk),
+        entropy: Arc::new(OsEntropy),
+        clock: Arc::new(clock),
+        now: clock.now(),
+        key_servers: Arc::new(keys),
+        security: Arc::new(OsSecurity::new(Arc::clone(&certificates), saved)),
     };
-    certificates.follow(current.clone()).map_err(text)?;
-    let logins: AskLogins = Arc::new(move || {
-        let config = current();
-        tokens.complete(&config, node::node_logins(&config))
-    });
+    let (mut hosted, mut sources, kept) = host(config, &ports, bound, &watch)?;
+    sources.certificates = certificates.expiries.clone();
+    let security = sources.broker.as_ref().map(|it| it.listener_security());
+    if !at_startup.secured_listeners().is_empty() {
+        dynamic_security::start_reloading(certificates, security.clone()).map_err(text)?;
+    }
+    let logins = own_logins(at_startup, security, tokens);
     for hosted in &mut hosted {
         hosted.tls = tls.clone();
         hosted.logins = logins.clone();
@@ -113,6 +119,21 @@ pub(crate) fn run(mut config: BrokerConfig) -> Result<(), String> {
         }
         Ended::Exit(reason) => Err(reason),
     }
+}
+
+/// Supplies the credentials for outgoing connections. They follow the dynamic settings if the node has a broker.
+fn own_logins(
+    at_startup: Arc<BrokerConfig>,
+    security: Option<Arc<ListenerSecurity>>,
+    tokens: OwnTokens,
+) -> AskLogins {
+    Arc::new(move || {
+        let config = match &security {
+            Some(security) => security.config(),
+            None => Arc::clone(&at_startup),
+        };
+        tokens.complete(&config, node::node_logins(&config))
+    })
 }
 
 /// Leaves half of the file descriptors that this process may have to connections.
@@ -286,20 +307,13 @@ fn complete_controller_listeners(config: &BrokerConfig, listeners: &mut Vec<Boun
 /// Puts the node together and gives each of its parts its listeners.
 fn host(
     config: BrokerConfig,
-    clock: &OsClock,
+    ports: &node::Ports,
     mut bound_listeners: BoundListeners,
-    (watch, keys): (&Arc<Watch>, FetchedKeys),
+    watch: &Arc<Watch>,
 ) -> Result<(Vec<Hosted>, Sources, Kept), String> {
     complete_controller_listeners(&config, &mut bound_listeners.controller);
-    let ports = node::Ports {
-        disk: Arc::new(OsDisk),
-        entropy: Arc::new(OsEntropy),
-        clock: Arc::new(*clock),
-        now: clock.now(),
-        key_servers: Arc::new(keys),
-    };
     let sasl = config.sasl.clone();
-    let mut assembled = node::assemble(config, &ports).map_err(text)?;
+    let mut assembled = node::assemble(config, ports).map_err(text)?;
     for warning in &assembled.warnings {
         tracing::warn!("{warning}");
     }
@@ -317,7 +331,7 @@ fn host(
     ) {
         let hosted = Hosted {
             name: "node",
-            node: node::guard_broker(node, broker, &ports),
+            node: node::guard_broker(node, broker, ports),
             first: std::mem::take(&mut controller.first),
             listeners: bound_listeners.broker,
             control: false,
@@ -328,9 +342,9 @@ fn host(
     }
     let mut hosted = Vec::new();
     // The broker stops first: it hands its leaderships over to a controller.
-    hosted.extend(assembled.broker.map(|broker| Hosted {
+    hosted.extend(assembled.broker.as_ref().map(|broker| Hosted {
         name: "broker",
-        node: node::guard_broker(broker.clone(), &broker, &ports),
+        node: node::guard_broker(broker.clone(), broker, ports),
         first: Vec::new(),
         listeners: bound_listeners.broker,
         control: false,
@@ -339,7 +353,7 @@ fn host(
     }));
     hosted.extend(assembled.controller.map(|controller| Hosted {
         name: "controller",
-        node: node::guard_controller(controller.node, sasl, &ports),
+        node: node::guard_controller(controller.node, sasl, assembled.broker.as_deref(), ports),
         first: controller.first,
         listeners: bound_listeners.controller,
         control: true,

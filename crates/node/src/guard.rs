@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use authentication::KeySet;
 use authorizer_core::{AUDIT, AuditLine, Client};
-use broker::Broker;
+use broker::{Broker, ListenerSecurity};
 use controller::Controller;
 use environment::Node;
 use logins::{Guard, Knows, LoginReport};
@@ -47,7 +47,7 @@ struct OfBroker(Arc<Broker>, Arc<dyn KeyServers>);
 
 impl Knows for OfBroker {
     fn sasl(&self, listener: &str) -> Option<SaslConfig> {
-        self.0.live_config().sasl.remove(listener)
+        self.0.listener_security().sasl(listener)
     }
 
     fn image(&self) -> Image {
@@ -63,8 +63,8 @@ impl Knows for OfBroker {
     }
 
     fn token_secret(&self) -> Option<Secret> {
-        let tokens = self.0.live_config().delegation_tokens;
-        tokens.map(|tokens| tokens.secret)
+        let config = self.0.listener_security().config();
+        Some(config.delegation_tokens.as_ref()?.secret.clone())
     }
 
     fn on_login(&self, report: LoginReport<'_>) {
@@ -72,16 +72,21 @@ impl Knows for OfBroker {
     }
 }
 
-/// The controller, and the settings of its listeners in the file.
-struct OfController(
-    Arc<Controller>,
-    BTreeMap<String, SaslConfig>,
-    Arc<dyn KeyServers>,
-);
+/// The SASL settings of controller listeners.
+enum ControllerSasl {
+    /// A node without a broker has no dynamic security settings.
+    Static(BTreeMap<String, SaslConfig>),
+    Dynamic(Arc<ListenerSecurity>),
+}
+
+struct OfController(Arc<Controller>, ControllerSasl, Arc<dyn KeyServers>);
 
 impl Knows for OfController {
     fn sasl(&self, listener: &str) -> Option<SaslConfig> {
-        self.1.get(listener).cloned()
+        match &self.1 {
+            ControllerSasl::Static(listeners) => listeners.get(listener).cloned(),
+            ControllerSasl::Dynamic(security) => security.sasl(listener),
+        }
     }
 
     fn image(&self) -> Image {
@@ -124,26 +129,31 @@ fn has_logins(listeners: &BTreeMap<String, SaslConfig>) -> bool {
 /// `node` is the broker, or what it is a part of.
 #[must_use]
 pub fn guard_broker(node: Arc<dyn Node>, broker: &Arc<Broker>, ports: &Ports) -> Arc<dyn Node> {
-    if !has_logins(&broker.live_config().sasl) {
+    if !has_logins(&broker.listener_security().config().sasl) {
         return node;
     }
     let knows = OfBroker(Arc::clone(broker), Arc::clone(&ports.key_servers));
     Arc::new(Guard::new(node, Arc::clone(&ports.entropy), true, knows))
 }
 
-/// A controller with listeners of its own.
+/// A controller with listeners of its own. `broker` is the broker of the same node, if there is one.
 #[must_use]
 pub fn guard_controller(
     controller: Arc<Controller>,
     listeners: BTreeMap<String, SaslConfig>,
+    broker: Option<&Broker>,
     ports: &Ports,
 ) -> Arc<dyn Node> {
     if !has_logins(&listeners) {
         return controller;
     }
+    let sasl = match broker {
+        Some(broker) => ControllerSasl::Dynamic(broker.listener_security()),
+        None => ControllerSasl::Static(listeners),
+    };
     let knows = OfController(
         Arc::clone(&controller),
-        listeners,
+        sasl,
         Arc::clone(&ports.key_servers),
     );
     Arc::new(Guard::new(

@@ -38,4 +38,6 @@ pub struct Ports {
     pub now: Now,
     /// Authorization servers.
     pub key_servers: Arc<dyn KeyServers>,
+    /// Key stores and config providers, for dynamic security settings.
+    pub security: Arc<dyn broker::SecurityPlatform>,
 }

@@ -235,6 +235,7 @@ pub(crate) fn make_broker(
     let broker = Broker::new(BrokerParts {
         entropy: Arc::clone(&ports.entropy),
         clock: Arc::clone(&ports.clock),
+        security: Arc::clone(&ports.security),
         endpoints: registered(&config),
         config: Arc::new(config),
         cluster_id,

@@ -1,6 +1,8 @@
 //! The settings of one node as values: what its file says over the defaults, checked against each other.
 
 mod authorizer;
+pub(crate) mod dynamic_security;
+pub(crate) mod password_encoder;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
@@ -24,7 +26,7 @@ use crate::read::Read;
 use crate::sasl::{self, SaslConfig};
 use crate::setting::{Setting, Treatment, list};
 use crate::table::broker_setting;
-use crate::tls::{self, TlsConfig};
+use crate::tls::TlsConfig;
 use crate::transactions::{TransactionsConfig, transactions};
 use crate::zookeeper::{self, ZookeeperConfig};
 
@@ -342,6 +344,7 @@ impl BrokerConfig {
 
     /// The same node with settings changed while it runs: `dynamic` answers for a key with its dynamic
     /// value, the broker's own before the cluster's. What is not dynamic, or not valid, stays as it is.
+    /// TLS and SASL settings are left to [`BrokerConfig::listener_settings`].
     #[must_use]
     pub fn with_dynamic<'a>(&self, dynamic: impl Fn(&str) -> Option<&'a str>) -> Self {
         let mut changed = self.clone();
@@ -356,8 +359,6 @@ impl BrokerConfig {
         changed.group = group(&read);
         changed.offsets = offsets(&read);
         changed.transactions = transactions(&read);
-        changed.tls = tls::changed(&read, &self.tls);
-        changed.sasl = sasl::changed(&read, &self.sasl);
         changed
     }
 

@@ -3,7 +3,16 @@
 use crate::broker::BrokerConfig;
 use crate::error::{ConfigError, Warning};
 use crate::read::Read;
+use crate::table::broker_setting;
 use crate::zookeeper::may_be_generated;
+
+/// Warns about the `password.encoder.*` settings of a node in KRaft mode.
+fn unused_password_encoder(read: &Read<'_, '_>) -> Vec<Warning> {
+    let keys = read.set.keys();
+    keys.filter(|key| key.starts_with("password.encoder.") && broker_setting(key).is_some())
+        .map(|key| Warning::no_effect(key, "passwords are encrypted only in ZooKeeper"))
+        .collect()
+}
 
 pub(crate) fn check(
     config: &BrokerConfig,
@@ -20,6 +29,9 @@ pub(crate) fn check(
     }
     let ensemble = config.zookeeper.as_ref();
     warnings.extend(ensemble.and_then(|ensemble| may_be_generated(ensemble, read)));
+    if ensemble.is_none() {
+        warnings.extend(unused_password_encoder(read));
+    }
     let mut require = |holds: bool, key: &str, reason: &str, remedy: &str| {
         if !holds {
             let value = read.text(key);

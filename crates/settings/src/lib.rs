@@ -41,6 +41,10 @@ mod zookeeper_tls;
 
 pub use authentication::Secret;
 pub use authorization_server::{AuthorizationServer, TokenEndpoint};
+pub use broker::dynamic_security::{
+    ListenerSettings, SecurityValues, applies_to_listener, is_security_password, security_setting,
+};
+pub use broker::password_encoder::PasswordEncoderConfig;
 pub use broker::{
     BrokerConfig, Checked, GroupConfig, LogConfig, NetworkConfig, OffsetsConfig, QuorumConfig,
     ReplicaConfig,

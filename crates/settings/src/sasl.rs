@@ -124,18 +124,6 @@ pub(crate) fn of_listener(
     (errors.len() == before).then_some(config)
 }
 
-/// The same with settings that were changed while the node runs. Where these have errors, those of before stay.
-pub(crate) fn changed(
-    read: &Read<'_, '_>,
-    before: &BTreeMap<String, SaslConfig>,
-) -> BTreeMap<String, SaslConfig> {
-    let changed = before.iter().map(|(name, before)| {
-        let now = of_listener(read, name, before.uses, &mut Vec::new());
-        (name.clone(), now.unwrap_or_else(|| before.clone()))
-    });
-    changed.collect()
-}
-
 /// Whether a setting names one of Kafka's OAuth classes, whose behavior Highwater implements.
 pub(crate) fn names_built_in_class(key: &str, class: &str) -> bool {
     let built_in = [

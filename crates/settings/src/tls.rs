@@ -1,6 +1,5 @@
 //! TLS of a listener: `ssl.…`, or `listener.name.NAME.ssl.…` for one listener.
 
-use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use authentication::{NameRules, Secret};
@@ -189,18 +188,6 @@ fn client_auth(own: &OfListener<'_, '_, '_>, uses: Uses) -> ClientAuth {
     }
 }
 
-/// The same with settings that were changed while the node runs. Where these have errors, those of before stay.
-pub(crate) fn changed(
-    read: &Read<'_, '_>,
-    before: &BTreeMap<String, TlsConfig>,
-) -> BTreeMap<String, TlsConfig> {
-    let changed = before.iter().map(|(name, before)| {
-        let now = of_listener(read, name, before.uses, &mut Vec::new());
-        (name.clone(), now.unwrap_or_else(|| before.clone()))
-    });
-    changed.collect()
-}
-
 fn keys(own: &OfListener<'_, '_, '_>, errors: &mut Vec<ConfigError>) -> Option<KeySource> {
     match (own.text(KEY_STORE), own.text(KEY), own.text(CHAIN)) {
         (Some(path), None, None) => Some(KeySource::File(path.into())),
@@ -243,6 +230,7 @@ fn trust(own: &OfListener<'_, '_, '_>, errors: &mut Vec<ConfigError>) -> Option<
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::broker::dynamic_security::tests::with_security;
     use crate::{BrokerConfig, Properties};
 
     const NODE: &str = "listeners=CLIENTS://:9092,INSIDE://:9094\nlistener.security.protocol.map=CLIENTS:SSL,INSIDE:PLAINTEXT\n\
@@ -339,7 +327,7 @@ mod tests {
     fn settings_of_tls_are_taken_from_the_file_and_change_while_a_broker_runs() {
         for (key, value, file) in SETTINGS {
             let before = check(file).expect(key);
-            let changed = before.with_dynamic(|asked| (asked == key).then_some(value));
+            let changed = with_security(&before, &[(key, value)]).expect(key);
             let in_file = check(&format!("{file}\n{key}={value}")).expect(key);
             assert_ne!(tls_of(&before), tls_of(&changed), "{key}");
             assert_eq!(tls_of(&in_file), tls_of(&changed), "{key}");

@@ -75,6 +75,10 @@ pub fn validate_broker_dynamic(
     }
     let Some(setting) = broker_setting(key) else {
         return match listener_setting(key) {
+            // It would be stored and never applied.
+            Some(setting) if setting.name == "ssl.principal.mapping.rules" => {
+                Err(needs_restart(key))
+            }
             Some(setting) => {
                 refuse_ignored(setting, key)?;
                 setting.validate(value)
@@ -84,11 +88,7 @@ pub fn validate_broker_dynamic(
     };
     refuse_ignored(setting, key)?;
     match setting.update {
-        UpdateMode::ReadOnly => {
-            let reason = format!("Cannot update these configs dynamically: [{key}]");
-            return Err(ConfigError::new(key, None, reason)
-                .remedy("Set it in the broker's properties file and restart the broker"));
-        }
+        UpdateMode::ReadOnly => return Err(needs_restart(key)),
         UpdateMode::PerBroker if !per_broker => {
             let reason = format!("Cannot update these configs at default cluster level: [{key}]");
             return Err(ConfigError::new(key, None, reason).remedy("Set it for each broker"));
@@ -97,6 +97,12 @@ pub fn validate_broker_dynamic(
     }
     setting.validate(value)?;
     refuse_unsupported(setting, value)
+}
+
+fn needs_restart(key: &str) -> ConfigError {
+    let reason = format!("Cannot update these configs dynamically: [{key}]");
+    ConfigError::new(key, None, reason)
+        .remedy("Set it in the broker's properties file and restart the broker")
 }
 
 /// Numbers of threads that a running Kafka changes in steps, at most to double and at least to half.

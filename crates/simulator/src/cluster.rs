@@ -140,6 +140,17 @@ fn broker_listeners(member: usize, config: &BrokerConfig) -> Vec<SimListener> {
     .collect()
 }
 
+fn node_ports(ports: environment_sim::Ports) -> node::Ports {
+    node::Ports {
+        disk: Arc::new(ports.disk),
+        entropy: Arc::new(ports.entropy),
+        now: ports.clock.now(),
+        clock: Arc::new(ports.clock),
+        key_servers: Arc::new(node::NoKeyServers),
+        security: Arc::new(broker::NoSecurityPlatform),
+    }
+}
+
 /// The name lookups that the real driver makes at startup.
 fn voter_lookups(config: &BrokerConfig) -> Vec<Output> {
     let voters = config.quorum.voters.iter();
@@ -369,18 +380,7 @@ impl Cluster {
                     .collect::<Vec<_>>()
                     .join("; ")
             })?;
-        let environment_sim::Ports {
-            clock,
-            disk,
-            entropy,
-        } = self.simulation.ports(process);
-        let ports = node::Ports {
-            disk: Arc::new(disk),
-            entropy: Arc::new(entropy),
-            now: clock.now(),
-            clock: Arc::new(clock),
-            key_servers: Arc::new(node::NoKeyServers),
-        };
+        let ports = node_ports(self.simulation.ports(process));
         self.simulation
             .log_in_with(process, node::node_logins(&config));
         let sasl = config.sasl.clone();
@@ -404,7 +404,7 @@ impl Cluster {
                 let own = listener(member, "CONTROLLER", CONTROLLER_PORT, true);
                 nodes.push(NodeSpec {
                     name: "controller",
-                    node: node::guard_controller(controller.node, sasl, &ports),
+                    node: node::guard_controller(controller.node, sasl, broker.as_deref(), &ports),
                     first: controller.first,
                     listeners: vec![SimListener { has_sasl, ..own }],
                 });

@@ -27,7 +27,7 @@ pub(crate) fn prepare(
         decode_request_header(frame.clone()).map_err(|error| Reply::Close(error.to_string()))?;
     let header = &header;
     let body = Body { header, reader }.decode()?;
-    match logins::reject_node_user_deletion(&broker.live_config(), &body) {
+    match logins::reject_node_user_deletion(&broker.clients.security.config(), &body) {
         Some(response) => Err(request.reply(&response)),
         None => Ok(frame),
     }

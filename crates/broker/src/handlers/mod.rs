@@ -7,6 +7,7 @@ mod add_offsets_to_txn;
 mod add_partitions_to_txn;
 pub(crate) mod alter_configs;
 mod alter_replica_log_dirs;
+mod alter_security;
 mod alter_user_scram_credentials;
 mod api_versions;
 mod configs;

@@ -120,6 +120,7 @@ fn broker(disk: Arc<SimDisk>) -> Broker {
     let parts = BrokerParts {
         clock: entropy.clone(),
         entropy,
+        security: Arc::new(crate::NoSecurityPlatform),
         config: Arc::new(config),
         cluster_id: identity.cluster_id,
         directories: opened.open,

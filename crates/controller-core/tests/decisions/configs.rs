@@ -2,7 +2,7 @@
 
 use crate::cluster::Simulation;
 use controller_core::{
-    AlterConfigError, ConfigAlteration, ConfigOperation, decide_alter_configs,
+    AlterConfigError, AlterOptions, ConfigAlteration, ConfigOperation, decide_alter_configs,
     decide_incremental_alter_configs,
 };
 use metadata::ConfigResource;
@@ -18,8 +18,14 @@ fn set(
         resource: resource.clone(),
         keys: vec![(key.into(), ConfigOperation::Set(Some(value.into())))],
     };
-    let decision =
-        decide_incremental_alter_configs(simulation.cluster(), &[alteration], validate_only);
+    let decision = decide_incremental_alter_configs(
+        simulation.cluster(),
+        &[alteration],
+        AlterOptions {
+            validate_only,
+            is_forwarded: true,
+        },
+    );
     simulation.apply(decision).pop().expect("one answer")
 }
 
@@ -72,7 +78,8 @@ fn a_bad_value_is_named_before_a_minimum_that_one_broker_may_not_have() {
             .map(|key| (key.to_owned(), Some("2".to_owned())))
             .into(),
     };
-    let decision = decide_alter_configs(simulation.cluster(), &[alteration], false);
+    let decision =
+        decide_alter_configs(simulation.cluster(), &[alteration], AlterOptions::default());
     let answer = simulation.apply(decision).pop().expect("one answer");
     assert!(
         matches!(answer, Err(AlterConfigError::Invalid(_))),

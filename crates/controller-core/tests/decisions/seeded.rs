@@ -7,9 +7,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::cluster::{Dice, Simulation, alive, id};
 use controller_core::{
-    ConfigAlteration, ConfigOperation, Connectivity, ElectionType, NewPartitions, NewTopic,
-    PartitionsToElect, ReassignmentTarget, decide_alter_reassignments, decide_create_partitions,
-    decide_create_topics, decide_delete_topics, decide_elect_leaders,
+    AlterOptions, ConfigAlteration, ConfigOperation, Connectivity, ElectionType, NewPartitions,
+    NewTopic, PartitionsToElect, ReassignmentTarget, decide_alter_reassignments,
+    decide_create_partitions, decide_create_topics, decide_delete_topics, decide_elect_leaders,
     decide_incremental_alter_configs, decide_leaders_for_leaderless, decide_preferred_leaders,
 };
 use metadata::{ConfigResource, LeaderRecoveryState, PartitionRegistration};
@@ -292,8 +292,11 @@ impl History {
                     ConfigOperation::Set(minimum),
                 )];
                 let alteration = ConfigAlteration { resource, keys };
-                let decision =
-                    decide_incremental_alter_configs(simulation.cluster(), &[alteration], false);
+                let decision = decide_incremental_alter_configs(
+                    simulation.cluster(),
+                    &[alteration],
+                    AlterOptions::default(),
+                );
                 simulation
                     .apply(decision)
                     .into_iter()

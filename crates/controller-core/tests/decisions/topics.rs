@@ -5,10 +5,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::cluster::{Simulation, id, ids};
 use controller_core::{
-    AlterConfigError, AssignmentError, ConfigAlteration, ConfigOperation, CreatePartitionsError,
-    CreateTopicError, NewPartitions, NewTopic, PlacementError, decide_allocate_producer_ids,
-    decide_alter_configs, decide_create_partitions, decide_create_topics, decide_delete_topics,
-    decide_incremental_alter_configs, random_topic_id,
+    AlterConfigError, AlterOptions, AssignmentError, ConfigAlteration, ConfigOperation,
+    CreatePartitionsError, CreateTopicError, NewPartitions, NewTopic, PlacementError,
+    decide_allocate_producer_ids, decide_alter_configs, decide_create_partitions,
+    decide_create_topics, decide_delete_topics, decide_incremental_alter_configs, random_topic_id,
 };
 use metadata::{ConfigResource, Record};
 use types::{BrokerEpoch, PartitionIndex, ProducerId};
@@ -379,7 +379,11 @@ fn alter(
         resource,
         keys: vec![(key.into(), operation)],
     };
-    let decision = decide_incremental_alter_configs(simulation.cluster(), &[alteration], false);
+    let decision = decide_incremental_alter_configs(
+        simulation.cluster(),
+        &[alteration],
+        AlterOptions::default(),
+    );
     simulation.apply(decision).pop().expect("one answer")
 }
 
@@ -479,7 +483,8 @@ fn a_whole_configuration_is_replaced() {
         resource: ConfigResource::topic("t"),
         keys,
     };
-    let decision = decide_alter_configs(simulation.cluster(), &[alteration], false);
+    let decision =
+        decide_alter_configs(simulation.cluster(), &[alteration], AlterOptions::default());
     assert_eq!(decision.records.len(), 2);
     simulation
         .apply(decision)

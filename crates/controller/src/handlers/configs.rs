@@ -2,7 +2,7 @@
 
 use authorizer_core::{Access, Operation, Resource};
 use controller_core::{
-    AlterConfigError, ConfigAlteration, ConfigOperation, FeatureUpdate, UpgradeType,
+    AlterConfigError, AlterOptions, ConfigAlteration, ConfigOperation, FeatureUpdate, UpgradeType,
     decide_alter_configs, decide_incremental_alter_configs, decide_update_features,
 };
 use metadata::{ConfigResource, ConfigResourceType};
@@ -54,16 +54,11 @@ fn code_and_message(
     (code.code(), Some(error.to_string().into()))
 }
 
-/// What the request wants done with a value; none for a number that means nothing.
-fn operation(number: i8, value: Option<&Text>) -> Option<ConfigOperation> {
-    let text = || value.map(|value| value.as_str().to_owned());
-    Some(match number {
-        0 => ConfigOperation::Set(text()),
-        1 => ConfigOperation::Delete,
-        2 => ConfigOperation::Append(text()?),
-        3 => ConfigOperation::Subtract(text()?),
-        _ => return None,
-    })
+fn options(validate_only: bool, context: &DecisionContext<'_>) -> AlterOptions {
+    AlterOptions {
+        validate_only,
+        is_forwarded: context.is_forwarded,
+    }
 }
 
 impl Decide for IncrementalAlterConfigsRequest {
@@ -82,7 +77,10 @@ impl Decide for IncrementalAlterConfigsRequest {
                 .configs
                 .iter()
                 .map(|config| {
-                    let operation = operation(config.config_operation, config.value.as_ref())?;
+                    let operation = ConfigOperation::from_code(
+                        config.config_operation,
+                        config.value.as_deref(),
+                    )?;
                     Some((config.name.as_str().to_owned(), operation))
                 })
                 .collect();
@@ -95,7 +93,11 @@ impl Decide for IncrementalAlterConfigsRequest {
             }
         }
         let cluster = context.cluster();
-        let decision = decide_incremental_alter_configs(cluster, &alterations, self.validate_only);
+        let decision = decide_incremental_alter_configs(
+            cluster,
+            &alterations,
+            options(self.validate_only, context),
+        );
         let mut answers = decision.outcome.iter();
         let responses = self
             .resources
@@ -173,7 +175,8 @@ impl Decide for AlterConfigsRequest {
             })
             .collect();
         let cluster = context.cluster();
-        let decision = decide_alter_configs(cluster, &alterations, self.validate_only);
+        let decision =
+            decide_alter_configs(cluster, &alterations, options(self.validate_only, context));
         let mut answers = decision.outcome.iter();
         let responses = self.resources.iter().map(|asked| {
             let answer = match denied(asked) {

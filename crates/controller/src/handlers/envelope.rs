@@ -58,20 +58,23 @@ pub(super) fn handle(state: &mut State, incoming: Incoming<'_>, effects: &mut Ef
     if !from.privileged || to.envelope.is_some() {
         return refuse(ErrorCode::ClusterAuthorizationFailed);
     }
-    let principal = request.request_principal.map(decode_principal);
-    let Some(Ok(principal)) = principal else {
-        return refuse(ErrorCode::PrincipalDeserializationFailure);
-    };
-    let Some(host) = address(&request.client_host_address) else {
-        return refuse(ErrorCode::InvalidRequest);
-    };
-    // What is inside is the client's request, whichever broker brings it.
-    let client = ConnectionInfo {
-        privileged: false,
-        host: host.to_string().into(),
-        principal: Arc::new(principal),
-        login: LoginState::NotNeeded,
-        ..from.clone()
+    let client = match request.request_principal.map(decode_principal) {
+        // An envelope without a client's principal and address carries the broker's own request.
+        None if request.client_host_address.is_empty() => from.clone(),
+        None | Some(Err(_)) => return refuse(ErrorCode::PrincipalDeserializationFailure),
+        Some(Ok(principal)) => {
+            let Some(host) = address(&request.client_host_address) else {
+                return refuse(ErrorCode::InvalidRequest);
+            };
+            // What is inside is the client's request, whichever broker brings it.
+            ConnectionInfo {
+                privileged: false,
+                host: host.to_string().into(),
+                principal: Arc::new(principal),
+                login: LoginState::NotNeeded,
+                ..from.clone()
+            }
+        }
     };
     let Ok((header, reader)) = decode_request_header(request.request_data) else {
         return refuse(ErrorCode::InvalidRequest);

@@ -5,10 +5,10 @@ use std::sync::Arc;
 use authentication::KeySet;
 use environment::{Clock as _, Disk};
 use environment_os::{DryRunDisk, OsClock, OsEntropy};
-use settings::{BrokerConfig, SigningKeys};
+use settings::{BrokerConfig, SigningKeys, TokenConfig};
 
 use super::own_address;
-use crate::certificates;
+use crate::{certificates, dynamic_security};
 
 /// What a check has found.
 #[derive(Default)]
@@ -31,7 +31,11 @@ pub(crate) fn check(config: &BrokerConfig) -> Findings {
 
 /// All that a start does before it opens a port, as a dry run. The node may be running: its log directories may be in use.
 pub(crate) fn check_all(config: &BrokerConfig) -> Findings {
+    let mut config = config.clone();
+    let restored = dynamic_security::restore(&mut config);
+    let config = &config;
     let mut found = check_addresses(config);
+    found.errors.extend(restored.err());
     let disk = Arc::new(DryRunDisk::ignoring_locks());
     let opened = node::open_directories(config, &ports(disk.clone()));
     let users: Vec<String> = disk.holders().iter().map(u32::to_string).collect();
@@ -72,26 +76,26 @@ fn check_addresses(config: &BrokerConfig) -> Findings {
     }
     found.errors.extend(own_address::check_listeners(config));
     found.errors.extend(certificates::check(config));
-    found.errors.extend(check_token_keys(config));
+    let tokens = config.sasl.values().filter_map(|it| it.tokens.as_ref());
+    found
+        .errors
+        .extend(tokens.filter_map(check_token_keys).take(1));
     found
 }
 
 /// Without the keys that sign tokens nobody could log in with one.
-fn check_token_keys(config: &BrokerConfig) -> Option<String> {
-    let mut tokens = config.sasl.values().filter_map(|it| it.tokens.as_ref());
-    tokens.find_map(|tokens| {
-        // A server may be down for a while, and a file is there or not.
-        let SigningKeys::File(path) = &tokens.keys else {
-            return None;
-        };
-        let read = std::fs::read(path).map_err(|error| error.to_string());
-        let keys = read.and_then(|text| KeySet::parse(&text).map_err(|error| error.to_string()));
-        let why = keys.err()?;
-        let shown = path.display();
-        Some(format!(
-            "sasl.oauthbearer.jwks.endpoint.url names {shown}, which cannot be used: {why}. Name a JSON Web Key Set"
-        ))
-    })
+pub(crate) fn check_token_keys(tokens: &TokenConfig) -> Option<String> {
+    // A server may be down for a while, and a file is there or not.
+    let SigningKeys::File(path) = &tokens.keys else {
+        return None;
+    };
+    let read = std::fs::read(path).map_err(|error| error.to_string());
+    let keys = read.and_then(|text| KeySet::parse(&text).map_err(|error| error.to_string()));
+    let why = keys.err()?;
+    let shown = path.display();
+    Some(format!(
+        "sasl.oauthbearer.jwks.endpoint.url names {shown}, which cannot be used: {why}. Name a JSON Web Key Set"
+    ))
 }
 
 fn ports(disk: Arc<dyn Disk>) -> node::Ports {
@@ -102,5 +106,6 @@ fn ports(disk: Arc<dyn Disk>) -> node::Ports {
         now: clock.now(),
         clock: Arc::new(clock),
         key_servers: Arc::new(node::NoKeyServers),
+        security: Arc::new(broker::NoSecurityPlatform),
     }
 }

@@ -115,6 +115,20 @@ impl Node {
         }
     }
 
+    /// Kills the process and keeps its files.
+    pub(crate) fn kill(&mut self) {
+        let _ = self.process.kill();
+        let _ = self.process.wait();
+    }
+
+    /// Starts a killed node again, without waiting until it is ready.
+    pub(crate) fn restart(&mut self) {
+        let placeholder = tempfile::tempdir().expect("a folder");
+        let mut restarted = Self::run_in(std::mem::replace(&mut self.folder, placeholder));
+        restarted.address.clone_from(&self.address);
+        *self = restarted;
+    }
+
     /// The next line of the log that has this text.
     pub(crate) fn wait_for(&mut self, text: &str) -> String {
         let mut seen = Vec::new();

@@ -5,6 +5,7 @@ use std::path::Path;
 use authentication::{Hash, Mechanism};
 
 use super::*;
+use crate::broker::dynamic_security::tests::with_security;
 use crate::{BrokerConfig, LoginModule, SigningKeys, TrustSource};
 
 const PLAIN: &str = "org.apache.kafka.common.security.plain.PlainLoginModule";
@@ -212,7 +213,7 @@ fn default_trust_store_applies_where_no_other_is_set() {
             .as_ref()
             .is_some_and(|it| it.is("hunter2"))
     );
-    let changed = config.with_dynamic(|key| (key == "ssl.truststore.location").then_some("/new"));
+    let changed = with_security(&config, &[("ssl.truststore.location", "/new")]).expect("valid");
     assert_eq!(changed.tls["B"].trust, file("/new"));
 
     let own = format!("{TLS}listener.name.a.ssl.truststore.certificates=PEM");
@@ -301,11 +302,11 @@ fn modules_of_a_section_are_merged_and_survive_dynamic_changes() {
          {PLAIN} optional user_alice=\"other\" user_bob=\"${{secret}}${{/}}${{{{b}}}}\"; }};"
     );
     let config = start(SASL, &format!("{JAAS_OPTION} -Dsecret=s"), &file).expect("accepted");
-    let changed = config.with_dynamic(|key| match key {
-        "sasl.enabled.mechanisms" => Some("PLAIN,SCRAM-SHA-512"),
-        "sasl.mechanism.inter.broker.protocol" => Some("SCRAM-SHA-512"),
-        _ => None,
-    });
+    let dynamic = [
+        ("sasl.enabled.mechanisms", "PLAIN,SCRAM-SHA-512"),
+        ("sasl.mechanism.inter.broker.protocol", "SCRAM-SHA-512"),
+    ];
+    let changed = with_security(&config, &dynamic).expect("valid");
     for (config, mechanism, user) in [
         (&config, Mechanism::Plain, "plain"),
         (&changed, Mechanism::Scram(Hash::Sha512), "scram"),
@@ -442,9 +443,11 @@ fn login_module_lists_restrict_mechanisms() {
     assert_rejected(start(format!("-D{disallowed}=a.B,{PLAIN}")), disallowed);
     start(format!("-D{allowed}={PLAIN} -D{disallowed}={PLAIN}")).expect("the allow list wins");
     let config = start(format!("-D{disallowed}={SCRAM}")).expect("accepted");
-    let changed = config
-        .with_dynamic(|key| (key == "sasl.enabled.mechanisms").then_some("PLAIN,SCRAM-SHA-256"));
-    assert_eq!(changed.sasl["A"].mechanisms, [Mechanism::Plain]);
+    let changed = with_security(
+        &config,
+        &[("sasl.enabled.mechanisms", "PLAIN,SCRAM-SHA-256")],
+    );
+    assert!(changed.is_err_and(|error| error.contains(disallowed)));
 }
 
 #[test]

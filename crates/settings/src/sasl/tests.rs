@@ -3,6 +3,7 @@
 use authentication::Hash;
 
 use super::*;
+use crate::broker::dynamic_security::tests::with_security;
 use crate::{BrokerConfig, Properties, SigningKeys};
 
 const NODE: &str = "listeners=CLIENTS://:9092,INSIDE://:9094\nlistener.security.protocol.map=CLIENTS:SASL_PLAINTEXT,INSIDE:PLAINTEXT\n\
@@ -40,23 +41,22 @@ fn mechanisms_users_and_limits_are_taken_from_the_file_and_change_while_a_broker
     let limit = Duration::from_secs(5);
     assert_eq!(config.sasl["CLIENTS"].valid_for[&Mechanism::Plain], limit);
 
-    let dynamic = |key: &str| match key {
-        "listener.name.clients.sasl.enabled.mechanisms" => Some("SCRAM-SHA-256,PLAIN"),
-        "listener.name.clients.plain.sasl.jaas.config" => {
-            Some("org.apache.kafka.common.security.plain.PlainLoginModule required user_bob=\"x\";")
-        }
-        _ => None,
-    };
-    let changed = config.with_dynamic(dynamic);
+    let dynamic = [
+        (
+            "listener.name.clients.sasl.enabled.mechanisms",
+            "SCRAM-SHA-256,PLAIN",
+        ),
+        (
+            "listener.name.clients.plain.sasl.jaas.config",
+            "org.apache.kafka.common.security.plain.PlainLoginModule required user_bob=\"x\";",
+        ),
+    ];
+    let changed = with_security(&config, &dynamic).expect("valid");
     let clients = &changed.sasl["CLIENTS"];
     let scram = Mechanism::Scram(Hash::Sha256);
     assert_eq!(clients.mechanisms, [scram, Mechanism::Plain]);
     assert_eq!(clients.users.keys().collect::<Vec<_>>(), ["bob"]);
-    let broken = config.with_dynamic(|key| (key == "sasl.enabled.mechanisms").then_some("NTLM"));
-    assert_eq!(
-        broken.sasl, config.sasl,
-        "what cannot be used changes nothing"
-    );
+    assert!(with_security(&config, &[("sasl.enabled.mechanisms", "NTLM")]).is_err());
 }
 
 #[test]
@@ -67,15 +67,15 @@ fn a_node_logs_in_at_others_with_what_its_listener_has() {
     assert_eq!(own.mechanism, Mechanism::Scram(Hash::Sha512));
 
     // The other mechanism needs its own module.
-    let dynamic = |key: &str| match key {
-        "sasl.enabled.mechanisms" => Some("SCRAM-SHA-256"),
-        "sasl.mechanism.inter.broker.protocol" => Some("SCRAM-SHA-256"),
-        "listener.name.sasl_plaintext.scram-sha-256.sasl.jaas.config" => Some(
+    let dynamic = [
+        ("sasl.enabled.mechanisms", "SCRAM-SHA-256"),
+        ("sasl.mechanism.inter.broker.protocol", "SCRAM-SHA-256"),
+        (
+            "listener.name.sasl_plaintext.scram-sha-256.sasl.jaas.config",
             "org.apache.kafka.common.security.scram.ScramLoginModule required username=\"other\" password=\"x\";",
         ),
-        _ => None,
-    };
-    let changed = config.with_dynamic(dynamic);
+    ];
+    let changed = with_security(&config, &dynamic).expect("valid");
     let own = changed.sasl["SASL_PLAINTEXT"].own.as_ref();
     assert_eq!(own.map(|own| &*own.user), Some("other"));
 }

@@ -2,8 +2,6 @@
 
 const ADDRESS: &str = "Kafka 3 removed it: set listeners instead";
 const ADVERTISED: &str = "Kafka 3 removed it: set advertised.listeners instead";
-const ENCODER: &str =
-    "Kafka 4 removed it: it encrypted passwords in ZooKeeper, and none are stored there";
 const FORMAT: &str = "Kafka 4 removed it: records are always stored in message format v2";
 const OF_QUOTAS: &str = "Kafka 3 removed it: use quotas of users and client ids, which `kafka-configs` and `highwater quota` set";
 const SHUTDOWN: &str = "Kafka 4 removed it: a broker that stops asks the controller until it has answered, at most for one session";
@@ -63,12 +61,6 @@ pub(crate) const REMOVED: &[(&str, &str)] = &[
         "offsets.commit.required.acks",
         "Kafka 4 removed it: a commit always waits for all in-sync replicas",
     ),
-    ("password.encoder.cipher.algorithm", ENCODER),
-    ("password.encoder.iterations", ENCODER),
-    ("password.encoder.key.length", ENCODER),
-    ("password.encoder.keyfactory.algorithm", ENCODER),
-    ("password.encoder.old.secret", ENCODER),
-    ("password.encoder.secret", ENCODER),
     ("port", ADDRESS),
     ("quota.consumer.default", OF_QUOTAS),
     ("quota.producer.default", OF_QUOTAS),

@@ -83,4 +83,26 @@ pub(super) const SETTINGS: &[Setting] = &[
         .at_least(1)
         .ignored(why::ZOOKEEPER_FLIGHT)
         .doc("Requests to ZooKeeper at a time."),
+    Setting::broker("password.encoder.secret", Kind::Password, None)
+        .doc("Secret with which this broker encrypts its dynamic passwords in ZooKeeper. Without it they cannot be set."),
+    Setting::broker("password.encoder.old.secret", Kind::Password, None)
+        .doc("Previous value of password.encoder.secret. At startup the broker re-encrypts its passwords with the new one."),
+    Setting::broker("password.encoder.keyfactory.algorithm", Kind::Text, None)
+        .low()
+        .doc("Key derivation for new passwords: PBKDF2WithHmacSHA512 (the default), SHA384, SHA256 or SHA1."),
+    Setting::broker(
+        "password.encoder.cipher.algorithm",
+        Kind::Text,
+        Some("AES/CBC/PKCS5Padding"),
+    )
+    .low()
+    .doc("Cipher for new passwords: AES/CBC/PKCS5Padding or AES/GCM/NoPadding."),
+    Setting::broker("password.encoder.key.length", Kind::Int, Some("128"))
+        .at_least(8)
+        .low()
+        .doc("Key length in bits for new passwords: 128, 192 or 256."),
+    Setting::broker("password.encoder.iterations", Kind::Int, Some("4096"))
+        .at_least(1024)
+        .low()
+        .doc("Iterations of the key derivation for new passwords."),
 ];

@@ -48,6 +48,20 @@ pub(super) const PROOFS: &[Proof] = &[
     },
     in_file(
         &[
+            "crates/simulator/tests/clusters/dynamic_security.rs::passwords_in_zookeeper_are_encrypted_with_the_secret_of_their_broker",
+            "crates/simulator/tests/clusters/dynamic_security.rs::old_secret_is_needed_for_one_restart",
+        ],
+        &[
+            "password.encoder.cipher.algorithm",
+            "password.encoder.iterations",
+            "password.encoder.key.length",
+            "password.encoder.keyfactory.algorithm",
+            "password.encoder.old.secret",
+            "password.encoder.secret",
+        ],
+    ),
+    in_file(
+        &[
             "crates/highwater/tests/sasl.rs::who_has_a_user_and_its_password_comes_in_and_nobody_else",
             "crates/highwater/tests/sasl.rs::nodes_log_in_at_each_other",
             "crates/logins/src/tests.rs::a_login_ends_unless_the_same_user_renews_it",

@@ -11,6 +11,7 @@ mod deleting;
 mod directories;
 mod disk_handover;
 mod duplicates;
+mod dynamic_security;
 mod failover;
 mod follower_reads;
 mod forming;

@@ -1,0 +1,62 @@
+//! The operations on files and TLS listeners that dynamic security settings need from the process.
+
+use std::path::Path;
+
+use settings::{Elsewhere, ListenerSettings, SecurityValues, TlsConfig};
+
+/// Loads key stores, and supplies the values of config providers. All methods may block on a disk.
+pub trait SecurityPlatform: Send + Sync {
+    /// Returns the files and variables that config providers read.
+    fn sources(&self) -> &dyn Elsewhere;
+
+    /// Loads the files that `settings` name and builds the TLS configuration, without using it.
+    ///
+    /// # Errors
+    /// If a file or the configuration is unusable.
+    fn validate(&self, settings: &ListenerSettings) -> Result<(), String>;
+
+    /// Uses `config` for new connections, and lets the listener accept them. With `reload`, the stores are loaded even if `config`
+    /// is already in use.
+    ///
+    /// # Errors
+    /// If a store or the configuration is unusable. Nothing changes in that case.
+    fn install_tls(&self, listener: &str, config: &TlsConfig, reload: bool) -> Result<(), String>;
+
+    /// Rejects TLS connections to the listener until [`SecurityPlatform::install_tls`] succeeds.
+    fn close_tls(&self, listener: &str);
+
+    /// Saves the committed settings for the next start, which needs them before it can fetch the metadata.
+    fn save(&self, stored: &SecurityValues);
+}
+
+/// The platform of simulations and dry runs, which have neither TLS nor config providers.
+#[derive(Clone, Copy, Debug)]
+pub struct NoSecurityPlatform;
+
+impl Elsewhere for NoSecurityPlatform {
+    fn file(&self, _: &Path) -> Result<String, String> {
+        Err("there are no files".to_owned())
+    }
+
+    fn variable(&self, _: &str) -> Option<String> {
+        None
+    }
+}
+
+impl SecurityPlatform for NoSecurityPlatform {
+    fn sources(&self) -> &dyn Elsewhere {
+        self
+    }
+
+    fn validate(&self, _: &ListenerSettings) -> Result<(), String> {
+        Ok(())
+    }
+
+    fn install_tls(&self, _: &str, _: &TlsConfig, _: bool) -> Result<(), String> {
+        Ok(())
+    }
+
+    fn close_tls(&self, _: &str) {}
+
+    fn save(&self, _: &SecurityValues) {}
+}

@@ -1,0 +1,147 @@
+//! Follows the dynamic security settings in the metadata.
+
+use codec::Text;
+use environment::CallError;
+use metadata::{Config, ConfigResource, ConfigResourceType, Delta, Image};
+use protocol::messages::envelope::{EnvelopeRequest, EnvelopeResponse};
+use protocol::messages::incremental_alter_configs::{
+    AlterConfigsResource, AlterableConfig, IncrementalAlterConfigsRequest,
+};
+use protocol::{ErrorCode, decode_response, encode_request};
+use replicas::calls::LANE_FORWARD;
+use replicas::context::Context;
+use settings::{SecurityValues, is_security_password, security_setting};
+
+use super::password_encoder;
+use crate::broker::Broker;
+
+const ALTER_CONFIGS_VERSION: i16 = 1;
+
+/// Returns the security settings of a broker whose own dynamic settings are `own`. They override the cluster-wide defaults, which
+/// earlier releases accepted.
+pub(crate) fn security_values(image: &Image, own: Option<&Config>) -> SecurityValues {
+    let defaults = image.config(&ConfigResource::all_brokers());
+    defaults
+        .into_iter()
+        .chain(own)
+        .flatten()
+        .filter(|(key, _)| security_setting(key).is_some())
+        .map(|(key, value)| (key.to_string(), value.to_string()))
+        .collect()
+}
+
+/// Applies the settings of the first image that contains this process's registration. Earlier images may be outdated.
+pub(crate) fn initialize(broker: &Broker, cx: &mut Context<'_>, image: &Image) {
+    let own = image.config(&ConfigResource::broker(broker.shared.id));
+    let stored = security_values(image, own);
+    if broker.shared.config.zookeeper.is_some() {
+        for (key, value) in &stored {
+            if is_security_password(key) && !password_encoder::is_encrypted(value) {
+                tracing::warn!(
+                    "{key} is stored unencrypted in ZooKeeper: configure password.encoder.secret and set it again for this broker"
+                );
+            }
+        }
+    }
+    broker.clients.security.apply(stored, &[]);
+    if let Some(own) = own {
+        reencrypt(broker, cx, own);
+    }
+}
+
+/// Applies the settings of a later image if `delta` sets or deletes any.
+pub(crate) fn update(broker: &Broker, image: &Image, delta: &Delta) {
+    if delta.configs.is_empty() {
+        return;
+    }
+    let own = ConfigResource::broker(broker.shared.id);
+    let changed: Vec<&str> = [&own, &ConfigResource::all_brokers()]
+        .into_iter()
+        .filter_map(|resource| delta.configs.get(resource))
+        .flatten()
+        .map(|key| &**key)
+        .filter(|key| security_setting(key).is_some())
+        .collect();
+    if !changed.is_empty() {
+        let stored = security_values(image, image.config(&own));
+        broker.clients.security.apply(stored, &changed);
+    }
+}
+
+/// Stores the passwords that were encrypted with `password.encoder.old.secret` again, encrypted with the current secret.
+fn reencrypt(broker: &Broker, cx: &mut Context<'_>, own: &Config) {
+    let shared = &broker.shared;
+    let Some(encoder) = shared.config.password_encoder() else {
+        return;
+    };
+    let mut configs = Vec::new();
+    for (key, value) in own.iter().filter(|(key, _)| is_security_password(key)) {
+        match password_encoder::reencode(&encoder, value, &*shared.entropy) {
+            Ok(None) => {}
+            Ok(Some(value)) => configs.push(AlterableConfig {
+                name: (&**key).into(),
+                value: Some(value.into()),
+                ..AlterableConfig::default()
+            }),
+            Err(reason) => return log_reencryption(Err(reason)),
+        }
+    }
+    if configs.is_empty() {
+        return;
+    }
+    let request = IncrementalAlterConfigsRequest {
+        resources: vec![AlterConfigsResource {
+            resource_type: ConfigResourceType::BROKER.0,
+            resource_name: shared.id.0.to_string().into(),
+            configs,
+        }],
+        validate_only: false,
+    };
+    let frame = encode_request(ALTER_CONFIGS_VERSION, 0, None, &request);
+    let Some(request_data) = frame.ok().and_then(|frame| frame.into_bytes().ok()) else {
+        return log_reencryption(Err("an encrypted value is too long".to_owned()));
+    };
+    // Without a client's principal and address, the controller authorizes the request as the broker's own.
+    let envelope = EnvelopeRequest {
+        request_data,
+        request_principal: None,
+        ..EnvelopeRequest::default()
+    };
+    let timeout = shared.config.request_timeout;
+    let controller = shared.controllers.target(LANE_FORWARD, timeout);
+    broker
+        .calls
+        .ask(cx, controller, envelope, |_, _, response| {
+            log_reencryption(outcome(response));
+        });
+}
+
+fn outcome(response: Result<EnvelopeResponse, CallError>) -> Result<(), String> {
+    let check = |code: i16, message: Option<Text>| match ErrorCode::from_code(code) {
+        Some(ErrorCode::None) => Ok(()),
+        error => Err(format!(
+            "the controller responded with {} {}",
+            error.map_or("an unknown error", ErrorCode::name),
+            message.unwrap_or_default()
+        )),
+    };
+    let envelope = response.map_err(|_| "the controller did not respond")?;
+    check(envelope.error_code, None)?;
+    let frame = envelope.response_data.unwrap_or_default();
+    let (_, response) =
+        decode_response::<IncrementalAlterConfigsRequest>(ALTER_CONFIGS_VERSION, frame)
+            .map_err(|error| error.to_string())?;
+    let mut resources = response.responses.into_iter();
+    resources.try_for_each(|it| check(it.error_code, it.error_message))
+}
+
+fn log_reencryption(outcome: Result<(), String>) {
+    match outcome {
+        Ok(()) => tracing::info!(
+            "re-encrypted the passwords in ZooKeeper: password.encoder.old.secret can be removed"
+        ),
+        Err(reason) => tracing::warn!(
+            "cannot re-encrypt the passwords in ZooKeeper: {reason}. Keep password.encoder.old.secret; the next start tries again"
+        ),
+    }
+}

@@ -1,0 +1,167 @@
+//! Connects the broker's dynamic TLS and SASL settings to the files, environment and listeners of this process.
+
+mod saved;
+
+use std::path::Path;
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
+
+use broker::{ListenerSecurity, SecurityPlatform, stored_listener_settings};
+use settings::{
+    BrokerConfig, Elsewhere, KeySource, ListenerSettings, SecurityValues, SigningKeys, TlsConfig,
+    TrustSource, applies_to_listener,
+};
+
+use self::saved::SavedSettings;
+use crate::certificates::{self, Certificates};
+use crate::wiring::check_token_keys;
+
+/// How often files are checked for changes, and unusable settings are retried.
+const RELOAD_INTERVAL: Duration = Duration::from_secs(5);
+/// The largest file that a dynamic setting may name.
+const FILE_BYTES_MAX: u64 = 16 << 20;
+
+/// Applies the dynamic settings of the previous run to `config`, and returns them.
+///
+/// A node needs them before it has any metadata: for its connections to the controllers, and for its controller listeners.
+///
+/// # Errors
+/// If they are unusable for one of those listeners. The other listeners wait for the metadata.
+pub(crate) fn restore(config: &mut BrokerConfig) -> Result<SavedSettings, String> {
+    let saved = SavedSettings::load(config)?;
+    for listener in config.secured_listeners() {
+        if !saved
+            .values
+            .keys()
+            .any(|key| applies_to_listener(key, &listener))
+        {
+            continue;
+        }
+        let settings = stored_listener_settings(config, &listener, &saved.values, &Sources)
+            .and_then(|settings| validate_tls(&settings).map(|()| settings));
+        let reaches_controllers = match config.zookeeper {
+            Some(_) => listener == config.inter_broker_listener_name,
+            None => config.controller_listener_names.contains(&listener),
+        };
+        match settings {
+            Ok(settings) => config.set_listener_settings(&listener, settings),
+            Err(reason) if reaches_controllers => {
+                return Err(format!(
+                    "the dynamic settings of listener {listener} cannot be used: {reason}. To start with the settings of the \
+                     properties file instead, delete {}",
+                    saved.path.display()
+                ));
+            }
+            Err(_) => {}
+        }
+    }
+    Ok(saved)
+}
+
+/// Reloads changed stores and retries unusable settings for as long as the process runs.
+pub(crate) fn start_reloading(
+    certificates: Arc<Certificates>,
+    security: Option<Arc<ListenerSecurity>>,
+) -> std::io::Result<()> {
+    let thread = std::thread::Builder::new().name("certificates".to_owned());
+    thread.spawn(move || {
+        loop {
+            std::thread::sleep(RELOAD_INTERVAL);
+            certificates.reload_changed_files();
+            if let Some(security) = &security {
+                security.retry_failed();
+            }
+        }
+    })?;
+    Ok(())
+}
+
+/// Rejects devices, pipes and huge files: a client chooses the path, and reading them would block or exhaust the memory.
+fn check_file(path: &Path) -> Result<(), String> {
+    // A missing file is reported when it is read.
+    match std::fs::metadata(path) {
+        Ok(file) if !file.is_file() || file.len() > FILE_BYTES_MAX => Err(format!(
+            "{} is not a regular file of at most {FILE_BYTES_MAX} bytes",
+            path.display()
+        )),
+        _ => Ok(()),
+    }
+}
+
+fn validate_tls(settings: &ListenerSettings) -> Result<(), String> {
+    let Some(tls) = &settings.tls else {
+        return Ok(());
+    };
+    if let Some(KeySource::File(path)) = &tls.keys {
+        check_file(path)?;
+    }
+    if let Some(TrustSource::File(path)) = &tls.trust {
+        check_file(path)?;
+    }
+    tls.crl_location.as_deref().map_or(Ok(()), check_file)?;
+    certificates::validate(tls)
+}
+
+/// The values of config providers.
+struct Sources;
+
+impl Elsewhere for Sources {
+    fn file(&self, path: &Path) -> Result<String, String> {
+        check_file(path)?;
+        environment_os::read_text(path).map_err(|error| error.to_string())
+    }
+
+    fn variable(&self, name: &str) -> Option<String> {
+        std::env::var(name).ok()
+    }
+}
+
+/// The [`SecurityPlatform`] of a real node.
+pub(crate) struct OsSecurity {
+    certificates: Arc<Certificates>,
+    saved: Mutex<SavedSettings>,
+}
+
+impl OsSecurity {
+    pub(crate) fn new(certificates: Arc<Certificates>, saved: SavedSettings) -> Self {
+        Self {
+            certificates,
+            saved: Mutex::new(saved),
+        }
+    }
+}
+
+impl SecurityPlatform for OsSecurity {
+    fn sources(&self) -> &dyn Elsewhere {
+        &Sources
+    }
+
+    fn validate(&self, settings: &ListenerSettings) -> Result<(), String> {
+        validate_tls(settings)?;
+        let Some(tokens) = settings.sasl.as_ref().and_then(|it| it.tokens.as_ref()) else {
+            return Ok(());
+        };
+        if let SigningKeys::File(path) = &tokens.keys {
+            check_file(path)?;
+        }
+        check_token_keys(tokens).map_or(Ok(()), Err)
+    }
+
+    fn install_tls(&self, listener: &str, config: &TlsConfig, reload: bool) -> Result<(), String> {
+        self.certificates.install(listener, config, reload)
+    }
+
+    fn close_tls(&self, listener: &str) {
+        self.certificates.close(listener);
+    }
+
+    fn save(&self, stored: &SecurityValues) {
+        let mut saved = self.saved.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Err(error) = saved.store(stored) {
+            tracing::error!(
+                "cannot write {}: {error}. The next start uses outdated TLS and SASL settings to reach the controllers",
+                saved.path.display()
+            );
+        }
+    }
+}

@@ -1,0 +1,304 @@
+//! Dynamic SASL settings on both stores: which node validates them, and how ZooKeeper stores passwords.
+
+use std::time::Duration;
+
+use environment::Write;
+use environment_sim::{EnsembleModel, SimulationSettings};
+use protocol::ErrorCode;
+use protocol::messages::alter_configs::{self, AlterConfigsRequest};
+use protocol::messages::incremental_alter_configs::{
+    AlterConfigsResource, AlterableConfig, IncrementalAlterConfigsRequest,
+};
+use simulator::{Cluster, ClusterSettings};
+
+use crate::asking::{ask, begin};
+
+const BROKER: i8 = 4;
+const JAAS: &str = "listener.name.users.plain.sasl.jaas.config";
+const SCRAM_JAAS: &str = "listener.name.users.scram-sha-256.sasl.jaas.config";
+const MECHANISMS: &str = "listener.name.users.sasl.enabled.mechanisms";
+const NODES: usize = 2;
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+enum Store {
+    Kraft,
+    Zookeeper,
+}
+
+/// A login module whose only user has the password `hunter2`.
+fn module(user: &str) -> String {
+    format!(
+        "org.apache.kafka.common.security.plain.PlainLoginModule required user_{user}=\"hunter2\";"
+    )
+}
+
+/// Starts two brokers whose files have the user `file`. On ZooKeeper each has its own encoder secret.
+fn start(store: Store) -> Cluster {
+    let settings = ClusterSettings {
+        nodes: NODES,
+        properties: format!(
+            "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,USERS:SASL_PLAINTEXT\n\
+             sasl.enabled.mechanisms=PLAIN\n{JAAS}={}\n",
+            module("file")
+        ),
+        simulation: SimulationSettings::default(),
+    };
+    let mut cluster = match store {
+        Store::Kraft => Cluster::with_controllers(&settings, 1),
+        Store::Zookeeper => Cluster::on_zookeeper(&settings, EnsembleModel::default()),
+    };
+    for member in 0..NODES {
+        let id = member + 1;
+        let more = match (store, member) {
+            (Store::Kraft, 0) => ",CONTROLLER://n1:9093".to_owned(),
+            (Store::Kraft, _) => String::new(),
+            (Store::Zookeeper, _) => format!("\npassword.encoder.secret=secret{id}"),
+        };
+        let lines = format!("listeners=PLAINTEXT://n{id}:9092,USERS://n{id}:9095{more}");
+        cluster.configure(member, &lines);
+        cluster.start(member).expect("starts");
+    }
+    cluster.simulation.run_for(Duration::from_secs(10));
+    cluster
+}
+
+/// Restarts all nodes, with additional settings for broker 2.
+fn restart(cluster: &mut Cluster, lines: &str) {
+    for member in (0..NODES).rev() {
+        cluster.stop(member, Duration::from_secs(30));
+    }
+    cluster.configure(1, lines);
+    for member in 0..NODES {
+        cluster.start(member).expect("starts");
+    }
+    cluster.simulation.run_for(Duration::from_secs(20));
+}
+
+/// The PLAIN users of a broker, or `None` if its listener is closed.
+fn users(cluster: &Cluster, member: usize) -> Option<String> {
+    let security = cluster.broker(member).expect("running").listener_security();
+    let users = security.sasl("USERS")?.users;
+    assert!(users.values().all(|password| password.is("hunter2")));
+    Some(users.into_keys().collect())
+}
+
+/// A request that sets keys, and deletes those without a value.
+fn change(broker: &str, values: &[(&str, Option<&str>)]) -> IncrementalAlterConfigsRequest {
+    let configs = values.iter().map(|(key, value)| AlterableConfig {
+        name: (*key).into(),
+        config_operation: i8::from(value.is_none()),
+        value: value.map(Into::into),
+    });
+    IncrementalAlterConfigsRequest {
+        resources: vec![AlterConfigsResource {
+            resource_type: BROKER,
+            resource_name: broker.into(),
+            configs: configs.collect(),
+        }],
+        validate_only: false,
+    }
+}
+
+fn outcome(code: i16, message: Option<protocol::Text>) -> Result<(), String> {
+    if code == ErrorCode::None.code() {
+        return Ok(());
+    }
+    assert_eq!(code, ErrorCode::InvalidRequest.code(), "{message:?}");
+    Err(message.unwrap_or_default().to_string())
+}
+
+fn send(
+    cluster: &mut Cluster,
+    member: usize,
+    request: &IncrementalAlterConfigsRequest,
+) -> Result<(), String> {
+    let response = ask(cluster, member, 1, request).responses.remove(0);
+    outcome(response.error_code, response.error_message)
+}
+
+/// Gives a broker one user.
+fn set_user(cluster: &mut Cluster, member: usize, user: &str) -> Result<(), String> {
+    let request = change(&(member + 1).to_string(), &[(JAAS, Some(&module(user)))]);
+    send(cluster, member, &request)
+}
+
+/// Replaces all dynamic settings of broker 2 with AlterConfigs.
+fn replace(cluster: &mut Cluster, jaas: &str, validate_only: bool) -> Result<(), String> {
+    let request = AlterConfigsRequest {
+        resources: vec![alter_configs::request::AlterConfigsResource {
+            resource_type: BROKER,
+            resource_name: "2".into(),
+            configs: vec![alter_configs::request::AlterableConfig {
+                name: JAAS.into(),
+                value: Some(jaas.into()),
+            }],
+        }],
+        validate_only,
+    };
+    let response = ask(cluster, 1, 2, &request).responses.remove(0);
+    outcome(response.error_code, response.error_message)
+}
+
+#[track_caller]
+fn assert_rejected(outcome: Result<(), String>, reason: &str) {
+    let message = outcome.expect_err("rejected");
+    assert!(message.contains(reason), "{message}");
+}
+
+fn znode(cluster: &Cluster, broker: usize) -> String {
+    let ensemble = cluster.simulation.ensemble().expect("an ensemble");
+    let znode = ensemble.get(&format!("/config/brokers/{broker}"));
+    String::from_utf8_lossy(&znode.expect("a znode").0).into_owned()
+}
+
+#[test]
+fn invalid_change_is_rejected_and_valid_change_applies_before_the_response() {
+    for store in [Store::Kraft, Store::Zookeeper] {
+        let cluster = &mut start(store);
+        let invalid = module("alice").replace(';', "");
+        for validate_only in [true, false] {
+            let request = IncrementalAlterConfigsRequest {
+                validate_only,
+                ..change("2", &[(JAAS, Some(&invalid))])
+            };
+            assert_rejected(send(cluster, 1, &request), "semicolon");
+            assert_rejected(replace(cluster, &invalid, validate_only), "semicolon");
+        }
+        assert_eq!(replace(cluster, &module("alice"), true), Ok(()));
+        assert_eq!(users(cluster, 1).as_deref(), Some("file"));
+        assert_eq!(replace(cluster, &module("alice"), false), Ok(()));
+        assert_eq!(users(cluster, 1).as_deref(), Some("alice"));
+        assert_eq!(set_user(cluster, 1, "bob"), Ok(()));
+        assert_eq!(users(cluster, 1).as_deref(), Some("bob"));
+        restart(cluster, "");
+        assert_eq!(users(cluster, 1).as_deref(), Some("bob"));
+        assert_eq!(users(cluster, 0).as_deref(), Some("file"));
+    }
+}
+
+#[test]
+fn deletion_that_leaves_invalid_settings_is_rejected() {
+    let cluster = &mut start(Store::Kraft);
+    // The SCRAM module is wrong, but unused while the listener has only PLAIN.
+    let plain = module("alice");
+    let request = change(
+        "2",
+        &[(MECHANISMS, Some("PLAIN")), (SCRAM_JAAS, Some(&plain))],
+    );
+    assert_eq!(send(cluster, 1, &request), Ok(()));
+    let request = change("2", &[("sasl.enabled.mechanisms", Some("SCRAM-SHA-256"))]);
+    assert_eq!(send(cluster, 1, &request), Ok(()));
+    let deletion = change("2", &[(MECHANISMS, None)]);
+    assert_rejected(send(cluster, 1, &deletion), "ScramLoginModule");
+}
+
+#[test]
+fn other_nodes_accept_only_the_deletion_of_all_security_settings() {
+    for (store, port) in [
+        (Store::Kraft, 9092),
+        (Store::Kraft, 9093),
+        (Store::Zookeeper, 9092),
+    ] {
+        let cluster = &mut start(store);
+        let alice = module("alice");
+        let both = change("2", &[(JAAS, Some(&alice)), (MECHANISMS, Some("PLAIN"))]);
+        assert_eq!(send(cluster, 1, &both), Ok(()));
+        let mut send_to_node_1 = |request: &IncrementalAlterConfigsRequest| {
+            let sent = begin(cluster, (0, port), 1, request);
+            let mut response = sent.answer::<IncrementalAlterConfigsRequest>(cluster);
+            let response = response.responses.remove(0);
+            outcome(response.error_code, response.error_message)
+        };
+        assert_rejected(send_to_node_1(&both), "Only broker 2");
+        assert_rejected(
+            send_to_node_1(&change("2", &[(JAAS, None)])),
+            "Only broker 2",
+        );
+        let default = change("", &[(JAAS, Some(&alice))]);
+        assert_rejected(send_to_node_1(&default), "default cluster level");
+        assert_eq!(
+            send_to_node_1(&change("2", &[("max.connections", Some("99"))])),
+            Ok(())
+        );
+        assert_eq!(
+            send_to_node_1(&change("2", &[(JAAS, None), (MECHANISMS, None)])),
+            Ok(())
+        );
+        cluster.simulation.run_for(Duration::from_secs(2));
+        assert_eq!(users(cluster, 1).as_deref(), Some("file"));
+    }
+}
+
+#[test]
+fn passwords_in_zookeeper_are_encrypted_with_the_secret_of_their_broker() {
+    let cluster = &mut start(Store::Zookeeper);
+    let algorithms = "password.encoder.cipher.algorithm=AES/GCM/NoPadding\npassword.encoder.key.length=256\n\
+        password.encoder.keyfactory.algorithm=PBKDF2WithHmacSHA256\npassword.encoder.iterations=1024";
+    restart(cluster, algorithms);
+    for (member, fields) in [
+        "PBKDF2WithHmacSHA512,cipherAlgorithm:AES/CBC/PKCS5Padding,keyLength:128,iterations:4096,",
+        "PBKDF2WithHmacSHA256,cipherAlgorithm:AES/GCM/NoPadding,keyLength:256,iterations:1024,",
+    ]
+    .into_iter()
+    .enumerate()
+    {
+        assert_eq!(set_user(cluster, member, "alice"), Ok(()));
+        let stored = znode(cluster, member + 1);
+        assert!(
+            stored.contains(fields) && !stored.contains("hunter2"),
+            "{stored}"
+        );
+        assert_eq!(users(cluster, member).as_deref(), Some("alice"));
+    }
+
+    // With a wrong secret the listener does not fall back to the file. Setting the value again repairs it.
+    restart(cluster, "password.encoder.secret=secret1");
+    assert_eq!(users(cluster, 1), None);
+    assert_eq!(set_user(cluster, 1, "bob"), Ok(()));
+    assert_eq!(users(cluster, 1).as_deref(), Some("bob"));
+}
+
+#[test]
+fn old_secret_is_needed_for_one_restart() {
+    let cluster = &mut start(Store::Zookeeper);
+    assert_eq!(set_user(cluster, 1, "alice"), Ok(()));
+    restart(
+        cluster,
+        "password.encoder.secret=new\npassword.encoder.old.secret=secret2",
+    );
+    assert_eq!(users(cluster, 1).as_deref(), Some("alice"));
+    restart(cluster, "password.encoder.old.secret=");
+    assert_eq!(users(cluster, 1).as_deref(), Some("alice"));
+}
+
+#[test]
+fn without_a_secret_clear_text_still_applies_and_new_passwords_are_rejected() {
+    let cluster = &mut start(Store::Zookeeper);
+    assert_eq!(set_user(cluster, 1, "alice"), Ok(()));
+    for member in (0..NODES).rev() {
+        cluster.stop(member, Duration::from_secs(30));
+    }
+    let clear = serde_json::json!({"version": 1, "config": {JAAS: module("bob")}});
+    let write = Write::Set {
+        path: "/config/brokers/2".to_owned(),
+        data: clear.to_string().into(),
+        version: None,
+    };
+    let simulation = &mut cluster.simulation;
+    let written = simulation.with_ensemble(|ensemble, now| ensemble.write_by_hand(now, &[write]));
+    assert!(written.is_ok());
+    cluster.configure(1, "password.encoder.secret=");
+    for member in 0..NODES {
+        cluster.start(member).expect("starts");
+    }
+    cluster.simulation.run_for(Duration::from_secs(20));
+    assert_eq!(users(cluster, 1).as_deref(), Some("bob"));
+    assert_rejected(
+        set_user(cluster, 1, "carol"),
+        "password.encoder.secret is not configured",
+    );
+    assert_eq!(
+        send(cluster, 1, &change("2", &[(MECHANISMS, Some("PLAIN"))])),
+        Ok(())
+    );
+}
