@@ -44,7 +44,10 @@ impl SavedSettings {
             return Ok(());
         }
         if values.is_empty() {
-            fs::remove_file(&self.path)?;
+            match fs::remove_file(&self.path) {
+                Err(error) if error.kind() != ErrorKind::NotFound => return Err(error),
+                _ => {}
+            }
         } else {
             let temporary = self.path.with_extension("tmp");
             let mut file = OpenOptions::new()

@@ -230,6 +230,25 @@ fn other_nodes_accept_only_the_deletion_of_all_security_settings() {
 }
 
 #[test]
+fn denied_change_is_not_validated() {
+    let cluster = &mut start(Store::Kraft);
+    // Only broker 2 has an authorizer, so the controller would store whatever is forwarded.
+    let authorizer =
+        "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer";
+    restart(cluster, authorizer);
+    for jaas in [module("alice"), "invalid".to_owned()] {
+        let request = change("2", &[(JAAS, Some(&jaas))]);
+        let response = ask(cluster, 1, 1, &request).responses.remove(0);
+        let denied = ErrorCode::ClusterAuthorizationFailed.code();
+        assert_eq!(
+            (response.error_code, response.error_message),
+            (denied, None)
+        );
+    }
+    assert_eq!(users(cluster, 1).as_deref(), Some("file"));
+}
+
+#[test]
 fn passwords_in_zookeeper_are_encrypted_with_the_secret_of_their_broker() {
     let cluster = &mut start(Store::Zookeeper);
     let algorithms = "password.encoder.cipher.algorithm=AES/GCM/NoPadding\npassword.encoder.key.length=256\n\
