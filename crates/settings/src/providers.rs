@@ -36,7 +36,7 @@ enum Kind {
     /// The content of a file in a directory.
     Directory,
     /// An environment variable whose name matches `param.allowlist.pattern`, if that is set.
-    Environment(Option<JavaPattern>),
+    Environment(Option<Box<JavaPattern>>),
     /// None, for this reason. Generated files declare providers that they do not use, so only a reference is an error.
     Unavailable(String),
 }
@@ -126,10 +126,10 @@ fn kind(properties: &Properties, name: &str, class: Option<&str>) -> Result<Kind
 }
 
 /// Compiles `param.allowlist.pattern`, which must match the whole name of a variable.
-fn allowlist(properties: &Properties, name: &str) -> Result<Option<JavaPattern>, ConfigError> {
+fn allowlist(properties: &Properties, name: &str) -> Result<Option<Box<JavaPattern>>, ConfigError> {
     let key = format!("{PROVIDERS}.{name}.param.allowlist.pattern");
     let compile = |pattern: &str| {
-        let compiled = JavaPattern::compile(pattern.trim());
+        let compiled = JavaPattern::compile(pattern.trim()).map(Box::new);
         compiled.map_err(|reason| ConfigError::new(&key, Some(pattern), reason))
     };
     properties.get(&key).map(compile).transpose()
