@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 use types::{ControllerEpoch, Offset, Principal, Uuid};
 
 use super::Failure;
-use super::arguments::{AclArguments, AclCommand, ResourceName, written};
+use super::arguments::{AclArguments, AclCommand, AclWord, ResourceName, written};
 use super::output::Output;
 use crate::client::{Cluster, Resource as ConfigResource};
 
@@ -73,16 +73,46 @@ fn principal(text: &str) -> String {
     }
 }
 
+fn operations_and_resource(words: &[AclWord]) -> Result<(Vec<Operation>, &ResourceName), Failure> {
+    let misplaced = || {
+        Failure::usage(
+            "name exactly one resource, such as topic:orders, after the operations".to_owned(),
+        )
+    };
+    let [before @ .., AclWord::Resource(resource)] = words else {
+        return Err(misplaced());
+    };
+    let mut operations = Vec::new();
+    for word in before {
+        match word {
+            AclWord::Operations(more) => operations.extend(more),
+            AclWord::Resource(_) => return Err(misplaced()),
+        }
+    }
+    Ok((operations, resource))
+}
+
 /// Returns the operations and resources that the arguments name, with `--producer` and `--consumer` expanded as in `kafka-acls`.
 fn actions(arguments: &AclArguments) -> Result<Vec<(Operation, Resource<'_>)>, Failure> {
     use Operation::{Create, Describe, Read, Write};
 
-    let ResourceName {
-        resource_type,
-        name,
-    } = &arguments.resource;
+    let (
+        named,
+        ResourceName {
+            resource_type,
+            name,
+        },
+    ) = operations_and_resource(&arguments.words)?;
     let operations: &[Operation] = match (arguments.producer, arguments.consumer) {
-        (false, false) => &arguments.operations,
+        (false, false) if named.is_empty() => {
+            return Err(Failure::usage("name operations such as read,write before the resource, or use --producer or --consumer".to_owned()));
+        }
+        (false, false) => &named,
+        _ if !named.is_empty() => {
+            return Err(Failure::usage(
+                "--producer and --consumer cannot be combined with operations".to_owned(),
+            ));
+        }
         _ if *resource_type != ResourceType::Topic => {
             return Err(Failure::usage(format!(
                 "--producer and --consumer need a topic, such as topic:orders, but the resource is a {}",
@@ -328,6 +358,7 @@ mod tests {
         for words in [
             "alice read,write topic:t",
             "alice read write topic:t",
+            "-- alice read,write topic:t",
             "alice --host * read,write topic:t",
         ] {
             assert_eq!(
@@ -343,6 +374,9 @@ mod tests {
         for words in [
             "alice topic:t",
             "alice --producer",
+            "alice read",
+            "alice read topic:t topic:u",
+            "alice --producer topic:t --deny",
             "alice --producer group:g",
             "alice --consumer topic:t",
             "alice read topic:t --producer",

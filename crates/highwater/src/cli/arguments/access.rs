@@ -48,36 +48,49 @@ pub(crate) enum AclCommand {
 
 /// One or more permissions.
 #[derive(Args, Debug)]
-#[command(allow_missing_positional = true)]
 pub(crate) struct AclArguments {
     pub(crate) principal: String,
-    /// Operations, such as read,write, or all.
-    #[arg(value_delimiter = ',', value_name = "OPERATION[,OPERATION]", value_parser = operation)]
-    #[arg(required_unless_present_any = ["producer", "consumer"], conflicts_with_all = ["producer", "consumer"])]
-    pub(crate) operations: Vec<Operation>,
-    #[arg(value_parser = resource)]
-    pub(crate) resource: ResourceName,
+    /// Operations, such as read,write or all, followed by the resource. With --producer or --consumer, only the topic.
+    #[arg(required = true, value_name = "OPERATIONS_AND_RESOURCE", value_parser = word)]
+    pub(crate) words: Vec<AclWord>,
     /// Instead of operations: what a producer needs on the topic (write, describe, create).
     #[arg(long)]
     pub(crate) producer: bool,
     /// With --producer: also allow transactions with this id.
-    #[arg(long, value_name = "ID", requires = "producer", conflicts_with = "operations", value_parser = NonEmptyStringValueParser::new())]
+    #[arg(long, value_name = "ID", requires = "producer", value_parser = NonEmptyStringValueParser::new())]
     pub(crate) transactional_id: Option<String>,
     /// Instead of operations: what a consumer needs on the topic (read, describe) and on its group (read).
     #[arg(long, requires = "group")]
     pub(crate) consumer: bool,
     /// With --consumer: the consumer group.
-    #[arg(long, requires = "consumer", conflicts_with = "operations", value_parser = NonEmptyStringValueParser::new())]
+    #[arg(long, requires = "consumer", value_parser = NonEmptyStringValueParser::new())]
     pub(crate) group: Option<String>,
     /// All resources whose name begins so.
     #[arg(long)]
     pub(crate) prefixed: bool,
     /// Forbid, whatever other rules allow.
-    #[arg(long)]
+    #[arg(long, conflicts_with_all = ["producer", "consumer"])]
     pub(crate) deny: bool,
     /// Address of the clients, or a range such as 10.1.0.0/16.
     #[arg(long, default_value = "*", value_name = "ADDRESS")]
     pub(crate) host: String,
+}
+
+/// A positional argument of `acl add` and `acl remove`. Clap cannot parse optional operations before a resource after `--`.
+#[derive(Clone, Debug)]
+pub(crate) enum AclWord {
+    Operations(Vec<Operation>),
+    Resource(ResourceName),
+}
+
+fn word(text: &str) -> Result<AclWord, String> {
+    if text.contains(':') || text.eq_ignore_ascii_case("cluster") {
+        return resource(text).map(AclWord::Resource);
+    }
+    let operations: Result<_, _> = text.split(',').map(operation).collect();
+    operations
+        .map(AclWord::Operations)
+        .map_err(|expected| format!("{expected}; or a resource such as topic:orders"))
 }
 
 /// A resource as it is written: its kind and its name.
