@@ -68,6 +68,12 @@ pub(crate) fn flush() {
     while queue.bytes.load(Ordering::Relaxed) > 0 && start.elapsed() < FLUSH_TIMEOUT {
         thread::sleep(FLUSH_POLL_INTERVAL);
     }
+    let bytes = queue.bytes.load(Ordering::Relaxed);
+    if bytes > 0 {
+        tracing::error!(
+            "the node stops with {bytes} bytes of audit lines that could not be written; they are lost"
+        );
+    }
 }
 
 /// Returns a line with the current time and the given JSON fields.

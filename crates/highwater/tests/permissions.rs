@@ -9,6 +9,7 @@ use std::sync::mpsc::IntoIter;
 use rcgen::{
     BasicConstraints, CertificateParams, CertifiedIssuer, DistinguishedName, DnType, IsCa, KeyPair,
 };
+use rustix::process::{Pid, Signal, kill_process};
 
 type Ca = CertifiedIssuer<'static, KeyPair>;
 
@@ -260,4 +261,15 @@ fn audit_log_is_opened_late_and_follows_rotation() {
         &path,
         r#""action":"delete_topic","resource":"TOPIC orders""#
     ));
+}
+
+#[test]
+fn stopping_node_reports_audit_lines_that_it_could_not_write() {
+    let mut node = Node::start("super.users=User:CN=admin\nhighwater.audit.log=/dev/full");
+    node.run("admin", "topic create orders").expect("allowed");
+    kill_process(Pid::from_child(&node.process), Signal::TERM).expect("a signal");
+    assert!(
+        node.log
+            .any(|line| line.contains("audit lines that could not be written"))
+    );
 }
