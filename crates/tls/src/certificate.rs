@@ -36,19 +36,23 @@ pub(crate) fn is_self_issued(certificate: &X509Certificate<'_>) -> bool {
 /// CAs if they are trusted. Only self-signed ones count here, because the others are the end entities that `openssl x509 -req` issues.
 pub(crate) fn is_ca(certificate: &X509Certificate<'_>) -> bool {
     if certificate.version() != X509Version::V3 {
-        return is_self_signed(certificate);
+        return is_issued_by(certificate, certificate);
     }
     let key_usage = certificate.key_usage();
     certificate.is_ca()
         && key_usage.is_ok_and(|usage| usage.is_none_or(|it| it.value.key_cert_sign()))
 }
 
-fn is_self_signed(certificate: &X509Certificate<'_>) -> bool {
-    // Old roots sign themselves with algorithms that cannot be verified here, such as SHA-1. The names decide for those.
-    is_self_issued(certificate)
+/// Whether `issuer` signed `certificate`. The names alone decide for algorithms that cannot be verified here, such as the SHA-1 of
+/// old roots, so this must not be used to validate a path.
+pub(crate) fn is_issued_by(
+    certificate: &X509Certificate<'_>,
+    issuer: &X509Certificate<'_>,
+) -> bool {
+    certificate.issuer().as_raw() == issuer.subject().as_raw()
         && Signed::from_der(certificate.as_raw()).is_ok_and(|signed| {
             !algorithms::is_supported(&signed)
-                || algorithms::verify(&signed, certificate.public_key().raw)
+                || algorithms::verify(&signed, issuer.public_key().raw)
         })
 }
 

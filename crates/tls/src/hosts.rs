@@ -1,7 +1,7 @@
 //! Matches the certificate of a server against the host that the client connected to.
 
 use rustls::CertificateError;
-use rustls::pki_types::ServerName;
+use rustls::pki_types::{CertificateDer, ServerName};
 use x509_parser::prelude::{GeneralName, X509Certificate};
 
 /// Maximum number of a certificate's names that an error lists.
@@ -54,6 +54,24 @@ pub(crate) fn check_host(
     })
 }
 
+/// The subject alternative names of a certificate, in lower case and without control characters.
+#[must_use]
+pub fn alternative_names(certificate: &CertificateDer<'_>) -> Vec<String> {
+    let certificate = crate::certificate::parse(certificate);
+    let extension = certificate
+        .as_ref()
+        .and_then(|it| it.subject_alternative_name().ok()?);
+    let names = extension.iter().flat_map(|it| &it.value.general_names);
+    names
+        .map(|name| match name {
+            GeneralName::DNSName(name) => format!("dns:{name}"),
+            GeneralName::IPAddress(bytes) => format!("ip:{}", address(bytes).unwrap_or_default()),
+            other => other.to_string(),
+        })
+        .map(|name| name.to_lowercase().escape_debug().to_string())
+        .collect()
+}
+
 fn address(bytes: &[u8]) -> Option<String> {
     let v4 = <[u8; 4]>::try_from(bytes).map(std::net::IpAddr::from);
     let address = v4.or_else(|_| <[u8; 16]>::try_from(bytes).map(std::net::IpAddr::from));
@@ -68,7 +86,6 @@ fn matches_wildcard(name: &str, host: &str) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use rustls::pki_types::CertificateDer;
     use rustls::pki_types::pem::PemObject as _;
 
     use super::*;

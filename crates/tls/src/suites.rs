@@ -32,6 +32,20 @@ fn standard_name(suite: &SupportedCipherSuite) -> String {
 }
 
 impl Offered {
+    /// Whether both have a cipher suite in common, in a version that both allow.
+    #[must_use]
+    pub fn overlaps(&self, other: &Self) -> bool {
+        let suites = ring::default_provider().cipher_suites;
+        suites
+            .iter()
+            .any(|suite| self.allows(suite) && other.allows(suite))
+    }
+
+    fn allows(&self, suite: &SupportedCipherSuite) -> bool {
+        self.versions().contains(&suite.version())
+            && (self.cipher_suites.is_empty() || self.cipher_suites.contains(&standard_name(suite)))
+    }
+
     pub(crate) fn versions(&self) -> Vec<&'static SupportedProtocolVersion> {
         let mut versions = Vec::new();
         versions.extend(self.tls_1_3.then_some(&version::TLS13));

@@ -12,7 +12,7 @@ use webpki::{
 use x509_parser::prelude::X509Certificate;
 
 use crate::adapter::{OriginalContent, Presented};
-use crate::certificate::{is_ca, is_self_issued, parse, timestamp};
+use crate::certificate::{is_ca, is_issued_by, is_self_issued, parse, timestamp};
 use crate::hosts::check_host;
 use crate::rejection::{Rejection, check_key, diagnose};
 use crate::{Identity, RevocationLists, algorithms};
@@ -41,14 +41,26 @@ pub fn check_own_certificate(
     role: Role,
     now: UnixTime,
 ) -> Result<(), String> {
-    let (own, intermediates) = identity
-        .chain
-        .split_first()
-        .ok_or("the key has no certificate")?;
-    match TrustStore::new(trusted, None).verify(own, intermediates, role, now) {
+    match TrustStore::new(trusted, None).verify_identity(identity, role, now) {
         Ok(()) | Err(Rejection::UnknownIssuer | Rejection::Untrusted(_)) => Ok(()),
         Err(rejection) => Err(rejection.to_string()),
     }
+}
+
+/// Checks that a peer with these trusted certificates and revocation lists accepts `identity` in `role`. The host name is not checked.
+///
+/// # Errors
+/// The reason why that peer would reject the certificate.
+pub fn check_trusted(
+    identity: &Identity,
+    trusted: Vec<CertificateDer<'static>>,
+    revocation_lists: Option<Arc<RevocationLists>>,
+    role: Role,
+    now: UnixTime,
+) -> Result<(), String> {
+    TrustStore::new(trusted, revocation_lists)
+        .verify_identity(identity, role, now)
+        .map_err(|rejection| rejection.to_string())
 }
 
 /// Selects the trusted certificates that may authenticate `host`, for an HTTPS client that treats every trusted certificate as a
@@ -105,6 +117,19 @@ impl TrustStore {
         self.trusted.iter().filter_map(|der| parse(der))
     }
 
+    fn verify_identity(
+        &self,
+        identity: &Identity,
+        role: Role,
+        now: UnixTime,
+    ) -> Result<(), Rejection> {
+        let (own, intermediates) = identity
+            .chain
+            .split_first()
+            .ok_or_else(Rejection::malformed)?;
+        self.verify(own, intermediates, role, now)
+    }
+
     /// Verifies the chain of a peer. The host name is not checked.
     pub(crate) fn verify(
         &self,
@@ -121,16 +146,18 @@ impl TrustStore {
         }
         let leaf = Presented::new(end_entity, true).ok_or_else(Rejection::malformed)?;
         check_key(&leaf.certificate)?;
-        if self.trusted.contains(end_entity) {
-            check_validity(&leaf.certificate, now)?;
-            return self.check_not_listed(&leaf.certificate);
-        }
         let mut chain = vec![leaf];
         chain.extend(
             intermediates
                 .iter()
                 .filter_map(|der| Presented::new(der, false)),
         );
+        let leaf = &chain[0].certificate;
+        if self.trusted.contains(end_entity) {
+            check_validity(leaf, now)?;
+            return self.check_not_listed(leaf, &chain);
+        }
+        check_key_usage(leaf)?;
         self.validate_path(&chain, role, now)
     }
 
@@ -202,7 +229,7 @@ impl TrustStore {
         }
         certificates.push(&anchor);
         if !is_self_issued(&anchor) {
-            self.check_not_listed(&anchor)?;
+            self.check_not_listed(&anchor, chain)?;
         }
         let Some(lists) = &self.revocation_lists else {
             return Ok(());
@@ -212,13 +239,45 @@ impl TrustStore {
             .try_for_each(|pair| lists.check(pair[0], pair[1], now))
     }
 
-    /// A certificate in the trust store needs no revocation list, but a list can still revoke it.
-    fn check_not_listed(&self, trusted: &X509Certificate<'_>) -> Result<(), Rejection> {
-        match &self.revocation_lists {
-            Some(lists) if lists.contains(trusted) => Err(Rejection::Revoked),
-            _ => Ok(()),
+    /// A certificate in the trust store needs no revocation list, but a list can still revoke it or a CA above it. Those CAs are
+    /// searched in the trust store and in the presented chain.
+    fn check_not_listed(
+        &self,
+        trusted: &X509Certificate<'_>,
+        chain: &[Presented<'_>],
+    ) -> Result<(), Rejection> {
+        let Some(lists) = &self.revocation_lists else {
+            return Ok(());
+        };
+        let anchors = self.anchor_certificates.iter().filter_map(|der| parse(der));
+        let presented = chain[1..].iter().map(|it| it.certificate.clone());
+        let mut candidates: Vec<_> = anchors
+            .chain(presented)
+            .filter(|it| !is_self_issued(it))
+            .collect();
+        let mut pending = vec![trusted.clone()];
+        while let Some(certificate) = pending.pop() {
+            if lists.contains(&certificate) {
+                return Err(Rejection::Revoked);
+            }
+            pending.extend(candidates.extract_if(.., |issuer| is_issued_by(&certificate, issuer)));
         }
+        Ok(())
     }
+}
+
+/// Every supported cipher suite authenticates a peer by a signature.
+fn check_key_usage(certificate: &X509Certificate<'_>) -> Result<(), Rejection> {
+    let usage = certificate
+        .key_usage()
+        .map_err(|_| Rejection::malformed())?;
+    if usage.is_some_and(|it| !it.value.digital_signature()) {
+        return Err(Rejection::Invalid(
+            "its key usage does not include digitalSignature. Issue it with digitalSignature"
+                .to_owned(),
+        ));
+    }
+    Ok(())
 }
 
 fn check_validity(certificate: &X509Certificate<'_>, now: UnixTime) -> Result<(), Rejection> {

@@ -12,6 +12,9 @@ use crate::hosts::check_host;
 use crate::rejection::Rejection;
 use crate::trust::{Role, TrustStore};
 
+/// Maximum encoded size of the subjects in a certificate request. Java rejects handshake messages above 32 KiB.
+const SUBJECTS_BYTES_MAX: usize = 32_000;
+
 /// Verifies the certificates of servers.
 #[derive(Debug)]
 pub(crate) struct ServerVerifier {
@@ -64,17 +67,22 @@ impl ServerCertVerifier for ServerVerifier {
 #[derive(Debug)]
 pub(crate) struct ClientVerifier {
     trust: TrustStore,
-    /// Subjects of the trusted certificates, from which clients choose their key.
+    /// Subjects of the trusted certificates, from which clients choose their key. Empty if they are too large to send.
     subjects: Vec<DistinguishedName>,
     is_required: bool,
 }
 
 impl ClientVerifier {
     pub(crate) fn new(trust: TrustStore, is_required: bool) -> Self {
-        let subjects = trust
+        let mut subjects: Vec<DistinguishedName> = trust
             .certificates()
             .map(|it| it.subject().as_raw().to_vec().into())
             .collect();
+        // Each subject has a length prefix of two bytes.
+        let bytes: usize = subjects.iter().map(|it| it.as_ref().len() + 2).sum();
+        if bytes > SUBJECTS_BYTES_MAX {
+            subjects = Vec::new();
+        }
         Self {
             trust,
             subjects,

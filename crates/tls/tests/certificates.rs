@@ -176,6 +176,36 @@ fn extended_key_usage_must_allow_the_role() {
 }
 
 #[test]
+fn key_usage_must_allow_signatures() {
+    assert_accepted(&identity("signs"), &chain("root"));
+    assert_rejected("does-not-sign", &chain("root"), "digitalSignature");
+    // Java does not check the usage of a certificate that is itself trusted.
+    assert_accepted(&identity("does-not-sign"), &chain("does-not-sign")[..1]);
+}
+
+#[test]
+fn trust_store_with_more_subjects_than_a_handshake_holds_is_usable() {
+    let trusted = vec![chain("root").remove(0); 4_000];
+    assert_accepted(&identity("plain"), &trusted);
+}
+
+#[test]
+fn openssl_trust_attributes_are_not_reported_as_corruption() {
+    use base64ct::{Base64, Encoding as _};
+    let read = |attributes: &[u8]| {
+        let body = Base64::encode_string(&[&chain("root")[0], attributes].concat());
+        let label = "TRUSTED CERTIFICATE";
+        let pem = format!("-----BEGIN {label}-----\n{body}\n-----END {label}-----\n");
+        tls::trusted(pem.as_bytes(), None)
+    };
+    assert_eq!(read(&[]), Ok(chain("root")));
+    // What `openssl x509 -addreject clientAuth` appends.
+    let rejects_clients = [0x30, 12, 0xa0, 10, 6, 8, 0x2b, 6, 1, 5, 5, 7, 3, 2];
+    let why = read(&rejects_clients).expect_err("an error").to_string();
+    assert!(why.contains("trust attributes"), "{why}");
+}
+
+#[test]
 fn certificate_without_its_private_key_is_rejected() {
     for name in ["v1", "intermediate", "p521"] {
         for trusted in ["root", name] {

@@ -75,6 +75,31 @@ fn revoked_intermediate_ca_authenticates_no_peer() {
 }
 
 #[test]
+fn revoked_ca_above_a_trusted_certificate_authenticates_no_peer() {
+    for trusted in [
+        &["root", "intermediate", "issuing"][..],
+        &["issuing"],
+        &["by-issuing"],
+    ] {
+        for (root, expected) in [("root", Ok(())), ("root-revokes", Err(REVOKED))] {
+            let lists = [root, "intermediate", "issuing"];
+            assert_outcome("by-issuing", trusted, &lists, expected);
+        }
+    }
+}
+
+#[test]
+fn peer_cannot_hide_a_revoked_ca_by_omitting_its_chain() {
+    let mut peer = identity("by-issuing");
+    peer.chain.truncate(1);
+    let mut server = server(identity("plain"), chain("issuing"));
+    server.revocation_lists = Some(lists(&["root-revokes", "intermediate", "issuing"]));
+    let pair = Pair::new(client(peer, chain("root")), server);
+    let why = pair.connect("host").expect_err(REVOKED);
+    assert!(why.contains(REVOKED), "{why}");
+}
+
+#[test]
 fn trusted_end_entity_needs_no_list_but_can_be_revoked() {
     assert_outcome("not-ca", &["not-ca"], &["root"], Ok(()));
     assert_outcome("plain", &["plain"], &["root-revokes"], Err(REVOKED));

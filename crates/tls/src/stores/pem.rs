@@ -6,6 +6,7 @@ use base64ct::{Base64, Encoding as _};
 use rustls::pki_types::{
     CertificateDer, PrivateKeyDer, PrivatePkcs1KeyDer, PrivatePkcs8KeyDer, PrivateSec1KeyDer,
 };
+use x509_parser::prelude::{FromDer as _, X509Certificate};
 
 use super::{Identity, StoreError, encrypted_key};
 
@@ -54,7 +55,21 @@ pub(crate) fn certificates(bytes: &[u8]) -> Result<Vec<CertificateDer<'static>>,
             "CERTIFICATE" | "X509 CERTIFICATE" | "TRUSTED CERTIFICATE"
         )
     });
+    // The attributes can restrict or distrust the certificate, so they must not be ignored.
+    if found.iter().any(has_trust_attributes) {
+        return Err(StoreError::Unsupported(
+            "it has a TRUSTED CERTIFICATE with OpenSSL trust attributes, which are not supported. Convert each certificate that you \
+             trust with openssl x509 -in FILE"
+                .to_owned(),
+        ));
+    }
     Ok(found.into_iter().map(|(_, der)| der.into()).collect())
+}
+
+/// OpenSSL appends the attributes to the encoded certificate.
+fn has_trust_attributes((name, der): &Section) -> bool {
+    name == "TRUSTED CERTIFICATE"
+        && X509Certificate::from_der(der).is_ok_and(|(rest, _)| !rest.is_empty())
 }
 
 /// Reads the first private key of `key`, and the certificates of `chain`.

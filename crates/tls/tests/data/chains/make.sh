@@ -121,6 +121,12 @@ list root-delta root 36500 2.5.29.27=critical,ASN1:INTEGER:1
 issue in-part-1 root crlDistributionPoints=URI:http://ca.example/1.crl
 issue in-part-2 root crlDistributionPoints=URI:http://ca.example/2.crl
 
+# A third level below the revoked intermediate CA, and key usages of end entities.
+signer issuing intermediate "$CA"
+list issuing issuing 36500 ""
+issue signs intermediate keyUsage=digitalSignature
+issue does-not-sign intermediate keyUsage=keyAgreement
+
 # shared.key, encrypted in several ways.
 encrypt="-in shared.key -passout pass:secret"
 openssl pkcs8 -topk8 -v1 PBE-SHA1-3DES $encrypt -out shared-3des.key
