@@ -9,9 +9,12 @@ use metrics::{Exposition, metric};
 use settings::{BrokerConfig, TlsConfig};
 use tls::rustls::{ClientConfig, ServerConfig};
 
-use self::rules::{Rules, Seen, look_at, rules};
+use self::rules::Rules;
+use self::stores::{Store, Stores};
 
+mod compatibility;
 mod rules;
+mod stores;
 
 /// What keeps a node from using its keys and certificates.
 pub(crate) fn check(config: &BrokerConfig) -> Option<String> {
@@ -20,7 +23,7 @@ pub(crate) fn check(config: &BrokerConfig) -> Option<String> {
 
 /// Builds the TLS configuration of a listener without using it.
 pub(crate) fn validate(config: &TlsConfig) -> Result<(), String> {
-    rules(config).map(drop)
+    rules::load(config).map(drop)
 }
 
 /// When the certificate of each listener expires, in seconds since 1970.
@@ -54,15 +57,31 @@ pub(crate) struct Certificates {
     pub(crate) expiries: Expiries,
 }
 
-/// The settings that a listener uses, and the state of their files when they were last read.
+/// The settings and stores that a listener uses.
+#[derive(Clone)]
 struct Loaded {
     config: TlsConfig,
-    files: Vec<Seen>,
+    stores: Stores,
+    /// The listener's dynamic settings are unusable, and `config` is that of the properties file.
+    is_closed: bool,
+    /// The errors of the last reload, which are not logged again.
+    errors: Vec<String>,
+}
+
+impl Loaded {
+    fn new(config: &TlsConfig, stores: Stores) -> Arc<Self> {
+        Arc::new(Self {
+            config: config.clone(),
+            stores,
+            is_closed: false,
+            errors: Vec::new(),
+        })
+    }
 }
 
 struct OfListener {
-    /// Held while the files are read.
-    loaded: Mutex<Loaded>,
+    /// Never held while files are read: a read can hang, and the metadata applier takes this lock.
+    loaded: Mutex<Arc<Loaded>>,
     server: Option<TlsRules<ServerConfig>>,
     client: Option<TlsRules<ClientConfig>>,
 }
@@ -73,12 +92,11 @@ impl Certificates {
     pub(crate) fn open(node: &BrokerConfig) -> Result<Self, String> {
         let (mut listeners, expiries) = (BTreeMap::new(), Expiries::default());
         for (name, config) in &node.tls {
-            let files = look_at(config);
-            let rules = rules(config).map_err(|why| format!("TLS of listener {name}: {why}"))?;
+            let (stores, rules) =
+                rules::load(config).map_err(|why| format!("TLS of listener {name}: {why}"))?;
             expiries.learn(name, &rules);
-            let config = config.clone();
             let of_listener = OfListener {
-                loaded: Mutex::new(Loaded { config, files }),
+                loaded: Mutex::new(Loaded::new(config, stores)),
                 server: rules.server.map(TlsRules::new),
                 client: rules.client.map(TlsRules::new),
             };
@@ -103,6 +121,17 @@ impl Certificates {
         self.listeners.get(listener)?.client.clone()
     }
 
+    /// Checks a proposed dynamic change: its stores must be usable, and it must not break connections between nodes.
+    pub(crate) fn validate_change(&self, name: &str, config: &TlsConfig) -> Result<(), String> {
+        let (stores, _) = rules::load(config)?;
+        match self.listeners.get(name) {
+            Some(listener) if config.uses.connects => {
+                compatibility::check_change(&listener.snapshot(), config, &stores)
+            }
+            _ => Ok(()),
+        }
+    }
+
     /// Switches a listener to `config` and opens it. With `reload`, the stores are loaded even if `config` is already in use.
     pub(crate) fn install(
         &self,
@@ -113,12 +142,13 @@ impl Certificates {
         let Some(listener) = self.listeners.get(name) else {
             return Ok(());
         };
-        let mut loaded = listener.loaded();
-        if reload || loaded.config != *config {
-            let files = look_at(config);
-            listener.load(name, config, &self.expiries)?;
-            let config = config.clone();
-            *loaded = Loaded { config, files };
+        let current = listener.snapshot();
+        if reload || current.is_closed || current.config != *config {
+            let (stores, rules) = rules::load(config)?;
+            let mut loaded = listener.loaded();
+            listener.activate(name, rules, &self.expiries);
+            *loaded = Loaded::new(config, stores);
+            log_new_certificates(name);
         }
         listener.set_admission(Admission::Open);
         Ok(())
@@ -127,31 +157,69 @@ impl Certificates {
     /// Rejects connections to a listener until the next successful [`Certificates::install`].
     pub(crate) fn close(&self, name: &str) {
         if let Some(listener) = self.listeners.get(name) {
+            Arc::make_mut(&mut listener.loaded()).is_closed = true;
             listener.set_admission(Admission::Closed);
         }
     }
 
-    /// Reloads the stores whose files have changed. If they are unusable, the previous certificates stay in use.
+    /// Reloads the stores whose files have changed. An unusable store keeps its previous content, and the next call retries it.
     pub(crate) fn reload_changed_files(&self) {
         for (name, listener) in &self.listeners {
-            let mut loaded = listener.loaded();
-            let files = look_at(&loaded.config);
-            if files == loaded.files {
-                continue;
-            }
-            loaded.files = files;
-            if let Err(why) = listener.load(name, &loaded.config, &self.expiries) {
-                tracing::error!(
-                    "listener {name} goes on with its earlier certificates, because the new ones cannot be used: {why}"
-                );
-            }
+            listener.reload_changed_files(name, &self.expiries);
         }
     }
 }
 
+fn log_new_certificates(name: &str) {
+    tracing::info!("listener {name} uses its new certificates");
+}
+
 impl OfListener {
-    fn loaded(&self) -> MutexGuard<'_, Loaded> {
+    fn loaded(&self) -> MutexGuard<'_, Arc<Loaded>> {
         self.loaded.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn snapshot(&self) -> Arc<Loaded> {
+        Arc::clone(&self.loaded())
+    }
+
+    fn reload_changed_files(&self, name: &str, expiries: &Expiries) {
+        let before = self.snapshot();
+        let mut next = Loaded::clone(&before);
+        next.errors.clear();
+        let mut new_rules = None;
+        // The key store is last because its check uses the trust store.
+        for store in [Store::Trust, Store::RevocationLists, Store::Keys] {
+            if next.stores.is_outdated(store, &next.config) {
+                match rules::reload(&next.config, &next.stores, store) {
+                    Ok((stores, rules)) => (next.stores, new_rules) = (stores, Some(rules)),
+                    Err(why) => next.errors.push(why),
+                }
+            }
+        }
+        let mut loaded = self.loaded();
+        if !Arc::ptr_eq(&loaded, &before) {
+            // A dynamic change was applied in the meantime.
+            return;
+        }
+        if let Some(rules) = new_rules {
+            self.activate(name, rules, expiries);
+            if next.errors.is_empty() {
+                log_new_certificates(name);
+            } else {
+                tracing::warn!("listener {name} has reloaded only some of its changed files");
+            }
+        }
+        for why in next
+            .errors
+            .iter()
+            .filter(|why| !before.errors.contains(why))
+        {
+            tracing::error!(
+                "listener {name} keeps the previous content of a store until its file is corrected: {why}"
+            );
+        }
+        *loaded = Arc::new(next);
     }
 
     fn set_admission(&self, admission: Admission) {
@@ -160,9 +228,8 @@ impl OfListener {
         }
     }
 
-    /// Loads the stores of `config` and uses them for new connections.
-    fn load(&self, name: &str, config: &TlsConfig, expiries: &Expiries) -> Result<(), String> {
-        let new = rules(config)?;
+    /// Uses `new` for new connections. The caller holds the lock on `loaded`.
+    fn activate(&self, name: &str, new: Rules, expiries: &Expiries) {
         expiries.learn(name, &new);
         if let (Some(rules), Some(server)) = (&self.server, new.server) {
             rules.replace(server);
@@ -170,8 +237,6 @@ impl OfListener {
         if let (Some(rules), Some(client)) = (&self.client, new.client) {
             rules.replace(client);
         }
-        tracing::info!("listener {name} uses its new certificates");
-        Ok(())
     }
 }
 

@@ -92,14 +92,18 @@ fn validate_tls(settings: &ListenerSettings) -> Result<(), String> {
     let Some(tls) = &settings.tls else {
         return Ok(());
     };
+    check_tls_files(tls)?;
+    certificates::validate(tls)
+}
+
+fn check_tls_files(tls: &TlsConfig) -> Result<(), String> {
     if let Some(KeySource::File(path)) = &tls.keys {
         check_file(path)?;
     }
     if let Some(TrustSource::File(path)) = &tls.trust {
         check_file(path)?;
     }
-    tls.crl_location.as_deref().map_or(Ok(()), check_file)?;
-    certificates::validate(tls)
+    tls.crl_location.as_deref().map_or(Ok(()), check_file)
 }
 
 /// The values of config providers.
@@ -136,8 +140,11 @@ impl SecurityPlatform for OsSecurity {
         &Sources
     }
 
-    fn validate(&self, settings: &ListenerSettings) -> Result<(), String> {
-        validate_tls(settings)?;
+    fn validate(&self, listener: &str, settings: &ListenerSettings) -> Result<(), String> {
+        if let Some(tls) = &settings.tls {
+            check_tls_files(tls)?;
+            self.certificates.validate_change(listener, tls)?;
+        }
         let Some(tokens) = settings.sasl.as_ref().and_then(|it| it.tokens.as_ref()) else {
             return Ok(());
         };

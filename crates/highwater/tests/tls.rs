@@ -8,9 +8,10 @@ use std::process::Command;
 
 use nodes::{Ca, Node, assert_refused, ca, free_port, signed, trusting};
 use rcgen::{
-    CertificateParams, CertificateRevocationListParams, ExtendedKeyUsagePurpose, KeyIdMethod,
-    KeyPair, RevokedCertParams, date_time_ymd,
+    CertificateParams, CertificateRevocationListParams, DnType, ExtendedKeyUsagePurpose,
+    KeyIdMethod, KeyPair, RevokedCertParams, date_time_ymd,
 };
+use rustix::fs::{CWD, FileType, Mode, mknodat};
 
 #[test]
 fn a_client_comes_in_if_it_trusts_the_listener_and_both_say_why_if_not() {
@@ -31,7 +32,7 @@ fn a_client_comes_in_if_it_trusts_the_listener_and_both_say_why_if_not() {
 
     // New certificates are used without a restart; those that cannot be used change nothing.
     fs::write(node.path("node.pem"), "nothing").expect("written");
-    node.wait_for("goes on with its earlier certificates");
+    node.wait_for("keeps the previous content of a store");
     assert_eq!(node.list(&trusts), Ok(()));
     fs::write(node.path("node.pem"), signed(&other, &["127.0.0.1"], 2100)).expect("written");
     node.wait_for("uses its new certificates");
@@ -279,4 +280,213 @@ fn node_without_a_trust_store_trusts_the_machine_and_warns() {
     node.address = address.expect("an address").to_owned();
     assert_eq!(node.list(&trusted), Ok(()));
     assert!(node.list(&untrusted).is_err());
+}
+
+/// A controller and a broker with mutual TLS on the listeners `INSIDE` and `CONTROLLER`. Clients need no TLS.
+struct Cluster {
+    ca: Ca,
+    folder: tempfile::TempDir,
+    broker: Node,
+    _controller: Node,
+}
+
+impl Cluster {
+    fn start(broker_settings: &str) -> Self {
+        let ca = ca("Known");
+        let folder = tempfile::tempdir().expect("a folder");
+        let port = free_port();
+        let shared = format!(
+            "controller.quorum.voters=2@127.0.0.1:{port}\ncontroller.listener.names=CONTROLLER\n\
+             listener.security.protocol.map=CLIENTS:PLAINTEXT,INSIDE:SSL,CONTROLLER:SSL\nssl.client.auth=required\n\
+             ssl.truststore.location={}\n",
+            write(folder.path(), "ca.pem", &ca.pem())
+        );
+        let controller = format!(
+            "{shared}node.id=2\nprocess.roles=controller\nlisteners=CONTROLLER://127.0.0.1:{port}"
+        );
+        let controller = Node::begin(&issue(&ca, |_| ()), &controller);
+        let broker = format!(
+            "{shared}process.roles=broker\ninter.broker.listener.name=INSIDE\n\
+             listeners=CLIENTS://127.0.0.1:0,INSIDE://127.0.0.1:0\n{broker_settings}"
+        );
+        Self {
+            broker: Node::start(&issue(&ca, |_| ()), &broker),
+            _controller: controller,
+            ca,
+            folder,
+        }
+    }
+
+    /// Writes each content to a new file, and sets the listener's settings to those files in one request.
+    fn set_files(&self, listener: &str, files: &[(&str, &str)]) -> Result<(), String> {
+        let folder = tempfile::tempdir_in(&self.folder).expect("a folder").keep();
+        let settings: Vec<_> = files
+            .iter()
+            .map(|(key, content)| {
+                format!(
+                    "listener.name.{listener}.{key}={}",
+                    write(&folder, key, content)
+                )
+            })
+            .collect();
+        self.set(&settings)
+    }
+
+    fn set(&self, settings: &[String]) -> Result<(), String> {
+        let mut command = vec!["config", "set", "broker", "1"];
+        command.extend(settings.iter().map(String::as_str));
+        self.broker.run("", &command)
+    }
+}
+
+const KEY_STORE: &str = "ssl.keystore.location";
+const TRUST_STORE: &str = "ssl.truststore.location";
+const CRL: &str = "highwater.ssl.crl.location";
+
+#[test]
+fn dynamic_change_that_breaks_connections_between_nodes_is_rejected() {
+    let cluster = Cluster::start("");
+    let other = ca("Other");
+    let (other_key, other_ca) = (issue(&other, |_| ()), other.pem());
+    let both_cas = cluster.ca.pem() + &other_ca;
+    let expired = signed(&cluster.ca, &["127.0.0.1"], 2001);
+    let other_list = revocation_list(&other, &[]);
+    for listener in ["inside", "controller"] {
+        for (files, reason) in [
+            (&[(KEY_STORE, other_key.as_str())][..], "issuer is unknown"),
+            (&[(TRUST_STORE, &other_ca)], "issuer is unknown"),
+            (&[(KEY_STORE, &expired)], "has expired"),
+            (&[(CRL, &other_list)], "has no revocation list"),
+            (
+                &[(KEY_STORE, &other_key), (TRUST_STORE, &both_cas)],
+                "would reject the new certificate",
+            ),
+        ] {
+            assert_refused(cluster.set_files(listener, files), reason);
+        }
+        let protocols = |version| {
+            cluster.set(&[format!(
+                "listener.name.{listener}.ssl.enabled.protocols={version}"
+            )])
+        };
+        assert_eq!(protocols("TLSv1.3"), Ok(()));
+        assert_refused(protocols("TLSv1.2"), "in common");
+    }
+
+    // A CA is replaced in three steps.
+    assert_eq!(
+        cluster.set_files("inside", &[(TRUST_STORE, &both_cas)]),
+        Ok(())
+    );
+    let last_steps = [(KEY_STORE, other_key.as_str()), (TRUST_STORE, &other_ca)];
+    assert_refused(
+        cluster.set_files("inside", &last_steps),
+        "like the current one",
+    );
+    for step in last_steps {
+        assert_eq!(cluster.set_files("inside", &[step]), Ok(()));
+    }
+}
+
+#[test]
+fn dynamic_change_of_certificate_names_must_be_allowed() {
+    let settings = ["ssl.allow.dn.changes", "ssl.allow.san.changes"];
+    for allowed in settings {
+        let cluster = Cluster::start(&format!("{allowed}=true"));
+        let renamed = issue(&cluster.ca, |params| {
+            params
+                .distinguished_name
+                .push(DnType::CommonName, "renamed")
+        });
+        let other_host = signed(&cluster.ca, &["other.example"], 2100);
+        let mut changes: Vec<_> = settings.into_iter().zip([renamed, other_host]).collect();
+        changes.sort_by_key(|(setting, _)| *setting == allowed);
+        let set = |key: &str| cluster.set_files("inside", &[(KEY_STORE, key)]);
+        assert_eq!(set(&signed(&cluster.ca, &["127.0.0.1"], 2100)), Ok(()));
+        assert_refused(set(&changes[0].1), changes[0].0);
+        assert_eq!(set(&changes[1].1), Ok(()));
+    }
+}
+
+#[test]
+fn dynamic_change_can_replace_an_expired_certificate() {
+    let mut cluster = Cluster::start("");
+    // Opens the connection on which the broker forwards changes to the controller.
+    assert_eq!(
+        cluster.set(&["ssl.client.auth=required".to_owned()]),
+        Ok(())
+    );
+    // A file reload is not compared with the previous stores, and a listener that only connects accepts an expired certificate.
+    let expired = signed(&cluster.ca, &["127.0.0.1", "old.example"], 2001);
+    write(&cluster.broker.path(""), "node.pem", &expired);
+    cluster
+        .broker
+        .wait_for("listener CONTROLLER uses its new certificates");
+    let set = |ca| cluster.set_files("controller", &[(KEY_STORE, &issue(ca, |_| ()))]);
+    let other = ca("Other");
+    assert_refused(set(&other), "issuer is unknown");
+    assert_eq!(set(&cluster.ca), Ok(()));
+}
+
+#[test]
+fn failed_reload_is_retried_and_does_not_block_other_stores() {
+    let ca = ca("Known");
+    let folder = tempfile::tempdir().expect("a folder");
+    let write = |name: &str, text: &str| write(folder.path(), name, text);
+    let trust = format!("{TRUST_STORE}={}\n", write("ca.pem", &ca.pem()));
+    let crl = write("ca.crl", &revocation_list(&ca, &[]));
+    let mut node = Node::start(
+        &issue(&ca, |_| ()),
+        &format!("ssl.client.auth=required\n{trust}{CRL}={crl}"),
+    );
+    let key = issue(&ca, |params| params.serial_number = Some(7.into()));
+    let client = format!(
+        "security.protocol=SSL\n{trust}{KEY_STORE}={}\n",
+        write("client.pem", &key)
+    );
+    assert_eq!(node.list(&client), Ok(()));
+
+    // Like `chmod`, the correction changes neither the length nor the modification time.
+    let write_list = |text: &str| {
+        let path = write("next.crl", text);
+        let file = fs::File::open(&path).expect("opened");
+        file.set_modified(std::time::UNIX_EPOCH).expect("set");
+        fs::rename(path, &crl).expect("renamed");
+    };
+    let list = revocation_list(&ca, &[7]);
+    write_list(&"x".repeat(list.len()));
+    node.wait_for("ca.crl cannot be used");
+    fs::rename(write("key.pem", "not a key store"), node.path("node.pem")).expect("renamed");
+    let error = node.wait_for("cannot be used");
+    assert!(error.contains("node.pem"), "{error}");
+    write_list(&list);
+    node.wait_for("has reloaded only some of its changed files");
+    assert!(node.list(&client).is_err());
+    let next = node.wait_for(".location");
+    assert!(next.contains("revokes it"), "{next}");
+}
+
+#[test]
+fn hung_reload_does_not_block_a_dynamic_change() {
+    let (old, new) = (ca("Old"), ca("New"));
+    let node = Node::start(&issue(&old, |_| ()), "");
+    mknodat(CWD, node.path("pipe"), FileType::Fifo, Mode::RWXU, 0).expect("a pipe");
+    fs::rename(node.path("pipe"), node.path("node.pem")).expect("renamed");
+    // Returns when the node has opened the pipe. Its read then blocks for as long as this end is open.
+    let _writer = fs::File::create(node.path("node.pem")).expect("opened");
+
+    let key = write(&node.path(""), "new.pem", &issue(&new, |_| ()));
+    let client = trusting(&node, "old-ca.pem", &old.pem());
+    let command = [
+        "config",
+        "set",
+        "broker",
+        "1",
+        &format!("{KEY_STORE}={key}"),
+    ];
+    assert_eq!(node.run(&client, &command), Ok(()));
+    assert_eq!(
+        node.list(&trusting(&node, "new-ca.pem", &new.pem())),
+        Ok(())
+    );
 }

@@ -69,7 +69,7 @@ pub use sasl::{SaslConfig, SaslUses};
 pub use setting::{Check, Importance, Kind, Scope, Setting, Treatment, UpdateMode};
 pub use state_topics::StateTopicConfig;
 pub use table::{broker_setting, broker_settings, topic_setting, topic_settings};
-pub use tls::{ClientAuth, KeySource, TlsConfig, TrustSource, Uses};
+pub use tls::{AllowedChanges, ClientAuth, KeySource, TlsConfig, TrustSource, Uses};
 pub use tokens::{KeysEndpoint, SigningKeys, TokenConfig};
 pub use topic::{CleanupPolicy, Compression, TimestampType, TopicConfig};
 pub use transactions::TransactionsConfig;

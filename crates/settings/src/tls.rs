@@ -68,6 +68,15 @@ pub struct Uses {
     pub has_sasl: bool,
 }
 
+/// The names that a dynamic change may alter in the certificate of a listener between nodes.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct AllowedChanges {
+    /// `ssl.allow.dn.changes`.
+    pub subject: bool,
+    /// `ssl.allow.san.changes`.
+    pub alternative_names: bool,
+}
+
 /// TLS of the listeners of one name.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct TlsConfig {
@@ -95,6 +104,8 @@ pub struct TlsConfig {
     pub cipher_suites: Vec<String>,
     /// `ssl.endpoint.identification.algorithm` is not empty: the certificates of other nodes must name their hosts.
     pub verifies_host: bool,
+    /// `ssl.allow.dn.changes` and `ssl.allow.san.changes`.
+    pub allowed_changes: AllowedChanges,
     /// `ssl.principal.mapping.rules`: the names of clients, from those in their certificates.
     pub names: NameRules,
 }
@@ -137,6 +148,10 @@ pub(crate) fn of_listener(
     let cipher_suites = own.text("ssl.cipher.suites").unwrap_or_default();
     // Set to nothing it means something else than not set at all.
     let algorithm = own.raw("ssl.endpoint.identification.algorithm");
+    let is_true = |key| {
+        own.text(key)
+            .is_some_and(|it| it.eq_ignore_ascii_case("true"))
+    };
     let config = TlsConfig {
         uses,
         keys,
@@ -150,6 +165,10 @@ pub(crate) fn of_listener(
         allows_1_3,
         cipher_suites: list(cipher_suites).map(str::to_owned).collect(),
         verifies_host: algorithm.is_none_or(|name| !name.trim().is_empty()),
+        allowed_changes: AllowedChanges {
+            subject: is_true("ssl.allow.dn.changes"),
+            alternative_names: is_true("ssl.allow.san.changes"),
+        },
         names,
     };
     (errors.len() == before).then_some(config)

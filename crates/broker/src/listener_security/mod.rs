@@ -159,7 +159,7 @@ impl ListenerSecurity {
                     .to_owned(),
             );
         }
-        self.platform.validate(&settings)
+        self.platform.validate(listener, &settings)
     }
 
     /// Applies committed settings. Listeners affected by the `changed` keys reload their stores even if no value differs.

@@ -13,7 +13,7 @@ pub trait SecurityPlatform: Send + Sync {
     ///
     /// # Errors
     /// If a file or the configuration is unusable.
-    fn validate(&self, settings: &ListenerSettings) -> Result<(), String>;
+    fn validate(&self, listener: &str, settings: &ListenerSettings) -> Result<(), String>;
 
     /// Uses `config` for new connections, and lets the listener accept them. With `reload`, the stores are loaded even if `config`
     /// is already in use.
@@ -48,7 +48,7 @@ impl SecurityPlatform for NoSecurityPlatform {
         self
     }
 
-    fn validate(&self, _: &ListenerSettings) -> Result<(), String> {
+    fn validate(&self, _: &str, _: &ListenerSettings) -> Result<(), String> {
         Ok(())
     }
 

@@ -59,12 +59,10 @@ pub(super) const SETTINGS: &[Setting] = &[
             .doc("Key that delegation tokens are made with: the same on all brokers and controllers. Without it there are no tokens."),
     Setting::broker("ssl.allow.dn.changes", Kind::Boolean, Some("false"))
         .low()
-        .ignored(why::NAMES)
-        .doc("Whether a changed certificate may have another name."),
+        .doc("Whether a dynamic change may alter the subject of the certificate on an inter-broker or controller listener."),
     Setting::broker("ssl.allow.san.changes", Kind::Boolean, Some("false"))
         .low()
-        .ignored(why::NAMES)
-        .doc("Whether a changed certificate may be for other hosts."),
+        .doc("Whether a dynamic change may remove alternative names from the certificate on an inter-broker or controller listener."),
     Setting::broker("ssl.cipher.suites", Kind::List, Some(""))
         .per_broker()
         .doc("Cipher suites that listeners offer, by their Java names. Empty for all that are supported."),

@@ -57,5 +57,4 @@ secrecy";
 pub(super) const ZOOKEEPER_TRUST: &str = "certificates in a PEM file are not encrypted";
 pub(super) const ZOOKEEPER_VERSION: &str =
     "the newest version is taken that zookeeper.ssl.enabled.protocols and the server allow";
-pub(super) const NAMES: &str = "new certificates are used whatever names they have";
 pub(super) const VERSIONS: &str = "ssl.enabled.protocols names the versions of TLS";

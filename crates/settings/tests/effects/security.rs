@@ -33,6 +33,13 @@ pub(super) const PROOFS: &[Proof] = &[
     },
     Proof {
         tests: &[
+            "crates/highwater/tests/tls.rs::dynamic_change_of_certificate_names_must_be_allowed",
+        ],
+        levels: &[File],
+        keys: &["ssl.allow.dn.changes", "ssl.allow.san.changes"],
+    },
+    Proof {
+        tests: &[
             "crates/settings/src/sasl/tests.rs::mechanisms_users_and_limits_are_taken_from_the_file_and_change_while_a_broker_runs",
             "crates/settings/src/sasl/tests.rs::a_node_logs_in_at_others_with_what_its_listener_has",
             "crates/settings/src/sasl/tests.rs::settings_that_are_missing_empty_or_contradictory_stop_the_start",

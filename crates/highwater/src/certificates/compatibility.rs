@@ -1,0 +1,126 @@
+//! Checks that a proposed dynamic change keeps the connections between nodes working.
+//!
+//! As in Kafka, the current stores of this node represent those of the other nodes. Unlike Kafka, a node can run with stores that
+//! reject its own certificate, so only failures that the change introduces are reported.
+
+use std::time::Duration;
+
+use settings::{AllowedChanges, TlsConfig};
+use tls::Role;
+use tls::rustls::pki_types::UnixTime;
+
+use super::Loaded;
+use super::rules::{node_roles, offered};
+use super::stores::Stores;
+
+/// Checks a change from `current` to `config` with the stores `new`.
+pub(super) fn check_change(
+    current: &Loaded,
+    config: &TlsConfig,
+    new: &Stores,
+) -> Result<(), String> {
+    let old = &current.stores;
+    let now = UnixTime::now();
+    // An expired certificate is evaluated at its last valid second, which shows whether the trust store is meant to accept it.
+    let expiry = old.certificate().and_then(tls::expires_at);
+    let last_valid = expiry.map_or(now, |it| {
+        now.min(UnixTime::since_unix_epoch(Duration::from_secs(it)))
+    });
+    // If connections already fail, the repair need not be compatible with the current settings.
+    let mut is_repair = current.is_closed || last_valid < now;
+    let mut working_roles = Vec::new();
+    for role in roles(current, config, last_valid) {
+        match (
+            verify(old, old, role, last_valid),
+            verify(new, new, role, now),
+        ) {
+            (Ok(()), Ok(())) => working_roles.push(role),
+            (Err(_), Ok(())) => is_repair = true,
+            (Err(before), Err(after)) if before == after => {}
+            (_, Err(why)) => {
+                return Err(format!(
+                    "nodes with the new settings would reject this node's certificate: {why}"
+                ));
+            }
+        }
+    }
+    if is_repair {
+        return Ok(());
+    }
+    for role in working_roles {
+        verify(old, new, role, now).map_err(|why| {
+            format!("nodes with the current settings would reject the new certificate: {why}")
+        })?;
+        verify(new, old, role, now).map_err(|why| {
+            format!(
+                "the new settings would reject nodes with a certificate like the current one: {why}"
+            )
+        })?;
+    }
+    if !offered(&current.config).overlaps(&offered(config)) {
+        return Err("the current and the new settings have no TLS version and cipher suite in common, so nodes could not connect to \
+                    each other. Enable the new ones on all nodes first"
+            .to_owned());
+    }
+    check_names(old, new, config.allowed_changes)
+}
+
+/// The roles in which the certificate is verified.
+fn roles(current: &Loaded, config: &TlsConfig, time: UnixTime) -> Vec<Role> {
+    if config.uses.accepts {
+        let (old, new) = (node_roles(&current.config), node_roles(config));
+        return std::cmp::max_by_key(old, new, |roles| roles.len()).to_vec();
+    }
+    // Whether the controllers request a certificate is unknown. One that only allows `serverAuth` still tests the trust store.
+    let is_accepted = |role: &Role| verify(&current.stores, &current.stores, *role, time).is_ok();
+    vec![
+        [Role::Client, Role::Server]
+            .into_iter()
+            .find(is_accepted)
+            .unwrap_or(Role::Client),
+    ]
+}
+
+/// Checks that a node with the stores `verifier` accepts the certificate of `peer`, if that has one.
+fn verify(verifier: &Stores, peer: &Stores, role: Role, time: UnixTime) -> Result<(), String> {
+    peer.identity.as_ref().map_or(Ok(()), |identity| {
+        tls::check_trusted(
+            identity,
+            verifier.trusted.clone(),
+            verifier.revocation_lists.clone(),
+            role,
+            time,
+        )
+    })
+}
+
+/// The subject is the node's principal, and other nodes verify its host against the alternative names.
+fn check_names(old: &Stores, new: &Stores, allowed: AllowedChanges) -> Result<(), String> {
+    let Some(old) = old.certificate() else {
+        return Ok(());
+    };
+    let [old_subject, new_subject] =
+        [Some(old), new.certificate()].map(|it| it.and_then(tls::subject).unwrap_or_default());
+    if !allowed.subject && !old_subject.eq_ignore_ascii_case(&new_subject) {
+        return Err(format!(
+            "the subject of the certificate would change from \"{}\" to \"{}\". Keep the subject, or set \
+             ssl.allow.dn.changes=true in the broker's properties file",
+            old_subject.escape_debug(),
+            new_subject.escape_debug()
+        ));
+    }
+    let kept = new
+        .certificate()
+        .map(tls::alternative_names)
+        .unwrap_or_default();
+    let lost = tls::alternative_names(old)
+        .into_iter()
+        .find(|name| !kept.contains(name));
+    match lost {
+        Some(name) if !allowed.alternative_names => Err(format!(
+            "the new certificate lacks the subject alternative name {name}. Keep all names, or set ssl.allow.san.changes=true in the \
+             broker's properties file"
+        )),
+        _ => Ok(()),
+    }
+}

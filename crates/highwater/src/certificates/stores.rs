@@ -1,0 +1,168 @@
+//! Reads the key store, the trust store and the revocation lists of a listener.
+
+use std::fs;
+use std::path::Path;
+use std::sync::Arc;
+use std::time::SystemTime;
+
+use settings::{ClientAuth, KeySource, Secret, TlsConfig, TrustSource};
+use tls::rustls::pki_types::{CertificateDer, UnixTime};
+use tls::{Identity, RevocationLists, StoreError, identity, identity_of_texts, trusted};
+
+use crate::trust;
+
+/// One of the stores of a listener.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Store {
+    Keys,
+    Trust,
+    RevocationLists,
+}
+
+/// The modification time and length of a file; `None` if it is missing, or if the store is not a file.
+type Version = Option<(SystemTime, u64)>;
+
+/// The contents of the stores of a listener.
+#[derive(Clone, Default)]
+pub(super) struct Stores {
+    pub(super) identity: Option<Identity>,
+    /// Empty if the listener verifies no peer.
+    pub(super) trusted: Vec<CertificateDer<'static>>,
+    pub(super) revocation_lists: Option<Arc<RevocationLists>>,
+    /// The versions that were read, indexed by [`Store`].
+    versions: [Version; 3],
+}
+
+impl Stores {
+    pub(super) fn read_all(config: &TlsConfig) -> Result<Self, String> {
+        let mut stores = Self::default();
+        for store in [Store::Keys, Store::Trust, Store::RevocationLists] {
+            stores.read(store, config)?;
+        }
+        Ok(stores)
+    }
+
+    /// Replaces the content of one store.
+    pub(super) fn read(&mut self, store: Store, config: &TlsConfig) -> Result<(), String> {
+        // Taken first, so that a write during the read causes another reload.
+        let version = file_version(store, config);
+        match store {
+            Store::Keys => self.identity = own_identity(config)?,
+            Store::Trust if verifies_clients(config) || config.uses.connects => {
+                self.trusted = trusted_certificates(config)?;
+            }
+            Store::Trust => {}
+            Store::RevocationLists => self.revocation_lists = revocation_lists(config)?,
+        }
+        self.versions[store as usize] = version;
+        Ok(())
+    }
+
+    /// Whether the file of a store has changed since it was read.
+    pub(super) fn is_outdated(&self, store: Store, config: &TlsConfig) -> bool {
+        self.versions[store as usize] != file_version(store, config)
+    }
+
+    /// The node's own certificate.
+    pub(super) fn certificate(&self) -> Option<&CertificateDer<'static>> {
+        self.identity.as_ref()?.chain.first()
+    }
+}
+
+pub(super) fn verifies_clients(config: &TlsConfig) -> bool {
+    config.uses.accepts && config.client_auth != ClientAuth::None
+}
+
+fn file_version(store: Store, config: &TlsConfig) -> Version {
+    let path = match (store, &config.keys, &config.trust) {
+        (Store::Keys, Some(KeySource::File(path)), _)
+        | (Store::Trust, _, Some(TrustSource::File(path))) => path,
+        (Store::RevocationLists, ..) => config.crl_location.as_ref()?,
+        _ => return None,
+    };
+    let file = fs::metadata(path).ok()?;
+    Some((file.modified().ok()?, file.len()))
+}
+
+fn revocation_lists(config: &TlsConfig) -> Result<Option<Arc<RevocationLists>>, String> {
+    let Some(path) = &config.crl_location else {
+        return Ok(None);
+    };
+    let lists = trust::revocation_lists(path)?;
+    for issuer in lists.expired_issuers(UnixTime::now()) {
+        tracing::warn!(
+            "the revocation list of {issuer} in {} has expired. Certificates of that CA are rejected until the file is updated",
+            path.display()
+        );
+    }
+    Ok(Some(lists))
+}
+
+fn text(secret: Option<&Secret>) -> Option<&str> {
+    secret.map(|secret| secret.0.as_str())
+}
+
+fn own_identity(config: &TlsConfig) -> Result<Option<Identity>, String> {
+    let key_password = text(config.key_password.as_ref());
+    let identity = match &config.keys {
+        Some(KeySource::File(path)) => of_file("ssl.keystore", path, |bytes| {
+            identity(
+                bytes,
+                text(config.key_store_password.as_ref()),
+                key_password,
+            )
+        })?,
+        Some(KeySource::Texts { key, chain }) => {
+            let read = identity_of_texts(&key.0, chain, key_password);
+            read.map_err(|why| {
+                format!("ssl.keystore.key and ssl.keystore.certificate.chain cannot be used: {why}")
+            })?
+        }
+        None => return Ok(None),
+    };
+    Ok(Some(identity))
+}
+
+fn trusted_certificates(config: &TlsConfig) -> Result<Vec<CertificateDer<'static>>, String> {
+    match &config.trust {
+        Some(TrustSource::File(path)) => of_file("ssl.truststore", path, |bytes| {
+            trusted(bytes, text(config.trust_store_password.as_ref()))
+        }),
+        Some(TrustSource::Text(text)) => {
+            let read = trusted(text.as_bytes(), None);
+            read.map_err(|why| format!("ssl.truststore.certificates cannot be used: {why}"))
+        }
+        None => {
+            if verifies_clients(config) {
+                tracing::warn!(
+                    "ssl.client.auth is set without a trust store, so a certificate from any CA that this machine trusts authenticates \
+                     a client, including those of public CAs. Set ssl.truststore.location to accept only your own CAs"
+                );
+            }
+            trust::machine_certificates()
+        }
+    }
+}
+
+/// Reads a store. `settings` is what the names of its settings begin with.
+fn of_file<T>(
+    settings: &str,
+    path: &Path,
+    read: impl FnOnce(&[u8]) -> Result<T, StoreError>,
+) -> Result<T, String> {
+    let shown = path.display();
+    let bytes = fs::read(path);
+    let bytes = bytes.map_err(|error| {
+        format!("{settings}.location={shown} cannot be read: {error}. Name a file that this user may read")
+    })?;
+    read(&bytes).map_err(|why| {
+        let remedy = match why {
+            StoreError::PasswordMissing | StoreError::PasswordWrong => {
+                format!(". Check {settings}.password and ssl.key.password")
+            }
+            StoreError::Unsupported(_) => String::new(),
+            _ => ". Name a PKCS12, JKS or PEM file".to_owned(),
+        };
+        format!("{settings}.location={shown} cannot be used: {why}{remedy}")
+    })
+}
