@@ -291,6 +291,8 @@ impl Broker {
                     broker.replicas.review_disks(cx);
                     broker.replicas.review_space(cx);
                     broker.replicas.review_file_descriptors(cx);
+                    let closed = broker.clients.security.closed_listeners();
+                    broker.replicas.review_listeners(cx, !closed.is_empty());
                     broker.replicas.send_directory_assignments(cx);
                 });
             }

@@ -9,7 +9,7 @@ use std::time::Duration;
 use broker::{ListenerSecurity, SecurityPlatform, stored_listener_settings};
 use settings::{
     BrokerConfig, Elsewhere, KeySource, ListenerSettings, SecurityValues, SigningKeys, TlsConfig,
-    TrustSource, applies_to_listener,
+    TrustSource,
 };
 
 use self::saved::SavedSettings;
@@ -21,41 +21,35 @@ const RELOAD_INTERVAL: Duration = Duration::from_secs(5);
 /// The largest file that a dynamic setting may name.
 const FILE_BYTES_MAX: u64 = 16 << 20;
 
-/// Applies the dynamic settings of the previous run to `config`, and returns them.
+/// Applies the dynamic settings of the previous run to `config`. Returns them, and a warning for each client listener for which
+/// they are unusable.
 ///
-/// A node needs them before it has any metadata: for its connections to the controllers, and for its controller listeners.
+/// A node needs them before it has any metadata: for its connections to other nodes, and for its controller listeners.
 ///
 /// # Errors
-/// If they are unusable for one of those listeners. The other listeners wait for the metadata.
-pub(crate) fn restore(config: &mut BrokerConfig) -> Result<SavedSettings, String> {
+/// If they are unusable for a listener between nodes. Client listeners wait for the metadata.
+pub(crate) fn restore(config: &mut BrokerConfig) -> Result<(SavedSettings, Vec<String>), String> {
     let saved = SavedSettings::load(config)?;
-    for listener in config.secured_listeners() {
-        if !saved
-            .values
-            .keys()
-            .any(|key| applies_to_listener(key, &listener))
-        {
-            continue;
-        }
-        let settings = stored_listener_settings(config, &listener, &saved.values, &Sources)
+    let path = saved.path.display();
+    let mut warnings = Vec::new();
+    for (listener, values) in &saved.listeners {
+        let settings = stored_listener_settings(config, listener, values, &Sources)
             .and_then(|settings| validate_tls(&settings).map(|()| settings));
-        let reaches_controllers = match config.zookeeper {
-            Some(_) => listener == config.inter_broker_listener_name,
-            None => config.controller_listener_names.contains(&listener),
-        };
         match settings {
-            Ok(settings) => config.set_listener_settings(&listener, settings),
-            Err(reason) if reaches_controllers => {
+            Ok(settings) => config.set_listener_settings(listener, settings),
+            Err(reason) if config.is_node_listener(listener) => {
                 return Err(format!(
-                    "the dynamic settings of listener {listener} cannot be used: {reason}. To start with the settings of the \
-                     properties file instead, delete {}",
-                    saved.path.display()
+                    "the dynamic settings of listener {listener} cannot be used: {reason}. Correct this, or delete {path} to start \
+                     with the settings of the properties file, and then correct or delete the dynamic settings"
                 ));
             }
-            Err(_) => {}
+            Err(reason) => warnings.push(format!(
+                "the dynamic settings of listener {listener} in {path} cannot be used: {reason}. Unless they have been changed \
+                 since, the listener will reject all connections"
+            )),
         }
     }
-    Ok(saved)
+    Ok((saved, warnings))
 }
 
 /// Reloads changed stores and retries unusable settings for as long as the process runs.
@@ -162,9 +156,9 @@ impl SecurityPlatform for OsSecurity {
         self.certificates.close(listener);
     }
 
-    fn save(&self, stored: &SecurityValues) {
+    fn save(&self, listener: &str, applied: SecurityValues) {
         let mut saved = self.saved.lock().unwrap_or_else(PoisonError::into_inner);
-        if let Err(error) = saved.store(stored) {
+        if let Err(error) = saved.store(listener, applied) {
             tracing::error!(
                 "cannot write {}: {error}. The next start uses outdated TLS and SASL settings to reach the controllers",
                 saved.path.display()

@@ -2,6 +2,8 @@
 
 mod service_manager;
 
+use std::collections::BTreeSet;
+
 use environment_os::Bound;
 use node::FoundDirectory;
 use settings::{BrokerConfig, Listener};
@@ -42,13 +44,24 @@ pub(crate) fn on_directories(found: &[FoundDirectory]) {
     }
 }
 
-/// What [`on_ready`] says of a node.
-pub(crate) fn describe_ready(config: &BrokerConfig) -> String {
+/// Returns the message for [`on_ready`]. `closed` names the listeners that reject all connections.
+pub(crate) fn describe_ready(config: &BrokerConfig, closed: &BTreeSet<String>) -> String {
     let id = config.node_id.0;
     let addresses = |listeners: &[Listener]| {
         let addresses: Vec<String> = listeners.iter().map(Listener::to_string).collect();
         addresses.join(", ")
     };
+    let advertised = config.advertised_listeners.iter().cloned();
+    let (closed, open): (Vec<_>, Vec<_>) = advertised.partition(|it| closed.contains(&it.name));
+    if !closed.is_empty() {
+        let closed = addresses(&closed);
+        let mut description =
+            format!("broker {id} has started, but rejects all connections on {closed}");
+        if !open.is_empty() {
+            description += &format!(". It accepts clients on {}", addresses(&open));
+        }
+        return description;
+    }
     match config.roles.broker {
         true => format!(
             "broker {id} is ready for clients on {}",

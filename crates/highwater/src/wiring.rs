@@ -55,9 +55,10 @@ pub(crate) fn known_node(config: &BrokerConfig) -> Option<String> {
 pub(crate) fn run(mut config: BrokerConfig) -> Result<(), String> {
     lifecycle::on_start(&config);
     let clock = OsClock::new();
-    let saved = dynamic_security::restore(&mut config)?;
+    let (saved, warnings) = dynamic_security::restore(&mut config)?;
+    saved.log_use();
     let found = check(&config);
-    for warning in &found.warnings {
+    for warning in warnings.iter().chain(&found.warnings) {
         tracing::warn!("{warning}");
     }
     if !found.errors.is_empty() {
@@ -71,8 +72,6 @@ pub(crate) fn run(mut config: BrokerConfig) -> Result<(), String> {
     let scraped = config.metrics_listener.as_ref();
     let scraped = scraped.map(|(host, port)| scrape::bind(host, *port));
     let scraped = scraped.transpose()?;
-    let ready = lifecycle::describe_ready(&config);
-    let has_broker = config.roles.broker;
     let settings = driver_settings(&config);
     let listeners = config.listeners.iter().map(|it| it.name.clone());
     let watch = Arc::new(Watch::new(listeners.collect(), settings.data_workers));
@@ -92,7 +91,7 @@ pub(crate) fn run(mut config: BrokerConfig) -> Result<(), String> {
     if !at_startup.secured_listeners().is_empty() {
         dynamic_security::start_reloading(certificates, security.clone()).map_err(text)?;
     }
-    let logins = own_logins(at_startup, security, tokens);
+    let logins = own_logins(Arc::clone(&at_startup), security.clone(), tokens);
     for hosted in &mut hosted {
         hosted.tls = tls.clone();
         hosted.logins = logins.clone();
@@ -105,8 +104,9 @@ pub(crate) fn run(mut config: BrokerConfig) -> Result<(), String> {
         let address = scrape::serve(listener, sources).map_err(text)?;
         tracing::info!("metrics are at http://{address}/metrics");
     }
-    if !has_broker || driver.wait_for_ready() {
-        lifecycle::on_ready(&ready);
+    if !at_startup.roles.broker || driver.wait_for_ready() {
+        let closed = security.map(|it| it.closed_listeners()).unwrap_or_default();
+        lifecycle::on_ready(&lifecycle::describe_ready(&at_startup, &closed));
     }
     let ended = driver.wait();
     lifecycle::on_stopping();
@@ -169,7 +169,7 @@ fn bind(config: &mut BrokerConfig, certificates: &Certificates) -> Result<BoundL
     for listener in listeners {
         let controllers = config.controller_listener_names.contains(&listener.name);
         let tls = config.tls.get(&listener.name);
-        let privileged = controllers || listener.name == config.inter_broker_listener_name;
+        let privileged = config.is_node_listener(&listener.name);
         let spec = ListenerSpec {
             name: listener.name.as_str().into(),
             host: listener.host.clone(),

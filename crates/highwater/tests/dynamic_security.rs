@@ -4,12 +4,14 @@ mod nodes;
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt as _;
+use std::process::Command;
 
 use nodes::{Ca, Node, assert_refused, ca, free_port, signed, trusting};
 
 const JAAS: &str = "listener.name.clients.plain.sasl.jaas.config";
 const PLAIN: &str = "org.apache.kafka.common.security.plain.PlainLoginModule required";
 const READY: &str = "is ready for clients";
+const CLOSED: &str = "has started, but rejects all connections on CLIENTS://";
 const SAVED: &str = "data/.highwater-security";
 
 fn node_key(ca: &Ca) -> String {
@@ -40,6 +42,26 @@ fn client_of(node: &Node, name: &str, server: &Ca, issuer: &Ca) -> String {
 
 fn fixed_port() -> String {
     format!("listeners=CLIENTS://127.0.0.1:{}\n", free_port())
+}
+
+/// Settings for a client listener with `protocol`, and a separate inter-broker listener at `inside`.
+fn two_listeners(protocol: &str, inside: u16) -> String {
+    format!(
+        "listeners=CLIENTS://127.0.0.1:{},INSIDE://127.0.0.1:{inside}\ninter.broker.listener.name=INSIDE\n\
+         listener.security.protocol.map=CLIENTS:{protocol},INSIDE:PLAINTEXT\n",
+        free_port()
+    )
+}
+
+/// Runs a command without client settings, and returns its exit code and output.
+fn highwater(arguments: &[&str]) -> (Option<i32>, String) {
+    let mut command = Command::new(env!("CARGO_BIN_EXE_highwater"));
+    let output = command.args(arguments).output().expect("it runs");
+    let text = [output.stdout, output.stderr].concat();
+    (
+        output.status.code(),
+        String::from_utf8_lossy(&text).into_owned(),
+    )
 }
 
 #[test]
@@ -135,7 +157,8 @@ fn connections_wait_for_the_stored_settings_after_a_restart() {
 #[test]
 fn listener_stays_closed_while_its_stored_trust_store_is_missing() {
     let (server, trusted) = (ca("Server"), ca("Trusted"));
-    let mut node = Node::start(&node_key(&server), &fixed_port());
+    let inside = free_port();
+    let mut node = Node::start(&node_key(&server), &two_listeners("SSL", inside));
     let client = client_of(&node, "client.pem", &server, &trusted);
     let store = format!(
         "ssl.truststore.location={}",
@@ -148,12 +171,96 @@ fn listener_stays_closed_while_its_stored_trust_store_is_missing() {
 
     node.kill();
     fs::remove_file(node.path("trust.pem")).expect("removed");
+    let file = node.path("server.properties").display().to_string();
+    let (_, checked) = highwater(&["config", "check", &file]);
+    assert!(
+        checked.contains("trust.pem") && checked.contains("listener CLIENTS"),
+        "{checked}"
+    );
     node.restart();
-    node.wait_for(READY);
+    node.wait_for(CLOSED);
     assert!(node.list(&client).is_err());
+    let health = || highwater(&["-b", &format!("127.0.0.1:{inside}"), "cluster", "health"]);
+    let (code, report) = health();
+    assert_eq!(code, Some(1), "{report}");
+    assert!(report.contains("listener CLIENTS rejects all"), "{report}");
     write(&node, "trust.pem", &trusted.pem());
     node.wait_for("has applied its dynamic settings");
     assert_eq!(node.list(&client), Ok(()));
+    assert_eq!(health().0, Some(0));
+}
+
+#[test]
+fn trust_store_cannot_be_deleted_while_clients_are_authenticated() {
+    let (server, trusted) = (ca("Server"), ca("Trusted"));
+    let node = Node::start(&node_key(&server), "");
+    let client = client_of(&node, "client.pem", &server, &trusted);
+    let key = "ssl.truststore.location";
+    let store = format!("{key}={}", write(&node, "trust.pem", &trusted.pem()));
+    assert_eq!(
+        set(&node, &client, &[&store, "ssl.client.auth=required"]),
+        Ok(())
+    );
+    let delete = |keys: &[&str]| {
+        node.run(
+            &client,
+            &[&["config", "delete", "broker", "1"], keys].concat(),
+        )
+    };
+    assert_refused(delete(&[key]), "the machine's CAs");
+    assert_eq!(delete(&[key, "ssl.client.auth"]), Ok(()));
+}
+
+#[test]
+fn node_listeners_use_the_file_if_stored_settings_were_never_applied() {
+    let ca = ca("Known");
+    let (clients, controller) = (free_port(), free_port());
+    let trust = tempfile::NamedTempFile::new().expect("a file");
+    fs::write(trust.path(), ca.pem()).expect("written");
+    let file = format!(
+        "process.roles=broker,controller\ncontroller.quorum.voters=1@127.0.0.1:{controller}\ncontroller.listener.names=CONTROLLER\n\
+         listeners=CLIENTS://127.0.0.1:{clients},CONTROLLER://127.0.0.1:{controller}\ninter.broker.listener.name=CLIENTS\n\
+         listener.security.protocol.map=CLIENTS:SSL,CONTROLLER:SSL\nssl.truststore.location={}\n",
+        trust.path().display()
+    );
+    let mut node = Node::start(&node_key(&ca), &file);
+    let client = trusting(&node, "ca.pem", &ca.pem());
+    let renewed = write(&node, "renewed.pem", &node_key(&ca));
+    let key = "ssl.keystore.location";
+    assert_eq!(set(&node, &client, &[&format!("{key}={renewed}")]), Ok(()));
+    node.kill();
+    node.restart();
+    let line = node.wait_for("using the dynamic TLS and SASL settings in");
+    assert!(line.contains(SAVED), "{line}");
+
+    node.kill();
+    fs::remove_file(renewed).expect("removed");
+    node.restart();
+    let error = node.wait_for("cannot be used");
+    assert!(error.contains(SAVED), "{error}");
+
+    // The remedy of that error. It is also the state after an upgrade from a release that stored settings without validation.
+    node.kill();
+    fs::remove_file(node.path(SAVED)).expect("removed");
+    for _ in 0..2 {
+        node.kill();
+        node.restart();
+        for listener in ["CLIENTS", "CONTROLLER"] {
+            let error = node.wait_for("until its dynamic settings are corrected");
+            assert!(
+                error.contains(&format!("{listener} keeps its previous")),
+                "{error}"
+            );
+        }
+        node.wait_for(READY);
+        assert!(!node.path(SAVED).exists());
+    }
+    assert!(node.run(&client, &["cluster", "health"]).is_err());
+    assert_eq!(
+        node.run(&client, &["config", "delete", "broker", "1", key]),
+        Ok(())
+    );
+    assert_eq!(node.run(&client, &["cluster", "health"]), Ok(()));
 }
 
 #[test]
@@ -205,10 +312,10 @@ fn plain_client(user: &str, password: &str) -> String {
 #[test]
 fn provider_reference_is_resolved_and_never_revealed() {
     let file = format!(
-        "{}listener.security.protocol.map=CLIENTS:SASL_PLAINTEXT\nsasl.enabled.mechanisms=PLAIN\n\
+        "{}sasl.enabled.mechanisms=PLAIN\n\
          {JAAS}={PLAIN} user_alice=\"a\" user_bob=\"b\";\nconnection.failed.authentication.delay.ms=1\n\
          config.providers=file\nconfig.providers.file.class=org.apache.kafka.common.config.provider.FileConfigProvider\n",
-        fixed_port()
+        two_listeners("SASL_PLAINTEXT", 0)
     );
     let mut node = Node::start("", &file);
     let (alice, bob) = (plain_client("alice", "a"), plain_client("bob", "b"));
@@ -240,7 +347,6 @@ fn provider_reference_is_resolved_and_never_revealed() {
     node.kill();
     fs::remove_file(node.path("secrets")).expect("removed");
     node.restart();
-    node.wait_for("rejects all connections");
-    node.wait_for(READY);
+    node.wait_for(CLOSED);
     assert!(node.list(&bob).is_err());
 }

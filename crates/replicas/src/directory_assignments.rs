@@ -34,6 +34,8 @@ type Key = (TopicId, PartitionIndex);
 /// Why a replica shall not lead for now.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(crate) enum LeadershipBlock {
+    /// A listener of its broker rejects all connections.
+    ClosedListener,
     /// Some of its records are damaged.
     Damaged,
     /// Its volume is full.

@@ -8,6 +8,7 @@
 
 pub mod calls;
 mod checkpointing;
+mod closed_listeners;
 pub mod compacting;
 pub mod context;
 pub mod controllers;

@@ -51,6 +51,8 @@ pub struct Replicas {
     pub(crate) slow_appends: SlowAppends,
     /// Directories in which appends have lacked a file descriptor.
     pub(crate) without_descriptors: ImpairedDirectories,
+    /// The directories of all replicas, while a listener rejects all connections.
+    pub(crate) behind_closed_listener: ImpairedDirectories,
     /// Whether a thread is blocked on a disk.
     pub hung_disks: HungDisks,
     /// Directories without free space.
@@ -103,6 +105,7 @@ impl Replicas {
             slow_disks: ImpairedDirectories::default(),
             slow_appends: SlowAppends::default(),
             without_descriptors: ImpairedDirectories::default(),
+            behind_closed_listener: ImpairedDirectories::default(),
             hung_disks: HungDisks::default(),
             full_disks: ImpairedDirectories::default(),
             free_space: FreeSpace::default(),

@@ -59,6 +59,7 @@ impl Rejection {
 /// A request that changes settings: AlterConfigs and IncrementalAlterConfigs differ in their types only.
 pub(crate) trait Alter: WireRequest + NewBrokerValues + Send + 'static {
     fn resources(&self) -> Vec<Resource>;
+    fn is_validate_only(&self) -> bool;
     /// Replaces the passwords of the resource at `index` with their stored form.
     fn replace_passwords(&mut self, index: usize, encoded: &SecurityValues);
     fn leave_out(&mut self, refused: &Refused);
@@ -76,6 +77,10 @@ macro_rules! alter {
                     (resource.resource_type, name, set.collect())
                 });
                 resources.collect()
+            }
+
+            fn is_validate_only(&self) -> bool {
+                self.validate_only
             }
 
             fn replace_passwords(&mut self, index: usize, encoded: &SecurityValues) {
@@ -194,7 +199,8 @@ pub(crate) fn alter_configs<R: Alter>(
         return pending.forward(broker, cx);
     };
     background::defer(broker, cx, move |broker, cx| {
-        match alter_security::validate(broker, &broker.shared.image.load_full(), &values) {
+        let validate_only = pending.body.is_validate_only();
+        match alter_security::validate(broker, cx.now.instant, &values, validate_only) {
             Ok(encoded) => pending.body.replace_passwords(index, &encoded),
             Err(why) => pending
                 .refused

@@ -32,6 +32,8 @@ const GROUP: i8 = ConfigResourceType::GROUP.0;
 const LOSSES: &str = "highwater.losses.";
 /// A topic key that is not a setting: it requests the problems of this broker's replicas.
 const PROBLEMS: &str = "highwater.replica.problems";
+/// A broker key that is not a setting: it requests the listeners whose dynamic settings are unusable.
+const LISTENER_PROBLEMS: &str = "highwater.listener.problems";
 
 /// What a resource that cannot be described gets.
 type Refusal = (ErrorCode, String);
@@ -65,6 +67,7 @@ pub(crate) fn describe_configs(
                     .map(|setting| answered(setting, &body))
                     .chain(losses_asked_for(broker, &image, resource, &written_losses))
                     .chain(requested_problems(broker, &image, resource))
+                    .chain(requested_listener_problems(broker, resource))
                     .collect(),
                 ..base
             },
@@ -211,6 +214,20 @@ fn requested_problems(
     let values = problems.map(|(index, problem)| format!("{index} {} {problem}", problem.kind()));
     let values = std::iter::once(String::new()).chain(values);
     let entries = values.map(|value| diagnostic_entry(PROBLEMS, value));
+    entries.collect()
+}
+
+/// Returns an entry for each listener whose dynamic settings are unusable, if the request names [`LISTENER_PROBLEMS`].
+fn requested_listener_problems(
+    broker: &Broker,
+    resource: &DescribeConfigsResource,
+) -> Vec<DescribeConfigsResourceResult> {
+    let mut keys = resource.configuration_keys.iter().flatten();
+    if resource.resource_type != BROKER || !keys.any(|key| key.as_str() == LISTENER_PROBLEMS) {
+        return Vec::new();
+    }
+    let problems = broker.clients.security.problems().into_iter();
+    let entries = problems.map(|problem| diagnostic_entry(LISTENER_PROBLEMS, problem));
     entries.collect()
 }
 

@@ -3,9 +3,12 @@
 //! A proposed change and a committed one take the same path: decrypt the stored values, resolve provider references, parse the
 //! settings of each affected listener, and load its key and trust stores. Both read files, so they run on the background thread.
 //!
-//! If committed settings are unusable, a listener keeps those that were last applied. After a restart there are none, and the
-//! listener rejects connections, because the settings in the file may be more permissive.
+//! If committed settings are unusable, a listener keeps those that were last applied. After a restart, a client listener rejects
+//! connections instead, because the settings in the file may be more permissive. A listener between nodes keeps the settings that it
+//! started with: without it there might be no controller to store a correction.
 
+pub(crate) mod checks;
+pub(crate) mod in_flight;
 mod password_encoder;
 mod platform;
 pub(crate) mod stored;
@@ -21,6 +24,7 @@ use settings::{
     is_security_password,
 };
 
+use in_flight::InFlightChanges;
 pub use platform::{NoSecurityPlatform, SecurityPlatform};
 
 /// Validates and applies dynamic TLS and SASL settings.
@@ -31,6 +35,7 @@ pub struct ListenerSecurity {
     active: Swap<Active>,
     /// Held while files are read. Request threads never take it.
     state: Mutex<State>,
+    pub(crate) in_flight: InFlightChanges,
 }
 
 /// What new connections use.
@@ -39,6 +44,8 @@ struct Active {
     config: Arc<BrokerConfig>,
     /// Listeners that reject connections.
     closed: BTreeSet<String>,
+    /// Listeners whose committed settings are unusable, with the reason.
+    failed: BTreeMap<String, String>,
 }
 
 #[derive(Default)]
@@ -47,8 +54,22 @@ struct State {
     stored: SecurityValues,
     /// Listeners to which committed settings have been applied since startup.
     initialized: BTreeSet<String>,
-    /// Listeners whose committed settings are unusable, with the reason.
-    failed: BTreeMap<String, String>,
+    /// Listeners whose committed settings have included a trust store since they were last applied.
+    had_trust_store: BTreeSet<String>,
+}
+
+impl Active {
+    /// Describes the state of a listener whose committed settings are unusable.
+    fn describe_failure(&self, listener: &str, reason: &str) -> String {
+        let effect = if self.closed.contains(listener) {
+            "rejects all connections"
+        } else {
+            "keeps its previous settings"
+        };
+        format!(
+            "listener {listener} {effect} until its dynamic settings are corrected or deleted: {reason}"
+        )
+    }
 }
 
 /// Builds the settings of `listener` from the file and the `stored` dynamic settings.
@@ -70,10 +91,14 @@ pub fn stored_listener_settings(
         }
     }
     let settings = config.listener_settings(listener, &values, sources);
-    settings.map_err(|errors| {
+    let settings = settings.map_err(|errors| {
         let reasons: Vec<_> = errors.iter().map(ToString::to_string).collect();
         reasons.join("; ")
-    })
+    })?;
+    if let (Some(previous), Some(new)) = (config.sasl.get(listener), &settings.sasl) {
+        checks::check_node_login(previous, new, new.node_user.as_ref())?;
+    }
+    Ok(settings)
 }
 
 impl ListenerSecurity {
@@ -81,12 +106,14 @@ impl ListenerSecurity {
         let active = Active {
             config: Arc::clone(&config),
             closed: BTreeSet::new(),
+            failed: BTreeMap::new(),
         };
         Self {
             config,
             platform,
             active: Swap::from_pointee(active),
             state: Mutex::default(),
+            in_flight: InFlightChanges::default(),
         }
     }
 
@@ -104,10 +131,25 @@ impl ListenerSecurity {
         sasl.filter(|_| !active.closed.contains(listener)).cloned()
     }
 
+    /// Returns the listeners that reject all connections.
+    #[must_use]
+    pub fn closed_listeners(&self) -> BTreeSet<String> {
+        self.active.load().closed.clone()
+    }
+
+    /// Describes each listener whose committed settings are unusable.
+    pub(crate) fn problems(&self) -> Vec<String> {
+        let active = self.active.load();
+        let failed = active.failed.iter();
+        failed
+            .map(|(listener, reason)| active.describe_failure(listener, reason))
+            .collect()
+    }
+
     /// Tries again to apply committed settings that were unusable, for example because a file was missing. Reads files.
     pub fn retry_failed(&self) {
         let mut state = locked(&self.state);
-        let failed: Vec<String> = state.failed.keys().cloned().collect();
+        let failed: Vec<String> = self.active.load().failed.keys().cloned().collect();
         for listener in failed {
             self.apply_to(&mut state, &listener, true);
         }
@@ -147,8 +189,11 @@ impl ListenerSecurity {
     }
 
     fn validate_listener(&self, listener: &str, proposed: &SecurityValues) -> Result<(), String> {
-        let settings =
-            stored_listener_settings(&self.config, listener, proposed, self.platform.sources())?;
+        let settings = self.build(&locked(&self.state), listener, proposed)?;
+        // The other nodes still authenticate as this one does now.
+        if let (Some(current), Some(new)) = (self.config().sasl.get(listener), &settings.sasl) {
+            checks::check_node_login(current, new, current.node_user.as_ref())?;
+        }
         let token_endpoint = settings.sasl.as_ref().and_then(|it| it.own_tokens.as_ref());
         let at_startup = self.config.sasl.get(listener);
         let at_startup = at_startup.and_then(|it| it.own_tokens.as_ref());
@@ -162,10 +207,26 @@ impl ListenerSecurity {
         self.platform.validate(listener, &settings)
     }
 
+    /// Builds the settings with which `listener` would continue if `values` were applied.
+    fn build(
+        &self,
+        state: &State,
+        listener: &str,
+        values: &SecurityValues,
+    ) -> Result<ListenerSettings, String> {
+        let settings =
+            stored_listener_settings(&self.config, listener, values, self.platform.sources())?;
+        if let (Some(current), Some(new)) = (self.config().tls.get(listener), &settings.tls)
+            && (current.trust.is_some() || state.had_trust_store.contains(listener))
+        {
+            checks::check_trust_store_remains(new)?;
+        }
+        Ok(settings)
+    }
+
     /// Applies committed settings. Listeners affected by the `changed` keys reload their stores even if no value differs.
     fn apply(&self, stored: SecurityValues, changed: &[&str]) {
         let mut state = locked(&self.state);
-        self.platform.save(&stored);
         state.stored = stored;
         for listener in self.config.secured_listeners() {
             let reload = is_affected(&listener, changed);
@@ -176,45 +237,56 @@ impl ListenerSecurity {
     }
 
     fn apply_to(&self, state: &mut State, listener: &str, reload: bool) {
-        let result = stored_listener_settings(
-            &self.config,
-            listener,
-            &state.stored,
-            self.platform.sources(),
-        )
-        .and_then(|settings| {
+        let mut values = state.stored.clone();
+        values.retain(|key, _| applies_to_listener(key, listener));
+        if checks::has_trust_store(&values) {
+            state.had_trust_store.insert(listener.to_owned());
+        }
+        let result = self.build(state, listener, &values).and_then(|settings| {
             if let Some(tls) = &settings.tls {
                 self.platform.install_tls(listener, tls, reload)?;
             }
             Ok(settings)
         });
+        let settings = match result {
+            Ok(settings) => settings,
+            Err(reason) => return self.record_failure(state, listener, reason),
+        };
         let mut active = Active::clone(&self.active.load());
-        match result {
-            Ok(settings) => {
-                Arc::make_mut(&mut active.config).set_listener_settings(listener, settings);
-                active.closed.remove(listener);
-                self.active.store(Arc::new(active));
+        Arc::make_mut(&mut active.config).set_listener_settings(listener, settings);
+        active.closed.remove(listener);
+        let had_failed = active.failed.remove(listener).is_some();
+        self.active.store(Arc::new(active));
+        state.initialized.insert(listener.to_owned());
+        state.had_trust_store.remove(listener);
+        self.platform.save(listener, values);
+        if had_failed {
+            tracing::info!("listener {listener} has applied its dynamic settings");
+        }
+    }
+
+    /// Keeps or closes a listener whose committed settings are unusable.
+    fn record_failure(&self, state: &mut State, listener: &str, reason: String) {
+        let mut active = Active::clone(&self.active.load());
+        if active.failed.get(listener) == Some(&reason) {
+            return;
+        }
+        if !state.initialized.contains(listener) {
+            let open = |tls| self.platform.install_tls(listener, tls, false).is_ok();
+            if self.config.is_node_listener(listener)
+                && self.config.tls.get(listener).is_none_or(open)
+            {
                 state.initialized.insert(listener.to_owned());
-                if state.failed.remove(listener).is_some() {
-                    tracing::info!("listener {listener} has applied its dynamic settings");
-                }
-            }
-            Err(reason) if state.failed.get(listener) == Some(&reason) => {}
-            Err(reason) => {
-                let effect = if state.initialized.contains(listener) {
-                    "keeps its previous settings"
-                } else {
-                    self.platform.close_tls(listener);
-                    active.closed.insert(listener.to_owned());
-                    self.active.store(Arc::new(active));
-                    "rejects all connections"
-                };
-                tracing::error!(
-                    "listener {listener} {effect} until its dynamic settings are corrected or deleted: {reason}"
-                );
-                state.failed.insert(listener.to_owned(), reason);
+                active.closed.remove(listener);
+            } else {
+                self.platform.close_tls(listener);
+                active.closed.insert(listener.to_owned());
             }
         }
+        let description = active.describe_failure(listener, &reason);
+        active.failed.insert(listener.to_owned(), reason);
+        self.active.store(Arc::new(active));
+        tracing::error!("{description}");
     }
 }
 

@@ -25,8 +25,8 @@ pub trait SecurityPlatform: Send + Sync {
     /// Rejects TLS connections to the listener until [`SecurityPlatform::install_tls`] succeeds.
     fn close_tls(&self, listener: &str);
 
-    /// Saves the committed settings for the next start, which needs them before it can fetch the metadata.
-    fn save(&self, stored: &SecurityValues);
+    /// Saves the dynamic settings that `listener` has applied. The next start needs them before it can fetch the metadata.
+    fn save(&self, listener: &str, applied: SecurityValues);
 }
 
 /// The platform of simulations and dry runs, which have neither TLS nor config providers.
@@ -58,5 +58,5 @@ impl SecurityPlatform for NoSecurityPlatform {
 
     fn close_tls(&self, _: &str) {}
 
-    fn save(&self, _: &SecurityValues) {}
+    fn save(&self, _: &str, _: SecurityValues) {}
 }

@@ -18,6 +18,8 @@ const RETRY_BACKOFF: Duration = Duration::from_millis(100);
 pub(crate) struct BrokerReport {
     /// `None` if the broker does not support the query.
     pub(crate) problems: Result<Option<Vec<ReplicaProblem>>, ClientError>,
+    /// The listeners whose dynamic settings are unusable.
+    pub(crate) listener_problems: Result<Vec<String>, ClientError>,
     pub(crate) directories: Result<Vec<LogDirectoryState>, ClientError>,
     /// The brokers that are fenced according to this broker's metadata, if it tells.
     pub(crate) fenced: Vec<i32>,
@@ -68,6 +70,7 @@ impl Cluster {
     ) -> Result<BrokerReport, ClientError> {
         let mut connection = self.open_for_inspection(broker)?;
         let problems = unless_broken(self.lasting_problems(&mut connection, topics))?;
+        let listener_problems = unless_broken(connection.listener_problems(broker.id))?;
         let directories = unless_broken(connection.log_directories(broker.id))?;
         let fenced = connection.fenced_brokers()?;
         // Sent last, because a broker without a controller holds it and blocks the connection.
@@ -77,6 +80,7 @@ impl Cluster {
         );
         Ok(BrokerReport {
             problems,
+            listener_problems,
             directories,
             fenced,
             quorum,

@@ -1,7 +1,7 @@
-//! Replica problems that the metadata does not show, as reported by the replica's broker.
+//! Problems of replicas and listeners that the metadata does not show, as reported by their broker.
 //!
-//! A Highwater broker returns them from DescribeConfigs when the request names [`KEY`]. Kafka and
-//! older releases omit the unknown key.
+//! A Highwater broker returns them from DescribeConfigs when the request names [`KEY`] or
+//! [`LISTENER_KEY`]. Kafka and older releases omit the unknown key.
 
 use protocol::ErrorCode;
 use protocol::messages::describe_configs::{DescribeConfigsRequest, DescribeConfigsResource};
@@ -12,6 +12,8 @@ use super::probe::TOPIC;
 use super::{ClientError, PartitionName};
 
 const KEY: &str = "highwater.replica.problems";
+const LISTENER_KEY: &str = "highwater.listener.problems";
+const BROKER: i8 = 4;
 
 /// One problem of one replica.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -44,6 +46,27 @@ impl ReplicaProblem {
 }
 
 impl Connection {
+    /// Returns a description of each listener of this broker whose dynamic settings are unusable.
+    pub(super) fn listener_problems(&mut self, broker: i32) -> Result<Vec<String>, ClientError> {
+        let request = DescribeConfigsRequest {
+            resources: vec![DescribeConfigsResource {
+                resource_type: BROKER,
+                resource_name: broker.to_string().into(),
+                configuration_keys: Some(vec![LISTENER_KEY.into()]),
+            }],
+            ..Default::default()
+        };
+        let mut problems = Vec::new();
+        for result in self.call(&request, i16::MAX)?.results {
+            let message = result.error_message.as_deref();
+            check(format!("broker {broker}"), result.error_code, message)?;
+            let entries = result.configs.iter();
+            let entries = entries.filter(|it| it.name.as_str() == LISTENER_KEY);
+            problems.extend(entries.filter_map(|it| it.value.as_deref().map(str::to_owned)));
+        }
+        Ok(problems)
+    }
+
     /// Returns the problems of this broker's replicas of `topics`, or `None` if the broker does
     /// not support the query.
     pub(super) fn replica_problems(

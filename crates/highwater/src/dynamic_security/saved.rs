@@ -1,5 +1,6 @@
-//! The local copy of a broker's dynamic TLS and SASL settings.
+//! The local copy of the dynamic TLS and SASL settings that each listener has last applied.
 
+use std::collections::BTreeMap;
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, ErrorKind, Write as _};
 use std::os::unix::fs::OpenOptionsExt as _;
@@ -14,8 +15,8 @@ const VERSION: u64 = 1;
 /// The file and its content. The file exists only while there are settings.
 pub(crate) struct SavedSettings {
     pub(super) path: PathBuf,
-    /// The values as they are in the metadata: references are unresolved, and passwords from ZooKeeper are encrypted.
-    pub(super) values: SecurityValues,
+    /// The values by listener, as they were in the metadata: references are unresolved, and passwords from ZooKeeper are encrypted.
+    pub(super) listeners: BTreeMap<String, SecurityValues>,
 }
 
 impl SavedSettings {
@@ -23,27 +24,43 @@ impl SavedSettings {
         let path = config.metadata_log_dir.join(FILE);
         let shown = path.display();
         let is_voter = config.roles.controller && config.zookeeper.is_none();
-        let values = match fs::read(&path) {
+        let mut listeners = match fs::read(&path) {
             Ok(content) => parse(&content).ok_or_else(|| {
                 format!("{shown} is corrupt. To start with the TLS and SASL settings of the properties file, delete it")
             })?,
-            Err(error) if matches!(error.kind(), ErrorKind::NotFound | ErrorKind::NotADirectory) => SecurityValues::new(),
+            Err(error) if matches!(error.kind(), ErrorKind::NotFound | ErrorKind::NotADirectory) => BTreeMap::new(),
             Err(error) if is_voter && path.exists() => return Err(format!("cannot read {shown}: {error}")),
             // A broker may start with a failed log directory. Its listeners wait for the metadata.
             Err(error) => {
                 tracing::warn!("cannot read {shown}: {error}");
-                SecurityValues::new()
+                BTreeMap::new()
             }
         };
-        Ok(Self { path, values })
+        // A listener may have been removed, or may no longer be secured.
+        let secured = config.secured_listeners();
+        listeners.retain(|name, _| secured.contains(name));
+        Ok(Self { path, listeners })
     }
 
-    /// Replaces the file atomically if `values` differ from its content.
-    pub(super) fn store(&mut self, values: &SecurityValues) -> io::Result<()> {
-        if *values == self.values {
+    /// Logs that the node starts with this copy, if there is one.
+    pub(crate) fn log_use(&self) {
+        if !self.listeners.is_empty() {
+            tracing::info!(
+                "using the dynamic TLS and SASL settings in {} until the metadata is available",
+                self.path.display()
+            );
+        }
+    }
+
+    /// Replaces the values of `listener`, and the file atomically if that changes its content.
+    pub(super) fn store(&mut self, listener: &str, values: SecurityValues) -> io::Result<()> {
+        let mut listeners = self.listeners.clone();
+        listeners.insert(listener.to_owned(), values);
+        listeners.retain(|_, values| !values.is_empty());
+        if listeners == self.listeners {
             return Ok(());
         }
-        if values.is_empty() {
+        if listeners.is_empty() {
             match fs::remove_file(&self.path) {
                 Err(error) if error.kind() != ErrorKind::NotFound => return Err(error),
                 _ => {}
@@ -56,21 +73,21 @@ impl SavedSettings {
                 .truncate(true)
                 .mode(0o600)
                 .open(&temporary)?;
-            let content = json!({"version": VERSION, "settings": values});
+            let content = json!({"version": VERSION, "listeners": listeners});
             file.write_all(content.to_string().as_bytes())?;
             file.sync_all()?;
             fs::rename(temporary, &self.path)?;
         }
-        self.values.clone_from(values);
+        self.listeners = listeners;
         let directory = self.path.parent();
         directory.map_or(Ok(()), |directory| File::open(directory)?.sync_all())
     }
 }
 
-fn parse(content: &[u8]) -> Option<SecurityValues> {
+fn parse(content: &[u8]) -> Option<BTreeMap<String, SecurityValues>> {
     let content: Value = serde_json::from_slice(content).ok()?;
     if content.get("version")?.as_u64()? != VERSION {
         return None;
     }
-    serde_json::from_value(content.get("settings")?.clone()).ok()
+    serde_json::from_value(content.get("listeners")?.clone()).ok()
 }

@@ -35,7 +35,10 @@ pub(crate) fn check_all(config: &BrokerConfig) -> Findings {
     let restored = dynamic_security::restore(&mut config);
     let config = &config;
     let mut found = check_addresses(config);
-    found.errors.extend(restored.err());
+    match restored {
+        Ok((_, warnings)) => found.warnings.extend(warnings),
+        Err(error) => found.errors.push(error),
+    }
     let disk = Arc::new(DryRunDisk::ignoring_locks());
     let opened = node::open_directories(config, &ports(disk.clone()));
     let users: Vec<String> = disk.holders().iter().map(u32::to_string).collect();

@@ -67,6 +67,15 @@ impl BrokerConfig {
         self.tls.keys().chain(self.sasl.keys()).cloned().collect()
     }
 
+    /// Returns whether nodes use `listener` to reach each other.
+    pub fn is_node_listener(&self, listener: &str) -> bool {
+        listener == self.inter_broker_listener_name
+            || self
+                .controller_listener_names
+                .iter()
+                .any(|it| it == listener)
+    }
+
     /// Builds the settings of `listener` from the file and the decrypted `dynamic` values, whose references it resolves.
     ///
     /// # Errors

@@ -6,10 +6,13 @@ use environment::Write;
 use environment_sim::{EnsembleModel, SimulationSettings};
 use protocol::ErrorCode;
 use protocol::messages::alter_configs::{self, AlterConfigsRequest};
+use protocol::messages::create_topics::CreateTopicsRequest;
+use protocol::messages::create_topics::request::CreatableTopic;
 use protocol::messages::incremental_alter_configs::{
     AlterConfigsResource, AlterableConfig, IncrementalAlterConfigsRequest,
 };
 use simulator::{Cluster, ClusterSettings};
+use types::PartitionIndex;
 
 use crate::asking::{ask, begin};
 
@@ -149,6 +152,40 @@ fn znode(cluster: &Cluster, broker: usize) -> String {
     let ensemble = cluster.simulation.ensemble().expect("an ensemble");
     let znode = ensemble.get(&format!("/config/brokers/{broker}"));
     String::from_utf8_lossy(&znode.expect("a znode").0).into_owned()
+}
+
+/// Writes a JAAS configuration for broker 2 to ZooKeeper, as a release without validation would have.
+fn store_unvalidated(cluster: &mut Cluster, jaas: &str) {
+    let clear = serde_json::json!({"version": 1, "config": {JAAS: jaas}});
+    let write = Write::Set {
+        path: "/config/brokers/2".to_owned(),
+        data: clear.to_string().into(),
+        version: None,
+    };
+    let simulation = &mut cluster.simulation;
+    let written = simulation.with_ensemble(|ensemble, now| ensemble.write_by_hand(now, &[write]));
+    assert!(written.is_ok());
+}
+
+/// A login module for a node that authenticates as `own`, and accepts `users`.
+fn node_module(own: &str, users: &[&str]) -> String {
+    let users = users.iter().map(|it| format!("user_{it}=\"hunter2\""));
+    format!(
+        "org.apache.kafka.common.security.plain.PlainLoginModule required username=\"{own}\" password=\"hunter2\" {};",
+        users.collect::<Vec<_>>().join(" ")
+    )
+}
+
+/// Starts two brokers whose inter-broker listener is `USERS`, with the user `a`.
+fn start_with_inter_broker_sasl(store: Store) -> Cluster {
+    let mut cluster = start(store);
+    let lines = format!(
+        "inter.broker.listener.name=USERS\nsasl.mechanism.inter.broker.protocol=PLAIN\n{JAAS}={}",
+        node_module("a", &["a"])
+    );
+    cluster.configure(0, &lines);
+    restart(&mut cluster, &lines);
+    cluster
 }
 
 #[test]
@@ -294,23 +331,8 @@ fn old_secret_is_needed_for_one_restart() {
 fn without_a_secret_clear_text_still_applies_and_new_passwords_are_rejected() {
     let cluster = &mut start(Store::Zookeeper);
     assert_eq!(set_user(cluster, 1, "alice"), Ok(()));
-    for member in (0..NODES).rev() {
-        cluster.stop(member, Duration::from_secs(30));
-    }
-    let clear = serde_json::json!({"version": 1, "config": {JAAS: module("bob")}});
-    let write = Write::Set {
-        path: "/config/brokers/2".to_owned(),
-        data: clear.to_string().into(),
-        version: None,
-    };
-    let simulation = &mut cluster.simulation;
-    let written = simulation.with_ensemble(|ensemble, now| ensemble.write_by_hand(now, &[write]));
-    assert!(written.is_ok());
-    cluster.configure(1, "password.encoder.secret=");
-    for member in 0..NODES {
-        cluster.start(member).expect("starts");
-    }
-    cluster.simulation.run_for(Duration::from_secs(20));
+    store_unvalidated(cluster, &module("bob"));
+    restart(cluster, "password.encoder.secret=");
     assert_eq!(users(cluster, 1).as_deref(), Some("bob"));
     assert_rejected(
         set_user(cluster, 1, "carol"),
@@ -320,4 +342,102 @@ fn without_a_secret_clear_text_still_applies_and_new_passwords_are_rejected() {
         send(cluster, 1, &change("2", &[(MECHANISMS, Some("PLAIN"))])),
         Ok(())
     );
+}
+
+#[test]
+fn inter_broker_listener_keeps_its_settings_if_the_stored_ones_are_invalid() {
+    for invalid in ["invalid".to_owned(), node_module("a", &["b"])] {
+        let cluster = &mut start_with_inter_broker_sasl(Store::Zookeeper);
+        let valid = node_module("a", &["a", "b"]);
+        assert_eq!(
+            send(cluster, 1, &change("2", &[(JAAS, Some(&valid))])),
+            Ok(())
+        );
+        store_unvalidated(cluster, &invalid);
+        // A simulated broker has no local copy, like a broker that has just been upgraded.
+        restart(cluster, "");
+        assert_eq!(users(cluster, 1).as_deref(), Some("a"));
+        assert_eq!(send(cluster, 1, &change("2", &[(JAAS, None)])), Ok(()));
+    }
+}
+
+#[test]
+fn change_that_locks_out_the_node_user_is_rejected() {
+    let cluster = &mut start_with_inter_broker_sasl(Store::Kraft);
+    let mut set = |jaas: String| send(cluster, 1, &change("2", &[(JAAS, Some(&jaas))]));
+    for jaas in [
+        node_module("a", &["b"]),
+        node_module("b", &["a"]),
+        node_module("b", &["b"]),
+        node_module("a", &["a"]).replace("user_a=\"hunter2", "user_a=\"other"),
+    ] {
+        assert_rejected(set(jaas), "nodes authenticate");
+    }
+    assert_eq!(set(node_module("a", &["a", "b"])), Ok(()));
+    assert_eq!(set(node_module("b", &["a", "b"])), Ok(()));
+    assert_eq!(set(node_module("b", &["b"])), Ok(()));
+}
+
+#[test]
+fn setting_for_an_unknown_listener_is_rejected() {
+    let cluster = &mut start(Store::Kraft);
+    for name in ["USERS", "user"] {
+        let key = JAAS.replace("users", name);
+        let request = change("2", &[(&key, Some(&module("alice")))]);
+        assert_rejected(send(cluster, 1, &request), "does not name a listener");
+        assert_eq!(send(cluster, 1, &change("2", &[(&key, None)])), Ok(()));
+    }
+}
+
+#[test]
+fn concurrent_changes_are_validated_together() {
+    let cluster = &mut start(Store::Kraft);
+    let scram = "org.apache.kafka.common.security.scram.ScramLoginModule required;";
+    let request = change("2", &[(SCRAM_JAAS, Some(scram))]);
+    assert_eq!(send(cluster, 1, &request), Ok(()));
+    // Each change is valid alone: the SCRAM module is only parsed while its mechanism is enabled.
+    let requests = [
+        change("2", &[(MECHANISMS, Some("PLAIN,SCRAM-SHA-256"))]),
+        change("2", &[(SCRAM_JAAS, Some(&module("alice")))]),
+    ];
+    let sent = requests.map(|request| begin(cluster, (1, 9092), 1, &request));
+    let accepted = sent.map(|sent| {
+        let mut response = sent.answer::<IncrementalAlterConfigsRequest>(cluster);
+        let response = response.responses.remove(0);
+        outcome(response.error_code, response.error_message).is_ok()
+    });
+    assert_ne!(accepted[0], accepted[1]);
+    restart(cluster, "");
+    assert_eq!(users(cluster, 1).as_deref(), Some("file"));
+}
+
+#[test]
+fn broker_with_a_closed_listener_does_not_lead() {
+    let cluster = &mut start(Store::Zookeeper);
+    assert_eq!(set_user(cluster, 1, "alice"), Ok(()));
+    restart(cluster, "password.encoder.secret=wrong");
+    assert_eq!(users(cluster, 1), None);
+    let request = CreateTopicsRequest {
+        topics: vec![CreatableTopic {
+            name: "orders".into(),
+            num_partitions: 2,
+            replication_factor: 2,
+            ..CreatableTopic::default()
+        }],
+        timeout_ms: 5000,
+        ..CreateTopicsRequest::default()
+    };
+    assert_eq!(ask(cluster, 0, 5, &request).topics[0].error_code, 0);
+    let leaders_after = |cluster: &mut Cluster, seconds| {
+        cluster.simulation.run_for(Duration::from_secs(seconds));
+        let image = cluster.broker(0).expect("running").image();
+        let topic = image.topic("orders").expect("a topic").id;
+        let partition = |index| image.partition(topic, PartitionIndex(index));
+        let mut leaders = [0, 1].map(|index| partition(index).expect("a partition").leader.0);
+        leaders.sort_unstable();
+        leaders
+    };
+    assert_eq!(leaders_after(cluster, 10), [1, 1]);
+    assert_eq!(set_user(cluster, 1, "bob"), Ok(()));
+    assert_eq!(leaders_after(cluster, 330), [1, 2]);
 }

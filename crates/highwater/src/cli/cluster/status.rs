@@ -213,6 +213,17 @@ impl Status {
                     findings.add_unknown(&format!("the log directories of broker {id}"), error);
                 }
             }
+            match &report.listener_problems {
+                Ok(problems) => {
+                    let describe =
+                        |problem| format!("unusable settings: on broker {id}, {problem}");
+                    findings.problems.extend(problems.iter().map(describe));
+                }
+                Err(error) if error.is_denied() => findings.not_checked.push(format!(
+                    "the listeners of broker {id}, which requires DescribeConfigs on the cluster"
+                )),
+                Err(error) => findings.add_unknown(&format!("the listeners of broker {id}"), error),
+            }
             match &report.problems {
                 Ok(Some(problems)) => findings.problems.extend(replica_findings(id, problems)),
                 Ok(None) => unsupported.push(id),

@@ -31,6 +31,7 @@ fn quorum(fetch_ages: &[i64]) -> Quorum {
 fn report(quorum: Result<Quorum, ClientError>) -> BrokerReport {
     BrokerReport {
         problems: Ok(Some(Vec::new())),
+        listener_problems: Ok(Vec::new()),
         directories: Ok(Vec::new()),
         fenced: Vec::new(),
         quorum,

@@ -1,0 +1,66 @@
+//! Rejects dynamic settings that parse, but would have no effect, lock out other nodes, or trust more clients than intended.
+
+use authentication::{Credentials, Mechanism};
+use settings::{
+    BrokerConfig, ClientAuth, SaslConfig, SecurityValues, TlsConfig, applies_to_listener,
+};
+
+/// Checks that `key` applies to a listener that this node has or connects to.
+pub(crate) fn check_listener_name(config: &BrokerConfig, key: &str) -> Result<(), String> {
+    let own = config.listeners.iter().map(|it| &it.name);
+    let mut names: Vec<_> = own.chain(&config.controller_listener_names).collect();
+    if names.iter().any(|name| applies_to_listener(key, name)) {
+        return Ok(());
+    }
+    names.sort_unstable();
+    names.dedup();
+    let prefix = |name: &&String| format!("listener.name.{}.", name.to_lowercase());
+    let prefixes: Vec<_> = names.iter().map(prefix).collect();
+    Err(format!(
+        "{key} does not name a listener of this broker. Use one of these prefixes: {}",
+        prefixes.join(", ")
+    ))
+}
+
+/// Checks that the PLAIN users of `new` include `login`, if the `previous` settings accept the login of this node. Otherwise each
+/// node has its own user, and nothing is known about the logins of the others.
+pub(super) fn check_node_login(
+    previous: &SaslConfig,
+    new: &SaslConfig,
+    login: Option<&Credentials>,
+) -> Result<(), String> {
+    let rejects = |config: &SaslConfig, login: Option<&Credentials>| {
+        login.is_some_and(|login| {
+            login.mechanism == Mechanism::Plain
+                && config.users.get(&login.user) != Some(&login.password)
+        })
+    };
+    if rejects(new, login) && !rejects(previous, previous.node_user.as_ref()) {
+        return Err(
+            "The PLAIN users do not include the user and password with which the nodes authenticate. To change them, add a second \
+             user on all brokers, switch username and password to it on all brokers, and then remove the first"
+                .to_owned(),
+        );
+    }
+    Ok(())
+}
+
+/// Returns whether the values of one listener include a trust store.
+pub(super) fn has_trust_store(values: &SecurityValues) -> bool {
+    let names = ["ssl.truststore.location", "ssl.truststore.certificates"];
+    values
+        .keys()
+        .any(|key| names.iter().any(|name| key.ends_with(name)))
+}
+
+/// Checks the settings of a listener that had a trust store: it must not begin to accept the certificates of public CAs.
+pub(super) fn check_trust_store_remains(new: &TlsConfig) -> Result<(), String> {
+    if new.uses.accepts && new.trust.is_none() && new.client_auth != ClientAuth::None {
+        return Err(
+            "Without its trust store, ssl.client.auth would accept certificates from all of the machine's CAs. Set another trust \
+             store, or set ssl.client.auth=none"
+                .to_owned(),
+        );
+    }
+    Ok(())
+}
