@@ -2,7 +2,7 @@
 
 mod saved;
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
@@ -107,6 +107,10 @@ impl Elsewhere for Sources {
     fn file(&self, path: &Path) -> Result<String, String> {
         check_file(path)?;
         environment_os::read_text(path).map_err(|error| error.to_string())
+    }
+
+    fn real_path(&self, path: &Path) -> Result<PathBuf, String> {
+        path.canonicalize().map_err(|error| error.to_string())
     }
 
     fn variable(&self, name: &str) -> Option<String> {

@@ -1,7 +1,7 @@
 //! `config.providers`: values such as `${file:/etc/secrets.properties:password}`, whose content is elsewhere.
 
 use std::collections::BTreeMap;
-use std::path::{Component, Path, PathBuf};
+use std::path::{Path, PathBuf};
 
 use authentication::JavaPattern;
 
@@ -24,6 +24,14 @@ pub trait Elsewhere {
     /// # Errors
     /// Why it cannot be read.
     fn file(&self, path: &Path) -> Result<String, String>;
+
+    /// Returns the absolute path with all symbolic links resolved.
+    ///
+    /// # Errors
+    /// If the path does not exist. By default none does.
+    fn real_path(&self, _path: &Path) -> Result<PathBuf, String> {
+        Err("there is no such file".to_owned())
+    }
 
     /// An environment variable.
     fn variable(&self, name: &str) -> Option<String>;
@@ -178,8 +186,7 @@ impl Provider {
                 .variable(key)
                 .ok_or_else(|| "there is no such variable".to_owned()),
             Kind::File => {
-                self.check(path)?;
-                let text = elsewhere.file(path)?;
+                let text = elsewhere.file(&self.allowed_path(path, elsewhere)?)?;
                 let properties = Properties::parse(&text).map_err(|error| error.to_string())?;
                 let value = properties.get(key).map(str::to_owned);
                 value.ok_or_else(|| format!("the file has no key {key}"))
@@ -188,20 +195,21 @@ impl Provider {
                 if key.contains('/') || key.is_empty() {
                     return Err("a name of a file is needed behind the directory".to_owned());
                 }
-                self.check(path)?;
-                elsewhere.file(&path.join(key))
+                // As in Kafka, only the directory is checked: its entries may be links to other places.
+                elsewhere.file(&self.allowed_path(path, elsewhere)?.join(key))
             }
         }
     }
 
-    /// Refuses paths outside of those that are allowed.
-    fn check(&self, path: &Path) -> Result<(), String> {
+    /// Returns the path to read. It is compared with `param.allowed.paths` after resolving the symbolic links of both.
+    fn allowed_path(&self, path: &Path, elsewhere: &dyn Elsewhere) -> Result<PathBuf, String> {
         let Some(allowed) = &self.allowed else {
-            return Ok(());
+            return Ok(path.to_owned());
         };
-        let climbs = path.components().any(|part| part == Component::ParentDir);
-        match !climbs && allowed.iter().any(|allowed| path.starts_with(allowed)) {
-            true => Ok(()),
+        let path = elsewhere.real_path(path)?;
+        let mut allowed = allowed.iter().filter_map(|it| elsewhere.real_path(it).ok());
+        match allowed.any(|allowed| path.starts_with(allowed)) {
+            true => Ok(path),
             false => Err("param.allowed.paths does not allow this path".to_owned()),
         }
     }
@@ -216,9 +224,23 @@ mod tests {
     impl Elsewhere for Machine {
         fn file(&self, path: &Path) -> Result<String, String> {
             match path.to_str() {
-                Some("/etc/secrets.properties") => Ok("password=hunter2\n".to_owned()),
+                Some("/etc/secrets.properties" | "/etc/outside" | "/home/x" | "/volume/..1/a") => {
+                    Ok("password=hunter2\n".to_owned())
+                }
+                Some("/volume/a") => self.file(&self.real_path(path)?),
                 Some("/run/secrets/key") => Ok("hunter3".to_owned()),
                 _ => Err("there is no such file".to_owned()),
+            }
+        }
+
+        fn real_path(&self, path: &Path) -> Result<PathBuf, String> {
+            match path.to_str() {
+                Some("/etc/outside" | "/etc/../home/x") => Ok("/home/x".into()),
+                Some("/etc/secrets") => Ok("/run/secrets".into()),
+                Some("/mount") => Ok("/volume".into()),
+                Some("/volume/a" | "/mount/a") => Ok("/volume/..1/a".into()),
+                Some("/missing") => Err("there is no such file".to_owned()),
+                _ => Ok(path.to_owned()),
             }
         }
 
@@ -263,6 +285,32 @@ mod tests {
         ] {
             let errors = resolved(&format!("{DEFINED}a={value}\n")).expect_err(value);
             assert!(errors[0].contains(why), "{errors:?}");
+        }
+    }
+
+    #[test]
+    fn allowed_paths_are_compared_after_resolving_symbolic_links() {
+        for (allowed, reference, is_allowed) in [
+            ("/etc", "file:/etc/outside:password", false),
+            ("/etc", "dir:/etc/secrets:key", false),
+            ("/missing", "file:/home/x:password", false),
+            ("/etc/secrets", "dir:/run/secrets:key", true),
+            // A Kubernetes volume links each file to a subdirectory.
+            ("/volume", "file:/volume/a:password", true),
+            ("/volume/a", "file:/volume/a:password", true),
+            ("/missing,/mount", "file:/volume/a:password", true),
+            ("/volume", "dir:/mount:a", true),
+        ] {
+            let result = resolved(&format!(
+                "{DEFINED}config.providers.file.param.allowed.paths={allowed}\n\
+                 config.providers.dir.param.allowed.paths={allowed}\na=${{{reference}}}"
+            ));
+            assert_eq!(result.is_ok(), is_allowed, "{allowed} {reference}");
+            assert!(
+                result
+                    .err()
+                    .is_none_or(|it| it[0].contains("allowed.paths"))
+            );
         }
     }
 

@@ -3,7 +3,7 @@
 pub(super) mod check;
 
 use std::io::{Error, ErrorKind};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use environment_os::read_text;
 use settings::{Applied, BrokerConfig, Checked, ConfigError, Elsewhere, Properties};
@@ -57,6 +57,10 @@ pub(super) struct Machine;
 impl Elsewhere for Machine {
     fn file(&self, path: &Path) -> Result<String, String> {
         read_text(path).map_err(|error| error.to_string())
+    }
+
+    fn real_path(&self, path: &Path) -> Result<PathBuf, String> {
+        path.canonicalize().map_err(|error| error.to_string())
     }
 
     fn variable(&self, name: &str) -> Option<String> {
@@ -170,6 +174,36 @@ fn check_settings(properties: &Properties) -> Checked {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn provider_follows_links_only_within_its_allowed_paths() {
+        let folder = tempfile::tempdir().expect("a folder");
+        let volume = folder.path().join("volume");
+        std::fs::create_dir_all(volume.join("..1")).expect("created");
+        for file in ["..1/secret", "../other"] {
+            std::fs::write(volume.join(file), "key=hunter2").expect("written");
+        }
+        for (link, target) in [
+            ("..data", "..1"),
+            ("inside", "..data/secret"),
+            ("outside", "../other"),
+        ] {
+            std::os::unix::fs::symlink(target, volume.join(link)).expect("linked");
+        }
+        let volume = volume.display();
+        for (link, is_allowed) in [("inside", true), ("outside", false)] {
+            let text = format!(
+                "config.providers=file\nconfig.providers.file.class=org.apache.kafka.common.config.provider.FileConfigProvider\n\
+                 config.providers.file.param.allowed.paths={volume}\nssl.key.password=${{file:{volume}/{link}:key}}"
+            );
+            let properties = Properties::parse(&text).expect("well formed");
+            assert_eq!(
+                settings::resolve(&properties, &Machine).is_ok(),
+                is_allowed,
+                "{link}"
+            );
+        }
+    }
 
     #[test]
     fn missing_secret_stops_a_node_but_not_a_command_that_reads_its_file() {
