@@ -207,7 +207,7 @@ fn trust_store_cannot_be_deleted_while_clients_are_authenticated() {
             &[&["config", "delete", "broker", "1"], keys].concat(),
         )
     };
-    assert_refused(delete(&[key]), "the machine's CAs");
+    assert_refused(delete(&[key]), "has no trust store");
     assert_eq!(delete(&[key, "ssl.client.auth"]), Ok(()));
 }
 

@@ -246,11 +246,12 @@ fn config_check_rejects_a_certificate_that_other_nodes_cannot_accept() {
         ),
     ] {
         let folder = cluster_node(own, settings);
+        let trust = write(folder.path(), "ca.pem", &ca.pem());
         let mut check = Command::new(env!("CARGO_BIN_EXE_highwater"));
         check
             .args(["config", "check"])
             .arg(folder.path().join("server.properties"));
-        check.env("SSL_CERT_FILE", write(folder.path(), "ca.pem", &ca.pem()));
+        check.env("KAFKA_OPTS", format!("-Djavax.net.ssl.trustStore={trust}"));
         let output = check.output().expect("it runs");
         let report = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
         assert_eq!(output.status.success(), reason.is_none(), "{report}");
@@ -259,27 +260,26 @@ fn config_check_rejects_a_certificate_that_other_nodes_cannot_accept() {
 }
 
 #[test]
-fn node_without_a_trust_store_trusts_the_machine_and_warns() {
-    let (known, other) = (ca("Known"), ca("Other"));
-    let folder = cluster_node(
-        &signed(&known, &["127.0.0.1"], 2100),
-        "ssl.client.auth=required",
-    );
-    let machine = write(folder.path(), "machine.pem", &known.pem());
-    let [trusted, untrusted] = [("trusted.pem", &known), ("untrusted.pem", &other)].map(|(name, ca)| {
-        let key = write(folder.path(), name, &signed(ca, &["client"], 2100));
-        format!("security.protocol=SSL\nssl.truststore.location={machine}\nssl.keystore.location={key}\n")
-    });
-    let mut node = Node::run_with_variables(folder, &[("SSL_CERT_FILE", &machine)]);
-    node.wait_for("ssl.client.auth is set without a trust store");
+fn node_without_a_trust_store_trusts_the_machine_only_for_its_own_connections() {
+    let known = ca("Known");
+    let own = signed(&known, &["127.0.0.1"], 2100);
+    let required = cluster_node(&own, "ssl.client.auth=required");
+    let machine = write(required.path(), "machine.pem", &known.pem());
+    let variables = [("SSL_CERT_FILE", machine.as_str())];
+    let mut rejected = Node::run_with_variables(required, &variables);
+    rejected.wait_for("requires client certificates, but has no trust store");
+
+    let requested = cluster_node(&own, "ssl.client.auth=requested");
+    let mut node = Node::run_with_variables(requested, &variables);
+    node.wait_for("client certificates are not requested");
     let ready = node.wait_for("is ready for clients on CLIENTS://");
     let address = ready
         .split("CLIENTS://")
         .nth(1)
         .and_then(|rest| rest.split(',').next());
     node.address = address.expect("an address").to_owned();
-    assert_eq!(node.list(&trusted), Ok(()));
-    assert!(node.list(&untrusted).is_err());
+    let client = format!("security.protocol=SSL\nssl.truststore.location={machine}\n");
+    assert_eq!(node.list(&client), Ok(()));
 }
 
 /// A controller and a broker with mutual TLS on the listeners `INSIDE` and `CONTROLLER`. Clients need no TLS.

@@ -319,7 +319,16 @@ impl BrokerConfig {
         }
         // A value that is not valid counts as not set, so that what else is wrong is found too.
         let config = Self::build(set, host_name, &mut warnings, &mut errors);
-        warnings.extend(config.iter().flat_map(|it| sasl::warnings(&it.sasl)));
+        if let Some(config) = &config {
+            let read = Read {
+                set: &config.set,
+                dynamic: &|_| None,
+            };
+            crate::listener_prefix::check(config, &read, &mut warnings, &mut errors);
+            let tls = config.tls.iter();
+            warnings.extend(tls.filter_map(|(name, tls)| crate::tls::warning(&read, name, tls)));
+            warnings.extend(sasl::warnings(&config.sasl));
+        }
         // Listeners share settings, and a listener is checked both as a server and as a client.
         let mut seen = BTreeSet::new();
         errors.retain(|error| seen.insert(error.to_string()));

@@ -22,7 +22,7 @@ use table::{Action, Feature};
 /// The trust store for connections that have none of their own.
 pub(crate) const DEFAULT_TRUST_STORE: &str = "javax.net.ssl.trustStore";
 pub(crate) const DEFAULT_TRUST_STORE_PASSWORD: &str = "javax.net.ssl.trustStorePassword";
-const CRL: &str = "highwater.ssl.crl.location";
+pub(crate) const CRL: &str = "highwater.ssl.crl.location";
 
 /// Properties with the JVM options applied.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -45,7 +45,6 @@ pub fn apply_jvm_options(properties: &Properties, elsewhere: &dyn Elsewhere) -> 
     // An option may have enabled TLS for ZooKeeper.
     let usage = Usage::of_server(&applied.properties);
     applied.check_options(&options, &usage, elsewhere);
-    applied.set_default_trust_store(&usage);
     let Applied {
         properties, errors, ..
     } = &mut applied;
@@ -69,7 +68,9 @@ pub fn resolve_client(
     let usage = Usage::of_client(&applied.properties);
     applied.copy_settings(&options, &usage);
     applied.check_options(&options, &usage, elsewhere);
-    applied.set_default_trust_store(&usage);
+    if usage.uses(Feature::Tls) {
+        set_default_trust_store(&mut applied.properties);
+    }
     if usage.uses(Feature::Login) {
         let result = login_config::apply_to_client(&mut applied.properties, &options, elsewhere);
         applied.errors.extend(result.err());
@@ -156,25 +157,18 @@ impl Applied {
             )
         })
     }
+}
 
-    fn set_default_trust_store(&mut self, usage: &Usage) {
-        let properties = &mut self.properties;
-        let Some(location) = value(properties, DEFAULT_TRUST_STORE).map(str::to_owned) else {
-            return;
-        };
-        let password = value(properties, DEFAULT_TRUST_STORE_PASSWORD).map(str::to_owned);
-        let has_store = |prefix: &&str| {
-            let mut keys = ["ssl.truststore.location", "ssl.truststore.certificates"].into_iter();
-            keys.any(|key| listener_value(properties, prefix, key).is_some())
-        };
-        let (with, without): (Vec<&str>, Vec<&str>) = usage.tls_prefixes().partition(has_store);
-        for prefix in without {
-            // Prefer the setting for all listeners: a listener's own value would hide a dynamic change of it.
-            let prefix = if with.is_empty() { "" } else { prefix };
-            properties.set(format!("{prefix}ssl.truststore.location"), &location);
-            if let Some(password) = &password {
-                properties.set(format!("{prefix}ssl.truststore.password"), password);
-            }
+/// Sets the trust store of a client that has none. Listeners fall back when their settings are read, because those can change.
+fn set_default_trust_store(properties: &mut Properties) {
+    const LOCATION: &str = "ssl.truststore.location";
+    let get = |key| value(properties, key).map(str::to_owned);
+    let has_store = get(LOCATION).is_some() || get("ssl.truststore.certificates").is_some();
+    let password = get(DEFAULT_TRUST_STORE_PASSWORD);
+    if let Some(location) = get(DEFAULT_TRUST_STORE).filter(|_| !has_store) {
+        properties.set(LOCATION, location);
+        if let Some(password) = password {
+            properties.set("ssl.truststore.password", password);
         }
     }
 }

@@ -16,6 +16,7 @@ mod follow;
 mod in_file;
 mod jaas;
 mod jvm;
+mod listener_prefix;
 mod listeners;
 mod markdown;
 mod node_listeners;

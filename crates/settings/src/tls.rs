@@ -4,7 +4,8 @@ use std::path::PathBuf;
 
 use authentication::{NameRules, Secret};
 
-use crate::error::ConfigError;
+use crate::error::{ConfigError, Warning};
+use crate::jvm::{DEFAULT_TRUST_STORE, DEFAULT_TRUST_STORE_PASSWORD};
 use crate::of_listener::OfListener;
 use crate::read::Read;
 use crate::setting::list;
@@ -88,7 +89,7 @@ pub struct TlsConfig {
     pub key_store_password: Option<Secret>,
     /// `ssl.key.password`.
     pub key_password: Option<Secret>,
-    /// `ssl.truststore.…`; `None` selects the machine's trust store.
+    /// `ssl.truststore.…` or `javax.net.ssl.trustStore`. `None` selects the machine's CAs, which never authenticate clients.
     pub trust: Option<TrustSource>,
     /// `ssl.truststore.password`.
     pub trust_store_password: Option<Secret>,
@@ -127,8 +128,11 @@ pub(crate) fn of_listener(
             "Set {KEY_STORE} to a PKCS12, JKS or PEM file, and ssl.keystore.password if it is encrypted"
         )));
     }
-    let trust = trust(&own, errors);
-    let client_auth = client_auth(&own, uses);
+    let (trust, trust_store_password) = trust(&own, errors);
+    let client_auth = match client_auth(&own, uses) {
+        configured if trust.is_some() || !uses.accepts => configured,
+        configured => without_trust_store(&own, name, configured, errors),
+    };
     let versions = own.text(VERSIONS).unwrap_or("TLSv1.2,TLSv1.3");
     let allows = |version: &str| list(versions).any(|it| it == version);
     let (allows_1_2, allows_1_3) = (allows("TLSv1.2"), allows("TLSv1.3"));
@@ -158,7 +162,7 @@ pub(crate) fn of_listener(
         key_store_password: own.secret("ssl.keystore.password"),
         key_password: own.secret("ssl.key.password"),
         trust,
-        trust_store_password: own.secret("ssl.truststore.password"),
+        trust_store_password,
         crl_location: own.text("highwater.ssl.crl.location").map(PathBuf::from),
         client_auth,
         allows_1_2,
@@ -172,6 +176,40 @@ pub(crate) fn of_listener(
         names,
     };
     (errors.len() == before).then_some(config)
+}
+
+/// Returns the client authentication of a listener without a trust store. The machine's CAs must not authenticate clients.
+fn without_trust_store(
+    own: &OfListener<'_, '_, '_>,
+    name: &str,
+    configured: ClientAuth,
+    errors: &mut Vec<ConfigError>,
+) -> ClientAuth {
+    if configured != ClientAuth::Required {
+        return ClientAuth::None;
+    }
+    let reason = format!("Listener {name} requires client certificates, but has no trust store");
+    errors.push(ConfigError::new(TRUST_STORE, None, reason).remedy(trust_store_remedy(own)));
+    configured
+}
+
+/// Warns if `ssl.client.auth=requested` is ignored because the listener has no trust store.
+pub(crate) fn warning(read: &Read<'_, '_>, name: &str, config: &TlsConfig) -> Option<Warning> {
+    let own = OfListener::new(read, name);
+    (client_auth(&own, config.uses) != config.client_auth).then(|| Warning {
+        key: own.named(CLIENT_AUTH),
+        effect: format!(
+            "is ignored on listener {name}, which has no trust store: client certificates are not requested. {}",
+            trust_store_remedy(&own)
+        ),
+    })
+}
+
+fn trust_store_remedy(own: &OfListener<'_, '_, '_>) -> String {
+    format!(
+        "Set {TRUST_STORE} or {}{TRUST_STORE} to a file with the CAs of the clients",
+        own.prefix
+    )
 }
 
 fn check_values(own: &OfListener<'_, '_, '_>, errors: &mut Vec<ConfigError>) {
@@ -216,9 +254,8 @@ fn keys(own: &OfListener<'_, '_, '_>, errors: &mut Vec<ConfigError>) -> Option<K
         }),
         (None, None, None) => None,
         (Some(_), ..) => {
-            let reason = format!("It and {KEY} or {CHAIN} must not both be set");
-            let error = ConfigError::new(&own.named(KEY_STORE), None, reason);
-            errors.push(error.remedy("Remove one of them"));
+            let text = own.text(KEY).map_or(CHAIN, |_| KEY);
+            errors.push(conflict(own, KEY_STORE, text));
             None
         }
         (None, ..) => {
@@ -230,20 +267,34 @@ fn keys(own: &OfListener<'_, '_, '_>, errors: &mut Vec<ConfigError>) -> Option<K
     }
 }
 
-fn trust(own: &OfListener<'_, '_, '_>, errors: &mut Vec<ConfigError>) -> Option<TrustSource> {
+/// Returns the trust store and its password.
+fn trust(
+    own: &OfListener<'_, '_, '_>,
+    errors: &mut Vec<ConfigError>,
+) -> (Option<TrustSource>, Option<Secret>) {
+    let password = own.secret("ssl.truststore.password");
+    let file = |path: &str| Some(TrustSource::File(path.into()));
     match (own.text(TRUST_STORE), own.text(TRUSTED)) {
-        (Some(path), None) => Some(TrustSource::File(path.into())),
-        (None, Some(text)) => Some(TrustSource::Text(text.to_owned())),
-        (None, None) => None,
-        (Some(_), Some(_)) => {
-            let reason = format!("It and {TRUSTED} must not both be set");
-            errors.push(
-                ConfigError::new(&own.named(TRUST_STORE), None, reason)
-                    .remedy("Remove one of them"),
-            );
-            None
+        (Some(path), text) => {
+            errors.extend(text.map(|_| conflict(own, TRUST_STORE, TRUSTED)));
+            (file(path), password)
+        }
+        (None, Some(text)) => (Some(TrustSource::Text(text.to_owned())), password),
+        (None, None) => {
+            let default = |key| own.in_file().get(key).filter(|value| !value.is_empty());
+            let Some(path) = default(DEFAULT_TRUST_STORE) else {
+                return (None, password);
+            };
+            let default_password = default(DEFAULT_TRUST_STORE_PASSWORD).cloned().map(Secret);
+            (file(path), default_password.or(password))
         }
     }
+}
+
+fn conflict(own: &OfListener<'_, '_, '_>, location: &str, text: &str) -> ConfigError {
+    let (location, text) = (own.named(location), own.named(text));
+    let reason = format!("{location} and {text} must not both be set");
+    ConfigError::new(&location, None, reason).remedy("Remove one of them")
 }
 
 #[cfg(test)]
@@ -401,7 +452,7 @@ mod tests {
             let properties = Properties::parse(&format!("{file}{more}")).expect("properties");
             BrokerConfig::from_properties(&properties, "box").map(|(config, _)| config)
         };
-        let config = check("ssl.client.auth=required").expect("accepted");
+        let config = check("").expect("accepted");
         assert!(config.tls.values().all(|tls| tls.trust.is_none()));
         let config = check("ssl.truststore.location=b\nssl.endpoint.identification.algorithm=")
             .expect("accepted");
@@ -414,6 +465,38 @@ mod tests {
             [("CONTROLLER", false, true), ("INSIDE", true, true)]
         );
         assert!(config.tls.values().all(|tls| !tls.verifies_host));
+    }
+
+    #[test]
+    fn required_client_authentication_needs_a_trust_store() {
+        let file = "ssl.keystore.location=a\nssl.client.auth=required\n";
+        for more in ["", "listener.name.CLIENTS.ssl.truststore.location=b"] {
+            let errors = check(&format!("{file}{more}")).expect_err(more);
+            assert_eq!(errors[0].key, TRUST_STORE, "{errors:?}");
+        }
+        check(&format!("{file}javax.net.ssl.trustStore=b")).expect("accepted");
+        let config = check("ssl.keystore.location=a").expect("accepted");
+        with_security(&config, &[(CLIENT_AUTH, "required")]).expect_err("no trust store");
+    }
+
+    #[test]
+    fn requested_client_authentication_is_off_without_a_trust_store() {
+        let file = format!("{NODE}ssl.keystore.location=a\nssl.client.auth=requested");
+        let properties = Properties::parse(&file).expect("properties");
+        let (config, warnings) = BrokerConfig::from_properties(&properties, "box").expect("valid");
+        assert_eq!(tls_of(&config).client_auth, ClientAuth::None);
+        assert!(matches!(&warnings[..], [only] if only.key == CLIENT_AUTH));
+        let changed = with_security(&config, &[(TRUST_STORE, "b")]).expect("valid");
+        assert_eq!(tls_of(&changed).client_auth, ClientAuth::Requested);
+    }
+
+    #[test]
+    fn conflicting_stores_are_both_named() {
+        for (file, text) in [(TRUST_STORE, TRUSTED), (KEY_STORE, KEY)] {
+            let errors = check(&format!("{KEY_STORE}=a\n{file}=b\n{text}=c")).expect_err(file);
+            let error = errors[0].to_string();
+            assert!(error.contains(file) && error.contains(text), "{error}");
+        }
     }
 
     #[test]

@@ -132,15 +132,7 @@ fn trusted_certificates(config: &TlsConfig) -> Result<Vec<CertificateDer<'static
             let read = trusted(text.as_bytes(), None);
             read.map_err(|why| format!("ssl.truststore.certificates cannot be used: {why}"))
         }
-        None => {
-            if verifies_clients(config) {
-                tracing::warn!(
-                    "ssl.client.auth is set without a trust store, so a certificate from any CA that this machine trusts authenticates \
-                     a client, including those of public CAs. Set ssl.truststore.location to accept only your own CAs"
-                );
-            }
-            trust::machine_certificates()
-        }
+        None => trust::machine_certificates(),
     }
 }
 

@@ -36,13 +36,15 @@ const NOT_SETTINGS: [&str; 13] = [
 /// The directory with the files that [`SECRET_FILES`] name.
 const SECRETS: &str = "/etc/kafka/secrets";
 
+const TRUST_STORE: &str = "ssl.truststore.location";
+
 /// Variables of Kafka's image that name a file, and the settings they provide. A location is set to the path of the file, and a
 /// password to its content.
 const SECRET_FILES: [(&str, &str); 5] = [
     ("KAFKA_SSL_KEYSTORE_FILENAME", "ssl.keystore.location"),
     ("KAFKA_SSL_KEYSTORE_CREDENTIALS", "ssl.keystore.password"),
     ("KAFKA_SSL_KEY_CREDENTIALS", "ssl.key.password"),
-    ("KAFKA_SSL_TRUSTSTORE_FILENAME", "ssl.truststore.location"),
+    ("KAFKA_SSL_TRUSTSTORE_FILENAME", TRUST_STORE),
     (
         "KAFKA_SSL_TRUSTSTORE_CREDENTIALS",
         "ssl.truststore.password",
@@ -126,7 +128,8 @@ fn merge(
 /// Applies the variables of [`SECRET_FILES`].
 ///
 /// Kafka's image uses them only if the name of an advertised listener ends in `SSL`, and those of the trust store only with client
-/// authentication. In that case they override other values. Otherwise they provide missing settings from files that exist.
+/// authentication. In that case they override other values. Otherwise they provide missing settings from files that exist. The trust
+/// store is set even if its file is missing, so that a listener that needs it fails instead of trusting other CAs.
 fn add_secrets(
     properties: &mut Properties,
     directory: &Path,
@@ -142,8 +145,16 @@ fn add_secrets(
         };
         let path = directory.join(file.trim_start_matches('/'));
         let overrides = has_tls && (has_client_auth || !key.starts_with("ssl.truststore."));
-        if !overrides && (properties.get(key).is_some() || !path.exists()) {
+        if !overrides && properties.get(key).is_some() {
             continue;
+        }
+        if !overrides && !path.exists() {
+            tracing::warn!("{name} names no file in {}", directory.display());
+            // A location would conflict with PEM text.
+            let is_text = |(key, _): (&str, &str)| key.ends_with("ssl.truststore.certificates");
+            if key != TRUST_STORE || properties.iter().any(is_text) {
+                continue;
+            }
         }
         if key.ends_with(".location") {
             properties.set(key, path.display().to_string());
@@ -311,6 +322,17 @@ mod tests {
         assert_eq!(
             apply(own, &[missing]).as_deref(),
             Ok("a hunter2 - b hunter2")
+        );
+        // The machine's CAs must not replace a trust store that is not mounted.
+        let unmounted = [("KAFKA_SSL_TRUSTSTORE_FILENAME", "unmounted.jks")];
+        assert_eq!(
+            apply("", &unmounted).as_deref(),
+            Ok("/keys.jks hunter2 hunter2 /unmounted.jks hunter2")
+        );
+        // A location would conflict with a store that is set as PEM text.
+        assert_eq!(
+            apply("listener.name.a.ssl.truststore.certificates=b", &unmounted).as_deref(),
+            Ok("/keys.jks hunter2 hunter2 - hunter2")
         );
         let error = apply("", &[tls, missing]).expect_err("no such file");
         assert!(

@@ -64,6 +64,10 @@ const LOGIN_CONFIG: Action = reject(
     "Remove the option, and name the JAAS file in java.security.auth.login.config",
 );
 const SECURITY_MANAGER: Action = reject(|value| matches!(value, "allow" | "disallow"), REMOVE);
+const NON_CA_ANCHOR: Action = reject(
+    is_off,
+    "Only a CA can sign certificates. Reissue the signing certificates in the trust store with CA:TRUE, and remove the option",
+);
 const FIPS: Action = reject(
     is_off,
     "Highwater has no FIPS mode. Remove the option to run without it",
@@ -114,6 +118,7 @@ const TABLE: &[(&str, Feature, Action)] = &[
     ("jdk.certpath.*", Tls, ALGORITHMS),
     ("jdk.disabled.namedCurves", Tls, ALGORITHMS),
     ("jdk.security.caDistrustPolicies", Tls, UNSUPPORTED),
+    ("jdk.security.allowNonCaAnchor", Tls, NON_CA_ANCHOR),
     ("security.provider.*", Tls, UNSUPPORTED),
     ("com.redhat.fips", Tls, FIPS),
     ("org.bouncycastle.fips.approved_only", Tls, FIPS),

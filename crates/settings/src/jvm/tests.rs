@@ -148,6 +148,7 @@ fn unsupported_tls_option_stops_only_a_node_that_uses_tls() {
         "jdk.tls.server.cipherSuites=TLS_AES_256_GCM_SHA384",
         "jdk.tls.someFutureOption=hunter2",
         "jdk.certpath.disabledAlgorithms=RSA",
+        "jdk.security.allowNonCaAnchor=true",
         "javax.net.ssl.trustStoreType=PKCS11",
         "com.redhat.fips=true",
     ] {
@@ -231,7 +232,8 @@ fn default_trust_store_applies_where_no_other_is_set() {
         format!("{TLS}\njavax.net.ssl.trustStore=/set\njavax.net.ssl.trustStorePassword=set");
     let config = start(&in_file, options, "").expect("accepted");
     assert_eq!(config.tls["B"].trust, file("/set"));
-    assert_eq!(config.set_value("ssl.truststore.password"), Some("set"));
+    let password = config.tls["B"].trust_store_password.as_ref();
+    assert!(password.is_some_and(|it| it.is("set")));
 
     let properties = client("security.protocol=SSL", options, "").expect("accepted");
     assert_eq!(properties.get("ssl.truststore.location"), Some("/jvm"));
@@ -250,6 +252,17 @@ fn default_trust_store_applies_where_no_other_is_set() {
     };
     assert_eq!(endpoint.server.truststore, Some("/jvm".into()));
     assert!(!format!("{config:?}").contains("hunter2"));
+}
+
+#[test]
+fn dynamic_trust_store_replaces_the_default_one_and_its_password() {
+    let options = "-Djavax.net.ssl.trustStore=/jvm -Djavax.net.ssl.trustStorePassword=hunter2";
+    let config = start(TLS, options, "").expect("accepted");
+    let dynamic = [("listener.name.a.ssl.truststore.certificates", "PEM")];
+    let tls = with_security(&config, &dynamic).expect("valid").tls;
+    assert_eq!(tls["A"].trust, Some(TrustSource::Text("PEM".to_owned())));
+    assert_eq!(tls["A"].trust_store_password, None);
+    assert_eq!(tls["B"], config.tls["B"]);
 }
 
 #[test]

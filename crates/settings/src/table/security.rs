@@ -133,8 +133,8 @@ pub(super) const SETTINGS: &[Setting] = &[
         .doc("Certificates that sign those of clients, as text in PEM."),
     Setting::broker("ssl.truststore.location", Kind::Text, None)
         .per_broker()
-        .doc("PKCS12, JKS or PEM file with the certificates that sign those of clients and nodes; by default the machine's. \
-             It is read again when it changes."),
+        .doc("PKCS12, JKS or PEM file with the certificates that sign those of clients and nodes. It is read again when it \
+             changes. Without a trust store, the machine's CAs verify servers, and no client certificate is accepted."),
     Setting::broker("ssl.truststore.password", Kind::Password, None)
         .per_broker()
         .doc("Password of the trust store."),

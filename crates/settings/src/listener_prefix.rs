@@ -1,0 +1,173 @@
+//! Security settings whose `listener.name.NAME.` prefix matches no listener of the node.
+
+use std::collections::BTreeSet;
+
+use crate::broker::BrokerConfig;
+use crate::broker::dynamic_security::{applies_to_listener, security_setting};
+use crate::error::{ConfigError, Warning};
+use crate::jvm::CRL;
+use crate::listeners::protocol_of;
+use crate::read::Read;
+
+const PREFIX: &str = "listener.name.";
+
+/// Reports the security settings of the file that no listener reads.
+///
+/// Most are warnings, because nodes with different listeners often share a file. They are errors if the node would accept
+/// certificates that the setting excludes.
+pub(crate) fn check(
+    config: &BrokerConfig,
+    read: &Read<'_, '_>,
+    warnings: &mut Vec<Warning>,
+    errors: &mut Vec<ConfigError>,
+) {
+    let names = config.listeners.iter().map(|listener| &listener.name);
+    let names = names.chain(&config.controller_listener_names);
+    let names = names.chain([&config.inter_broker_listener_name]);
+    let names: BTreeSet<String> = names.map(|name| name.to_lowercase()).collect();
+    for (key, value) in read.set {
+        let lower_case = key.to_lowercase();
+        let Some(setting) = security_setting(&lower_case) else {
+            continue;
+        };
+        // The listener name, followed by the mechanism for some SASL settings.
+        let scope = lower_case.strip_prefix(PREFIX);
+        let Some(scope) = scope.and_then(|it| it.strip_suffix(setting.name)?.strip_suffix('.'))
+        else {
+            continue;
+        };
+        let is_known = match setting.name {
+            CRL => names.contains(scope),
+            _ => names.iter().any(|it| applies_to_listener(&lower_case, it)),
+        };
+        let why = match is_known {
+            true if *key == lower_case => continue,
+            true => format!("the key must be in lower case. Rename it to {lower_case}"),
+            false => format!(
+                "its prefix matches no listener of this node ({})",
+                Vec::from_iter(names.iter().map(String::as_str)).join(", ")
+            ),
+        };
+        let is_error = match setting.name {
+            _ if value.is_empty() => false,
+            CRL => *key != lower_case || !may_be_broker_listener(config, read, scope),
+            "ssl.truststore.location" | "ssl.truststore.certificates" => {
+                let tls = config.tls.get(&scope.to_uppercase());
+                tls.is_some_and(|tls| tls.uses.connects && tls.trust.is_none())
+            }
+            _ => false,
+        };
+        if is_error {
+            errors.push(ConfigError::new(
+                key,
+                None,
+                format!("{key} would be ignored: {why}"),
+            ));
+        } else if warnings.iter().all(|warning| warning.key != *key) {
+            warnings.push(Warning::no_effect(key, &why));
+        }
+    }
+}
+
+/// Returns whether this node is only a controller, and the protocol map has `name`. The brokers then check the setting.
+fn may_be_broker_listener(config: &BrokerConfig, read: &Read<'_, '_>, name: &str) -> bool {
+    let map = read.required("listener.security.protocol.map");
+    !config.roles.broker && matches!(protocol_of(name, &map), Ok(Some(_)))
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::{BrokerConfig, Checked, Properties};
+
+    const CRL: &str = "highwater.ssl.crl.location";
+    /// The part of a file that brokers and controllers share.
+    const SHARED: &str = "node.id=1\ncontroller.listener.names=CONTROLLER\ninter.broker.listener.name=INSIDE\nssl.keystore.location=a\n\
+                          listener.security.protocol.map=CLIENT:SSL,INSIDE:SSL,CONTROLLER:SSL,SSL:SSL\n";
+    const BROKER: &str =
+        "process.roles=broker\ncontroller.quorum.voters=2@a:3\nlisteners=CLIENT://:1,INSIDE://:2";
+    const CONTROLLER: &str =
+        "process.roles=controller\ncontroller.quorum.voters=1@a:3\nlisteners=CONTROLLER://:3";
+
+    fn check(node: &str, key: &str) -> Checked {
+        let text = format!("{SHARED}{node}\nlistener.name.{key}=required");
+        BrokerConfig::check(&Properties::parse(&text).expect("properties"), "box")
+    }
+
+    #[test]
+    fn misplaced_security_setting_is_a_warning() {
+        for (key, expected) in [
+            (
+                "CLIENT.ssl.client.auth",
+                "listener.name.client.ssl.client.auth",
+            ),
+            (
+                "client.PLAIN.sasl.jaas.config",
+                "listener.name.client.plain.sasl.jaas.config",
+            ),
+            (
+                "clients.ssl.truststore.location",
+                "client, controller, inside",
+            ),
+            (
+                "clients.plain.sasl.jaas.config",
+                "client, controller, inside",
+            ),
+            ("clients.ssl.provider", "has no effect"),
+        ] {
+            let checked = check(BROKER, key);
+            assert_eq!(checked.errors, [], "{key}");
+            let [warning] = &checked.warnings[..] else {
+                panic!("{key}: {:?}", checked.warnings);
+            };
+            assert!(warning.why_no_effect().is_some(), "{warning}");
+            assert!(warning.to_string().contains(expected), "{warning}");
+        }
+    }
+
+    #[test]
+    fn settings_of_opened_and_connected_listeners_are_not_reported() {
+        for (node, name) in [
+            (BROKER, "client"),
+            (BROKER, "controller"),
+            (CONTROLLER, "inside"),
+        ] {
+            for key in [CRL, "ssl.truststore.location", "plain.sasl.jaas.config"] {
+                let checked = check(node, &format!("{name}.{key}"));
+                assert_eq!((checked.errors, checked.warnings), (vec![], vec![]));
+            }
+        }
+    }
+
+    #[test]
+    fn misplaced_crl_is_an_error() {
+        for (node, name) in [
+            (BROKER, "CLIENT"),
+            (BROKER, "clients"),
+            (BROKER, "ssl"),
+            (BROKER, "client.plain"),
+            (CONTROLLER, "CLIENT"),
+            (CONTROLLER, "clients"),
+        ] {
+            let errors = check(node, &format!("{name}.{CRL}")).errors;
+            let key = format!("listener.name.{name}.{CRL}");
+            assert!(
+                matches!(&errors[..], [only] if only.to_string().contains(&key)),
+                "{key}"
+            );
+        }
+    }
+
+    #[test]
+    fn controller_starts_with_the_crl_of_a_broker_listener() {
+        let checked = check(CONTROLLER, &format!("client.{CRL}"));
+        assert_eq!((checked.errors, checked.warnings.len()), (vec![], 1));
+    }
+
+    #[test]
+    fn upper_case_trust_store_is_an_error_if_the_machine_cas_would_replace_it() {
+        let key = "INSIDE.ssl.truststore.location";
+        assert_eq!(check(BROKER, key).errors.len(), 1);
+        let checked = check(&format!("{BROKER}\nssl.truststore.location=b"), key);
+        assert_eq!((checked.errors, checked.warnings.len()), (vec![], 1));
+    }
+}
