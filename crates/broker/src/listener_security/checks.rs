@@ -1,9 +1,7 @@
-//! Rejects dynamic settings that parse, but would have no effect, lock out other nodes, or trust more clients than intended.
+//! Rejects dynamic settings that parse, but would have no effect or lock out other nodes.
 
 use authentication::{Credentials, Mechanism};
-use settings::{
-    BrokerConfig, ClientAuth, SaslConfig, SecurityValues, TlsConfig, applies_to_listener,
-};
+use settings::{BrokerConfig, SaslConfig, applies_to_listener};
 
 /// Checks that `key` applies to a listener that this node has or connects to.
 pub(crate) fn check_listener_name(config: &BrokerConfig, key: &str) -> Result<(), String> {
@@ -39,26 +37,6 @@ pub(super) fn check_node_login(
         return Err(
             "The PLAIN users do not include the user and password with which the nodes authenticate. To change them, add a second \
              user on all brokers, switch username and password to it on all brokers, and then remove the first"
-                .to_owned(),
-        );
-    }
-    Ok(())
-}
-
-/// Returns whether the values of one listener include a trust store.
-pub(super) fn has_trust_store(values: &SecurityValues) -> bool {
-    let names = ["ssl.truststore.location", "ssl.truststore.certificates"];
-    values
-        .keys()
-        .any(|key| names.iter().any(|name| key.ends_with(name)))
-}
-
-/// Checks the settings of a listener that had a trust store: it must not begin to accept the certificates of public CAs.
-pub(super) fn check_trust_store_remains(new: &TlsConfig) -> Result<(), String> {
-    if new.uses.accepts && new.trust.is_none() && new.client_auth != ClientAuth::None {
-        return Err(
-            "Without its trust store, ssl.client.auth would accept certificates from all of the machine's CAs. Set another trust \
-             store, or set ssl.client.auth=none"
                 .to_owned(),
         );
     }

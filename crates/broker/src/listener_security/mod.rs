@@ -54,8 +54,6 @@ struct State {
     stored: SecurityValues,
     /// Listeners to which committed settings have been applied since startup.
     initialized: BTreeSet<String>,
-    /// Listeners whose committed settings have included a trust store since they were last applied.
-    had_trust_store: BTreeSet<String>,
 }
 
 impl Active {
@@ -189,7 +187,7 @@ impl ListenerSecurity {
     }
 
     fn validate_listener(&self, listener: &str, proposed: &SecurityValues) -> Result<(), String> {
-        let settings = self.build(&locked(&self.state), listener, proposed)?;
+        let settings = self.build(listener, proposed)?;
         // The other nodes still authenticate as this one does now.
         if let (Some(current), Some(new)) = (self.config().sasl.get(listener), &settings.sasl) {
             checks::check_node_login(current, new, current.node_user.as_ref())?;
@@ -208,20 +206,8 @@ impl ListenerSecurity {
     }
 
     /// Builds the settings with which `listener` would continue if `values` were applied.
-    fn build(
-        &self,
-        state: &State,
-        listener: &str,
-        values: &SecurityValues,
-    ) -> Result<ListenerSettings, String> {
-        let settings =
-            stored_listener_settings(&self.config, listener, values, self.platform.sources())?;
-        if let (Some(current), Some(new)) = (self.config().tls.get(listener), &settings.tls)
-            && (current.trust.is_some() || state.had_trust_store.contains(listener))
-        {
-            checks::check_trust_store_remains(new)?;
-        }
-        Ok(settings)
+    fn build(&self, listener: &str, values: &SecurityValues) -> Result<ListenerSettings, String> {
+        stored_listener_settings(&self.config, listener, values, self.platform.sources())
     }
 
     /// Applies committed settings. Listeners affected by the `changed` keys reload their stores even if no value differs.
@@ -239,10 +225,7 @@ impl ListenerSecurity {
     fn apply_to(&self, state: &mut State, listener: &str, reload: bool) {
         let mut values = state.stored.clone();
         values.retain(|key, _| applies_to_listener(key, listener));
-        if checks::has_trust_store(&values) {
-            state.had_trust_store.insert(listener.to_owned());
-        }
-        let result = self.build(state, listener, &values).and_then(|settings| {
+        let result = self.build(listener, &values).and_then(|settings| {
             if let Some(tls) = &settings.tls {
                 self.platform.install_tls(listener, tls, reload)?;
             }
@@ -258,7 +241,6 @@ impl ListenerSecurity {
         let had_failed = active.failed.remove(listener).is_some();
         self.active.store(Arc::new(active));
         state.initialized.insert(listener.to_owned());
-        state.had_trust_store.remove(listener);
         self.platform.save(listener, values);
         if had_failed {
             tracing::info!("listener {listener} has applied its dynamic settings");
