@@ -15,6 +15,11 @@ pub trait Users {
     /// What is kept of a user's password for SCRAM.
     fn scram(&self, hash: Hash, user: &str) -> Option<ScramKeys>;
 
+    /// The keys of a second valid password of `user`, derived with the salt and iteration count of `first`.
+    fn second_scram(&self, _hash: Hash, _user: &str, _first: &ScramKeys) -> Option<ScramKeys> {
+        None
+    }
+
     /// A delegation token that has not expired.
     fn delegation_token(&self, hash: Hash, id: &str) -> Option<DelegationToken>;
 
@@ -102,6 +107,15 @@ impl Exchange {
             Mechanism::Scram(hash) => State::Scram(ScramServer::new(hash, nonce)),
             Mechanism::OauthBearer => State::Oauth(OauthServer::default()),
         })
+    }
+
+    /// The rejection that the next message will cause, if it is already decided. The client may disconnect instead of sending it.
+    #[must_use]
+    pub fn pending_refusal(&self) -> Option<&Refusal> {
+        match &self.0 {
+            State::Oauth(server) => server.refused.as_ref(),
+            State::Plain | State::Scram(_) | State::Over => None,
+        }
     }
 
     /// Takes in a message of the other end.

@@ -43,6 +43,18 @@ impl FailureLimiter {
         *state.lines_by_host.entry(Arc::clone(host)).or_default() += 1;
         Some(std::mem::take(&mut state.suppressed))
     }
+
+    /// The end of the current window, if failures were suppressed since the last line.
+    pub fn summary_due(&self) -> Option<Instant> {
+        let state = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        (state.suppressed > 0).then_some(state.window_end)
+    }
+
+    /// Returns the number of failures suppressed since the last line, and resets it.
+    pub fn take_suppressed(&self) -> u64 {
+        let mut state = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        std::mem::take(&mut state.suppressed)
+    }
 }
 
 #[cfg(test)]

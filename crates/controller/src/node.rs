@@ -174,6 +174,16 @@ impl Controller {
         self.lock().is_active()
     }
 
+    /// Whether [`Controller::image`] is known to be current. After a restart it is the last snapshot until the quorum has a leader.
+    #[must_use]
+    pub fn is_caught_up(&self) -> bool {
+        let state = self.lock();
+        match &state.store {
+            ControllerStore::Embedded(store) => store.is_caught_up(state.image().position()),
+            ControllerStore::Zookeeper(_) | ControllerStore::Memory(_) => true,
+        }
+    }
+
     /// Writes down what this controller has counted, and how the cluster is as far as it knows.
     pub fn expose(&self, text: &mut metrics::Exposition) {
         self.lock().expose(text);

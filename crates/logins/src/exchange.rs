@@ -118,7 +118,6 @@ impl Open {
                 )
             }
             Step::Refused(refusal) => {
-                asked.report_refusal(self.mechanism.name(), &refusal);
                 response.error_code = ErrorCode::SaslAuthenticationFailed.code();
                 response.error_message = Some(self.reported(&refusal).into());
                 encoded(&header, &response).map_or_else(
@@ -137,14 +136,25 @@ impl Open {
                 let valid_for = self.valid_for(asked, &proven);
                 self.identified(asked, frame(answer), proven, valid_for)
             }
-            Step::Refused(refusal) => {
-                asked.report_refusal(self.mechanism.name(), &refusal);
-                Reply::Close(format!("login failed: {}", refusal.why))
-            }
+            Step::Refused(refusal) => Reply::Close(format!("login failed: {}", refusal.why)),
         }
     }
 
+    /// Evaluates a message, and reports a rejection as soon as it is decided.
     fn step(&mut self, asked: &Asked<'_>, message: &[u8]) -> Step {
+        let is_reported = self.exchange.pending_refusal().is_some();
+        let step = self.evaluate(asked, message);
+        let refusal = match &step {
+            Step::Refused(refusal) => Some(refusal),
+            Step::Continue(_) | Step::Done(..) => self.exchange.pending_refusal(),
+        };
+        if let Some(refusal) = refusal.filter(|_| !is_reported) {
+            asked.report_refusal(self.mechanism.name(), refusal);
+        }
+        step
+    }
+
+    fn evaluate(&mut self, asked: &Asked<'_>, message: &[u8]) -> Step {
         let refuse = |reported: String| Step::Refused(Refusal::open(&reported));
         let (mechanism, before) = (self.mechanism.name(), &self.before);
         if let Some((_, earlier)) = before.as_ref().filter(|(_, it)| *it != mechanism) {
@@ -152,13 +162,7 @@ impl Open {
                 "SASL mechanism '{mechanism}' requested by client is not supported for re-authentication of mechanism '{earlier}'"
             ));
         }
-        let registered = Registered {
-            settings: &self.settings,
-            image: asked.knows.image(),
-            knows: asked.knows,
-            now: asked.now.wall,
-            keys: asked.keys,
-        };
+        let registered = Registered::new(&self.settings, asked);
         let step = self.exchange.next(message, &registered);
         match (&step, before) {
             (Step::Done(_, proven), Some((before, _))) if proven.principal != **before => {

@@ -3,7 +3,7 @@
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use authentication::{FailureLimiter, KeySet};
+use authentication::{KeySet, Refusal};
 use bytes::Bytes;
 use environment::{ConnectionInfo, Entropy, Event, LoginState, Node, Output, Reply, RequestId};
 use metadata::Image;
@@ -11,7 +11,9 @@ use protocol::ApiKey;
 use settings::{SaslConfig, Secret, SigningKeys};
 use types::Now;
 
+use crate::failures::Failures;
 use crate::logins::{Asked, Logins, api};
+use crate::provisional::{Admission, HeldRequest, ProvisionalLogin, ProvisionalLogins};
 use crate::registered::KnownKeys;
 use crate::report::LoginReport;
 
@@ -22,6 +24,12 @@ pub trait Knows: Send + Sync {
 
     /// The metadata: the users of SCRAM are there.
     fn image(&self) -> Image;
+
+    /// Whether the listeners are controller listeners.
+    fn is_controller(&self) -> bool;
+
+    /// Whether [`Knows::image`] is known to be current. Not called again after it has returned true.
+    fn is_caught_up(&self) -> bool;
 
     /// The cached public keys that verify OAuth tokens.
     ///
@@ -44,12 +52,13 @@ pub struct Guard {
     node: Arc<dyn Node>,
     logins: Logins,
     keys: KnownKeys,
-    failures: FailureLimiter,
+    failures: Failures,
+    provisional: ProvisionalLogins,
     knows: Box<dyn Knows>,
     /// False until the node serves clients: before that it may not know its users.
     is_ready: AtomicBool,
     /// What came before that.
-    early: Mutex<Vec<(ConnectionInfo, RequestId, Bytes)>>,
+    early: Mutex<Vec<HeldRequest>>,
 }
 
 impl Guard {
@@ -66,7 +75,8 @@ impl Guard {
         Self {
             node,
             keys: KnownKeys::new(salt),
-            failures: FailureLimiter::default(),
+            failures: Failures::default(),
+            provisional: ProvisionalLogins::new(knows.is_caught_up()),
             logins: Logins::new(entropy),
             knows: Box::new(knows),
             is_ready: AtomicBool::new(!says_ready),
@@ -74,19 +84,67 @@ impl Guard {
         }
     }
 
-    fn early(&self) -> MutexGuard<'_, Vec<(ConnectionInfo, RequestId, Bytes)>> {
+    fn early(&self) -> MutexGuard<'_, Vec<HeldRequest>> {
         self.early.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn admit(&self, now: Now, from: &ConnectionInfo, request: Bytes) -> Result<Bytes, Reply> {
-        let asked = Asked {
+    fn context<'a>(&'a self, now: Now, from: &'a ConnectionInfo) -> Asked<'a> {
+        Asked {
             now,
             from,
             knows: &*self.knows,
             keys: &self.keys,
             failures: &self.failures,
+            provisional: &self.provisional,
+        }
+    }
+
+    /// Returns the request if it is for the node, and otherwise the reply.
+    fn admit(
+        &self,
+        now: Now,
+        from: &ConnectionInfo,
+        id: RequestId,
+        request: Bytes,
+    ) -> Result<Bytes, Reply> {
+        if let LoginState::Proven { .. } = from.login {
+            match self.provisional.admit(from, id, &request) {
+                Admission::Allowed => {}
+                Admission::Held => return Err(Reply::Later),
+                Admission::Verify(login) => self.verify(now, from, &login)?,
+            }
+        }
+        self.logins.admit(&self.context(now, from), request)
+    }
+
+    /// Confirms a provisional login, or closes its connection.
+    fn verify(
+        &self,
+        now: Now,
+        from: &ConnectionInfo,
+        login: &ProvisionalLogin,
+    ) -> Result<(), Reply> {
+        if login.is_valid_in(&self.knows.image()) {
+            self.provisional.remove(from.id);
+            return Ok(());
+        }
+        let why = "its credentials were changed or removed after the snapshot from which this controller started";
+        if let LoginState::Proven { mechanism, .. } = from.login {
+            let context = self.context(now, from);
+            context.report_refusal(mechanism, &Refusal::open(why));
+        }
+        Err(Reply::Close(why.to_owned()))
+    }
+
+    /// Handles a request that was held.
+    fn resume(&self, now: Now, (from, id, request): HeldRequest, out: &mut Vec<Output>) {
+        let reply = match self.admit(now, &from, id, request) {
+            Ok(request) => self.node.handle(now, &from, id, request, out),
+            Err(reply) => reply,
         };
-        self.logins.admit(&asked, request)
+        if !matches!(reply, Reply::Later) {
+            out.push(Output::Reply(id, reply));
+        }
     }
 
     /// Keeps a message of a login until the node is ready; gives it back if that is now.
@@ -118,13 +176,15 @@ impl Guard {
                 self.is_ready.store(true, Ordering::Release);
                 std::mem::take(&mut *early)
             };
-            for (from, id, request) in early {
-                let reply = match self.admit(now, &from, request) {
-                    Ok(request) => self.node.handle(now, &from, id, request, out),
-                    Err(reply) => reply,
-                };
-                if !matches!(reply, Reply::Later) {
-                    out.push(Output::Reply(id, reply));
+            for held in early {
+                self.resume(now, held, out);
+            }
+        }
+        if !self.provisional.is_caught_up() && self.knows.is_caught_up() {
+            for (login, held) in self.provisional.release() {
+                match self.verify(now, &held.0, &login) {
+                    Ok(()) => self.resume(now, held, out),
+                    Err(reply) => out.push(Output::Reply(held.1, reply)),
                 }
             }
         }
@@ -147,9 +207,12 @@ impl Node for Guard {
                 let Some(request) = self.keep(from, id, request) else {
                     return Reply::Later;
                 };
-                match self.admit(now, from, request) {
+                match self.admit(now, from, id, request) {
                     Ok(request) => request,
-                    Err(reply) => return reply,
+                    Err(reply) => {
+                        self.failures.schedule(out);
+                        return reply;
+                    }
                 }
             }
         };
@@ -161,12 +224,17 @@ impl Node for Guard {
     fn on(&self, now: Now, event: Event, out: &mut Vec<Output>) {
         if let Event::Disconnected(connection) = event {
             self.logins.forget(connection);
+            self.provisional.remove(connection);
             self.early().retain(|(from, ..)| from.id != connection);
+        }
+        if let Event::Stop = event {
+            self.failures.flush(&*self.knows);
         }
         self.enter(now, out, |node, out| node.on(now, event, out));
     }
 
     fn tick(&self, now: Now, out: &mut Vec<Output>) {
+        self.failures.tick(now.instant, &*self.knows, out);
         self.enter(now, out, |node, out| node.tick(now, out));
     }
 }

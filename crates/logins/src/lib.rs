@@ -4,9 +4,11 @@
 //! question which versions the node has. The node behind it never hears of a login: it learns who sends each request.
 
 mod exchange;
+mod failures;
 mod guard;
 mod logins;
 mod node_user;
+mod provisional;
 mod registered;
 mod report;
 

@@ -3,19 +3,17 @@
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use authentication::{ClientText, FailureLimiter, Refusal};
+use authentication::Refusal;
 use bytes::Bytes;
 use environment::{ConnectionId, ConnectionInfo, Entropy, LoginState, Reply};
 use protocol::{ApiKey, decode_request_header};
-use types::{Now, Principal};
+use types::Now;
 
 use crate::exchange::Open;
+use crate::failures::{Failure, Failures};
 use crate::guard::Knows;
+use crate::provisional::ProvisionalLogins;
 use crate::registered::KnownKeys;
-use crate::report::LoginReport;
-
-/// Maximum length of the reason in a report.
-const REASON_BYTES_MAX: usize = 768;
 
 /// A request, and what the node knows.
 pub(crate) struct Asked<'a> {
@@ -23,28 +21,19 @@ pub(crate) struct Asked<'a> {
     pub(crate) from: &'a ConnectionInfo,
     pub(crate) knows: &'a dyn Knows,
     pub(crate) keys: &'a KnownKeys,
-    pub(crate) failures: &'a FailureLimiter,
+    pub(crate) failures: &'a Failures,
+    pub(crate) provisional: &'a ProvisionalLogins,
 }
 
 impl Asked<'_> {
     /// Reports a rejected login, unless the rate limit suppresses it.
     pub(crate) fn report_refusal(&self, mechanism: &str, refusal: &Refusal) {
-        let Some(suppressed) = self.failures.admit(self.now.instant, &self.from.host) else {
-            return;
+        let failure = Failure {
+            from: self.from.clone(),
+            mechanism: mechanism.to_owned(),
+            refusal: refusal.clone(),
         };
-        let user = refusal
-            .user
-            .as_ref()
-            .map(|user| ClientText::new(user).to_string());
-        let named = user.as_deref().map(Principal::user);
-        self.knows.on_login(LoginReport {
-            from: self.from,
-            principal: named.as_ref().unwrap_or(&self.from.principal),
-            mechanism: &ClientText::new(mechanism).to_string(),
-            token_id: user.as_deref().filter(|_| refusal.is_token),
-            refused: Some(&ClientText::with_limit(&refusal.why, REASON_BYTES_MAX).to_string()),
-            suppressed,
-        });
+        self.failures.report(self.now.instant, self.knows, failure);
     }
 }
 

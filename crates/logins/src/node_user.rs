@@ -2,6 +2,9 @@
 //!
 //! Its password is in the nodes' configuration, because controllers need it before they have any metadata. Credentials in the
 //! metadata take precedence. Deleting those would make the configured password valid again, so the deletion is rejected.
+//!
+//! A controller always accepts the configured password too. Otherwise a wrong password in the metadata would prevent the quorum
+//! that is needed to correct it.
 
 use std::collections::BTreeSet;
 

@@ -1,6 +1,7 @@
 //! Connections as they log in, request by request, before a node that tells who asks.
 
 use std::num::NonZeroU32;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
@@ -27,6 +28,7 @@ use types::{ControllerEpoch, Instant, Now, Offset, Timestamp};
 use super::*;
 
 mod node_user;
+mod provisional;
 mod reports;
 
 const SETTINGS: &str = "listeners=CLIENTS://:9092,INSIDE://:9094\n\
@@ -77,6 +79,8 @@ struct Memory {
     keys: &'static str,
     sasl: SaslConfig,
     image: Arc<Mutex<Image>>,
+    is_controller: bool,
+    is_caught_up: Arc<AtomicBool>,
     /// What was reported of logins.
     reports: Arc<Mutex<Vec<String>>>,
 }
@@ -88,6 +92,14 @@ impl Knows for Memory {
 
     fn image(&self) -> Image {
         self.image.lock().expect("sound").clone()
+    }
+
+    fn is_controller(&self) -> bool {
+        self.is_controller
+    }
+
+    fn is_caught_up(&self) -> bool {
+        self.is_caught_up.load(Ordering::Relaxed)
     }
 
     fn signing_keys(&self, keys: &SigningKeys) -> Result<Arc<KeySet>, String> {
@@ -160,6 +172,8 @@ impl Bench {
             keys: KEYS,
             sasl: config.sasl["CLIENTS"].clone(),
             image: Arc::new(Mutex::new(Image::empty())),
+            is_controller: false,
+            is_caught_up: Arc::new(AtomicBool::new(true)),
             reports: Arc::default(),
         };
         let entropy = Arc::new(Counting(Mutex::new(0)));

@@ -54,6 +54,15 @@ impl Knows for OfBroker {
         self.0.image()
     }
 
+    fn is_controller(&self) -> bool {
+        false
+    }
+
+    /// The guard holds a broker's logins until the broker is ready, which implies that it has caught up.
+    fn is_caught_up(&self) -> bool {
+        true
+    }
+
     fn signing_keys(&self, keys: &SigningKeys) -> Result<Arc<KeySet>, String> {
         self.1.newest(keys)
     }
@@ -91,6 +100,14 @@ impl Knows for OfController {
 
     fn image(&self) -> Image {
         self.0.image()
+    }
+
+    fn is_controller(&self) -> bool {
+        true
+    }
+
+    fn is_caught_up(&self) -> bool {
+        self.0.is_caught_up()
     }
 
     fn signing_keys(&self, keys: &SigningKeys) -> Result<Arc<KeySet>, String> {

@@ -84,6 +84,15 @@ impl Follower {
 }
 
 impl Quorum {
+    /// The leader's high watermark as far as this member knows it. It may be beyond the end of a follower's log.
+    #[must_use]
+    pub fn leader_high_watermark(&self) -> Option<Offset> {
+        match &self.role {
+            Role::Follower(follower) => follower.leader_high_watermark,
+            _ => self.won_epoch().and(self.high_watermark),
+        }
+    }
+
     fn idle(&self) -> bool {
         self.asked(Asked::Fetch).is_none() && self.asked(Asked::Snapshot).is_none()
     }

@@ -1,11 +1,15 @@
 //! The public keys of who signs tokens: a JSON Web Key Set (RFC 7517).
 
 use std::fmt;
+use std::ops::RangeInclusive;
 
 use base64ct::{Base64UrlUnpadded, Encoding as _};
 use p521::ecdsa::signature::Verifier as _;
 use ring::signature::{self, RsaParameters, RsaPublicKeyComponents, UnparsedPublicKey};
 use serde_json::Value;
+
+/// The key sizes that [`rsa_parameters`] support.
+pub(super) const RSA_BITS: RangeInclusive<usize> = 2048..=8192;
 
 /// The keys, as they were last received.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
@@ -75,9 +79,27 @@ impl KeySet {
         message: &[u8],
         signature: &[u8],
     ) -> bool {
-        let is_meant = |key: &&Key| id.is_none() || key.id.is_none() || key.id.as_deref() == id;
-        let mut meant = self.0.iter().filter(is_meant);
-        meant.any(|key| key.verifies(algorithm, message, signature))
+        self.candidates(id)
+            .any(|key| key.verifies(algorithm, message, signature))
+    }
+
+    /// The size of a key that matches `id`, if all matching keys are RSA keys of an unsupported size.
+    pub(super) fn unsupported_rsa_bits(&self, id: Option<&str>) -> Option<usize> {
+        let sizes = self.candidates(id).map(|key| {
+            let Material::Rsa { modulus, .. } = &key.material else {
+                return None;
+            };
+            let unused = usize::try_from(modulus.first()?.leading_zeros()).ok()?;
+            Some(modulus.len() * 8 - unused).filter(|bits| !RSA_BITS.contains(bits))
+        });
+        // `None` is less than any size.
+        sizes.min()?
+    }
+
+    /// The keys that may have signed a token with this key id.
+    fn candidates(&self, id: Option<&str>) -> impl Iterator<Item = &Key> {
+        let matches = move |key: &&Key| id.is_none() || key.id.is_none() || key.id.as_deref() == id;
+        self.0.iter().filter(matches)
     }
 }
 

@@ -16,19 +16,14 @@ const INVALID: &str = "{\"status\":\"invalid_token\"}";
 
 #[derive(Debug, Default)]
 pub(crate) struct OauthServer {
-    /// Why the token was not accepted.
-    refused: Option<String>,
+    /// Set from the rejection of the token until the client acknowledges it.
+    pub(crate) refused: Option<Refusal>,
 }
 
 impl OauthServer {
     pub(crate) fn next(&mut self, message: &[u8], users: &dyn Users) -> Step {
-        if let Some(why) = self.refused.take() {
-            return Step::Refused(Refusal {
-                reported: Some(INVALID.to_owned()),
-                why,
-                user: None,
-                is_token: false,
-            });
+        if let Some(refusal) = self.refused.take() {
+            return Step::Refused(refusal);
         }
         let Some((act_as, token)) = read(message) else {
             return Step::Refused(Refusal::open("Invalid OAUTHBEARER client first message"));
@@ -52,7 +47,10 @@ impl OauthServer {
                 Step::Refused(refusal.of(&bearer.name))
             }
             Err(why) => {
-                self.refused = Some(format!("its token is not valid: {why}"));
+                self.refused = Some(Refusal {
+                    why: format!("its token is not valid: {why}"),
+                    ..Refusal::open(INVALID)
+                });
                 Step::Continue(INVALID.as_bytes().to_vec())
             }
         }

@@ -7,6 +7,7 @@ use serde_json::Value;
 use types::Timestamp;
 
 use super::KeySet;
+use super::keys::RSA_BITS;
 use crate::ClientText;
 
 /// What a token must say.
@@ -27,7 +28,7 @@ pub struct TokenRules {
 pub struct Bearer {
     /// The client.
     pub name: String,
-    /// When the token ends.
+    /// When the token expires. For a token that is accepted only because of the clock skew, when that allowance ends.
     pub expires: Timestamp,
 }
 
@@ -59,6 +60,12 @@ impl TokenRules {
         let text = |name: &str| header.get(name).and_then(Value::as_str);
         let algorithm = text("alg").unwrap_or("none");
         if !keys.verifies((text("kid"), algorithm), signed.as_bytes(), &signature) {
+            if let Some(bits) = keys.unsupported_rsa_bits(text("kid")) {
+                let (min, max) = (RSA_BITS.start(), RSA_BITS.end());
+                return Err(format!(
+                    "the RSA signing key has {bits} bits, and only {min} to {max} are supported: replace the key on the authorization server"
+                ));
+            }
             let algorithm = ClientText::new(algorithm);
             return Err(format!("no known key has signed it ({algorithm})"));
         }
@@ -108,7 +115,10 @@ impl TokenRules {
             name: name
                 .ok_or_else(|| format!("it has no {}", self.name_claim))?
                 .to_owned(),
-            expires: Timestamp(expires),
+            expires: Timestamp(match expires > now.0 {
+                true => expires,
+                false => expires.saturating_add(skew),
+            }),
         })
     }
 }

@@ -22,6 +22,8 @@ pub(crate) struct ScramServer {
 #[derive(Debug)]
 struct Challenge {
     keys: ScramKeys,
+    /// See [`Users::second_scram`].
+    second_keys: Option<ScramKeys>,
     /// The user name, or the id of a delegation token.
     user: String,
     /// The client's identity if its proof is valid.
@@ -93,8 +95,13 @@ impl ScramServer {
         }
         let nonce = format!("{}{}", first.nonce, self.nonce);
         let response = ServerFirst::write(&nonce, &keys.salt, keys.iterations);
+        let second_keys = match is_token {
+            true => None,
+            false => users.second_scram(self.hash, &user, &keys),
+        };
         self.challenge = Some(Box::new(Challenge {
             keys,
+            second_keys,
             user,
             proven,
             client_nonce: first.nonce.to_owned(),
@@ -139,10 +146,10 @@ impl Challenge {
             ));
         }
         let messages = format!("{},{}", self.messages, last.without_proof);
-        if !self.keys.accepts(hash, messages.as_bytes(), &last.proof) {
-            return Err(format!("the password of {shown} is wrong"));
-        }
-        let signature = hash.sign(&self.keys.server_key, messages.as_bytes());
+        let mut valid = std::iter::once(&self.keys).chain(&self.second_keys);
+        let keys = valid.find(|keys| keys.accepts(hash, messages.as_bytes(), &last.proof));
+        let keys = keys.ok_or_else(|| format!("the password of {shown} is wrong"))?;
+        let signature = hash.sign(&keys.server_key, messages.as_bytes());
         let response = format!("v={}", base64(&signature));
         Ok(Step::Done(response.into_bytes(), self.proven.clone()))
     }

@@ -19,6 +19,13 @@ pub struct SnapshotPart {
 }
 
 impl Embedded {
+    /// Whether `replayed` is in the current leader's epoch and includes everything that this leader has reported as committed.
+    #[must_use]
+    pub fn is_caught_up(&self, replayed: metadata::Position) -> bool {
+        let committed = self.quorum.leader_high_watermark();
+        replayed.epoch == self.leader().0 && committed.is_some_and(|end| replayed.offset + 1 >= end)
+    }
+
     pub(crate) fn answer_fetch(&mut self, fetch: &LogFetch, effects: &mut Effects) -> FetchedLog {
         if self.failed || !self.is_epoch_durable() {
             return self.nothing_fetched();

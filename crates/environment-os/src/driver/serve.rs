@@ -118,6 +118,15 @@ fn login_at_start(stream: &Stream, has_sasl: bool) -> LoginState {
     }
 }
 
+/// Whether anyone could have opened this connection. The log lines of such connections are rate limited.
+fn is_unauthenticated(info: &ConnectionInfo) -> bool {
+    match info.login {
+        LoginState::Missing => true,
+        LoginState::NotNeeded => *info.principal == Principal::anonymous(),
+        LoginState::OwnProcess | LoginState::Proven { .. } => false,
+    }
+}
+
 fn report_end(
     shared: &Shared,
     client: &NewClient<'_>,
@@ -129,7 +138,7 @@ fn report_end(
         (_, Some(reason @ CloseReason::Idle(_))) => {
             debug!(listener = %info.listener, host = %info.host, "connection closed: {reason}");
         }
-        (_, Some(reason)) if info.login == LoginState::Missing => {
+        (_, Some(reason)) if is_unauthenticated(info) => {
             client.log_failure(
                 shared.now().instant,
                 &format_args!("connection closed: {reason}"),
@@ -313,5 +322,20 @@ impl Future for Serving {
             }
             return Poll::Pending;
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use environment::ConnectionId;
+
+    use super::*;
+
+    #[test]
+    fn plaintext_client_is_rate_limited_and_client_with_a_certificate_is_not() {
+        let mut info = ConnectionInfo::anonymous(ConnectionId(1), "A".into(), false, "h".into());
+        assert!(is_unauthenticated(&info));
+        info.principal = Arc::new(Principal::user("CN=alice"));
+        assert!(!is_unauthenticated(&info));
     }
 }

@@ -14,6 +14,8 @@ use super::{Backoff, http};
 
 /// Tokens that name unknown keys cannot cause more frequent requests than this.
 const FETCH_INTERVAL_MIN: Duration = Duration::from_secs(10);
+/// A shorter `sasl.oauthbearer.jwks.endpoint.refresh.ms` is raised to this.
+const REFRESH_INTERVAL_MIN: Duration = Duration::from_secs(1);
 /// How often a file is read.
 const FILE_INTERVAL: Duration = Duration::from_secs(1);
 
@@ -56,12 +58,8 @@ impl FetchedKeys {
 impl Entry {
     /// Starts the refresh thread. If `load_now` is set, the first load happens on the calling thread.
     fn start(source: &SigningKeys, load_now: bool) -> Self {
-        let newest = Arc::new(Mutex::new(Err("they are being fetched".to_owned())));
-        let mut refresher = Refresher {
-            source: source.clone(),
-            newest: Arc::clone(&newest),
-            backoff: None,
-        };
+        let mut refresher = Refresher::new(source);
+        let newest = Arc::clone(&refresher.newest);
         let delay = match load_now {
             true => refresher.refresh(),
             false => Duration::ZERO,
@@ -81,7 +79,7 @@ impl Entry {
     }
 }
 
-struct Refresher {
+pub(super) struct Refresher {
     source: SigningKeys,
     newest: Arc<Mutex<Loaded>>,
     /// Set while requests to the server fail.
@@ -89,6 +87,14 @@ struct Refresher {
 }
 
 impl Refresher {
+    pub(super) fn new(source: &SigningKeys) -> Self {
+        Self {
+            source: source.clone(),
+            newest: Arc::new(Mutex::new(Err("they are being fetched".to_owned()))),
+            backoff: None,
+        }
+    }
+
     fn run(mut self, mut delay: Duration, requests: &Receiver<()>) {
         loop {
             let pause = delay.min(FETCH_INTERVAL_MIN);
@@ -101,7 +107,7 @@ impl Refresher {
     }
 
     /// Loads the keys, and returns the delay until the next refresh.
-    fn refresh(&mut self) -> Duration {
+    pub(super) fn refresh(&mut self) -> Duration {
         match self.source.clone() {
             SigningKeys::File(path) => self.read(&path),
             SigningKeys::Endpoint(endpoint) => self.fetch(&endpoint),
@@ -131,7 +137,7 @@ impl Refresher {
         let delay = match &loaded {
             Ok(_) => {
                 self.backoff = None;
-                endpoint.refresh
+                endpoint.refresh.max(REFRESH_INTERVAL_MIN)
             }
             Err(why) => {
                 let backoff = self.backoff.get_or_insert_with(|| Backoff::new(server));

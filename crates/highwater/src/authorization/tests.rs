@@ -214,3 +214,13 @@ fn a_node_gives_up_a_server_that_takes_no_connection() {
     let error = tokens::fetch(own.expect("an endpoint")).expect_err("no connection");
     assert!(error.contains("no connection within 50 ms"), "{error}");
 }
+
+#[test]
+fn refresh_interval_of_zero_is_raised_to_one_second() {
+    let (url, serving) = server(vec![("200 OK", KEYS.to_owned())]);
+    let config = config_with(&url, &url, "sasl.oauthbearer.jwks.endpoint.refresh.ms=0");
+    let tokens = config.sasl["SASL_PLAINTEXT"].tokens.as_ref();
+    let delay = keys::Refresher::new(&tokens.expect("tokens").keys).refresh();
+    assert_eq!(delay, std::time::Duration::from_secs(1));
+    serving.join().expect("it served");
+}

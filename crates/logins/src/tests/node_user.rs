@@ -3,7 +3,7 @@
 use super::*;
 
 /// A node whose listener CLIENTS has a login module with the user `node`, but which connects through other listeners.
-fn node(controller_listeners: &str) -> Bench {
+pub(super) fn node(controller_listeners: &str) -> Bench {
     let module = "sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required \
         username=\"node\" password=\"secret\";";
     let settings = format!(

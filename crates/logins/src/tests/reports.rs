@@ -66,3 +66,63 @@ fn delegation_token_is_reported_by_its_id_and_never_its_hmac() {
     assert!(reports[1].ends_with("is wrong [token id]"), "{reports:?}");
     assert_eq!(reports[2], "User:alice SCRAM-SHA-256: let in [token id]");
 }
+
+#[test]
+fn rejected_oauth_token_is_reported_once_and_before_the_client_acknowledges() {
+    let mut bench = Bench::new(false);
+    bench.now.wall.0 += 3_600_000;
+    bench.handshake(1, "OAUTHBEARER");
+    let expired = credentials(Mechanism::OauthBearer, "", TOKEN);
+    let first = Attempt::new(&expired, String::new()).first();
+    bench.authenticate(first).expect("an error challenge");
+    let expected = "User:ANONYMOUS OAUTHBEARER: its token is not valid: it has expired";
+    assert_eq!(take_reports(&bench), [expected]);
+    assert!(bench.authenticate(vec![1]).is_err());
+    assert!(take_reports(&bench).is_empty());
+}
+
+#[test]
+fn oauth_token_that_expired_within_the_clock_skew_is_valid_for_the_rest_of_it() {
+    let mut bench = Bench::new(false);
+    bench.now.wall.0 += 55_000;
+    let response = bench.log_in(&credentials(Mechanism::OauthBearer, "", TOKEN));
+    assert_eq!(response.expect("authenticated").session_lifetime_ms, 20_000);
+}
+
+#[test]
+fn rsa_key_that_is_too_short_is_reported_with_its_size() {
+    let modulus = format!("{}8", "_".repeat(170));
+    let keys = format!(r#"{{"keys":[{{"kty":"RSA","n":"{modulus}","e":"AQAB"}}]}}"#);
+    let keys = KeySet::parse(keys.as_bytes()).expect("a key set");
+    let bench = Bench::new(false);
+    let rules = &bench.knows.sasl.tokens.as_ref().expect("OAuth").rules;
+    // The header is {"alg":"RS256"}.
+    let checked = rules.check("eyJhbGciOiJSUzI1NiJ9.e30.AAAA", &keys, bench.now.wall);
+    let why = checked.expect_err("rejected");
+    assert!(why.contains("1024 bits"), "{why}");
+}
+
+#[test]
+fn suppressed_failures_are_reported_when_the_window_ends_and_at_shutdown() {
+    let mut bench = Bench::new(false);
+    let wrong = credentials(Mechanism::Plain, "alice", "wrong");
+    for is_stopping in [false, true] {
+        for _ in 0..100 {
+            assert!(bench.log_in(&wrong).is_err());
+        }
+        let mut out = Vec::new();
+        bench.guard.tick(bench.now, &mut out);
+        assert_eq!(take_reports(&bench).len(), 60);
+        let [Output::WakeAt(due)] = out[..] else {
+            panic!("{out:?}");
+        };
+        if is_stopping {
+            bench.guard.on(bench.now, Event::Stop, &mut out);
+        } else {
+            bench.now.instant = due;
+            bench.guard.tick(bench.now, &mut out);
+        }
+        let reports = take_reports(&bench);
+        assert!(matches!(&reports[..], [last] if last.ends_with("[39 suppressed]")));
+    }
+}

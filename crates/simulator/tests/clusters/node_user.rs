@@ -120,3 +120,70 @@ fn new_user_in_the_configuration_recovers_from_a_lost_password_in_the_metadata()
     assert_eq!(alter(&mut story, &deletion("node")), [0]);
     story.end();
 }
+
+/// Stores `users` and waits for a snapshot that contains them. No node writes another snapshot afterwards.
+fn start_with_snapshot_of(users: &[(&str, &str)]) -> Story {
+    const INTERVAL: &str = "metadata.log.max.record.bytes.between.snapshots";
+    let node = login("controller", "node", "old");
+    let properties = format!("{SECURED}{node}{INTERVAL}=1000\n");
+    let mut story = Story::begin(1, NetworkSettings::default(), &properties, &[]);
+    story.progress(100, "at the start");
+    let padding = [("padding", "secret"); 20];
+    for (user, password) in users.iter().chain(&padding) {
+        assert_eq!(alter(&mut story, &upsertion(user, password)), [0]);
+    }
+    story.cluster.simulation.run_for(Duration::from_secs(3));
+    for member in 0..NODES {
+        restart(&mut story, member, &format!("{INTERVAL}=100000000\n"));
+    }
+    story
+}
+
+/// Stops all nodes, then starts each with its user and password.
+fn restart_all(story: &mut Story, logins: [(&str, &str); NODES]) {
+    for member in 0..NODES {
+        story.cluster.crash(member, environment_sim::Crash::Process);
+    }
+    for (member, (user, password)) in logins.into_iter().enumerate() {
+        let settings = login("controller", user, password);
+        story.cluster.configure(member, &settings);
+        story.restart(member);
+    }
+    story.progress(100, "after a full restart");
+}
+
+#[test]
+fn quorum_forms_although_the_snapshot_has_an_earlier_password() {
+    let mut story = start_with_snapshot_of(&[("node", "old")]);
+    assert_eq!(alter(&mut story, &upsertion("node", "new")), [0]);
+    restart_all(&mut story, [("node", "new"); NODES]);
+}
+
+#[test]
+fn quorum_forms_if_each_node_has_its_own_user_in_the_snapshot() {
+    let own = [("first", "1"), ("second", "2"), ("third", "3")];
+    let mut story = start_with_snapshot_of(&[own[0], own[1], own[2], ("node", "old")]);
+    restart_all(&mut story, own);
+    for member in 0..NODES {
+        restart(&mut story, member, "");
+        assert_eq!(alter(&mut story, &upsertion("alice", "secret")), [0]);
+    }
+    story.cluster.simulation.run_for(Duration::from_secs(3));
+    let controller = |member| story.cluster.controller(member).expect("running");
+    assert!((0..NODES).all(|member| controller(member).is_caught_up()));
+    story.cluster.crash(0, environment_sim::Crash::Process);
+    story.restart(0);
+    assert!(!story.cluster.controller(0).expect("running").is_caught_up());
+}
+
+#[test]
+fn mistyped_password_of_the_node_user_keeps_the_quorum_and_can_be_corrected() {
+    let mut story = start();
+    assert_eq!(alter(&mut story, &upsertion("node", "mistyped")), [0]);
+    for member in 0..NODES {
+        restart(&mut story, member, "");
+    }
+    story.progress(100, "with the mistyped password");
+    assert_eq!(alter(&mut story, &upsertion("node", "old")), [0]);
+    story.end();
+}

@@ -1,0 +1,151 @@
+//! Logins that a controller accepts before it has caught up with the metadata log.
+//!
+//! After a restart a controller has only its last snapshot, which may contain credentials that were revoked since. It cannot reject
+//! them all, because the other voters may authenticate with them. Such a login is provisional: it allows only the requests that form
+//! a quorum. Other requests wait until the controller has caught up and has verified that the credential is unchanged.
+
+use std::collections::BTreeMap;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Mutex, MutexGuard, PoisonError};
+
+use authentication::Hash;
+use bytes::Bytes;
+use environment::{ConnectionId, ConnectionInfo, RequestId};
+use metadata::Image;
+use protocol::ApiKey;
+
+use crate::logins::api;
+
+/// A credential in the metadata.
+#[derive(Clone)]
+pub(crate) enum Credential {
+    User(String, Hash),
+    Token(String),
+}
+
+/// A credential, and the possibly stale metadata that contained it.
+#[derive(Clone)]
+pub(crate) struct ProvisionalLogin {
+    pub(crate) credential: Credential,
+    pub(crate) image: Image,
+}
+
+impl ProvisionalLogin {
+    /// Whether the credential is still valid in `current`.
+    pub(crate) fn is_valid_in(&self, current: &Image) -> bool {
+        let (old, new) = (
+            self.image.security_and_quotas(),
+            current.security_and_quotas(),
+        );
+        match &self.credential {
+            Credential::User(name, hash) => {
+                let key = (name.as_str().into(), hash.number());
+                old.scram_credentials.get(&key) == new.scram_credentials.get(&key)
+            }
+            Credential::Token(id) => {
+                let [old, new] = [old, new].map(|it| it.delegation_tokens.get(id.as_str()));
+                old.zip(new)
+                    .is_some_and(|(old, new)| new.expiration_timestamp >= old.expiration_timestamp)
+            }
+        }
+    }
+
+    fn allows(&self, request: &Bytes) -> bool {
+        let is_user = matches!(self.credential, Credential::User(..));
+        match api(request) {
+            Some(ApiKey::ApiVersions | ApiKey::SaslHandshake) => true,
+            Some(
+                ApiKey::Vote
+                | ApiKey::BeginQuorumEpoch
+                | ApiKey::EndQuorumEpoch
+                | ApiKey::Fetch
+                | ApiKey::FetchSnapshot
+                | ApiKey::DescribeCluster
+                | ApiKey::DescribeQuorum,
+            ) => is_user,
+            _ => false,
+        }
+    }
+}
+
+/// A request that was left with [`environment::Reply::Later`].
+pub(crate) type HeldRequest = (ConnectionInfo, RequestId, Bytes);
+
+/// What to do with a request of an authenticated connection.
+pub(crate) enum Admission {
+    Allowed,
+    Held,
+    /// The controller has caught up, and this login must be verified first.
+    Verify(ProvisionalLogin),
+}
+
+struct Connection {
+    login: ProvisionalLogin,
+    held: Vec<HeldRequest>,
+}
+
+/// The connections with a provisional login. A leaf lock.
+pub(crate) struct ProvisionalLogins {
+    /// Changes only once, under the lock.
+    is_caught_up: AtomicBool,
+    connections: Mutex<BTreeMap<ConnectionId, Connection>>,
+    /// False if the node was caught up from the start, so that its requests take no lock.
+    is_used: bool,
+}
+
+impl ProvisionalLogins {
+    pub(crate) fn new(is_caught_up: bool) -> Self {
+        Self {
+            is_caught_up: AtomicBool::new(is_caught_up),
+            connections: Mutex::default(),
+            is_used: !is_caught_up,
+        }
+    }
+
+    fn lock(&self) -> MutexGuard<'_, BTreeMap<ConnectionId, Connection>> {
+        let connections = self.connections.lock();
+        connections.unwrap_or_else(PoisonError::into_inner)
+    }
+
+    pub(crate) fn is_caught_up(&self) -> bool {
+        self.is_caught_up.load(Ordering::Acquire)
+    }
+
+    /// Keeps an earlier login of the connection, so that starting to reauthenticate as another user cannot replace it.
+    pub(crate) fn add(&self, connection: ConnectionId, login: ProvisionalLogin) {
+        let held = Vec::new();
+        let mut connections = self.lock();
+        connections
+            .entry(connection)
+            .or_insert(Connection { login, held });
+    }
+
+    pub(crate) fn remove(&self, connection: ConnectionId) {
+        self.lock().remove(&connection);
+    }
+
+    pub(crate) fn admit(&self, from: &ConnectionInfo, id: RequestId, request: &Bytes) -> Admission {
+        if !self.is_used {
+            return Admission::Allowed;
+        }
+        match self.lock().get_mut(&from.id) {
+            Some(connection) if self.is_caught_up() => Admission::Verify(connection.login.clone()),
+            Some(connection) if !connection.login.allows(request) => {
+                connection.held.push((from.clone(), id, request.clone()));
+                Admission::Held
+            }
+            _ => Admission::Allowed,
+        }
+    }
+
+    /// Notes that the controller has caught up, and returns the held requests with their logins.
+    pub(crate) fn release(&self) -> Vec<(ProvisionalLogin, HeldRequest)> {
+        let mut connections = self.lock();
+        self.is_caught_up.store(true, Ordering::Release);
+        let mut released = Vec::new();
+        for Connection { login, held } in connections.values_mut() {
+            released.extend(held.drain(..).map(|request| (login.clone(), request)));
+        }
+        released
+    }
+}
