@@ -394,3 +394,9 @@ fn a_repair_continues_soon_after_a_long_outage_of_the_other_replicas() {
 fn an_unclean_leader_with_a_compacted_log_replaces_the_batches_of_a_newer_epoch() {
     holds(16, 1_798_297_984_000_261);
 }
+
+/// The checker did not allow a leader whose clock was an hour ahead to delete a record of the same millisecond.
+#[test]
+fn retention_deletes_new_records_when_the_clock_is_far_ahead() {
+    holds(16, 1_798_309_432_000_058);
+}

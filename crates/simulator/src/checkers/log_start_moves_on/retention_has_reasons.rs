@@ -125,11 +125,12 @@ impl RetentionHasReasons {
         if start <= self.start {
             return;
         }
-        let allowed = retention.age_max.saturating_sub(sight.clocks_ahead);
         let gone = self.batches.range(self.start..start);
         let latest = gone.filter_map(|(_, known)| known.latest).max();
         let age = latest.map_or(0, |latest| sight.wall.0.saturating_sub(latest.0));
-        let is_young = latest.is_some() && u128::try_from(age).unwrap_or(0) <= allowed.as_millis();
+        // A node whose clock is ahead considers the records that much older.
+        let apparent_age = u128::try_from(age).unwrap_or(0) + sight.clocks_ahead.as_millis();
+        let is_young = latest.is_some() && apparent_age <= retention.age_max.as_millis();
         let left: u64 = self.batches.range(start..).map(|(_, it)| it.bytes).sum();
         if is_young && left < retention.bytes_max {
             found.push(format!(
