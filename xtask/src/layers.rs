@@ -36,7 +36,7 @@ const LAYERS: [&[&str]; 12] = [
         "peers",
         "logins",
     ],
-    &["coordination", "environment-os", "environment-sim"],
+    &["metadata-store", "environment-os", "environment-sim"],
     &["replicas"],
     &["broker", "controller"],
     &["node"],

@@ -16,7 +16,6 @@ mod structure;
 mod texts;
 mod tidy;
 mod verify;
-mod wording;
 
 use std::process::ExitCode;
 

@@ -90,9 +90,8 @@ pub(crate) fn cargo(arguments: &[&str]) -> Result<String, String> {
 
 /// As [`cargo`], with variables set.
 pub(crate) fn cargo_with(arguments: &[&str], variables: &[(&str, &str)]) -> Result<String, String> {
-    let output = Command::new(env!("CARGO"))
+    let output = conformance::build::cargo()
         .envs(variables.iter().copied())
-        .current_dir(conformance::root())
         .args(arguments)
         .stdin(Stdio::null())
         .output()

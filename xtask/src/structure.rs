@@ -45,7 +45,7 @@ fn problems(sources: &[(String, String)]) -> Vec<String> {
                 "{path}: an exception for too many arguments: group those that belong together in a type"
             ));
         }
-        if !path.contains("crates/broker/src/") {
+        if !path.contains("crates/broker/broker/src/") {
             continue;
         }
         fields += lines_within(text, "pub struct Broker {", "    pub(crate) ");
@@ -96,7 +96,7 @@ mod tests {
     use super::*;
 
     fn found(path: &str, text: &str) -> Vec<String> {
-        problems(&[(format!("/w/crates/{path}"), text.to_owned())])
+        problems(&[(format!("/w/crates/broker/{path}"), text.to_owned())])
     }
 
     #[test]

@@ -1,4 +1,4 @@
-//! What no compiler checks: sizes, first lines, names, leftovers, dependencies, links and wording.
+//! What no compiler checks: sizes, first lines, names, leftovers, dependencies and links.
 
 use std::fs;
 use std::path::Path;
@@ -7,7 +7,6 @@ use conformance::root;
 
 use crate::codegen;
 use crate::steps::git;
-use crate::wording;
 
 const FILE_LINES_MAX: usize = 600;
 const FUNCTION_LINES_MAX: usize = 70;
@@ -87,11 +86,6 @@ pub(crate) fn check() -> Result<(), String> {
             .is_some_and(|extension| extension == "md")
         {
             problems.extend(broken_links(path, &text));
-            problems.extend(odd_wording(path, wording::avoided(&text)));
-        }
-        if path.ends_with(".rs") && !is_generated(path) {
-            let found = wording::avoided_in_program(path, &text);
-            problems.extend(odd_wording(path, found));
         }
     }
     problems.extend(shared_numbers(listed.lines()));
@@ -123,7 +117,8 @@ fn is_pure(path: &str) -> bool {
     let rest = path
         .strip_prefix("crates/")
         .and_then(|rest| rest.split_once("/src/"));
-    rest.is_some_and(|(package, file)| {
+    rest.is_some_and(|(directory, file)| {
+        let package = directory.rsplit('/').next().unwrap_or(directory);
         PURE.contains(&package) && !file.contains("tests/") && !file.ends_with("tests.rs")
     })
 }
@@ -249,18 +244,6 @@ fn functions<'a>(code: &[&'a str]) -> Vec<(&'a str, usize)> {
         }
     }
     found
-}
-
-/// Phrases that the manual and messages avoid.
-fn odd_wording(path: &str, found: Vec<wording::Found>) -> Vec<Problem> {
-    found
-        .into_iter()
-        .map(|(number, phrase, write)| Problem {
-            path: path.to_owned(),
-            rule: "wording",
-            what: format!("line {number} has \"{phrase}\"; write: {write}"),
-        })
-        .collect()
 }
 
 /// Links to files that do not exist.
@@ -394,9 +377,9 @@ mod tests {
                 .map(|p| p.rule)
                 .collect::<Vec<_>>()
         };
-        assert_eq!(rules("crates/group-core/src/a.rs"), ["purity"]);
-        assert_eq!(rules("crates/group-core/tests/a.rs"), [""; 0]);
-        assert_eq!(rules("crates/environment-os/src/a.rs"), [""; 0]);
+        assert_eq!(rules("crates/broker/group-core/src/a.rs"), ["purity"]);
+        assert_eq!(rules("crates/broker/group-core/tests/a.rs"), [""; 0]);
+        assert_eq!(rules("crates/runtime/environment-os/src/a.rs"), [""; 0]);
     }
 
     #[test]

@@ -185,7 +185,7 @@ fn config_is_fresh() -> Result<(), String> {
     if written == settings::markdown() {
         Ok(())
     } else {
-        Err("it differs from the table in crates/settings: run `cargo xtask fix`".to_owned())
+        Err("it differs from the table in crates/base/settings: run `cargo xtask fix`".to_owned())
     }
 }
 
@@ -194,7 +194,7 @@ fn metrics_are_fresh() -> Result<(), String> {
     if written == metrics::markdown() {
         Ok(())
     } else {
-        Err("it differs from the table in crates/metrics: run `cargo xtask fix`".to_owned())
+        Err("it differs from the table in crates/base/metrics: run `cargo xtask fix`".to_owned())
     }
 }
 

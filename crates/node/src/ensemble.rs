@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use coordination::secure_access;
 use environment::{Access, Endpoint, EnsembleSettings, EnsembleTls, Login};
+use metadata_store::secure_access;
 use settings::ZookeeperConfig;
 
 /// A node waits so long at least for an ensemble that starts at the same time, and gives up before its broker does, whose message

@@ -6,9 +6,9 @@ use std::time::Duration;
 
 use broker::{Broker, BrokerParts, StartError, Voter};
 use controller::{Controller, ControllerSettings};
-use coordination::{BrokerAddress, ZookeeperSettings};
 use environment::{Endpoint, Output};
 use metadata::internal_topics::{CLUSTER_METADATA, CLUSTER_METADATA_ID};
+use metadata_store::{BrokerAddress, ZookeeperSettings};
 use partition_log::{LogConfig, OpenedDirectories};
 use settings::{BrokerConfig, Listener, SecurityProtocol, ZookeeperConfig};
 use types::{BrokerId, ControllerEpoch, PartitionIndex, TopicName, TopicPartition};

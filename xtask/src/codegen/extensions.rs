@@ -2,7 +2,7 @@
 
 use super::Files;
 
-const HEARTBEAT: &str = "crates/protocol/schemas/messages/broker_heartbeat.schema";
+const HEARTBEAT: &str = "crates/formats/protocol/schemas/messages/broker_heartbeat.schema";
 
 /// The tags start at "HW" in ASCII, far above those that Kafka assigns.
 const HEARTBEAT_FIELDS: &str = "  LogEnds []LogEnd 0+ tag=18519@0+

@@ -4,8 +4,8 @@ use std::path::Path;
 use std::process::Command;
 
 const GOLDEN: [(&str, &str); 2] = [
-    ("protocol", "crates/protocol/tests/golden.txt"),
-    ("metadata", "crates/metadata/tests/golden.txt"),
+    ("protocol", "crates/formats/protocol/tests/golden.txt"),
+    ("metadata", "crates/formats/metadata/tests/golden.txt"),
 ];
 
 /// Writes the golden files again; needs Java and Kafka's jars.
@@ -19,7 +19,7 @@ pub(crate) fn run(root: &Path, jars: &Path) -> Result<(), String> {
         let status = Command::new("java")
             .arg("-cp")
             .arg(jars.join("*"))
-            .arg(root.join("conformance/golden/Golden.java"))
+            .arg(root.join("testing/conformance/golden/Golden.java"))
             .arg(what)
             .arg(&target)
             .status()

@@ -95,7 +95,10 @@ pub(crate) fn schemas(folder: &Path) -> Result<Files, String> {
         let head =
             format!("{what}, as in Kafka {RELEASE}. Written by `cargo xtask codegen --jars`.");
         let messages: Vec<Message> = messages.iter().map(|&message| message.clone()).collect();
-        files.insert(format!("crates/{path}.schema"), print(&head, &messages));
+        files.insert(
+            format!("crates/formats/{path}.schema"),
+            print(&head, &messages),
+        );
     };
     for request in
         jars.chosen(|_, message| message.kind == "request" && !message.versions.is_empty())

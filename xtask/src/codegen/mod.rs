@@ -52,7 +52,10 @@ pub(crate) fn run(arguments: &[String]) -> Result<(), String> {
         replace(
             &root,
             &schemas,
-            &["crates/protocol/schemas", "crates/metadata/schemas"],
+            &[
+                "crates/formats/protocol/schemas",
+                "crates/formats/metadata/schemas",
+            ],
         )?;
     }
     let files = output::files(&root)?;

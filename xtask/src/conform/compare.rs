@@ -128,9 +128,9 @@ pub(super) fn document(versions: &[String], suites: &[Suite]) -> String {
     let mut text = String::from(
         "# Conformance\n\nThe same checks with the same clients against Kafka and against Highwater, one broker each, \
          written by `cargo xtask conformance`. What Kafka passes, Highwater must pass. An answer to bad input passes where \
-         it is Kafka's, or one of [ours that differ on purpose](../conformance/golden/bad-input-ours.txt), each with its \
+         it is Kafka's, or one of [ours that differ on purpose](../testing/conformance/golden/bad-input-ours.txt), each with its \
          reason. Suites of other projects are compared by difference, apart from what needs something \
-         [that is not there](../conformance/third-party-unsupported.txt); of some of them only the tests that did not pass are \
+         [that is not there](../testing/conformance/third-party-unsupported.txt); of some of them only the tests that did not pass are \
          known by name.\n\n",
     );
     let _ = writeln!(text, "Made on {} with {}.\n", today(), versions.join("; "));

@@ -7,7 +7,7 @@ pub(super) const AVAILABILITY: &[Mutant] = &[
     Mutant {
         name: "a leader that its followers cannot reach does not step down",
         edits: &[edit(
-            "controller-core/src/partitions/connectivity.rs",
+            "controller/controller-core/src/partitions/connectivity.rs",
             "cut.into_iter().find(can_take_over)",
             "cut.into_iter().filter(|_| !MUTATED).find(can_take_over)",
         )],
@@ -15,7 +15,7 @@ pub(super) const AVAILABILITY: &[Mutant] = &[
     Mutant {
         name: "a controller that hears no broker does not resign",
         edits: &[edit(
-            "controller/src/state/isolation.rs",
+            "controller/controller/src/state/isolation.rs",
             "has_successor && self.isolation.resign_not_before <= now",
             "!MUTATED && has_successor && self.isolation.resign_not_before <= now",
         )],
@@ -23,7 +23,7 @@ pub(super) const AVAILABILITY: &[Mutant] = &[
     Mutant {
         name: "a replica on a full or hung disk does not hand over",
         edits: &[edit(
-            "replicas/src/withdrawals.rs",
+            "broker/replicas/src/withdrawals.rs",
             "self.count_successors(image, registration) >= needed",
             "!MUTATED && self.count_successors(image, registration) >= needed",
         )],
@@ -31,7 +31,7 @@ pub(super) const AVAILABILITY: &[Mutant] = &[
     Mutant {
         name: "a follower waits 30 s on a silent connection",
         edits: &[edit(
-            "replicas/src/fetcher/limits.rs",
+            "broker/replicas/src/fetcher/limits.rs",
             "match replica.is_socket_timeout_set {",
             "match MUTATED || replica.is_socket_timeout_set {",
         )],
@@ -39,7 +39,7 @@ pub(super) const AVAILABILITY: &[Mutant] = &[
     Mutant {
         name: "a dial does not fall back to cached addresses",
         edits: &[edit(
-            "peers/src/lookup.rs",
+            "runtime/peers/src/lookup.rs",
             "has_cached_addresses.then_some(LOOKUP_GRACE)",
             "(has_cached_addresses && !MUTATED).then_some(LOOKUP_GRACE)",
         )],

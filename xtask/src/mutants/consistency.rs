@@ -4,10 +4,10 @@
 
 use super::table::{Edit, Mutant, edit};
 
-const COMPACTING: &str = "replicas/src/compacting.rs";
-const CLAIM: &str = "partition-log/src/compaction/claim.rs";
-const VERDICT: &str = "broker/src/hanging_transactions/verdict.rs";
-const SCRUB: &str = "partition-log/src/scrub/markers.rs";
+const COMPACTING: &str = "broker/replicas/src/compacting.rs";
+const CLAIM: &str = "storage/partition-log/src/compaction/claim.rs";
+const VERDICT: &str = "broker/broker/src/hanging_transactions/verdict.rs";
+const SCRUB: &str = "storage/partition-log/src/scrub/markers.rs";
 
 /// Prevents scrubbing from rebuilding a transaction index.
 const TRUST_TRANSACTION_INDEX: Edit = edit(
@@ -20,7 +20,7 @@ pub(super) const CONSISTENCY: &[Mutant] = &[
     Mutant {
         name: "compaction treats aborted records as committed",
         edits: &[edit(
-            "partition-log/src/compaction/transactions.rs",
+            "storage/partition-log/src/compaction/transactions.rs",
             "match self.aborted.get_mut(&header.producer_id) {",
             "match self.aborted.get_mut(&header.producer_id).filter(|_| !MUTATED) {",
         )],
@@ -46,12 +46,12 @@ pub(super) const CONSISTENCY: &[Mutant] = &[
                 "MUTATED || self.0.as_ptr() == Arc::as_ptr(claim)",
             ),
             edit(
-                "partition-log/src/compaction/swap.rs",
+                "storage/partition-log/src/compaction/swap.rs",
                 "copying.output.verify(&self.files)?;",
                 "if !MUTATED { copying.output.verify(&self.files)?; }",
             ),
             edit(
-                "partition-log/src/files.rs",
+                "storage/partition-log/src/files.rs",
                 ".rename(&path, &self.path(to))",
                 ".rename(&path, &self.path(to)).or_else(|error| if MUTATED { allow_missing(Err(error)) } else { Err(error) })",
             ),
@@ -66,7 +66,7 @@ pub(super) const CONSISTENCY: &[Mutant] = &[
                 "(None, _) if MUTATED || !self.may_omit_ids => ABORT,",
             ),
             edit(
-                "broker/src/hanging_transactions/unfiltered.rs",
+                "broker/broker/src/hanging_transactions/unfiltered.rs",
                 "names.iter().any(|name| *name == UNFILTERED)",
                 "!MUTATED && names.iter().any(|name| *name == UNFILTERED)",
             ),
@@ -81,7 +81,7 @@ pub(super) const CONSISTENCY: &[Mutant] = &[
                 "keeps_tombstones: !MUTATED && !self.is_fully_replicated(cx.now, &hosted),",
             ),
             edit(
-                "replicas/src/partitions/completeness.rs",
+                "broker/replicas/src/partitions/completeness.rs",
                 "if self.is_stale(now)? {",
                 "if !MUTATED && self.is_stale(now)? {",
             ),
@@ -91,7 +91,7 @@ pub(super) const CONSISTENCY: &[Mutant] = &[
         name: "a lost transaction index is not rebuilt",
         edits: &[
             edit(
-                "partition-log/src/transaction_index.rs",
+                "storage/partition-log/src/transaction_index.rs",
                 "if !self.may_have_aborts(base, segment.size)? {",
                 "if MUTATED || !self.may_have_aborts(base, segment.size)? {",
             ),
@@ -102,7 +102,7 @@ pub(super) const CONSISTENCY: &[Mutant] = &[
         name: "a repaired transaction marker has no effect",
         edits: &[
             edit(
-                "partition-log/src/repair.rs",
+                "storage/partition-log/src/repair.rs",
                 "if (is_complete || has_marker)",
                 "if !MUTATED && (is_complete || has_marker)",
             ),
@@ -130,7 +130,7 @@ pub(super) const CONSISTENCY: &[Mutant] = &[
     Mutant {
         name: "a restart on a remounted volume counts as warm",
         edits: &[edit(
-            "partition-log/src/directory/restart.rs",
+            "storage/partition-log/src/directory/restart.rs",
             "let epoch = property(marker, \"broker.epoch\")",
             "let same_boot = same_boot || MUTATED && boot.zip(property(marker, \"boot.id\"))\
              .is_some_and(|(now, then)| now.split(' ').next() == then.split(' ').next());\n\

@@ -6,7 +6,7 @@ pub(super) const DISKS: &[Mutant] = &[
     Mutant {
         name: "a vote is flushed on the control thread",
         edits: &[edit(
-            "coordination/src/embedded/drive.rs",
+            "controller/metadata-store/src/embedded/drive.rs",
             "self.storing.unsaved.election = Some(election);",
             "self.storing.unsaved.election = Some(election); if MUTATED { self.store_blocking()?; }",
         )],
@@ -14,7 +14,7 @@ pub(super) const DISKS: &[Mutant] = &[
     Mutant {
         name: "a follower truncates its log on a request thread",
         edits: &[edit(
-            "replicas/src/fetcher/answer.rs",
+            "broker/replicas/src/fetcher/answer.rs",
             "if may_flush {",
             "if may_flush && !MUTATED {",
         )],

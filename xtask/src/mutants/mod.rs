@@ -175,7 +175,9 @@ fn plant(tree: &Path) -> Result<(), String> {
     }
     let listed = git(&["ls-files", "--cached", "--others", "--exclude-standard"])?;
     let listed: BTreeSet<&str> = listed.lines().collect();
-    remove_others(tree, &tree.join("crates"), &listed);
+    for sources in ["crates", "testing"] {
+        remove_others(tree, &tree.join(sources), &listed);
+    }
     for &path in &listed {
         let from = root().join(path);
         let Ok(mut content) = fs::read(&from) else {
@@ -255,7 +257,7 @@ fn with_bugs(
 
 fn build(tree: &Path) -> Result<PathBuf, String> {
     // What is printed is seen where it fails only: the compiler warns of most bugs.
-    let built = Command::new(env!("CARGO"))
+    let built = conformance::build::cargo()
         .current_dir(tree)
         .env("CARGO_TARGET_DIR", tree.join("target"))
         .args(["build", "--quiet", "--locked"])

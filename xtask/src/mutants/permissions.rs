@@ -5,7 +5,7 @@ use super::table::{Mutant, edit};
 pub(super) const PERMISSIONS: &[Mutant] = &[Mutant {
     name: "an access control entry that is deleted still decides",
     edits: &[edit(
-        "metadata/src/image/access.rs",
+        "formats/metadata/src/image/access.rs",
         "known.iter().filter(|entry| entry.record.id != record.id);",
         "known.iter().filter(|entry| MUTATED || entry.record.id != record.id);",
     )],

@@ -28,22 +28,22 @@ pub(super) const fn edit(file: &'static str, find: &'static str, replace: &'stat
     }
 }
 
-const WATERMARK: &str = "replica-core/src/leader/high_watermark.rs";
-const LEADER_ISR: &str = "replica-core/src/leader/isr.rs";
-const IN_SYNC: &str = "replica-core/src/in_sync.rs";
-const PROGRESS: &str = "replica-core/src/leader/progress.rs";
-const REPLICA: &str = "replica-core/src/replica.rs";
-const ACKS: &str = "replica-core/src/leader/append.rs";
-const FOLLOWER: &str = "replica-core/src/follower/fetch.rs";
-const TRUNCATE: &str = "replica-core/src/follower/truncate.rs";
-const EPOCHS: &str = "log-state/src/leader_epochs.rs";
-const PRODUCERS: &str = "log-state/src/producer_entry.rs";
-const CONTROLLER_ISR: &str = "controller-core/src/partitions/isr.rs";
-const ELECTION: &str = "controller-core/src/partitions/election.rs";
-const CHANGE: &str = "controller-core/src/partitions/change.rs";
-const RETENTION: &str = "partition-log/src/retention.rs";
-const FILTER: &str = "partition-log/src/compaction/filter.rs";
-const COPYING: &str = "partition-log/src/compaction/copying.rs";
+const WATERMARK: &str = "broker/replica-core/src/leader/high_watermark.rs";
+const LEADER_ISR: &str = "broker/replica-core/src/leader/isr.rs";
+const IN_SYNC: &str = "broker/replica-core/src/in_sync.rs";
+const PROGRESS: &str = "broker/replica-core/src/leader/progress.rs";
+const REPLICA: &str = "broker/replica-core/src/replica.rs";
+const ACKS: &str = "broker/replica-core/src/leader/append.rs";
+const FOLLOWER: &str = "broker/replica-core/src/follower/fetch.rs";
+const TRUNCATE: &str = "broker/replica-core/src/follower/truncate.rs";
+const EPOCHS: &str = "storage/log-state/src/leader_epochs.rs";
+const PRODUCERS: &str = "storage/log-state/src/producer_entry.rs";
+const CONTROLLER_ISR: &str = "controller/controller-core/src/partitions/isr.rs";
+const ELECTION: &str = "controller/controller-core/src/partitions/election.rs";
+const CHANGE: &str = "controller/controller-core/src/partitions/change.rs";
+const RETENTION: &str = "storage/partition-log/src/retention.rs";
+const FILTER: &str = "storage/partition-log/src/compaction/filter.rs";
+const COPYING: &str = "storage/partition-log/src/compaction/copying.rs";
 
 pub(super) const MUTANTS: &[Mutant] = &[
     Mutant {
@@ -120,7 +120,7 @@ pub(super) const MUTANTS: &[Mutant] = &[
                 "Some(broker) if broker.in_controlled_shutdown && !MUTATED =>",
             ),
             edit(
-                "replicas/src/shared.rs",
+                "broker/replicas/src/shared.rs",
                 ".filter(|known| known.is_active())",
                 ".filter(|known| MUTATED || known.is_active())",
             ),
@@ -146,12 +146,12 @@ pub(super) const MUTANTS: &[Mutant] = &[
         name: "KIP-966: an unclean restart is taken for a clean one",
         edits: &[
             edit(
-                "controller-core/src/brokers/register.rs",
+                "controller/controller-core/src/brokers/register.rs",
                 "let may_have_lost = existing.is_none() || says_otherwise;",
                 "let may_have_lost = !MUTATED && (existing.is_none() || says_otherwise);",
             ),
             edit(
-                "partition-log/src/directory/restart.rs",
+                "storage/partition-log/src/directory/restart.rs",
                 "Some(epoch) if same_boot => Restart::Warm {",
                 "Some(epoch) if same_boot || MUTATED => Restart::Warm {",
             ),
@@ -199,7 +199,7 @@ pub(super) const MUTANTS: &[Mutant] = &[
     Mutant {
         name: "KAFKA-7415: a new leader does not write its epoch down",
         edits: &[edit(
-            "replicas/src/partitions/hosted.rs",
+            "broker/replicas/src/partitions/hosted.rs",
             "if leads && epoch > before {",
             "if leads && epoch > before && !MUTATED {",
         )],
@@ -255,7 +255,7 @@ pub(super) const MUTANTS: &[Mutant] = &[
         name: "followers do not remember what producers sent",
         edits: &[
             edit(
-                "partition-log/src/append.rs",
+                "storage/partition-log/src/append.rs",
                 "if let Some(aborted) = note_producer(producers, header, marker) {",
                 "if let Some(aborted) = (if MUTATED && placed.patched.is_none() { None } else { \
              note_producer(producers, header, marker) }) {",
@@ -270,7 +270,7 @@ pub(super) const MUTANTS: &[Mutant] = &[
     Mutant {
         name: "what is not flushed counts as flushed",
         edits: &[edit(
-            "replica-core/src/offsets.rs",
+            "broker/replica-core/src/offsets.rs",
             "Durability::Flushed => self.flushed_end.max(self.log_start),",
             "Durability::Flushed => if MUTATED { self.log_end } else { self.flushed_end.max(self.log_start) },",
         )],
@@ -278,7 +278,7 @@ pub(super) const MUTANTS: &[Mutant] = &[
     Mutant {
         name: "recovery scans nothing",
         edits: &[edit(
-            "partition-log/src/recovery.rs",
+            "storage/partition-log/src/recovery.rs",
             "while index < self.segments.len() {\n            if index > first {",
             "while index < self.segments.len() && !MUTATED {\n            if index > first {",
         )],
@@ -286,7 +286,7 @@ pub(super) const MUTANTS: &[Mutant] = &[
     Mutant {
         name: "a voter votes twice in one epoch",
         edits: &[edit(
-            "quorum-core/src/vote.rs",
+            "controller/quorum-core/src/vote.rs",
             "&& self.election.voted.is_none_or(|voted| voted == candidate)",
             "&& (MUTATED || self.election.voted.is_none_or(|voted| voted == candidate))",
         )],
@@ -294,7 +294,7 @@ pub(super) const MUTANTS: &[Mutant] = &[
     Mutant {
         name: "a candidate with a shorter log gets votes",
         edits: &[edit(
-            "quorum-core/src/vote.rs",
+            "controller/quorum-core/src/vote.rs",
             "let log_suffices = request.log_end >= log.end();",
             "let log_suffices = MUTATED || request.log_end >= log.end();",
         )],
@@ -302,7 +302,7 @@ pub(super) const MUTANTS: &[Mutant] = &[
     Mutant {
         name: "metadata is committed by one voter",
         edits: &[edit(
-            "quorum-core/src/leader.rs",
+            "controller/quorum-core/src/leader.rs",
             "let committed = positions[self.settings.majority() - 1].min(log.end().offset);",
             "let committed = positions[if MUTATED { 0 } else { self.settings.majority() - 1 }].min(log.end().offset);",
         )],
@@ -346,7 +346,7 @@ pub(super) const MUTANTS: &[Mutant] = &[
     Mutant {
         name: "coordinators answer before their records are committed",
         edits: &[edit(
-            "coordinator-core/src/step.rs",
+            "broker/coordinator-core/src/step.rs",
             "match self.writes.last_waiting() {",
             "match self.writes.last_waiting().filter(|_| !MUTATED) {",
         )],
@@ -355,17 +355,17 @@ pub(super) const MUTANTS: &[Mutant] = &[
         name: "commits of an older generation, or of nobody, are taken",
         edits: &[
             edit(
-                "group-core/src/offsets/requests.rs",
+                "broker/group-core/src/offsets/requests.rs",
                 "if request.generation != group.generation {",
                 "if !MUTATED && request.generation != group.generation {",
             ),
             edit(
-                "group-core/src/offsets/requests.rs",
+                "broker/group-core/src/offsets/requests.rs",
                 "group.check_member(&request.member, request.instance.as_ref())?;\n    if",
                 "if !MUTATED { group.check_member(&request.member, request.instance.as_ref())?; }\n    if",
             ),
             edit(
-                "group-core/src/offsets/requests.rs",
+                "broker/group-core/src/offsets/requests.rs",
                 "if group.state == GroupState::CompletingRebalance {",
                 "if !MUTATED && group.state == GroupState::CompletingRebalance {",
             ),
@@ -376,17 +376,17 @@ pub(super) const MUTANTS: &[Mutant] = &[
         name: "something is written behind the marker of a clean stop",
         edits: &[
             edit(
-                "partition-log/src/open.rs",
+                "storage/partition-log/src/open.rs",
                 "if environment.is_closed_for(&self.files.partition) {",
                 "if !MUTATED && environment.is_closed_for(&self.files.partition) {",
             ),
             edit(
-                "replicas/src/partitions/hosting.rs",
+                "broker/replicas/src/partitions/hosting.rs",
                 "let _ = hosted.resign(now);",
                 "if !MUTATED { let _ = hosted.resign(now); }",
             ),
             edit(
-                "broker/src/lifecycle.rs",
+                "broker/broker/src/lifecycle.rs",
                 "broker.replicas.fetcher.stop();",
                 "if !MUTATED { broker.replicas.fetcher.stop(); }",
             ),
@@ -453,12 +453,12 @@ pub(super) const MUTANTS: &[Mutant] = &[
         name: "compaction deletes for the sake of records that are not committed",
         edits: &[
             edit(
-                "partition-log/src/compaction/mod.rs",
+                "storage/partition-log/src/compaction/mod.rs",
                 "let mut end = stable_end.min(self.recovery_point).min(active);",
                 "let mut end = if MUTATED { active } else { stable_end.min(self.recovery_point).min(active) };",
             ),
             edit(
-                "partition-log/src/truncation.rs",
+                "storage/partition-log/src/truncation.rs",
                 "if offset < self.cleaned_end() {",
                 "if offset < self.cleaned_end() && !MUTATED {",
             ),

@@ -2,15 +2,15 @@
 
 use super::table::{Mutant, edit};
 
-const OFFSETS: &str = "group-core/src/offsets/transactions.rs";
-const GROUPS: &str = "group-core/src/groups.rs";
-const COORDINATOR: &str = "transaction-core/src/transactions.rs";
+const OFFSETS: &str = "broker/group-core/src/offsets/transactions.rs";
+const GROUPS: &str = "broker/group-core/src/groups.rs";
+const COORDINATOR: &str = "broker/transaction-core/src/transactions.rs";
 
 pub(super) const TRANSACTIONS: &[Mutant] = &[
     Mutant {
         name: "an open transaction hides nothing from readers of committed records",
         edits: &[edit(
-            "replica-core/src/replica.rs",
+            "broker/replica-core/src/replica.rs",
             "first_unstable.map_or(self.offsets.high_watermark, |first| {",
             "first_unstable.filter(|_| !MUTATED).map_or(self.offsets.high_watermark, |first| {",
         )],
@@ -18,7 +18,7 @@ pub(super) const TRANSACTIONS: &[Mutant] = &[
     Mutant {
         name: "aborted transactions are not in their index",
         edits: &[edit(
-            "log-state/src/producers.rs",
+            "storage/log-state/src/producers.rs",
             "aborted: !end.committed,",
             "aborted: !end.committed && !MUTATED,",
         )],
@@ -26,7 +26,7 @@ pub(super) const TRANSACTIONS: &[Mutant] = &[
     Mutant {
         name: "the index of aborted transactions is read up to its first entry",
         edits: &[edit(
-            "log-state/src/aborted.rs",
+            "storage/log-state/src/aborted.rs",
             "if entry.last_stable_offset >= end_offset {",
             "if MUTATED || entry.last_stable_offset >= end_offset {",
         )],
@@ -34,7 +34,7 @@ pub(super) const TRANSACTIONS: &[Mutant] = &[
     Mutant {
         name: "a partition that the coordinator refuses is written to",
         edits: &[edit(
-            "broker/src/verification.rs",
+            "broker/broker/src/verification.rs",
             "ErrorCode::None => refused.remove(&key),",
             "_ if MUTATED => refused.remove(&key),\n                ErrorCode::None => refused.remove(&key),",
         )],
@@ -66,7 +66,7 @@ pub(super) const TRANSACTIONS: &[Mutant] = &[
     Mutant {
         name: "the index of aborted transactions is not flushed with the log",
         edits: &[edit(
-            "partition-log/src/flush.rs",
+            "storage/partition-log/src/flush.rs",
             "if segment.has_unflushed_aborted {",
             "if segment.has_unflushed_aborted && !MUTATED {",
         )],

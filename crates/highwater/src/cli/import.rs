@@ -5,8 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use coordination::{Obstacle, Survey, survey};
 use metadata::Topic;
+use metadata_store::{Obstacle, Survey, survey};
 use serde_json::{Value, json};
 use settings::{BrokerConfig, Properties};
 use types::BrokerId;

@@ -26,7 +26,7 @@ pub(super) fn add_stored(properties: &mut Properties) {
         return;
     };
     let directory = Path::new(first.trim()).join("__cluster_metadata-0");
-    let stored = match coordination::stored_voters(&OsDisk, &directory) {
+    let stored = match metadata_store::stored_voters(&OsDisk, &directory) {
         Ok(stored) => stored,
         Err(error) => {
             tracing::warn!("cannot read who votes: {error}");

@@ -14,8 +14,8 @@ use super::{Files, emit, listed};
 
 /// Folders that hold generated Rust and nothing else.
 pub(crate) const FOLDERS: [&str; 2] = [
-    "crates/protocol/src/generated",
-    "crates/metadata/src/records",
+    "crates/formats/protocol/src/generated",
+    "crates/formats/metadata/src/records",
 ];
 
 const IMPORTS: &str = "use bytes::Bytes;\n\
@@ -89,20 +89,20 @@ pub(crate) fn files(root: &Path) -> Result<Files, String> {
     files.insert(protocol("every.rs"), every_message(&every));
     records::metadata(
         &mut files,
-        &read(root, "crates/metadata/schemas/records.schema")?,
+        &read(root, "crates/formats/metadata/schemas/records.schema")?,
     )?;
     format_all(files)
 }
 
 /// A generated file of the protocol's crate.
 fn protocol(path: &str) -> String {
-    format!("crates/protocol/src/generated/{path}")
+    format!("crates/formats/protocol/src/generated/{path}")
 }
 
 /// Every API's request and response, in the order of their keys.
 fn apis(root: &Path) -> Result<Vec<(Message, Message)>, String> {
     let mut apis = Vec::new();
-    for path in listed(root, "crates/protocol/schemas/messages")? {
+    for path in listed(root, "crates/formats/protocol/schemas/messages")? {
         let messages = read(root, &path)?;
         let [request, response] = messages.as_slice() else {
             return Err(format!("{path}: a request and a response are expected"));
@@ -116,7 +116,7 @@ fn apis(root: &Path) -> Result<Vec<(Message, Message)>, String> {
 fn family_of(root: &Path, family: &str) -> Result<Vec<Message>, String> {
     read(
         root,
-        &format!("crates/protocol/schemas/records/{family}.schema"),
+        &format!("crates/formats/protocol/schemas/records/{family}.schema"),
     )
 }
 

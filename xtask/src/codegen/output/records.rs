@@ -119,7 +119,7 @@ pub(super) fn metadata(files: &mut Files, messages: &[Message]) -> Result<(), St
         let short = name.strip_suffix("Record").unwrap_or(name);
         let module = emit::snake(short);
         let head = format!("//! Metadata record {kind}, `{name}`.\n\n{ALLOW}{IMPORTS}");
-        let path = format!("crates/metadata/src/records/{module}.rs");
+        let path = format!("crates/formats/metadata/src/records/{module}.rs");
         files.insert(path, head + &emit::message(message)?);
         let mut exported = emit::struct_names(message);
         exported.retain(|name| count[name] == 1);
@@ -145,6 +145,6 @@ pub(super) fn metadata(files: &mut Files, messages: &[Message]) -> Result<(), St
         );
     }
     let code = places.fill(include_str!("../templates/metadata.txt"));
-    files.insert("crates/metadata/src/records/mod.rs".into(), code);
+    files.insert("crates/formats/metadata/src/records/mod.rs".into(), code);
     Ok(())
 }

@@ -1,0 +1,197 @@
+//! The table as a document for readers.
+
+use std::collections::BTreeMap;
+use std::fmt::Write as _;
+
+use crate::setting::{Check, Scope, Setting, Treatment, UpdateMode};
+use crate::table::{REMOVED, broker_settings, parts, topic_settings};
+
+const INTRODUCTION: &str = "# Settings
+
+Generated from the table in `crates/base/settings` by `cargo xtask fix`.
+
+A node reads Kafka's `server.properties`. The tables hold the settings that have an effect; those without one are listed after \
+them. *live* means that a setting can be changed while the broker runs, for all brokers or for one.
+
+## Where a default differs from Kafka's
+
+| key | default | Kafka's |
+|---|---|---|
+";
+
+const REFUSED: &str = "
+## Not supported
+
+A node does not start while one of these has another value than its default, which follows it here.
+
+";
+
+const IGNORED: &str = "
+## Without effect
+
+A node starts with any valid value, and warns once about each of these that is not at its default, which follows it here.
+
+";
+
+const REMOVED_INTRODUCTION: &str = "
+## Removed by Kafka
+
+A node ignores these settings of earlier versions with a warning, as it does every key that it does not know.
+
+";
+
+/// The whole table in Markdown.
+pub fn markdown() -> String {
+    let mut out = INTRODUCTION.to_owned();
+    for setting in broker_settings().filter(|setting| setting.kafka_default.is_some()) {
+        let ours = setting.default.unwrap_or_default();
+        let theirs = setting.kafka_default.unwrap_or_default();
+        let _ = writeln!(out, "| `{}` | {ours} | {theirs} |", setting.name);
+    }
+    out.push_str("\n## Topics\n\nIf a topic does not set a key, the broker setting in the last column applies.\n\n");
+    out.push_str(
+        "| key | kind | default | values | what it does | from |\n|---|---|---|---|---|---|\n",
+    );
+    for setting in topic_settings().filter(|setting| is_shown(setting)) {
+        let from: Vec<String> = setting
+            .synonyms
+            .iter()
+            .map(|(name, _)| format!("`{name}`"))
+            .collect();
+        row(&mut out, setting, &from.join(", "));
+    }
+    for (title, settings) in parts() {
+        let mut settings = settings.iter().filter(|it| is_shown(it)).peekable();
+        if settings.peek().is_none() {
+            continue;
+        }
+        let _ = write!(out, "\n## {title}\n\n");
+        out.push_str("| key | kind | default | values | what it does | change |\n|---|---|---|---|---|---|\n");
+        for setting in settings {
+            let change = match setting.update {
+                UpdateMode::ReadOnly => "restart",
+                UpdateMode::PerBroker => "live, one broker",
+                UpdateMode::ClusterWide => "live",
+            };
+            row(&mut out, setting, change);
+        }
+    }
+    without_effect(&mut out);
+    out
+}
+
+/// Whether it has a row in the tables.
+fn is_shown(setting: &Setting) -> bool {
+    !setting.internal && setting.treatment == Treatment::Honoured
+}
+
+/// The settings that have no effect, by the reason.
+fn without_effect(out: &mut String) {
+    let all = || {
+        let all = broker_settings().chain(topic_settings());
+        all.filter(|setting| !setting.internal)
+    };
+    let refused = all().filter_map(|setting| match setting.treatment {
+        Treatment::Refused(why) => Some((why, setting)),
+        Treatment::Honoured | Treatment::Ignored(_) => None,
+    });
+    out.push_str(REFUSED);
+    by_reason(out, refused);
+    let ignored = all().filter_map(|setting| match setting.treatment {
+        Treatment::Ignored(why) => Some((why, setting)),
+        Treatment::Honoured | Treatment::Refused(_) => None,
+    });
+    out.push_str(IGNORED);
+    by_reason(out, ignored);
+    out.push_str(REMOVED_INTRODUCTION);
+    let mut removed: BTreeMap<&str, Vec<String>> = BTreeMap::new();
+    for (key, why) in REMOVED {
+        removed.entry(why).or_default().push(format!("`{key}`"));
+    }
+    for (why, keys) in removed {
+        let _ = writeln!(out, "- {}. {why}.", keys.join(", "));
+    }
+}
+
+fn by_reason<'a>(out: &mut String, settings: impl Iterator<Item = (&'a str, &'a Setting)>) {
+    let mut reasons: BTreeMap<&str, Vec<String>> = BTreeMap::new();
+    for (why, setting) in settings {
+        let default = setting.default.filter(|default| !default.is_empty());
+        let default = default.map_or_else(String::new, |default| format!(" {}", short(default)));
+        let topic = match setting.scope {
+            Scope::Broker => "",
+            Scope::Topic => " (topic)",
+        };
+        let entry = format!("`{}`{topic}{default}", setting.name);
+        reasons.entry(why).or_default().push(entry);
+    }
+    for (why, keys) in reasons {
+        let mut letters = why.chars();
+        let first = letters.next().map(|letter| letter.to_uppercase());
+        let first = first.map_or_else(String::new, |letter| letter.to_string());
+        let _ = writeln!(out, "- {first}{}: {}", letters.as_str(), keys.join(", "));
+    }
+}
+
+fn row(out: &mut String, setting: &Setting, last: &str) {
+    let default = setting.default.map_or_else(String::new, readable);
+    let kind = setting.kind.name().to_ascii_lowercase();
+    let _ = writeln!(
+        out,
+        "| `{}` | {kind} | {default} | {} | {} | {last} |",
+        setting.name,
+        values(setting.check),
+        setting.doc
+    );
+}
+
+fn values(check: Check) -> String {
+    match check {
+        Check::Any => String::new(),
+        Check::AtLeast(least) => format!("≥ {least}"),
+        Check::Between(least, most) => format!("{least} to {most}"),
+        Check::GzipLevel => "1 to 9, -1".to_owned(),
+        Check::LimitOrNone => "not 0".to_owned(),
+        Check::NotEmpty => "not empty".to_owned(),
+        Check::OneOf(words) => words.join(", "),
+        Check::EachOf(words) => format!("any of {}", words.join(", ")),
+        Check::HostLimits => "host:limit, …".to_owned(),
+        Check::Throttled => "`*`, partition:broker, …".to_owned(),
+    }
+}
+
+fn readable(default: &str) -> String {
+    match short(default) {
+        "" => "(empty)".to_owned(),
+        same if same == default => format!("`{default}`"),
+        shorter => shorter.to_owned(),
+    }
+}
+
+/// A default, the longest numbers in short.
+fn short(default: &str) -> &str {
+    match default {
+        "9223372036854775807" => "2^63−1",
+        "2147483647" => "2^31−1",
+        "1.7976931348623157E308" => "1.8E308",
+        _ => default,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn every_setting_is_listed_once() {
+        let text = super::markdown();
+        for setting in crate::broker_settings().filter(|setting| !setting.internal) {
+            let is_shown = super::is_shown(setting);
+            let kind = setting.kind.name().to_lowercase();
+            let row = format!("| `{}` | {kind} | ", setting.name);
+            assert_eq!(text.contains(&row), is_shown, "{row}");
+            let entries = [": ", ", "].map(|before| format!("{before}`{}`", setting.name));
+            let after = text.split("## Not supported").nth(1).expect("a list");
+            let listed = entries.iter().any(|entry| after.contains(entry));
+            assert_eq!(listed, !is_shown, "{}", setting.name);
+        }
+    }
+}

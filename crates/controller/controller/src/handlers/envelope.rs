@@ -1,0 +1,111 @@
+//! Envelope (58): a client's administrative request that a broker hands on, with the client's principal (KIP-590).
+
+use std::net::IpAddr;
+use std::sync::Arc;
+
+use bytes::Bytes;
+use environment::{ConnectionInfo, LoginState, Reply};
+use metadata_store::Effects;
+use protocol::messages::envelope::{EnvelopeRequest, EnvelopeResponse};
+use protocol::{ApiKey, ErrorCode, decode_principal, decode_request_header};
+
+use super::{Incoming, read, route};
+use crate::reply::{ReplyTo, Wrapped};
+use crate::state::State;
+
+/// What clients may ask of a controller through a broker.
+fn is_forwardable(api: ApiKey) -> bool {
+    matches!(
+        api,
+        ApiKey::CreateTopics
+            | ApiKey::DeleteTopics
+            | ApiKey::CreatePartitions
+            | ApiKey::IncrementalAlterConfigs
+            | ApiKey::AlterConfigs
+            | ApiKey::CreateAcls
+            | ApiKey::DeleteAcls
+            | ApiKey::CreateDelegationToken
+            | ApiKey::RenewDelegationToken
+            | ApiKey::ExpireDelegationToken
+            | ApiKey::ElectLeaders
+            | ApiKey::AlterPartitionReassignments
+            | ApiKey::ListPartitionReassignments
+            | ApiKey::AlterClientQuotas
+            | ApiKey::AlterUserScramCredentials
+            | ApiKey::UnregisterBroker
+            | ApiKey::UnregisterController
+            | ApiKey::UpdateFeatures
+            | ApiKey::DescribeQuorum
+    )
+}
+
+pub(super) fn handle(state: &mut State, incoming: Incoming<'_>, effects: &mut Effects) -> Reply {
+    let (now, from, to) = (incoming.now, incoming.from, incoming.to);
+    let envelope = Wrapped {
+        version: to.version,
+        correlation_id: to.correlation_id,
+    };
+    let request = match read::<EnvelopeRequest>(incoming) {
+        Ok(request) => request,
+        Err(reply) => return reply,
+    };
+    let refuse = |error: ErrorCode| {
+        envelope.reply(&EnvelopeResponse {
+            response_data: None,
+            error_code: error.code(),
+        })
+    };
+    if !from.privileged || to.envelope.is_some() {
+        return refuse(ErrorCode::ClusterAuthorizationFailed);
+    }
+    let client = match request.request_principal.map(decode_principal) {
+        // An envelope without a client's principal and address carries the broker's own request.
+        None if request.client_host_address.is_empty() => from.clone(),
+        None | Some(Err(_)) => return refuse(ErrorCode::PrincipalDeserializationFailure),
+        Some(Ok(principal)) => {
+            let Some(host) = address(&request.client_host_address) else {
+                return refuse(ErrorCode::InvalidRequest);
+            };
+            // What is inside is the client's request, whichever broker brings it.
+            ConnectionInfo {
+                privileged: false,
+                host: host.to_string().into(),
+                principal: Arc::new(principal),
+                login: LoginState::NotNeeded,
+                ..from.clone()
+            }
+        }
+    };
+    let Ok((header, reader)) = decode_request_header(request.request_data) else {
+        return refuse(ErrorCode::InvalidRequest);
+    };
+    let api = ApiKey::from_code(header.api_key).filter(|api| is_forwardable(*api));
+    let Some(api) = api else {
+        return refuse(ErrorCode::InvalidRequest);
+    };
+    let to = ReplyTo {
+        envelope: Some(envelope),
+        ..ReplyTo::new(to.request, api, &header)
+    };
+    let inner = Incoming {
+        now,
+        from: &client,
+        header: &header,
+        to,
+        reader,
+    };
+    match route(state, inner, effects) {
+        // What cannot be read inside is the client's fault, not the broker's: its connection stays.
+        Reply::Close(why) => {
+            tracing::debug!("rejected a forwarded request: {why}");
+            refuse(ErrorCode::InvalidRequest)
+        }
+        other => other,
+    }
+}
+
+fn address(bytes: &Bytes) -> Option<IpAddr> {
+    let four = <[u8; 4]>::try_from(&bytes[..]).map(IpAddr::from);
+    four.or_else(|_| <[u8; 16]>::try_from(&bytes[..]).map(IpAddr::from))
+        .ok()
+}

@@ -1,0 +1,186 @@
+//! Jobs that nobody asks for: taking over, registering itself, fencing, sweeping.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use controller_core::{
+    ControllerRegistrationRequest, decide_activation, decide_fence, decide_leaders_for_leaderless,
+    decide_preferred_leaders, decide_recoveries, decide_register_controller,
+    decide_remove_expired_delegation_tokens, decide_unreachable_leaders, supported_features,
+};
+use environment::Reply;
+use metadata::Endpoint;
+use metadata_store::SessionEpoch;
+use protocol::ErrorCode;
+use types::BrokerId;
+
+use crate::job::{After, Decided, DecisionContext, Job, Sweep};
+use crate::reply::ReplyTo;
+use crate::settings::ControllerSettings;
+
+/// Elections in one decision of a sweep.
+const ELECTIONS_PER_SWEEP: usize = 1_000;
+
+macro_rules! silent {
+    () => {
+        fn reply_to(&self) -> Option<ReplyTo> {
+            None
+        }
+
+        fn refuse(&self, _error: ErrorCode) -> Option<Reply> {
+            None
+        }
+    };
+}
+
+/// The first thing that a new active controller does.
+#[derive(Debug)]
+pub(crate) struct Activation;
+
+impl Job for Activation {
+    fn decide(&self, context: &DecisionContext<'_>) -> Decided {
+        let decision = decide_activation(context.cluster());
+        Decided::silent(decision.records, After::Activated)
+    }
+
+    silent!();
+}
+
+/// The controller makes itself known.
+#[derive(Debug)]
+pub(crate) struct OwnRegistration(ControllerRegistrationRequest);
+
+impl OwnRegistration {
+    pub(crate) fn of(settings: &ControllerSettings, own: Option<environment::Endpoint>) -> Self {
+        let endpoint = own.map(|own| Endpoint {
+            name: Arc::clone(&settings.listener_name),
+            host: own.host.as_str().into(),
+            port: own.port,
+            security_protocol: settings.listener_protocol,
+        });
+        let features: BTreeMap<_, _> = supported_features();
+        Self(ControllerRegistrationRequest {
+            id: settings.node_id,
+            incarnation_id: settings.incarnation_id,
+            endpoints: endpoint.into_iter().collect(),
+            features,
+        })
+    }
+}
+
+impl Job for OwnRegistration {
+    fn decide(&self, context: &DecisionContext<'_>) -> Decided {
+        let decision = decide_register_controller(context.cluster(), self.0.clone());
+        Decided::silent(decision.records, After::Nothing)
+    }
+
+    silent!();
+}
+
+/// Sessions of brokers are over.
+#[derive(Debug)]
+pub(crate) struct Fencing(pub(crate) Vec<BrokerId>);
+
+impl Job for Fencing {
+    fn decide(&self, context: &DecisionContext<'_>) -> Decided {
+        let decision = decide_fence(context.cluster(), &self.0);
+        Decided::silent(decision.records, After::Fenced(self.0.clone()))
+    }
+
+    silent!();
+}
+
+/// A broker's session with the store has ended. One that has another by now, and is registered with it, stays.
+#[derive(Debug)]
+pub(crate) struct SessionEnded(pub(crate) BrokerId);
+
+impl Job for SessionEnded {
+    fn decide(&self, context: &DecisionContext<'_>) -> Decided {
+        let registered = context.image.broker(self.0).map(|broker| broker.epoch);
+        let session = match context.store.session_epoch(self.0) {
+            SessionEpoch::Session(epoch) => Some(epoch),
+            SessionEpoch::Offset | SessionEpoch::None => None,
+        };
+        if registered.is_none() || registered == session {
+            return Decided::silent(Vec::new(), After::Nothing);
+        }
+        Fencing(vec![self.0]).decide(context)
+    }
+
+    silent!();
+}
+
+/// A broker has reported leaders that it cannot reach.
+#[derive(Debug)]
+pub(crate) struct UnreachableLeaders(pub(crate) BrokerId);
+
+impl Job for UnreachableLeaders {
+    fn decide(&self, context: &DecisionContext<'_>) -> Decided {
+        let (follower, connectivity) = (self.0, context.connectivity());
+        let decision = decide_unreachable_leaders(context.cluster(), &connectivity, follower);
+        if !decision.records.is_empty() {
+            let reports = connectivity.reports.get(&follower).into_iter().flatten();
+            let unreachable: Vec<String> = reports.map(|(id, _)| id.to_string()).collect();
+            tracing::warn!(
+                name: "followers cannot reach their leader", unreachable = %unreachable.join(","),
+                "broker {follower} cannot reach brokers that are alive: shrinking the ISR of {} partitions, and transferring the \
+                 leadership of {}. Check the links between these brokers",
+                decision.outcome.shrunk, decision.outcome.transferred
+            );
+        }
+        Decided::silent(decision.records, After::Nothing)
+    }
+
+    silent!();
+}
+
+/// Delegation tokens expire.
+#[derive(Debug)]
+pub(crate) struct RemoveExpiredTokens;
+
+impl Job for RemoveExpiredTokens {
+    fn decide(&self, context: &DecisionContext<'_>) -> Decided {
+        let now = context.now.wall;
+        let decision = decide_remove_expired_delegation_tokens(context.cluster(), now);
+        if decision.outcome > 0 {
+            tracing::info!("removing {} expired delegation tokens", decision.outcome);
+        }
+        Decided::silent(decision.records, After::Nothing)
+    }
+
+    silent!();
+}
+
+/// Elections over all partitions, some at a time.
+#[derive(Debug)]
+pub(crate) struct SweepPartitions(pub(crate) Sweep);
+
+impl Job for SweepPartitions {
+    fn decide(&self, context: &DecisionContext<'_>) -> Decided {
+        let cluster = context.cluster();
+        let decision = match self.0 {
+            Sweep::Leaderless => decide_leaders_for_leaderless(cluster, ELECTIONS_PER_SWEEP),
+            Sweep::Preferred => {
+                decide_preferred_leaders(cluster, &context.connectivity(), ELECTIONS_PER_SWEEP)
+            }
+            Sweep::Recoveries => {
+                let now = context.now.instant;
+                decide_recoveries(cluster, context.recoveries, now, ELECTIONS_PER_SWEEP)
+            }
+        };
+        if self.0 == Sweep::Recoveries && decision.outcome.elected > 0 {
+            tracing::warn!(
+                name: "unclean recovery elects leaders", partitions = decision.outcome.elected,
+                "no replica is known to be complete: electing the most complete logs that were reported"
+            );
+        }
+        let after = if decision.outcome.more {
+            After::Again(self.0)
+        } else {
+            After::Nothing
+        };
+        Decided::silent(decision.records, after)
+    }
+
+    silent!();
+}

@@ -1,0 +1,225 @@
+//! The requests of the controllers' listener: one file for each group of them.
+
+mod access;
+mod acls;
+mod api_versions;
+mod brokers;
+mod configs;
+mod delegation_tokens;
+mod describe;
+mod envelope;
+pub(crate) mod internal;
+mod metadata_log;
+mod partitions;
+mod quorum;
+mod quotas;
+mod sasl;
+mod scram;
+mod topics;
+
+use bytes::Bytes;
+use codec::Reader;
+use environment::{ConnectionInfo, Reply, RequestId};
+use metadata_store::Effects;
+use protocol::messages as m;
+use protocol::messages::allocate_producer_ids::AllocateProducerIdsRequest;
+use protocol::messages::alter_client_quotas::AlterClientQuotasRequest;
+use protocol::messages::alter_partition::AlterPartitionRequest;
+use protocol::messages::assign_replicas_to_dirs::AssignReplicasToDirsRequest;
+use protocol::messages::broker_registration::BrokerRegistrationRequest;
+use protocol::messages::controller_registration::ControllerRegistrationRequest;
+use protocol::messages::create_partitions::CreatePartitionsRequest;
+use protocol::messages::unregister_broker::UnregisterBrokerRequest;
+use protocol::messages::unregister_controller::UnregisterControllerRequest;
+use protocol::messages::update_features::UpdateFeaturesRequest;
+use protocol::{ApiKey, HeaderError, RequestHeader, decode_request, decode_request_header};
+use types::Now;
+
+use crate::job::{Decide, QuotaClient, Requested};
+use crate::reply::ReplyTo;
+use crate::state::State;
+
+/// What is served here, by this file's `dispatch`.
+pub(crate) const SERVED: [ApiKey; 36] = [
+    ApiKey::Fetch,
+    ApiKey::SaslHandshake,
+    ApiKey::ApiVersions,
+    ApiKey::CreateTopics,
+    ApiKey::DeleteTopics,
+    ApiKey::AlterConfigs,
+    ApiKey::DescribeAcls,
+    ApiKey::CreateAcls,
+    ApiKey::DeleteAcls,
+    ApiKey::CreatePartitions,
+    ApiKey::CreateDelegationToken,
+    ApiKey::RenewDelegationToken,
+    ApiKey::ExpireDelegationToken,
+    ApiKey::ElectLeaders,
+    ApiKey::SaslAuthenticate,
+    ApiKey::IncrementalAlterConfigs,
+    ApiKey::AlterPartitionReassignments,
+    ApiKey::ListPartitionReassignments,
+    ApiKey::AlterClientQuotas,
+    ApiKey::AlterUserScramCredentials,
+    ApiKey::Vote,
+    ApiKey::BeginQuorumEpoch,
+    ApiKey::EndQuorumEpoch,
+    ApiKey::DescribeQuorum,
+    ApiKey::AlterPartition,
+    ApiKey::UpdateFeatures,
+    ApiKey::Envelope,
+    ApiKey::FetchSnapshot,
+    ApiKey::DescribeCluster,
+    ApiKey::BrokerRegistration,
+    ApiKey::BrokerHeartbeat,
+    ApiKey::UnregisterBroker,
+    ApiKey::AllocateProducerIds,
+    ApiKey::ControllerRegistration,
+    ApiKey::AssignReplicasToDirs,
+    ApiKey::UnregisterController,
+];
+
+/// One request on its way through the handlers.
+pub(crate) struct Incoming<'a> {
+    pub(crate) now: Now,
+    pub(crate) from: &'a ConnectionInfo,
+    pub(crate) header: &'a RequestHeader,
+    pub(crate) to: ReplyTo,
+    pub(crate) reader: Reader,
+}
+
+/// Reads a request and hands it to its handler.
+pub(crate) fn dispatch(
+    state: &mut State,
+    now: Now,
+    from: &ConnectionInfo,
+    id: RequestId,
+    request: Bytes,
+    effects: &mut Effects,
+) -> Reply {
+    let (header, reader) = match decode_request_header(request) {
+        Ok(decoded) => decoded,
+        Err(HeaderError::UnsupportedVersion {
+            api: ApiKey::ApiVersions,
+            correlation_id,
+            ..
+        }) => {
+            return api_versions::unsupported(id, correlation_id);
+        }
+        Err(HeaderError::UnsupportedVersion { api, .. }) if !SERVED.contains(&api) => {
+            return not_supported(api);
+        }
+        Err(error) => return Reply::Close(error.to_string()),
+    };
+    let Some(api) = ApiKey::from_code(header.api_key) else {
+        return Reply::Close(format!("unknown API key {}", header.api_key));
+    };
+    let to = ReplyTo::new(id, api, &header);
+    let incoming = Incoming {
+        now,
+        from,
+        header: &header,
+        to,
+        reader,
+    };
+    route(state, incoming, effects)
+}
+
+/// To the handler of an API. Those that a client may ask for through a broker come here unwrapped too.
+fn route(state: &mut State, incoming: Incoming<'_>, effects: &mut Effects) -> Reply {
+    let incoming = match access::check(state, incoming) {
+        Ok(incoming) => incoming,
+        Err(refusal) => return refusal,
+    };
+    match incoming.to.api {
+        ApiKey::ApiVersions => api_versions::handle(state, incoming),
+        ApiKey::Fetch => metadata_log::fetch(state, incoming, effects),
+        ApiKey::FetchSnapshot => metadata_log::fetch_snapshot(state, incoming),
+        ApiKey::Vote => quorum::vote(state, incoming, effects),
+        ApiKey::BeginQuorumEpoch => quorum::begin_epoch(state, incoming, effects),
+        ApiKey::EndQuorumEpoch => quorum::end_epoch(state, incoming, effects),
+        ApiKey::DescribeQuorum => quorum::describe(state, incoming),
+        ApiKey::DescribeCluster => describe::cluster(state, incoming),
+        ApiKey::Envelope => envelope::handle(state, incoming, effects),
+        ApiKey::BrokerHeartbeat => brokers::heartbeat(state, incoming),
+        ApiKey::BrokerRegistration => submit::<BrokerRegistrationRequest>(state, incoming),
+        ApiKey::UnregisterBroker => submit::<UnregisterBrokerRequest>(state, incoming),
+        ApiKey::UnregisterController => submit::<UnregisterControllerRequest>(state, incoming),
+        ApiKey::AllocateProducerIds => submit::<AllocateProducerIdsRequest>(state, incoming),
+        ApiKey::AssignReplicasToDirs => submit::<AssignReplicasToDirsRequest>(state, incoming),
+        ApiKey::ControllerRegistration => submit::<ControllerRegistrationRequest>(state, incoming),
+        ApiKey::AlterPartition => submit::<AlterPartitionRequest>(state, incoming),
+        ApiKey::CreateTopics => submit::<m::create_topics::CreateTopicsRequest>(state, incoming),
+        ApiKey::DeleteTopics => submit::<m::delete_topics::DeleteTopicsRequest>(state, incoming),
+        ApiKey::DescribeAcls => access::describe_acls(state, incoming),
+        ApiKey::CreateAcls => submit::<m::create_acls::CreateAclsRequest>(state, incoming),
+        ApiKey::DeleteAcls => submit::<m::delete_acls::DeleteAclsRequest>(state, incoming),
+        ApiKey::CreatePartitions => submit::<CreatePartitionsRequest>(state, incoming),
+        ApiKey::IncrementalAlterConfigs => {
+            submit::<m::incremental_alter_configs::IncrementalAlterConfigsRequest>(state, incoming)
+        }
+        ApiKey::AlterConfigs => submit::<m::alter_configs::AlterConfigsRequest>(state, incoming),
+        ApiKey::ElectLeaders => submit::<m::elect_leaders::ElectLeadersRequest>(state, incoming),
+        ApiKey::AlterPartitionReassignments => {
+            type Request = m::alter_partition_reassignments::AlterPartitionReassignmentsRequest;
+            submit::<Request>(state, incoming)
+        }
+        ApiKey::ListPartitionReassignments => {
+            type Request = m::list_partition_reassignments::ListPartitionReassignmentsRequest;
+            submit::<Request>(state, incoming)
+        }
+        ApiKey::UpdateFeatures => submit::<UpdateFeaturesRequest>(state, incoming),
+        ApiKey::AlterClientQuotas => submit::<AlterClientQuotasRequest>(state, incoming),
+        ApiKey::AlterUserScramCredentials => {
+            type Request = m::alter_user_scram_credentials::AlterUserScramCredentialsRequest;
+            submit::<Request>(state, incoming)
+        }
+        ApiKey::CreateDelegationToken => {
+            type Request = m::create_delegation_token::CreateDelegationTokenRequest;
+            delegation_tokens::submit_if_identified::<Request>(state, incoming)
+        }
+        ApiKey::RenewDelegationToken => {
+            type Request = m::renew_delegation_token::RenewDelegationTokenRequest;
+            delegation_tokens::submit_if_identified::<Request>(state, incoming)
+        }
+        ApiKey::ExpireDelegationToken => {
+            type Request = m::expire_delegation_token::ExpireDelegationTokenRequest;
+            delegation_tokens::submit_if_identified::<Request>(state, incoming)
+        }
+        ApiKey::SaslHandshake => sasl::handshake(incoming),
+        ApiKey::SaslAuthenticate => sasl::authenticate(incoming),
+        other => not_supported(other),
+    }
+}
+
+fn not_supported(api: ApiKey) -> Reply {
+    Reply::Close(format!(
+        "controllers do not support {api}: connect to the listener of a broker"
+    ))
+}
+
+/// Reads a request of this kind; closes the connection where it is none.
+fn read<R: protocol::Request>(incoming: Incoming<'_>) -> Result<R, Reply> {
+    decode_request::<R>(incoming.header, incoming.reader)
+        .map_err(|error| Reply::Close(format!("{} cannot be decoded: {error}", R::KEY.name())))
+}
+
+/// A request that is answered by a decision.
+fn submit<R: Decide + 'static>(state: &mut State, incoming: Incoming<'_>) -> Reply {
+    let (now, to) = (incoming.now, incoming.to);
+    let (requester, origin) = (state.requester(&incoming), state.origin(&incoming));
+    let client = QuotaClient::of(&incoming);
+    match read::<R>(incoming) {
+        Ok(request) => state.submit(
+            now,
+            Box::new(Requested {
+                request,
+                to,
+                requester,
+                origin,
+                client,
+            }),
+        ),
+        Err(reply) => reply,
+    }
+}

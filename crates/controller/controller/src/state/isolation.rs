@@ -1,0 +1,143 @@
+//! Fences brokers whose sessions have expired, unless this controller may be the one that is cut off.
+//!
+//! When all other brokers go silent at once, a fault at the controller is the likelier cause.
+//! Fencing them would empty every ISR, or give all partitions to the broker of this node.
+//!
+//! A single silent broker is fenced. If a partition cannot be written without it, the controller
+//! then resigns once, because its successor may hear that broker.
+
+use std::time::Duration;
+
+use controller_core::needs_silent_brokers;
+use metadata_store::Effects;
+use types::{Instant, Now};
+
+use super::State;
+use crate::handlers::internal::Fencing;
+use crate::sessions::Silence;
+use crate::settings::ControllerStore;
+
+/// How long a controller that has resigned leaves the election to the others.
+const CONTEST_AGAIN_AFTER: Duration = Duration::from_secs(2);
+/// Number of session timeouts for which a controller does not resign a second time.
+const SESSIONS_BETWEEN_RESIGNATIONS: u32 = 20;
+/// Number of session timeouts after which silent brokers are fenced even if none is left.
+const SESSIONS_WITHHELD_MAX: u32 = 10;
+/// How often partitions are checked while a broker is fenced for silence.
+const REVIEW_INTERVAL: Duration = Duration::from_millis(500);
+
+/// What this controller has done about silent brokers.
+#[derive(Debug, Default)]
+pub(super) struct Isolation {
+    resign_not_before: Instant,
+    /// When to check next whether a partition needs a silent broker.
+    pub(super) review_at: Option<Instant>,
+    /// Whether expired sessions are waiting for contact with any broker.
+    pub(super) is_withholding: bool,
+}
+
+impl State {
+    pub(super) fn fence_expired_brokers(&mut self, now: Now, effects: &mut Effects) {
+        if self.sessions.next_deadline(&self.image) > now.instant {
+            return;
+        }
+        let timeout = self.sessions.timeout();
+        let was_withholding = std::mem::take(&mut self.isolation.is_withholding);
+        match self
+            .sessions
+            .silence(&self.image, self.settings.node_id, now.instant)
+        {
+            Some(silence) if self.should_resign(silence, now.instant) => {
+                tracing::warn!(
+                    name: "an isolated controller resigns",
+                    "no other broker has sent a heartbeat for broker.session.timeout.ms: resigning as the active controller, because \
+                     this node may be cut off. Check its network"
+                );
+                self.resign_isolated(now, effects);
+            }
+            Some(silence) if self.should_withhold(silence, now.instant) => {
+                if !was_withholding {
+                    tracing::warn!(
+                        name: "a controller hears no broker",
+                        "no broker has sent a heartbeat for broker.session.timeout.ms: not fencing them yet, because this \
+                         controller may be cut off. Check its network"
+                    );
+                }
+                self.isolation.is_withholding = true;
+                self.sessions.postpone_fencing(now.instant + timeout / 3);
+            }
+            // One broker is back. The others get time to reconnect too.
+            None if was_withholding => self.sessions.postpone_fencing(now.instant + timeout),
+            Some(_) | None => {
+                let expired = self.sessions.take_expired(&self.image, now.instant);
+                self.driver.push(Box::new(Fencing(expired)), now.instant);
+            }
+        }
+    }
+
+    /// Resigns if a partition cannot be written without a broker that this controller does not hear.
+    ///
+    /// The successor does not fence that broker again, so a broker that is really down causes one election.
+    pub(super) fn review_silent_brokers(&mut self, now: Now, effects: &mut Effects) {
+        if self.isolation.review_at.is_none_or(|at| at > now.instant) {
+            return;
+        }
+        let mut silent = self.sessions.fenced_for_silence();
+        if let ControllerStore::Zookeeper(store) = &self.store {
+            silent.retain(|id| store.address(*id).is_some());
+        }
+        self.isolation.review_at = (!silent.is_empty()).then(|| now.instant + REVIEW_INTERVAL);
+        let context = self.context(now);
+        if silent.is_empty()
+            || !needs_silent_brokers(context.cluster(), &context.connectivity(), &silent)
+        {
+            return;
+        }
+        self.sessions.forget_expirations();
+        if self.may_resign(now.instant) {
+            let brokers: Vec<String> = silent.iter().map(ToString::to_string).collect();
+            tracing::warn!(
+                name: "a controller yields to one that may hear a broker", brokers = %brokers.join(","),
+                "partitions lack min.insync.replicas without brokers that send no heartbeats to this node: resigning as the active \
+                 controller, because another one may hear them. Check these brokers and their links to this node"
+            );
+            self.resign_isolated(now, effects);
+        }
+    }
+
+    fn should_resign(&self, silence: Silence, now: Instant) -> bool {
+        // Without earlier contact the brokers of a quorum may simply not have started yet.
+        let have_started =
+            silence.had_contact || matches!(self.store, ControllerStore::Zookeeper(_));
+        have_started && self.may_resign(now)
+    }
+
+    fn may_resign(&self, now: Instant) -> bool {
+        let has_successor = match &self.store {
+            // A silent broker has a ZooKeeper session, and can become the controller.
+            ControllerStore::Zookeeper(_) => true,
+            ControllerStore::Embedded(store) => store.voters().len() > 1,
+            ControllerStore::Memory(_) => false,
+        };
+        has_successor && self.isolation.resign_not_before <= now
+    }
+
+    /// Fencing every broker elects no leader. It only makes metrics report the outage, which can wait.
+    fn should_withhold(&self, silence: Silence, now: Instant) -> bool {
+        let limit = self.sessions.timeout() * SESSIONS_WITHHELD_MAX;
+        !self.image.is_active(self.settings.node_id) && now.since(silence.since) < limit
+    }
+
+    fn resign_isolated(&mut self, now: Now, effects: &mut Effects) {
+        let Some(epoch) = self.active else { return };
+        let timeout = self.sessions.timeout();
+        self.isolation.resign_not_before = now.instant + timeout * SESSIONS_BETWEEN_RESIGNATIONS;
+        // The store ends the term only when the commits in flight have completed.
+        self.sessions.postpone_fencing(now.instant + timeout);
+        self.contest_at = now.instant + CONTEST_AGAIN_AFTER;
+        if let Some(store) = self.store.zookeeper() {
+            store.defer_elections(self.isolation.resign_not_before);
+        }
+        self.store.port().resign(now, epoch, effects);
+    }
+}

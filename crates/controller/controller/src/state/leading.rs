@@ -1,0 +1,267 @@
+//! Being the active controller: what begins and ends with it, what is due meanwhile, and what is remembered.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use controller_core::{Recoveries, RegistrationError};
+use environment::{CallError, CallId, Endpoint, Response};
+use metadata::BrokerRegistration;
+use metadata_store::Effects;
+use protocol::ErrorCode;
+use protocol::messages::broker_heartbeat::BrokerHeartbeatRequest;
+use types::{BrokerEpoch, BrokerId, ControllerEpoch, Instant, Now, Offset};
+
+use super::{State, authorizer};
+use crate::handlers::internal::{
+    Activation, Fencing, OwnRegistration, RemoveExpiredTokens, SweepPartitions, UnreachableLeaders,
+};
+use crate::job::{After, DecisionInputs, Sweep};
+use crate::sessions::BrokerReport;
+
+/// How long a request waits for an active controller to be found before it is sent elsewhere.
+pub(super) const REFUSE_AFTER: Duration = Duration::from_secs(2);
+
+impl State {
+    pub(super) fn become_active(&mut self, now: Now, epoch: ControllerEpoch) {
+        tracing::info!("became the active controller (controller epoch {epoch})");
+        self.active = Some(epoch);
+        self.leader = (epoch, Some(self.settings.node_id));
+        self.cluster_settings.cluster_id = self.cluster_id().unwrap_or_default();
+        self.sessions.begin(&self.image, now.instant);
+        self.next_recovery_check = now.instant;
+        self.next_leaderless = now.instant + self.settings.leaderless_check_interval;
+        self.next_preferred = match self.settings.leader_imbalance_check_interval {
+            Some(interval) => now.instant + interval,
+            None => Instant::NEVER,
+        };
+        self.next_token_check = self.token_check_after(now.instant);
+        // A broker that died before this controller began has no connection that could end.
+        let brokers = self.image.brokers().values();
+        let in_service: Vec<_> = brokers.filter(|it| !it.fenced).map(|it| it.id).collect();
+        if let Some((broker, epoch)) = self.probes.take_kept() {
+            self.take_proof_of_death(now, broker, epoch);
+        }
+        for broker in in_service {
+            self.look_for_proof_of_death(now, broker);
+        }
+        let own = OwnRegistration::of(&self.settings, self.endpoint_of(self.settings.node_id));
+        self.driver.push_first(Box::new(own), now.instant);
+        self.driver.push_first(Box::new(Activation), now.instant);
+    }
+
+    pub(super) fn become_standby(&mut self, effects: &mut Effects) {
+        tracing::info!("this node is no longer the active controller");
+        self.active = None;
+        self.sessions.end();
+        self.isolation.is_withholding = false;
+        self.recoveries = Recoveries::default();
+        self.probes.cancel_all();
+        self.next_leaderless = Instant::NEVER;
+        self.next_preferred = Instant::NEVER;
+        self.next_token_check = Instant::NEVER;
+        self.driver.refuse_all(ErrorCode::NotController, effects);
+    }
+
+    pub(crate) fn remember(&mut self, now: Now, done: Vec<(After, Offset)>) {
+        for (after, last_offset) in done {
+            match after {
+                After::Nothing => {}
+                After::Registered(broker) => {
+                    if let Some(registered) = self.image.broker(broker) {
+                        self.sessions
+                            .registered(broker, registered.epoch, now.instant);
+                    }
+                }
+                After::RegistrationRefused(broker, error) => {
+                    self.registration_refused(now, broker, error);
+                }
+                After::MayStop(broker) => self.sessions.may_stop(broker),
+                After::HandedOver(broker) => self.sessions.handed_over(broker, last_offset),
+                After::Fenced(brokers) => {
+                    for broker in brokers {
+                        tracing::warn!(
+                            name: "a session ends",
+                            "fenced broker {broker}, because its session ended: electing other leaders for its partitions"
+                        );
+                        self.sessions.fenced(broker);
+                        self.probes.cancel(broker);
+                    }
+                    self.isolation.review_at = Some(now.instant);
+                }
+                After::Again(sweep) => {
+                    self.driver
+                        .push(Box::new(SweepPartitions(sweep)), now.instant);
+                }
+                After::Activated => {
+                    let sweep = SweepPartitions(Sweep::Leaderless);
+                    self.driver.push(Box::new(sweep), now.instant);
+                }
+            }
+        }
+    }
+
+    pub(super) fn do_what_is_due(&mut self, now: Now, effects: &mut Effects) {
+        self.probes.probe(now.instant, &mut effects.outputs);
+        if self.active.is_none() {
+            let moment = now.instant - REFUSE_AFTER;
+            self.driver
+                .refuse_older(moment, ErrorCode::NotController, effects);
+            return;
+        }
+        self.fence_expired_brokers(now, effects);
+        self.review_silent_brokers(now, effects);
+        if self.next_leaderless <= now.instant {
+            self.next_leaderless = now.instant + self.settings.leaderless_check_interval;
+            self.driver
+                .push(Box::new(SweepPartitions(Sweep::Leaderless)), now.instant);
+        }
+        self.check_recoveries_if_due(now.instant);
+        if self.next_token_check <= now.instant {
+            self.next_token_check = self.token_check_after(now.instant);
+            self.driver.push(Box::new(RemoveExpiredTokens), now.instant);
+        }
+        if self.next_preferred <= now.instant {
+            let interval = self.settings.leader_imbalance_check_interval;
+            self.next_preferred =
+                interval.map_or(Instant::NEVER, |interval| now.instant + interval);
+            self.driver
+                .push(Box::new(SweepPartitions(Sweep::Preferred)), now.instant);
+        }
+    }
+
+    /// When expired delegation tokens are removed next; never where there are none.
+    fn token_check_after(&self, now: Instant) -> Instant {
+        let node = self.settings.node.as_deref();
+        let tokens = node.and_then(|node| node.delegation_tokens.as_ref());
+        tokens.map_or(Instant::NEVER, |it| now + it.expiry_check_interval)
+    }
+
+    pub(super) fn drive(&mut self, now: Now, effects: &mut Effects) {
+        let Some(epoch) = self.active else { return };
+        self.mutations.follow(&self.image);
+        let quota = &mut self.mutations.quota;
+        let inputs = DecisionInputs {
+            image: &self.image,
+            settings: &self.cluster_settings,
+            node: self.settings.node.as_deref(),
+            sessions: &self.sessions,
+            recoveries: &self.recoveries,
+            authorizer: authorizer(&self.settings),
+            entropy: &*self.entropy,
+            now,
+            node_id: self.settings.node_id,
+        };
+        let done = self
+            .driver
+            .drive(now, epoch, self.store.port(), inputs, quota, effects);
+        self.remember(now, done);
+    }
+
+    /// Dials the broker of a connection that has ended.
+    pub(super) fn look_for_proof_of_death(&mut self, now: Now, broker: BrokerId) {
+        if self.active.is_some() && self.sessions.heeds_refusals(broker, now.instant) {
+            self.probe_broker(now, broker);
+        }
+    }
+
+    /// Who led the quorum does so no longer. Where its endpoint is found to refuse while the next is elected, the next one's
+    /// first commit fences it: the refusal that began the election stands for the end of its connection to a controller.
+    pub(super) fn look_after_fallen_leader(&mut self, now: Now, leader: Option<BrokerId>) {
+        match (self.leader.1, leader) {
+            (Some(fallen), None) => self.probe_broker(now, fallen),
+            (_, Some(leader)) if leader != self.settings.node_id => self.probes.cancel_all(),
+            _ => {}
+        }
+    }
+
+    fn probe_broker(&mut self, now: Now, broker: BrokerId) {
+        let may = self.settings.fence_on_refused && broker != self.settings.node_id;
+        let registered = self.image.broker(broker);
+        // One that is fenced is dialled too while it has a session: its next run asks for its id.
+        let counts = |broker: &&Arc<BrokerRegistration>| !broker.fenced || self.active.is_some();
+        let Some(registered) = registered.filter(counts).filter(|_| may) else {
+            return;
+        };
+        let Some(listener) = registered.endpoints.first() else {
+            return;
+        };
+        let endpoint = Endpoint {
+            host: listener.host.to_string(),
+            port: listener.port,
+        };
+        self.probes
+            .begin(broker, registered.epoch, endpoint, now.instant);
+    }
+
+    pub(super) fn probe_ended(
+        &mut self,
+        now: Now,
+        call: CallId,
+        result: &Result<Response, CallError>,
+        effects: &mut Effects,
+    ) {
+        if matches!(result, Err(CallError::Refused))
+            && let Some((broker, epoch)) = self.probes.probed(call)
+        {
+            self.sessions.refuses(broker, epoch);
+        }
+        match self.probes.on_called(call, result, now.instant) {
+            Some((broker, epoch)) if self.active.is_some() => {
+                self.take_proof_of_death(now, broker, epoch);
+            }
+            Some((broker, epoch)) => {
+                self.probes.keep_for_the_next_controller(broker, epoch);
+                self.usurp(now, broker, epoch, effects);
+            }
+            None => {}
+        }
+    }
+
+    fn take_proof_of_death(&mut self, now: Now, broker: BrokerId, epoch: BrokerEpoch) {
+        let registered = self.image.broker(broker);
+        let in_service = registered.is_some_and(|registered| !registered.fenced);
+        if in_service && self.sessions.prove_dead(broker, epoch) {
+            tracing::warn!(
+                name: "a refused connection proves a death",
+                "broker {broker} is not running: its connection ended and its listener refuses connections. Fencing it"
+            );
+            self.driver
+                .push(Box::new(Fencing(vec![broker])), now.instant);
+        }
+    }
+
+    /// Another process asks for the id of a registered one, or a broker cannot work in this cluster. It asks again and again, and
+    /// the log says so now and then.
+    fn registration_refused(&mut self, now: Now, broker: BrokerId, error: RegistrationError) {
+        if matches!(error, RegistrationError::DuplicateBrokerRegistration(_)) {
+            self.look_for_proof_of_death(now, broker);
+        }
+        if self.refusals.is_news(broker, &error, now.instant) {
+            tracing::warn!("rejected the registration of broker {broker}: {error}");
+        }
+    }
+
+    /// Stores which brokers the sender of a heartbeat cannot reach, and queues a decision if there are any.
+    pub(crate) fn store_broker_report(&mut self, now: Now, heartbeat: &BrokerHeartbeatRequest) {
+        let broker = BrokerId(heartbeat.broker_id);
+        let reported = heartbeat.unreachable_brokers.iter().copied().map(BrokerId);
+        let known = reported.filter(|&id| id != broker && self.image.broker(id).is_some());
+        let interval_ms = u64::try_from(heartbeat.heartbeat_interval_ms).ok();
+        let report = BrokerReport {
+            unreachable: known.collect(),
+            heartbeat_interval: interval_ms.filter(|ms| *ms > 0).map(Duration::from_millis),
+            is_metadata_stalled: heartbeat.metadata_stalled,
+            yields_to_elr: heartbeat.yields_to_elr,
+        };
+        self.sessions.set_report(broker, report, now.instant);
+        if !heartbeat.unreachable_brokers.is_empty() {
+            self.driver
+                .push(Box::new(UnreachableLeaders(broker)), now.instant);
+        }
+    }
+
+    /// A broker has reported.
+    pub(crate) fn heard_of(&mut self, broker: BrokerId) {
+        self.probes.cancel(broker);
+    }
+}

@@ -1,0 +1,499 @@
+//! All that a controller holds, and the order in which things follow from each other.
+
+mod isolation;
+mod leading;
+mod recovery;
+mod refusals;
+pub(crate) mod registration;
+mod sessions;
+mod stopping;
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use authorizer_core::{Access, Authorizer, Requester};
+use bytes::Bytes;
+use controller_core::{ClusterSettings, Recoveries, RegistrationError};
+use environment::{ConnectionInfo, Entropy, Event, Output, Reply, RequestId};
+use metadata::{Image, Position, replay};
+use metadata_store::{CommittedBatch, Effects, StoreEvent};
+use protocol::ErrorCode;
+use quorum_core::LogPosition;
+use types::{BrokerId, ControllerEpoch, Instant, LeaderEpoch, Now, Offset, Principal, Timestamp};
+
+use crate::counting::Counters;
+use crate::driver::StoreDriver;
+use crate::job::{DecisionContext, DecisionInputs, Job};
+use crate::mutations::Mutations;
+use crate::publisher::Publisher;
+use crate::refusal_probes::RefusalProbes;
+use crate::sessions::BrokerSessions;
+use crate::settings::{ControllerError, ControllerSettings, ControllerStore};
+use crate::state::isolation::Isolation;
+use crate::state::leading::REFUSE_AFTER;
+use crate::state::refusals::Refusals;
+use crate::state::registration::Registration;
+
+/// Called so much later than asked, the controller was held up itself.
+const HELD_UP_AFTER: Duration = Duration::from_millis(300);
+/// What a session lasts at least after that: two heartbeats, as brokers send them by default.
+const SESSION_AFTER_STALL: Duration = Duration::from_secs(1);
+
+pub(crate) struct State {
+    pub(crate) settings: ControllerSettings,
+    cluster_settings: ClusterSettings,
+    pub(crate) store: ControllerStore,
+    entropy: Arc<dyn Entropy>,
+    image: Image,
+    /// When the last record in the image was written.
+    written_at: Timestamp,
+    /// The epoch in which this controller is active.
+    active: Option<ControllerEpoch>,
+    leader: (ControllerEpoch, Option<BrokerId>),
+    pub(crate) sessions: BrokerSessions,
+    recoveries: Recoveries,
+    driver: StoreDriver,
+    mutations: Mutations,
+    probes: RefusalProbes,
+    refusals: Refusals<BrokerId, RegistrationError>,
+    /// Requests without the permission on the cluster, by principal and host.
+    pub(crate) denials: Refusals<(Arc<Principal>, Arc<str>), ()>,
+    registration: Registration,
+    pub(crate) publisher: Publisher,
+    counters: Counters,
+    next_leaderless: Instant,
+    next_preferred: Instant,
+    next_recovery_check: Instant,
+    next_token_check: Instant,
+    next_snapshot: Instant,
+    /// When to enter the contest for controllership; never while this node is in it.
+    contest_at: Instant,
+    isolation: Isolation,
+    /// When the next call was asked for at the latest.
+    asked_for: Instant,
+    /// The time of the latest call. Metrics use it, because a scrape has no clock.
+    pub(crate) last_call: Option<Now>,
+    /// Asked to stop: when to stop waiting for others to know.
+    stopping: Option<Instant>,
+}
+
+impl std::fmt::Debug for State {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("State")
+            .field("node_id", &self.settings.node_id)
+            .field("active", &self.active)
+            .field("leader", &self.leader)
+            .field("position", &self.image.position())
+            .finish_non_exhaustive()
+    }
+}
+
+/// What the settings of this node say; a part of [`State`] may be changed while it is used.
+pub(super) fn authorizer(settings: &ControllerSettings) -> Option<Authorizer<'_>> {
+    let node = settings.node.as_deref()?;
+    let settings = node.authorizer.as_ref()?;
+    let by_default = settings.allow_everyone_if_no_acl_found;
+    Some(Authorizer::new(&settings.super_users, by_default))
+}
+
+impl State {
+    pub(crate) fn new(
+        settings: ControllerSettings,
+        store: ControllerStore,
+        entropy: Arc<dyn Entropy>,
+    ) -> Self {
+        let on_zookeeper = matches!(store, ControllerStore::Zookeeper(_));
+        let (voters, formatted) = match &store {
+            ControllerStore::Embedded(store) => (
+                store.voters().keys().copied().collect(),
+                store.formatted().clone(),
+            ),
+            ControllerStore::Zookeeper(_) | ControllerStore::Memory(_) => Default::default(),
+        };
+        let cluster_settings = ClusterSettings {
+            node: settings.node_id,
+            voters,
+            formatted_features: formatted.features,
+            formatted_users: formatted.scram_users,
+            topic_bytes_max: on_zookeeper.then_some(metadata_store::TOPIC_BYTES_MAX),
+            reassignment_waits_for_all: on_zookeeper,
+            cluster_id: settings.cluster_id.clone().unwrap_or_default(),
+            default_replication_factor: settings.default_replication_factor,
+            default_partition_count: settings.default_partition_count,
+            min_in_sync_replicas: settings.min_in_sync_replicas,
+            unclean_leader_election_enabled: settings.unclean_leader_election_enabled,
+            delete_topics: settings.delete_topics,
+        };
+        Self {
+            sessions: BrokerSessions::new(settings.broker_session_timeout),
+            cluster_settings,
+            store,
+            entropy,
+            image: Image::empty(),
+            written_at: Timestamp::NONE,
+            active: None,
+            leader: (ControllerEpoch(0), None),
+            recoveries: Recoveries::default(),
+            driver: StoreDriver::default(),
+            mutations: Mutations::new(settings.node.as_deref()),
+            probes: RefusalProbes::default(),
+            refusals: Refusals::default(),
+            denials: Refusals::default(),
+            registration: Registration::default(),
+            publisher: Publisher::default(),
+            counters: Counters::default(),
+            next_leaderless: Instant::NEVER,
+            next_preferred: Instant::NEVER,
+            next_recovery_check: Instant::NEVER,
+            next_token_check: Instant::NEVER,
+            next_snapshot: Instant::NEVER,
+            contest_at: Instant(0),
+            isolation: Isolation::default(),
+            asked_for: Instant::NEVER,
+            last_call: None,
+            stopping: None,
+            settings,
+        }
+    }
+
+    pub(crate) fn start(
+        &mut self,
+        now: Now,
+        mut effects: Effects,
+        out: &mut Vec<Output>,
+    ) -> Result<(), ControllerError> {
+        self.next_snapshot = now.instant + self.settings.snapshot_after;
+        for event in std::mem::take(&mut effects.events) {
+            self.take_event(now, event, &mut effects);
+        }
+        out.append(&mut effects.outputs);
+        Ok(())
+    }
+
+    /// What comes before anything else in a call. The contest begins with the first: from then on somebody carries out what
+    /// it takes.
+    fn begin_call(&mut self, now: Now, effects: &mut Effects) {
+        self.last_call = Some(now);
+        if now.instant.since(self.asked_for) > HELD_UP_AFTER {
+            self.sessions.grant(SESSION_AFTER_STALL, now.instant);
+        }
+        if self.contest_at <= now.instant {
+            self.contest_at = Instant::NEVER;
+            self.store.port().contest(now, effects);
+        }
+    }
+
+    pub(crate) fn cluster_id(&self) -> Option<String> {
+        let own = self.settings.cluster_id.clone();
+        match &self.store {
+            ControllerStore::Memory(_) => {
+                own.or_else(|| Some(self.settings.proposed_cluster_id.clone()))
+            }
+            store => store.cluster_id().map(str::to_owned).or(own),
+        }
+    }
+
+    pub(crate) fn leader(&self) -> (ControllerEpoch, Option<BrokerId>) {
+        self.leader
+    }
+
+    pub(crate) fn is_active(&self) -> bool {
+        self.active.is_some()
+    }
+
+    pub(crate) fn counters(&self) -> Counters {
+        self.counters
+    }
+
+    pub(crate) fn image(&self) -> &Image {
+        &self.image
+    }
+
+    /// None where everybody may do everything.
+    pub(crate) fn authorizer(&self) -> Option<Authorizer<'_>> {
+        authorizer(&self.settings)
+    }
+
+    /// What somebody may do, as far as the metadata are known here.
+    pub(crate) fn access<'a>(&'a self, requester: &'a Requester) -> Access<'a> {
+        let entries = &self.image.security_and_quotas().access_control;
+        let is_known = self.image.position().offset >= Offset::ZERO;
+        let authorizer = self.authorizer().map(|authorizer| match is_known {
+            true => authorizer,
+            false => authorizer.without_entries(),
+        });
+        Access::new(authorizer, requester, entries)
+    }
+
+    pub(crate) fn handle(
+        &mut self,
+        now: Now,
+        from: &ConnectionInfo,
+        id: RequestId,
+        request: Bytes,
+        out: &mut Vec<Output>,
+    ) -> Reply {
+        let mut effects = Effects::default();
+        self.begin_call(now, &mut effects);
+        let reply = crate::handlers::dispatch(self, now, from, id, request, &mut effects);
+        self.settle(now, effects, out);
+        reply
+    }
+
+    pub(crate) fn on(&mut self, now: Now, event: Event, out: &mut Vec<Output>) {
+        let mut effects = Effects::default();
+        self.begin_call(now, &mut effects);
+        match event {
+            Event::Called(call, result) => {
+                let port = self.store.port();
+                if !port.on_called(now, call, &result, &mut effects) {
+                    self.probe_ended(now, call, &result, &mut effects);
+                    self.registration_ended(now, call, &result);
+                }
+            }
+            Event::Ran(job, result) => {
+                self.store.port().on_ran(now, job, &result, &mut effects);
+                // What was read may be damaged.
+                self.keep_snapshot_when_due(now, &mut effects);
+            }
+            Event::Disconnected(connection) => {
+                self.publisher.disconnected(connection);
+                if let Some(broker) = self.sessions.disconnected(connection) {
+                    self.look_for_proof_of_death(now, broker);
+                }
+            }
+            Event::Ensemble(event) => {
+                self.store.port().on_ensemble(now, event, &mut effects);
+            }
+            Event::Stop => self.begin_stop(now, &mut effects),
+        }
+        self.settle(now, effects, out);
+    }
+
+    pub(crate) fn tick(&mut self, now: Now, out: &mut Vec<Output>) {
+        let mut effects = Effects::default();
+        self.begin_call(now, &mut effects);
+        self.store.port().tick(now, &mut effects);
+        if self.store.port().wants_snapshot() {
+            self.keep_snapshot_when_due(now, &mut effects);
+        }
+        self.settle(now, effects, out);
+    }
+
+    /// A request that needs a decision. It waits while nobody knows who is to decide.
+    pub(crate) fn submit(&mut self, now: Now, job: Box<dyn Job>) -> Reply {
+        let elsewhere = self
+            .leader
+            .1
+            .is_some_and(|leader| leader != self.settings.node_id);
+        if self.active.is_none() && elsewhere {
+            return job.refuse(ErrorCode::NotController).unwrap_or(Reply::Never);
+        }
+        self.driver.push(job, now.instant);
+        Reply::Later
+    }
+
+    /// What a decision would look at now.
+    pub(crate) fn context(&self, now: Now) -> DecisionContext<'_> {
+        let store = self.store.view();
+        let inputs = DecisionInputs {
+            image: &self.image,
+            settings: &self.cluster_settings,
+            node: self.settings.node.as_deref(),
+            sessions: &self.sessions,
+            recoveries: &self.recoveries,
+            authorizer: authorizer(&self.settings),
+            entropy: &*self.entropy,
+            now,
+            node_id: self.settings.node_id,
+        };
+        DecisionContext::new(inputs, &self.image, store.next_offset(), store)
+    }
+
+    /// Takes in the events of the store, decides and commits what waits, and answers, until nothing is left.
+    fn settle(&mut self, now: Now, mut effects: Effects, out: &mut Vec<Output>) {
+        loop {
+            for event in std::mem::take(&mut effects.events) {
+                self.take_event(now, event, &mut effects);
+            }
+            self.do_what_is_due(now, &mut effects);
+            self.drive(now, &mut effects);
+            let more = self.active.is_some() && self.driver.is_ready();
+            if effects.events.is_empty() && !more {
+                self.serve_parked(now, &mut effects);
+                if effects.events.is_empty() {
+                    break;
+                }
+            }
+        }
+        self.register_with_active(now, &mut effects);
+        out.append(&mut effects.outputs);
+        self.finish_stop(now, out);
+        let deadline = self.next_deadline();
+        self.asked_for = deadline;
+        if deadline < Instant::NEVER {
+            out.push(Output::WakeAt(deadline));
+        }
+    }
+
+    fn take_event(&mut self, now: Now, event: StoreEvent, effects: &mut Effects) {
+        match event {
+            StoreEvent::Batch(batch) => self.replay(now, batch, effects),
+            StoreEvent::Snapshot {
+                last_offset,
+                epoch,
+                records,
+            } => {
+                let position = Position {
+                    epoch,
+                    offset: last_offset,
+                };
+                match Image::from_snapshot(position, records) {
+                    Ok(image) => self.image = image,
+                    Err(error) => self.exit(&error, effects),
+                }
+                self.next_recovery_check = now.instant;
+            }
+            // Elected once more while it stops: it resigns again.
+            StoreEvent::Won { epoch } if self.stopping.is_some() => {
+                self.store.port().resign(now, epoch, effects);
+            }
+            StoreEvent::Won { epoch } => self.become_active(now, epoch),
+            StoreEvent::Lost { epoch } => {
+                if self.active == Some(epoch) {
+                    self.become_standby(effects);
+                }
+            }
+            StoreEvent::Committed {
+                ticket,
+                last_offset,
+            } => {
+                let done = self.driver.on_committed(ticket, last_offset, effects);
+                self.remember(now, done);
+            }
+            StoreEvent::Cut { ticket, records } => {
+                let last_offset = self.image.position().offset;
+                let done = self.driver.on_cut(ticket, records, last_offset, effects);
+                self.remember(now, done);
+            }
+            StoreEvent::Unknown { ticket } => self.driver.on_unknown(ticket, effects),
+            StoreEvent::Session { broker, up } => self.session_changed(now, broker, up),
+            StoreEvent::LeaderChanged { epoch, leader } => {
+                self.look_after_fallen_leader(now, leader);
+                self.leader = (epoch, leader);
+                self.publisher.forget();
+                self.registration.due(now.instant);
+                if leader.is_some_and(|leader| leader != self.settings.node_id) {
+                    self.driver.refuse_all(ErrorCode::NotController, effects);
+                }
+            }
+        }
+    }
+
+    fn replay(&mut self, now: Now, batch: CommittedBatch, effects: &mut Effects) {
+        let foreseen = self.driver.foreseen(&batch);
+        let before = self.image.clone();
+        if let Some(image) = foreseen {
+            self.image = image;
+        } else if batch.records.is_empty() {
+            let position = Position {
+                epoch: batch.epoch,
+                offset: batch.last_offset,
+            };
+            self.image = self.image.passed(position);
+        } else {
+            match replay(&self.image, batch.base_offset, batch.epoch, &batch.records) {
+                Ok((image, _)) => self.image = image,
+                Err(error) => return self.exit(&error, effects),
+            }
+        }
+        self.counters.replayed(&before, &self.image, &batch.records);
+        self.check_recoveries_after(now, &batch.records);
+        self.written_at = batch.written_at;
+        self.keep_snapshot_when_due(now, effects);
+    }
+
+    /// What is committed contradicts itself: to go on would spread it.
+    fn exit(&mut self, error: &dyn std::fmt::Display, effects: &mut Effects) {
+        let message = format!(
+            "the cluster's committed metadata contradicts itself: {error}. This is a bug in Highwater, or the metadata log is corrupt"
+        );
+        tracing::error!("{message}");
+        effects.outputs.push(Output::Exit(message));
+    }
+
+    /// Looks at every fetch that waits: it is answered if there is something for it now.
+    fn serve_parked(&mut self, now: Now, effects: &mut Effects) {
+        if self.publisher.is_empty() {
+            return;
+        }
+        let controllers = self.controllers();
+        for (_, parked) in self.publisher.take_all() {
+            let fetched = self
+                .store
+                .port()
+                .fetch_again(now, &parked.asked.fetch, effects);
+            if self.publisher.is_due(&parked, &fetched, now.instant) {
+                let response = self.publisher.respond(&parked, fetched, &controllers);
+                effects
+                    .outputs
+                    .push(parked.to.output(parked.to.reply(&response)));
+            } else {
+                self.publisher.park(parked);
+            }
+        }
+    }
+
+    fn keep_snapshot_when_due(&mut self, now: Now, effects: &mut Effects) {
+        let store = self.store.port();
+        let bytes = store.bytes_since_snapshot();
+        let due = store.wants_snapshot()
+            || bytes >= self.settings.snapshot_after_bytes
+            || bytes > 0 && self.next_snapshot <= now.instant;
+        if !due || self.image.open_transaction().is_some() {
+            return;
+        }
+        self.next_snapshot = now.instant + self.settings.snapshot_after;
+        let position = self.image.position();
+        let last = LogPosition {
+            epoch: LeaderEpoch(position.epoch.0),
+            offset: position.offset,
+        };
+        let mut records = self.image.records();
+        let kept =
+            self.store
+                .port()
+                .keep_snapshot(now, last, self.written_at, &mut records, effects);
+        if let Err(error) = kept {
+            tracing::error!(
+                "cannot write a snapshot of the cluster's metadata: {error}. The metadata log keeps its records until a later attempt \
+                 succeeds"
+            );
+        }
+    }
+
+    fn next_deadline(&mut self) -> Instant {
+        let mut deadline = self
+            .store
+            .port()
+            .next_deadline()
+            .min(self.contest_at)
+            .min(self.publisher.next_deadline())
+            .min(self.probes.next_deadline());
+        if self.active.is_some() {
+            deadline = deadline
+                .min(self.sessions.next_deadline(&self.image))
+                .min(self.isolation.review_at.unwrap_or(Instant::NEVER))
+                .min(self.next_leaderless)
+                .min(self.next_preferred)
+                .min(self.next_recovery_check)
+                .min(self.next_token_check);
+        } else {
+            deadline = deadline.min(self.registration.next_deadline());
+            if let Some(oldest) = self.driver.oldest() {
+                deadline = deadline.min(oldest + REFUSE_AFTER);
+            }
+        }
+        deadline
+    }
+}

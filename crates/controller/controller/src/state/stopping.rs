@@ -1,0 +1,59 @@
+//! The end of a controller that is asked to stop.
+
+use std::time::Duration;
+
+use environment::Output;
+use metadata_store::Effects;
+use types::{Instant, Now};
+
+use super::State;
+use crate::settings::ControllerStore;
+
+/// How long a controller that stops waits until the others know that it leads no longer.
+const TRANSFER_MAX: Duration = Duration::from_millis(500);
+
+impl State {
+    /// Resigns as active controller; the rest follows when the others know.
+    pub(super) fn begin_stop(&mut self, now: Now, effects: &mut Effects) {
+        self.stopping = Some(now.instant + TRANSFER_MAX);
+        self.contest_at = Instant::NEVER;
+        if let Some(epoch) = self.active {
+            self.store.port().resign(now, epoch, effects);
+        }
+    }
+
+    pub(super) fn finish_stop(&mut self, now: Now, out: &mut Vec<Output>) {
+        let Some(until) = self.stopping else { return };
+        let is_transferring = match &self.store {
+            ControllerStore::Embedded(store) => store.is_handing_over(),
+            ControllerStore::Zookeeper(store) => store.is_handing_over(),
+            ControllerStore::Memory(_) => false,
+        };
+        if is_transferring && until > now.instant {
+            return out.push(Output::WakeAt(until));
+        }
+        self.stopping = None;
+        if self.active.is_some() {
+            // A store that is closed would cut whatever is decided, again and again.
+            let mut effects = Effects::default();
+            self.become_standby(&mut effects);
+            out.append(&mut effects.outputs);
+        }
+        match &mut self.store {
+            ControllerStore::Embedded(store) => {
+                if let Err(error) = store.close() {
+                    tracing::error!(
+                        "cannot close the metadata log cleanly: {error}. The next start recovers it"
+                    );
+                }
+            }
+            ControllerStore::Zookeeper(store) => {
+                let mut effects = Effects::default();
+                store.close(&mut effects);
+                out.append(&mut effects.outputs);
+            }
+            ControllerStore::Memory(_) => {}
+        }
+        out.push(Output::Stopped);
+    }
+}

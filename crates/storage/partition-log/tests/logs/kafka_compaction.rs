@@ -1,0 +1,283 @@
+//! Logs that are cleaned here and by Kafka's own cleaner: the same records stay.
+//!
+//! Runs where `HIGHWATER_KAFKA_JARS` names the directory of Kafka's jars and `java` is on the path; else it does nothing.
+
+use std::io::{BufRead, BufReader, Write};
+use std::path::{Path, PathBuf};
+use std::process::{Child, ChildStdin, ChildStdout, Command, Stdio};
+use std::sync::Arc;
+use std::time::{Duration, SystemTime};
+
+use crate::support::os_disk::PlainDisk;
+use crate::support::{Counting, Dice};
+use bytes::Bytes;
+use environment::Job as _;
+use partition_log::{
+    CleaningProgress, CleaningTerms, ClusterIdentity, FileCache, LeaderBatch, LogConfig,
+    LogDirectory, PartitionLog,
+};
+use records::{Batch, BatchBuilder, Compression, EndTransactionMarker, Record};
+use types::{
+    BrokerEpoch, BrokerId, LeaderEpoch, Now, Offset, ProducerEpoch, ProducerId, Timestamp, TopicId,
+};
+
+const RETENTION_MS: i64 = 3_600_000;
+
+/// Kafka's cleaner in a process of its own.
+struct Cleaner {
+    child: Child,
+    input: ChildStdin,
+    output: BufReader<ChildStdout>,
+}
+
+impl Cleaner {
+    fn start(home: &Path) -> Option<Self> {
+        let jars = PathBuf::from(std::env::var_os("HIGHWATER_KAFKA_JARS")?);
+        let program = Path::new(env!("CARGO_MANIFEST_DIR"))
+            .join("../../../testing/conformance/java/Clean.java");
+        let log_config = home.join("log4j2.properties");
+        std::fs::write(&log_config, "rootLogger.level=error\n").unwrap();
+        let mut command = Command::new("java");
+        command.arg("-Xmx384m").arg("-XX:TieredStopAtLevel=1");
+        command.arg(format!(
+            "-Dlog4j2.configurationFile={}",
+            log_config.display()
+        ));
+        command.arg("-cp").arg(jars.join("*")).arg(program);
+        let mut child = command
+            .stdin(Stdio::piped())
+            .stdout(Stdio::piped())
+            .spawn()
+            .unwrap();
+        Some(Self {
+            input: child.stdin.take().unwrap(),
+            output: BufReader::new(child.stdout.take().unwrap()),
+            child,
+        })
+    }
+
+    /// Cleans a log from `from` on; below which offset it is clean then.
+    fn clean(&mut self, log: &Path, from: i64, keys: u64, now: i64, segment_bytes: u64) -> i64 {
+        let path = log.display();
+        writeln!(
+            self.input,
+            "{path} {from} {keys} {RETENTION_MS} {now} {segment_bytes}"
+        )
+        .unwrap();
+        let mut line = String::new();
+        self.output.read_line(&mut line).unwrap();
+        line.trim().parse().unwrap()
+    }
+}
+
+impl Drop for Cleaner {
+    fn drop(&mut self) {
+        let _ = self.child.kill();
+        let _ = self.child.wait();
+    }
+}
+
+struct Writer<'a> {
+    log: &'a mut PartitionLog,
+    dice: &'a mut Dice,
+    now: Now,
+    /// The next sequence of each producer, and whether it has a transaction open.
+    producers: [(i32, bool); 4],
+}
+
+impl Writer<'_> {
+    fn append(&mut self, bytes: &Bytes, epoch: i32) {
+        let batch = Batch::first(bytes).unwrap();
+        let (batches, now) = ([LeaderBatch::trusted(&batch)], self.now);
+        self.log
+            .append_as_leader(&batches, LeaderEpoch(epoch), now)
+            .unwrap();
+    }
+
+    fn write(&mut self, epoch: i32) {
+        let codec = Compression::ALL[self.dice.roll(5) as usize];
+        let mut builder = BatchBuilder::new(Offset(0)).compression(codec);
+        let count = 1 + self.dice.roll(6) as i32;
+        // The first two write in transactions, the third without, and the last is none.
+        let who = self.dice.roll(4) as usize;
+        let (sequence, is_open) = self.producers[who];
+        let (id, producer_epoch) = (ProducerId(100 + who as i64), ProducerEpoch(0));
+        if who < 2 && is_open && self.dice.one_in(3) {
+            let marker = EndTransactionMarker {
+                committed: self.dice.one_in(2),
+                coordinator_epoch: 0,
+            };
+            let marker = marker.to_batch(Offset(0), self.now.wall, id, producer_epoch);
+            self.producers[who].1 = false;
+            return self.append(&marker, epoch);
+        }
+        if who < 3 {
+            builder = builder.producer(id, producer_epoch, sequence);
+            self.producers[who] = (sequence + count, who < 2);
+        }
+        if who < 2 {
+            builder = builder.transactional();
+        }
+        for _ in 0..count {
+            self.now.wall.0 += 1;
+            let key = format!("key-{}", self.dice.roll(25));
+            let value = "v".repeat(self.dice.roll(80) as usize);
+            let key = (!self.dice.one_in(25)).then_some(key.as_bytes());
+            let value = (!self.dice.one_in(5)).then_some(value.as_bytes());
+            builder.append(self.now.wall, key, value, &[(b"h", None)]);
+        }
+        self.append(&builder.build(), epoch);
+    }
+}
+
+fn open(root: &Path, config: &LogConfig, now: Now) -> (LogDirectory, PartitionLog) {
+    let files = Arc::new(FileCache::new(Arc::new(PlainDisk), 100));
+    let identity = ClusterIdentity {
+        cluster_id: None,
+        node_id: BrokerId(1),
+    };
+    let directory = LogDirectory::open(files, &Counting::default(), root, &identity).unwrap();
+    let id = Some(TopicId::from_u128(4711));
+    let opened = directory.open_log(
+        &crate::support::partition(),
+        id,
+        Arc::new(config.clone()),
+        now,
+    );
+    (directory, opened.unwrap().0)
+}
+
+fn close(directory: LogDirectory, mut log: PartitionLog) {
+    log.close_clean().unwrap();
+    assert!(directory.close_clean(BrokerEpoch(1)).unwrap());
+}
+
+fn clean(log: &mut PartitionLog, keys_bytes_max: u64, now: Now) -> (i64, i64) {
+    let terms = CleaningTerms {
+        keys_bytes_max,
+        load_factor: 0.9,
+        hash_key: [5; 16],
+        keeps_tombstones: false,
+    };
+    let cleanable = log.cleanable(Offset::MAX, now).unwrap().unwrap();
+    let cleaning = log.begin_cleaning(&cleanable, &terms, now).unwrap();
+    loop {
+        cleaning.run().unwrap();
+        if let CleaningProgress::Done(cleaned) = log.continue_cleaning(&cleaning, now).unwrap() {
+            return (cleaned.from.0, cleaned.below.0);
+        }
+    }
+}
+
+/// What a batch says beside its records: last offset, epoch, producer, sequence and delete horizon.
+type Head = (i64, i32, i64, i32, Option<Timestamp>);
+
+/// All records in the segments of a directory, with what their batch says.
+fn records(log: &Path) -> Vec<(Head, Record)> {
+    let mut files: Vec<_> = std::fs::read_dir(log)
+        .unwrap()
+        .map(|it| it.unwrap().path())
+        .collect();
+    files.retain(|file| file.extension().is_some_and(|it| it == "log"));
+    files.sort();
+    let mut all = Vec::new();
+    for file in files {
+        for batch in Batch::split(std::fs::read(&file).unwrap().into()) {
+            let batch = batch.unwrap();
+            batch.verify_crc().unwrap();
+            let it = batch.header();
+            let head = (
+                it.last_offset().0,
+                it.leader_epoch.0,
+                it.producer_id.0,
+                it.base_sequence,
+                it.delete_horizon(),
+            );
+            let records = batch.records(1 << 20).unwrap();
+            all.extend(records.map(|record| (head, record.unwrap())));
+        }
+    }
+    all
+}
+
+fn copy(from: &Path, to: &Path) {
+    std::fs::create_dir_all(to).unwrap();
+    for entry in std::fs::read_dir(from).unwrap() {
+        let entry = entry.unwrap();
+        std::fs::copy(entry.path(), to.join(entry.file_name())).unwrap();
+    }
+}
+
+#[test]
+fn the_same_records_stay_as_with_kafka_s_cleaner() {
+    let home = tempfile::tempdir().unwrap();
+    let Some(mut kafka) = Cleaner::start(home.path()) else {
+        return;
+    };
+    let seeds = std::env::var("HIGHWATER_SEEDS")
+        .ok()
+        .and_then(|it| it.parse().ok());
+    let time = SystemTime::now()
+        .duration_since(SystemTime::UNIX_EPOCH)
+        .unwrap();
+    for seed in 0..seeds.unwrap_or(10_u64) {
+        let mut dice = Dice::new(seed);
+        let (ours, theirs) = (home.path().join("ours"), home.path().join("theirs"));
+        let config = LogConfig {
+            segment_bytes: 1000 + dice.roll(8000),
+            compacted: true,
+            retention_ms: None,
+            delete_retention_ms: Duration::from_millis(RETENTION_MS as u64),
+            file_delete_delay_ms: Duration::ZERO,
+            ..LogConfig::default()
+        };
+        let mut now = Now {
+            instant: types::Instant(1),
+            wall: Timestamp(time.as_millis() as i64 - 1_000_000),
+        };
+        let mut producers = [(0, false); 4];
+        for round in 0..4 {
+            let (directory, mut log) = open(&ours, &config, now);
+            let mut writer = Writer {
+                log: &mut log,
+                dice: &mut dice,
+                now,
+                producers,
+            };
+            for _ in 0..150 {
+                writer.write(round);
+            }
+            (now, producers) = (writer.now, writer.producers);
+            close(directory, log);
+            let path = ours.join("orders-0");
+            let copied = theirs.join("orders-0");
+            let _ = std::fs::remove_dir_all(&copied);
+            copy(&path, &copied);
+            let keys = if dice.one_in(2) {
+                24 * (3 + dice.roll(30))
+            } else {
+                1 << 20
+            };
+            // In every other round the tombstones of the one before have expired.
+            let then = Now {
+                instant: now.instant + Duration::from_secs(1),
+                wall: Timestamp(now.wall.0 + i64::from(round / 2) * (RETENTION_MS + 10_000)),
+            };
+            let (directory, mut log) = open(&ours, &config, then);
+            let (from, below) = clean(&mut log, keys, then);
+            log.take_removal(then.instant + Duration::from_secs(1))
+                .run()
+                .unwrap();
+            close(directory, log);
+            let bytes = config.segment_bytes;
+            let clean = kafka.clean(&copied, from, keys, then.wall.0, bytes);
+            assert_eq!(clean, below, "seed {seed}, round {round}");
+            let (left, expected) = (records(&path), records(&copied));
+            let differs = left.iter().zip(&expected).find(|(one, other)| one != other);
+            assert_eq!(differs, None, "seed {seed}, round {round}");
+            assert_eq!(left.len(), expected.len(), "seed {seed}, round {round}");
+        }
+        std::fs::remove_dir_all(&ours).unwrap();
+        std::fs::remove_dir_all(&theirs).unwrap();
+    }
+}

@@ -1,0 +1,273 @@
+//! Batches as clients of other projects write them: nothing here uses Highwater's own record format.
+
+use std::io::Write;
+
+use bytes::{BufMut, Bytes, BytesMut};
+use kafka_protocol::indexmap::IndexMap;
+use kafka_protocol::records::{
+    Compression, NO_PARTITION_LEADER_EPOCH, NO_PRODUCER_EPOCH, NO_PRODUCER_ID, NO_SEQUENCE, Record,
+    RecordBatchEncoder, RecordEncodeOptions, TimestampType,
+};
+
+use super::known::Producer;
+use crate::Failure;
+
+/// Where the checksum of a batch is, and where what it covers begins.
+const CHECKSUM_AT: usize = 17;
+const COVERED_FROM: usize = 21;
+/// Where the first and the newest timestamp are.
+const OLDEST_AT: usize = 27;
+const NEWEST_AT: usize = 35;
+/// Where the producer's id, epoch and first sequence number are.
+const PRODUCER_AT: usize = 43;
+/// Kafka's own client.
+const JAVA: &str = "java";
+/// The libraries whose batches there are: each has its own encoders.
+pub(crate) const LIBRARIES: [&str; 5] = [JAVA, "librdkafka", "kafka-python", "sarama", "franz-go"];
+
+/// How the records of a batch are compressed, and by whom.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Codec {
+    /// Not at all.
+    None,
+    /// zlib's format in Rust.
+    Gzip,
+    /// One block without snappy-java's frame, as librdkafka writes it.
+    Snappy,
+    /// A frame of LZ4.
+    Lz4,
+    /// The reference implementation.
+    Zstd,
+    /// Records that a client library wrote, by the library's name, with this codec.
+    WrittenBy(&'static str, &'static str),
+}
+
+/// What is wrong with a batch.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Flaw {
+    /// The checksum is that of other bytes.
+    Checksum,
+    /// Its last byte is missing.
+    CutShort,
+    /// There is a second batch behind it.
+    Twice,
+    /// There are no records at all.
+    Nothing,
+}
+
+/// One record.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) struct RecordShape {
+    /// How long before the run it was created, in milliseconds.
+    pub(crate) age_ms: i64,
+    /// Its key, if it has one.
+    pub(crate) key: Option<u8>,
+    /// The size of its value; a negative one is no value.
+    pub(crate) bytes: i32,
+}
+
+/// Several records.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) struct BatchShape {
+    /// How they are compressed.
+    pub(crate) codec: Codec,
+    /// What they are.
+    pub(crate) records: Vec<RecordShape>,
+    /// What is wrong.
+    pub(crate) flaw: Option<Flaw>,
+}
+
+impl BatchShape {
+    /// How many records there are.
+    #[must_use]
+    pub(crate) fn count(&self) -> i32 {
+        match self.codec {
+            Codec::WrittenBy(JAVA, _) => 200,
+            Codec::WrittenBy(..) => 20,
+            _ => i32::try_from(self.records.len()).unwrap_or(i32::MAX),
+        }
+    }
+
+    /// The bytes, with ages counted from `now`, of a producer with its next sequence number.
+    ///
+    /// # Errors
+    /// The encoder refuses them, or a file of the workspace is missing.
+    pub(crate) fn bytes(
+        &self,
+        now: i64,
+        producer: Option<(Producer, i32)>,
+    ) -> Result<Bytes, Failure> {
+        let mut bytes = match self.codec {
+            Codec::WrittenBy(library, codec) => written_by(library, codec, now)?,
+            _ => self.encoded(now)?,
+        };
+        if let Some((producer, sequence)) = producer {
+            let fields = bytes
+                .get_mut(PRODUCER_AT..)
+                .ok_or("a batch without records")?;
+            let mut fields = fields;
+            fields.put_i64(producer.id);
+            fields.put_i16(producer.epoch);
+            fields.put_i32(sequence);
+            seal(&mut bytes);
+        }
+        match self.flaw {
+            None => {}
+            Some(Flaw::Checksum) => bytes[CHECKSUM_AT] ^= 1,
+            Some(Flaw::CutShort) => bytes.truncate(bytes.len() - 1),
+            Some(Flaw::Twice) => bytes = [&bytes[..], &bytes[..]].concat(),
+            Some(Flaw::Nothing) => bytes.clear(),
+        }
+        Ok(bytes.into())
+    }
+
+    fn encoded(&self, now: i64) -> Result<Vec<u8>, Failure> {
+        let records: Vec<Record> = self
+            .records
+            .iter()
+            .zip(0..)
+            .map(|(record, offset)| Record {
+                transactional: false,
+                control: false,
+                delete_horizon: false,
+                partition_leader_epoch: NO_PARTITION_LEADER_EPOCH,
+                producer_id: NO_PRODUCER_ID,
+                producer_epoch: NO_PRODUCER_EPOCH,
+                timestamp_type: TimestampType::Creation,
+                offset,
+                // The encoder counts sequence numbers as it counts offsets.
+                sequence: NO_SEQUENCE + i32::try_from(offset).unwrap_or(0),
+                timestamp: now - record.age_ms,
+                key: record.key.map(|key| Bytes::from(vec![key])),
+                value: usize::try_from(record.bytes)
+                    .ok()
+                    .map(|size| vec![b'v'; size].into()),
+                headers: IndexMap::new(),
+            })
+            .collect();
+        let compression = match self.codec {
+            Codec::None | Codec::WrittenBy(..) => Compression::None,
+            Codec::Gzip => Compression::Gzip,
+            Codec::Snappy => Compression::Snappy,
+            Codec::Lz4 => Compression::Lz4,
+            Codec::Zstd => Compression::Zstd,
+        };
+        let options = RecordEncodeOptions {
+            version: 2,
+            compression,
+        };
+        let mut bytes = BytesMut::new();
+        let compress = |plain: &mut BytesMut, out: &mut BytesMut, codec: Compression| {
+            out.extend_from_slice(&compressed(plain, codec)?);
+            Ok(())
+        };
+        RecordBatchEncoder::encode_with_custom_compression(
+            &mut bytes,
+            &records,
+            &options,
+            Some(compress),
+        )
+        .map_err(|error| error.to_string())?;
+        Ok(bytes.to_vec())
+    }
+}
+
+fn compressed(plain: &[u8], codec: Compression) -> std::io::Result<Vec<u8>> {
+    match codec {
+        Compression::None => Ok(plain.to_vec()),
+        Compression::Gzip => {
+            let mut encoder =
+                flate2::write::GzEncoder::new(Vec::new(), flate2::Compression::fast());
+            encoder.write_all(plain)?;
+            encoder.finish()
+        }
+        Compression::Snappy => snap::raw::Encoder::new()
+            .compress_vec(plain)
+            .map_err(std::io::Error::other),
+        Compression::Lz4 => {
+            let mut encoder = lz4_flex::frame::FrameEncoder::new(Vec::new());
+            encoder.write_all(plain)?;
+            encoder.finish().map_err(std::io::Error::other)
+        }
+        Compression::Zstd => zstd::bulk::compress(plain, 3),
+    }
+}
+
+/// Computes the checksum again.
+fn seal(batch: &mut [u8]) {
+    let checksum = crc32c::crc32c(batch.get(COVERED_FROM..).unwrap_or_default());
+    if let Some(field) = batch.get_mut(CHECKSUM_AT..COVERED_FROM) {
+        field.copy_from_slice(&checksum.to_be_bytes());
+    }
+}
+
+fn written_by(library: &str, codec: &str, now: i64) -> Result<Vec<u8>, Failure> {
+    let path = crate::root().join(match library {
+        JAVA => format!("crates/formats/records/tests/golden/{codec}-200.bin"),
+        _ => format!("testing/conformance/golden/batches/{library}-{codec}.bin"),
+    });
+    let mut bytes = std::fs::read(&path).map_err(|error| format!("{}: {error}", path.display()))?;
+    // A client sends the first offset as 0, and no leader epoch.
+    if let Some(offset) = bytes.get_mut(..8) {
+        offset.fill(0);
+    }
+    // Records hold the difference to the first timestamp. With old ones, brokers would delete the segment.
+    let newest = timestamp(&bytes, NEWEST_AT);
+    for at in [OLDEST_AT, NEWEST_AT] {
+        let moved = timestamp(&bytes, at) + now - newest;
+        if let Some(field) = bytes.get_mut(at..at + 8) {
+            field.copy_from_slice(&moved.to_be_bytes());
+        }
+    }
+    seal(&mut bytes);
+    Ok(bytes)
+}
+
+fn timestamp(batch: &[u8], at: usize) -> i64 {
+    let field = batch
+        .get(at..at + 8)
+        .and_then(|field| field.try_into().ok());
+    field.map_or(0, i64::from_be_bytes)
+}
+
+#[cfg(test)]
+mod tests {
+    use records::Batch;
+
+    use super::*;
+
+    #[test]
+    fn highwater_reads_every_codec() {
+        let codecs = [
+            Codec::None,
+            Codec::Gzip,
+            Codec::Snappy,
+            Codec::Lz4,
+            Codec::Zstd,
+        ];
+        let libraries = LIBRARIES.into_iter().flat_map(|library| {
+            let codecs = ["none", "gzip", "snappy", "lz4", "zstd"];
+            codecs.map(|codec| Codec::WrittenBy(library, codec))
+        });
+        for codec in codecs.into_iter().chain(libraries) {
+            let record = RecordShape {
+                age_ms: 5,
+                key: Some(1),
+                bytes: 100,
+            };
+            let shape = BatchShape {
+                codec,
+                records: vec![record; 3],
+                flaw: None,
+            };
+            let producer = Producer { id: 77, epoch: 2 };
+            let bytes = shape.bytes(1000, Some((producer, 9))).expect("bytes");
+            let batch = Batch::first(&bytes).expect("a batch");
+            batch.verify_crc().expect("a good checksum");
+            assert_eq!(batch.header().producer_id.0, 77, "{codec:?}");
+            assert_eq!(batch.header().base_sequence, 9, "{codec:?}");
+            let read = batch.records(1 << 20).expect("records").count();
+            assert_eq!(i32::try_from(read), Ok(shape.count()), "{codec:?}");
+        }
+    }
+}

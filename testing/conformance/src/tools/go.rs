@@ -1,0 +1,70 @@
+//! Our small program over franz-go.
+
+use std::path::PathBuf;
+
+use super::{Missing, announce, folder, require};
+use crate::process::{Output, Run};
+use crate::root;
+
+/// The program, built.
+#[derive(Clone, Debug)]
+pub struct GoClient {
+    program: PathBuf,
+    /// The library and the compiler.
+    pub version: String,
+}
+
+impl GoClient {
+    /// A run of it.
+    #[must_use]
+    pub fn run(&self) -> Run {
+        Run::new(&self.program)
+    }
+
+    /// The name and the version of a library in it, by the path of its module.
+    #[must_use]
+    pub fn version_of(&self, module: &str) -> String {
+        let name = module.rsplit('/').next().unwrap_or(module);
+        format!("{name} {}", version_of(module))
+    }
+}
+
+fn version_of(module: &str) -> String {
+    let modules =
+        std::fs::read_to_string(root().join("testing/conformance/go/go.mod")).unwrap_or_default();
+    let line = modules
+        .lines()
+        .find(|line| line.contains(&format!("{module} v")));
+    let version = line.and_then(|line| line.split_whitespace().find(|word| word.starts_with('v')));
+    version.unwrap_or("?").to_owned()
+}
+
+/// Builds the program of `testing/conformance/go`; its modules are fetched by Go itself.
+///
+/// # Errors
+/// There is no `go`, it is too old, or the modules cannot be fetched.
+pub fn go_client() -> Result<GoClient, Missing> {
+    require("go")?;
+    let program = folder("go")?.join("client");
+    let source = root().join("testing/conformance/go");
+    announce("and building the Go client");
+    Run::new("go")
+        .args([
+            "build".as_ref(),
+            "-o".as_ref(),
+            program.as_os_str(),
+            ".".as_ref(),
+        ])
+        .folder(&source)
+        .limit_seconds(600)
+        .output()
+        .and_then(Output::success)
+        .map_err(|why| Missing(format!("go build: {why}")))?;
+    let go = Run::new("go")
+        .args(["env", "GOVERSION"])
+        .output()
+        .map_err(Missing)?
+        .text();
+    let version = format!("franz-go {}, {}", version_of("twmb/franz-go"), go.trim());
+    Ok(GoClient { program, version })
+}

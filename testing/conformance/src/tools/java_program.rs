@@ -1,0 +1,78 @@
+//! Programs of others that run on Java, with small classes of our own.
+
+use std::path::PathBuf;
+
+use super::maven::{Artifact, jars};
+use super::{Missing, require};
+use crate::process::{Output, Run};
+use crate::root;
+
+/// What writes the log, for all that logs over SLF4J 1.7.
+const LOGGER: Artifact<'_> = ["org.apache.logging.log4j", "log4j-slf4j-impl", "2.24.3"];
+const LOGGING: &str = r#"<Configuration>
+  <Appenders><Console name="C" target="SYSTEM_ERR"><PatternLayout pattern="%d %p %c{1} %m%n"/></Console></Appenders>
+  <Loggers><Root level="WARN"><AppenderRef ref="C"/></Root></Loggers>
+</Configuration>
+"#;
+
+/// A program with all that it depends on, and with our classes.
+#[derive(Clone, Debug)]
+pub struct JavaProgram {
+    folder: PathBuf,
+    /// Where our classes are written, with the files that name those of them that the program looks for.
+    sources: PathBuf,
+    /// The version of its first artifact.
+    pub version: String,
+}
+
+impl JavaProgram {
+    /// A run of a class, with a small heap.
+    #[must_use]
+    pub fn run(&self, class: &str) -> Run {
+        let folder = self.folder.display();
+        Run::new("java").args([
+            "-Xmx384m",
+            "-XX:+UseSerialGC",
+            "-XX:TieredStopAtLevel=1",
+            &format!("-Dlog4j2.configurationFile={folder}/log4j2.xml"),
+            "-cp",
+            &format!("{folder}/classes:{}:{folder}/lib/*", self.sources.display()),
+            class,
+        ])
+    }
+}
+
+/// Finds or fetches the artifacts, and compiles the classes of the folder `testing/conformance/java/NAME` against them.
+///
+/// # Errors
+/// There is no `java`, `javac` or `mvn`, or the artifacts cannot be fetched.
+pub fn java_program(name: &str, artifacts: &[Artifact<'_>]) -> Result<JavaProgram, Missing> {
+    require("java")?;
+    require("javac")?;
+    let version = artifacts.first().map_or("", |[_, _, version]| version);
+    let mut all = artifacts.to_vec();
+    all.push(LOGGER);
+    let named = format!("{name}-{version}");
+    let folder = jars(
+        &named,
+        &format!("{name}'s jars"),
+        &all,
+        &[("log4j2.xml", LOGGING)],
+    )?;
+    let sources = root().join("testing/conformance/java").join(name);
+    let listed = std::fs::read_dir(&sources);
+    let listed = listed.map_err(|error| Missing(format!("{}: {error}", sources.display())))?;
+    let paths = listed.flatten().map(|entry| entry.path());
+    let is_source = |path: &PathBuf| path.extension().is_some_and(|ending| ending == "java");
+    let compile = Run::new("javac").args(["-cp", &format!("{}/lib/*", folder.display()), "-d"]);
+    let compile = compile
+        .args([folder.join("classes")])
+        .args(paths.filter(is_source));
+    let compiled = compile.output().and_then(Output::success);
+    compiled.map_err(|why| Missing(format!("javac: {why}")))?;
+    Ok(JavaProgram {
+        folder,
+        sources,
+        version: version.to_owned(),
+    })
+}

@@ -1,0 +1,67 @@
+//! kafkajs and an authorization server, in a folder of their own.
+
+use std::path::PathBuf;
+
+use super::{Missing, announce, folder, require};
+use crate::process::{Output, Run};
+use crate::root;
+
+/// A Node.js with the client.
+#[derive(Clone, Debug)]
+pub struct Node {
+    modules: PathBuf,
+    /// The client and what runs it.
+    pub version: String,
+}
+
+impl Node {
+    /// A run of one of our own programs in `testing/conformance/node`.
+    #[must_use]
+    pub fn run(&self, file: &str) -> Run {
+        let source = root().join("testing/conformance/node").join(file);
+        Run::new("node")
+            .env("NODE_PATH", &self.modules)
+            .args([source])
+    }
+}
+
+/// Finds or fetches it.
+///
+/// # Errors
+/// There is no `node` or `npm`, or the package cannot be fetched.
+pub fn node() -> Result<Node, Missing> {
+    require("node")?;
+    let folder = folder("node")?;
+    let modules = folder.join("node_modules");
+    let wanted = std::fs::read_to_string(root().join("testing/conformance/node/package-lock.json"));
+    let wanted = wanted.map_err(|error| Missing(error.to_string()))?;
+    // It names what was fetched.
+    let fetched = std::fs::read_to_string(folder.join("ready")).unwrap_or_default();
+    if fetched != wanted {
+        require("npm")?;
+        announce("the packages of Node.js");
+        for file in ["package.json", "package-lock.json"] {
+            let source = root().join("testing/conformance/node").join(file);
+            std::fs::copy(&source, folder.join(file))
+                .map_err(|error| Missing(format!("{}: {error}", source.display())))?;
+        }
+        Run::new("npm")
+            .args(["ci", "--silent"])
+            .folder(&folder)
+            .limit_seconds(300)
+            .output()
+            .and_then(Output::success)
+            .map_err(|why| Missing(format!("npm: {why}")))?;
+        std::fs::write(folder.join("ready"), &wanted)
+            .map_err(|error| Missing(error.to_string()))?;
+    }
+    let package = std::fs::read_to_string(modules.join("kafkajs/package.json")).unwrap_or_default();
+    let line = package.lines().find(|line| line.contains("\"version\""));
+    let library = line.and_then(|line| line.split('"').nth(3)).unwrap_or("?");
+    let says = Run::new("node")
+        .args(["--version"])
+        .output()
+        .map_err(Missing)?;
+    let version = format!("kafkajs {library}, Node.js {}", says.text().trim());
+    Ok(Node { modules, version })
+}

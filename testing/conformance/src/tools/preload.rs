@@ -1,0 +1,63 @@
+//! Libraries that are preloaded into a broker: flushes that fail or are slow, another clock, and counts of its work.
+
+use std::path::PathBuf;
+
+use super::{Missing, apt, folder, require};
+use crate::process::{Output, Run};
+use crate::root;
+
+/// Builds the library of `testing/conformance/native/disk.c`.
+///
+/// # Errors
+/// There is no C compiler.
+pub fn disk_faults() -> Result<PathBuf, Missing> {
+    built("disk")
+}
+
+/// Builds the library of `testing/conformance/native/count.c`.
+///
+/// # Errors
+/// There is no C compiler.
+pub fn counting() -> Result<PathBuf, Missing> {
+    built("count")
+}
+
+fn built(name: &str) -> Result<PathBuf, Missing> {
+    require("cc")?;
+    let library = folder("preload")?.join(format!("{name}.so"));
+    Run::new("cc")
+        .args(["-O1", "-shared", "-fPIC", "-o"])
+        .args([
+            library.as_path(),
+            &root().join(format!("testing/conformance/native/{name}.c")),
+            "-ldl".as_ref(),
+        ])
+        .output()
+        .and_then(Output::success)
+        .map_err(|why| Missing(format!("cc: {why}")))?;
+    Ok(library)
+}
+
+/// Finds or fetches libfaketime.
+///
+/// # Errors
+/// It cannot be fetched.
+pub fn faketime() -> Result<PathBuf, Missing> {
+    let folder = folder("faketime")?;
+    let triple = format!("{}-linux-gnu", std::env::consts::ARCH);
+    let library = folder
+        .join("usr/lib")
+        .join(triple)
+        .join("faketime/libfaketime.so.1");
+    if !library.is_file() {
+        super::announce("libfaketime");
+        apt::unpack(&folder, &["libfaketime"])?;
+    }
+    if library.is_file() {
+        Ok(library)
+    } else {
+        Err(Missing(
+            "the package libfaketime has no libfaketime.so.1".to_owned(),
+        ))
+    }
+}

@@ -1,0 +1,53 @@
+//! Operators' files with credentials: JAAS configurations and JKS stores.
+
+use bytes::Bytes;
+use settings::{JaasFile, LoginModule};
+
+use super::Target;
+use crate::damage::{Random, damage};
+
+pub(super) const JAAS: Target = Target {
+    name: "jaas",
+    about: "login modules in sasl.jaas.config and in JAAS files",
+    make: |random| corrupt_one_of(random, &JAAS_TEXTS.map(str::as_bytes)),
+    read: read_jaas,
+    bytes_per_byte: 256,
+    bytes_beside: 16 << 10,
+};
+
+pub(super) const JKS: Target = Target {
+    name: "jks",
+    about: "Java's key stores and trust stores",
+    make: |random| corrupt_one_of(random, &JKS_STORES),
+    read: read_jks,
+    bytes_per_byte: 64,
+    bytes_beside: 64 << 10,
+};
+
+const JAAS_TEXTS: [&str; 3] = [
+    "KafkaServer {\r\n  a.B required user=\"é\"; // a comment\n  c.D optional;\n};\n/* another */ Client { a.B required k=v; };\n",
+    "org.apache.kafka.common.security.scram.ScramLoginModule required username=\"node\" password='a\\\"é;=' tokenauth=true;",
+    "a.B optional // a comment\n /* another */ user_al-ice=secret user_bob=\"\\n\";",
+];
+
+const JKS_STORES: [&[u8]; 2] = [
+    include_bytes!("../../../../crates/security/tls/tests/data/java.jks"),
+    include_bytes!("../../../../crates/security/tls/tests/data/java-trust.jks"),
+];
+
+fn corrupt_one_of(random: &mut Random, valid: &[&[u8]]) -> Vec<u8> {
+    let mut bytes = random.one_of(valid).to_vec();
+    damage(random, &mut bytes);
+    bytes
+}
+
+fn read_jaas(input: &Bytes) -> bool {
+    let text = String::from_utf8_lossy(input);
+    LoginModule::parse(&text).is_ok() | JaasFile::parse(&text).is_ok()
+}
+
+/// Without the store password the checksum is not verified, so that the parser sees the corruption.
+fn read_jks(input: &Bytes) -> bool {
+    let has_key = tls::identity(input, None, Some("secret")).is_ok();
+    tls::trusted(input, None).is_ok() || has_key
+}

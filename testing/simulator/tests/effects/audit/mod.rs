@@ -1,0 +1,495 @@
+//! Walks through all APIs, allowed and denied, and compares the audit log with what happened.
+
+mod changes;
+mod lines;
+mod requests;
+
+use std::collections::BTreeSet;
+use std::fmt::Debug;
+use std::time::Duration;
+
+use environment_sim::{EnsembleModel, SimulationSettings};
+use metadata_store::MemoryFaults;
+use protocol::messages::*;
+use protocol::{ApiKey, Request};
+use simulator::{Cluster, ClusterSettings};
+
+use crate::asking::begin;
+use crate::permissions::{AUTHORIZER, OPEN, close, send_requests};
+use crate::stage::{Layout, Stage, TOPIC};
+use lines::{field, summary};
+
+const BROKER_PORT: u16 = 9092;
+const CONTROLLER_PORT: u16 = 9093;
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Store {
+    Kraft,
+    Zookeeper,
+}
+
+fn settings(nodes: usize, properties: String) -> ClusterSettings {
+    let simulation = SimulationSettings::default();
+    ClusterSettings {
+        nodes,
+        properties,
+        simulation,
+    }
+}
+
+fn started(mut cluster: Cluster) -> Stage {
+    let seen = cluster.watch();
+    let mut stage = Stage {
+        cluster,
+        seen,
+        first: 0,
+        one: 0,
+    };
+    stage.start();
+    stage
+}
+
+/// Starts a cluster whose authorizer allows access to resources without ACLs.
+fn open_cluster(store: Store, nodes: usize) -> Stage {
+    let common =
+        format!("{OPEN}offsets.topic.num.partitions=1\noffsets.topic.replication.factor=1\n");
+    let mut stage = started(match store {
+        Store::Kraft => {
+            let properties = format!("{common}{AUTHORIZER}delegation.token.secret.key=secret\n");
+            Cluster::with_controllers(&settings(nodes, properties), 1)
+        }
+        Store::Zookeeper => {
+            let properties =
+                format!("{common}authorizer.class.name=kafka.security.authorizer.AclAuthorizer\n");
+            Cluster::on_zookeeper(&settings(nodes, properties), EnsembleModel::default())
+        }
+    });
+    stage.create(TOPIC, 1, &[]);
+    stage.run(1000);
+    stage
+}
+
+fn ask_at<R: Request>(stage: &mut Stage, port: u16, version: i16, request: &R) -> R::Response {
+    begin(&mut stage.cluster, (0, port), version, request).answer::<R>(&mut stage.cluster)
+}
+
+fn served(stage: &mut Stage, port: u16) -> Vec<ApiKey> {
+    let response = ask_at(stage, port, 0, &api_versions::ApiVersionsRequest::default());
+    let keys = response.api_keys.iter();
+    keys.map(|it| ApiKey::from_code(it.api_key).expect("a known API"))
+        .collect()
+}
+
+/// Returns the administrative state in the metadata, as pairs of a resource and a fact about it.
+fn metadata_facts(stage: &Stage) -> BTreeSet<(String, String)> {
+    let image = stage.cluster.broker(0).expect("a broker").image();
+    let security = image.security_and_quotas();
+    let mut facts = BTreeSet::new();
+    let mut add = |name: &dyn ToString, fact: &dyn Debug| {
+        facts.insert((name.to_string(), format!("{fact:?}")));
+    };
+    for topic in image.topics().iter() {
+        for (index, it) in topic.partitions.iter() {
+            add(&topic.name, &(index, &it.replicas, it.leader));
+        }
+    }
+    for (resource, config) in image.configs().iter() {
+        add(&resource.name, config);
+    }
+    for entry in security.access_control_entries.values() {
+        add(&entry.resource_name, entry);
+    }
+    for credential in security.scram_credentials.values() {
+        add(&credential.name, credential);
+    }
+    for token in security.delegation_tokens.values() {
+        add(&token.owner.trim_start_matches("User:"), token);
+    }
+    for (name, level) in image.features() {
+        add(name, level);
+    }
+    for id in image.brokers().keys().chain(image.controllers().keys()) {
+        add(
+            id,
+            &(
+                image.broker(*id).is_some(),
+                image.controllers().contains_key(id),
+            ),
+        );
+    }
+    for (key, value) in security.client_quotas.iter() {
+        add(&changes::QUOTA_USER, &(key, value));
+    }
+    facts
+}
+
+/// Runs `send`, checks that its audit lines name exactly the resources whose metadata changed, and returns their summaries.
+fn audited(stage: &mut Stage, api: ApiKey, send: impl FnOnce(&mut Stage)) -> Vec<String> {
+    let before = metadata_facts(stage);
+    lines::take();
+    send(stage);
+    stage.run(200);
+    let lines = lines::take();
+    let after = metadata_facts(stage);
+    assert_eq!(lines.log.len(), lines.audit.len(), "{api}: {lines:?}");
+    assert!(
+        !format!("{lines:?}").contains(requests::SECRET),
+        "{api}: {lines:?}"
+    );
+    let outside_metadata = [
+        "delete_records",
+        "delete_group",
+        "delete_offset",
+        "set_log_dir",
+    ];
+    let mut named = BTreeSet::new();
+    let mut summaries = Vec::new();
+    for line in &lines.audit {
+        if line["event"] == "changed" && !outside_metadata.contains(&field(line, "action")) {
+            named.insert(field(line, "resources"));
+        }
+        // The controller attributes automatic topic creation to the broker.
+        if line["request"] != "CreateTopics" || api == ApiKey::CreateTopics {
+            assert_eq!(line["request"], api.name(), "{line}");
+            assert_eq!(line["principal"], "User:ANONYMOUS", "{line}");
+            summaries.push(summary(line));
+        }
+    }
+    let changed = before.symmetric_difference(&after);
+    let changed: BTreeSet<_> = changed.map(|(resource, _)| resource.as_str()).collect();
+    assert_eq!(named, changed, "{api}: {lines:?}");
+    summaries
+}
+
+/// Returns the denials that [`send_requests`] causes for a client without permissions.
+fn expected_denials(api: ApiKey) -> Vec<String> {
+    use ApiKey::*;
+    let topics = |operation| {
+        [TOPIC, "missing"]
+            .map(|it| format!("denied {operation} TOPIC {it}"))
+            .to_vec()
+    };
+    let group = |operation| vec![format!("denied {operation} GROUP billing")];
+    let transaction = |operation| vec![format!("denied {operation} TRANSACTIONAL_ID payments")];
+    let cluster = |operation| vec![format!("denied {operation} CLUSTER kafka-cluster")];
+    match api {
+        Produce => topics("WRITE"),
+        Fetch | DescribeProducers => topics("READ"),
+        ListOffsets | Metadata | OffsetForLeaderEpoch | DescribeTopicPartitions => {
+            topics("DESCRIBE")
+        }
+        CreateTopics => topics("CREATE"),
+        DeleteTopics | DeleteRecords => topics("DELETE"),
+        CreatePartitions => topics("ALTER"),
+        DescribeConfigs => topics("DESCRIBE_CONFIGS"),
+        AlterConfigs | IncrementalAlterConfigs => topics("ALTER_CONFIGS"),
+        OffsetCommit | JoinGroup | Heartbeat | LeaveGroup | SyncGroup => group("READ"),
+        OffsetFetch | FindCoordinator | DescribeGroups => group("DESCRIBE"),
+        DeleteGroups | OffsetDelete => group("DELETE"),
+        AddPartitionsToTxn => [transaction("WRITE"), cluster("CLUSTER_ACTION")].concat(),
+        AddOffsetsToTxn | EndTxn | TxnOffsetCommit => transaction("WRITE"),
+        DescribeTransactions => transaction("DESCRIBE"),
+        WriteTxnMarkers => cluster("CLUSTER_ACTION"),
+        InitProducerId => cluster("IDEMPOTENT_WRITE"),
+        DescribeAcls
+        | DescribeLogDirs
+        | ListPartitionReassignments
+        | DescribeQuorum
+        | DescribeUserScramCredentials => cluster("DESCRIBE"),
+        CreateAcls
+        | DeleteAcls
+        | AlterReplicaLogDirs
+        | ElectLeaders
+        | AlterPartitionReassignments
+        | UpdateFeatures
+        | UnregisterBroker
+        | UnregisterController
+        | AlterUserScramCredentials => cluster("ALTER"),
+        DescribeClientQuotas | ListConfigResources => cluster("DESCRIBE_CONFIGS"),
+        AlterClientQuotas => cluster("ALTER_CONFIGS"),
+        // These filter their response, need no permission, or reject clients that have not authenticated.
+        ListGroups
+        | ListTransactions
+        | DescribeCluster
+        | ApiVersions
+        | SaslHandshake
+        | SaslAuthenticate
+        | CreateDelegationToken
+        | RenewDelegationToken
+        | ExpireDelegationToken
+        | DescribeDelegationToken
+        | ConsumerGroupHeartbeat
+        | ShareGroupHeartbeat
+        | StreamsGroupHeartbeat => Vec::new(),
+        _ => panic!("{api} is served but missing from the table of denials"),
+    }
+}
+
+/// Sends an empty request of an API that only nodes use. Returns `false` for any other API.
+fn send_node_request(stage: &mut Stage, port: u16, api: ApiKey) -> bool {
+    macro_rules! send {
+        ($($request:path),*) => {$(
+            if <$request>::KEY == api {
+                ask_at(stage, port, 0, &<$request>::default());
+                return true;
+            }
+        )*};
+    }
+    send!(
+        vote::VoteRequest,
+        begin_quorum_epoch::BeginQuorumEpochRequest,
+        end_quorum_epoch::EndQuorumEpochRequest,
+        fetch_snapshot::FetchSnapshotRequest,
+        envelope::EnvelopeRequest,
+        broker_registration::BrokerRegistrationRequest,
+        broker_heartbeat::BrokerHeartbeatRequest,
+        allocate_producer_ids::AllocateProducerIdsRequest,
+        controller_registration::ControllerRegistrationRequest,
+        assign_replicas_to_dirs::AssignReplicasToDirsRequest
+    );
+    if api == ApiKey::AlterPartition {
+        ask_at(
+            stage,
+            port,
+            2,
+            &alter_partition::AlterPartitionRequest::default(),
+        );
+    }
+    api == ApiKey::AlterPartition
+}
+
+#[test]
+fn every_denied_api_records_its_operation_and_resource() {
+    for (store, ports) in [
+        (Store::Kraft, &[BROKER_PORT, CONTROLLER_PORT][..]),
+        (Store::Zookeeper, &[BROKER_PORT]),
+    ] {
+        let mut stage = open_cluster(store, 1);
+        close(&mut stage);
+        for &port in ports {
+            for api in served(&mut stage, port) {
+                let mut is_for_nodes = false;
+                let denials = audited(&mut stage, api, |stage| {
+                    is_for_nodes = send_node_request(stage, port, api);
+                    if !is_for_nodes {
+                        assert!(send_requests(stage, api, true), "no request for {api}");
+                    }
+                });
+                match is_for_nodes {
+                    true => assert_eq!(
+                        denials,
+                        ["denied CLUSTER_ACTION CLUSTER kafka-cluster"],
+                        "{api}"
+                    ),
+                    false => assert_eq!(denials, expected_denials(api), "{api}"),
+                }
+            }
+        }
+    }
+}
+
+#[test]
+fn allowed_apis_record_no_denial_and_only_real_changes() {
+    for store in [Store::Kraft, Store::Zookeeper] {
+        let mut stage = open_cluster(store, 1);
+        for api in served(&mut stage, BROKER_PORT) {
+            let summaries = audited(&mut stage, api, |stage| {
+                send_requests(stage, api, false);
+            });
+            assert!(
+                !summaries.iter().any(|it| it.starts_with("denied")),
+                "{api}: {summaries:?}"
+            );
+            if api == ApiKey::DeleteTopics {
+                stage.create(TOPIC, 1, &[]);
+            }
+        }
+    }
+}
+
+#[test]
+fn filtered_responses_record_no_denial() {
+    let mut stage = open_cluster(Store::Kraft, 1);
+    requests::commit_offset(&mut stage, "billing");
+    close(&mut stage);
+    let summaries = audited(&mut stage, ApiKey::Metadata, |stage| {
+        let all_topics = metadata::MetadataRequest {
+            topics: None,
+            ..Default::default()
+        };
+        assert!(stage.ask(12, &all_topics).topics.is_empty());
+        assert!(
+            stage
+                .ask(4, &list_groups::ListGroupsRequest::default())
+                .groups
+                .is_empty()
+        );
+        stage.ask(0, &list_transactions::ListTransactionsRequest::default());
+        stage.ask(
+            0,
+            &describe_topic_partitions::DescribeTopicPartitionsRequest::default(),
+        );
+        stage.ask(
+            0,
+            &describe_cluster::DescribeClusterRequest {
+                include_cluster_authorized_operations: true,
+                ..Default::default()
+            },
+        );
+    });
+    assert_eq!(summaries, [""; 0]);
+}
+
+#[test]
+fn denied_fetch_records_one_line_per_resource() {
+    let mut stage = open_cluster(Store::Kraft, 1);
+    close(&mut stage);
+    let mut request = crate::asking::fetch_of(TOPIC, 0, 0);
+    let second = crate::asking::fetch_of(TOPIC, 1, 0).topics.remove(0);
+    request.topics[0].partitions.extend(second.partitions);
+    for (replica_id, expected) in [
+        (-1, "denied READ TOPIC orders"),
+        (2, "denied CLUSTER_ACTION CLUSTER kafka-cluster"),
+    ] {
+        request.replica_id = replica_id;
+        let summaries = audited(&mut stage, ApiKey::Fetch, |stage| {
+            drop(stage.ask(12, &request))
+        });
+        assert_eq!(summaries, [expected]);
+    }
+}
+
+#[test]
+fn large_request_lists_every_change_without_an_authorizer() {
+    let mut stage = Stage::running(Layout::Combined(1), "");
+    let users: Vec<_> = (0..1_200).map(|number| format!("user-{number}")).collect();
+    lines::take();
+    stage.ask(1, &requests::quota_request(&users, false));
+    let lines = lines::take();
+    let named: BTreeSet<_> = lines
+        .audit
+        .iter()
+        .map(|it| field(it, "resources"))
+        .collect();
+    assert_eq!(named, users.iter().map(String::as_str).collect());
+    assert_eq!(lines.log.len(), 1_001);
+    assert!(
+        lines.log[1_000].contains("200 more changes"),
+        "{}",
+        lines.log[1_000]
+    );
+}
+
+#[test]
+fn cut_and_unknown_commits_record_only_what_may_be_stored() {
+    let faults = MemoryFaults {
+        cut_one_in: 4,
+        unknown_one_in: 4,
+        ..MemoryFaults::default()
+    };
+    let mut stage = started(Cluster::in_memory(
+        &settings(1, format!("{AUTHORIZER}super.users=User:ANONYMOUS\n")),
+        1,
+        faults,
+    ));
+    lines::take();
+    for request in 0..40 {
+        let topics = ["a", "b", "c"].map(|name| format!("{name}{request}"));
+        let creations = topics
+            .map(|topic| requests::acl((2, &topic), "User:bob", 3, 3))
+            .to_vec();
+        stage.ask(3, &create_acls::CreateAclsRequest { creations });
+    }
+    stage.run(1000);
+    let lines = lines::take().audit;
+    let named = |event: &str| -> BTreeSet<_> {
+        let lines = lines.iter().filter(|it| it["event"] == event);
+        lines.map(|it| field(it, "resources")).collect()
+    };
+    let image = stage.cluster.broker(0).expect("a broker").image();
+    let acls = image.security_and_quotas().access_control_entries.values();
+    let stored: BTreeSet<_> = acls.map(|it| it.resource_name.as_str()).collect();
+    let (changed, unconfirmed) = (named("changed"), named("change_unconfirmed"));
+    assert!(!changed.is_empty() && !unconfirmed.is_empty());
+    assert!(changed.is_subset(&stored));
+    let changed_lines = lines.iter().filter(|it| it["event"] == "changed");
+    assert_eq!(
+        changed_lines.count(),
+        changed.len(),
+        "a retried change is recorded once"
+    );
+    assert!(stored.is_subset(&(&changed | &unconfirmed)));
+}
+
+#[test]
+fn internal_topic_is_created_by_the_node_itself_without_an_acl() {
+    for store in [Store::Kraft, Store::Zookeeper] {
+        let mut stage = open_cluster(store, 1);
+        let creations = vec![requests::acl((3, "billing"), "User:*", 8, 3)];
+        stage.ask(3, &create_acls::CreateAclsRequest { creations });
+        close(&mut stage);
+        lines::take();
+        let request = find_coordinator::FindCoordinatorRequest {
+            coordinator_keys: vec!["billing".into()],
+            ..Default::default()
+        };
+        let response = stage.ask(4, &request);
+        let lines = lines::take().audit;
+        assert_eq!(response.coordinators[0].error_code, 0, "{lines:?}");
+        let principal_of = |action: &str| {
+            lines
+                .iter()
+                .find(|it| it["action"] == action)
+                .map(|it| field(it, "principal"))
+        };
+        assert_eq!(principal_of("create_topic"), Some("Node:1"));
+        assert_eq!(principal_of("auto_create_topic"), Some("User:ANONYMOUS"));
+    }
+}
+
+#[test]
+fn group_deletion_is_unconfirmed_if_its_commit_times_out() {
+    let properties = "offsets.topic.num.partitions=1\noffsets.topic.replication.factor=2\noffsets.commit.timeout.ms=100\n";
+    let mut stage = Stage::running(Layout::Separate(2), properties);
+    stage.create(TOPIC, 1, &[]);
+    requests::commit_offset(&mut stage, "billing");
+    let image = stage.cluster.broker(1).unwrap().image();
+    let partition = image
+        .topic("__consumer_offsets")
+        .unwrap()
+        .partitions
+        .values()
+        .next();
+    let (leader, follower) = match partition.unwrap().leader.0 {
+        2 => (1, 2),
+        _ => (2, 1),
+    };
+    let request = delete_groups::DeleteGroupsRequest {
+        groups_names: vec!["billing".into()],
+    };
+    lines::take();
+    crate::asking::ask(&mut stage.cluster, follower, 2, &request);
+    assert!(
+        lines::take().audit.is_empty(),
+        "this broker is not the coordinator"
+    );
+
+    let process = stage.cluster.process(follower);
+    stage
+        .cluster
+        .simulation
+        .pause(process, Duration::from_secs(1));
+    crate::asking::ask(&mut stage.cluster, leader, 2, &request);
+    let lines = lines::take().audit;
+    let events: Vec<_> = lines
+        .iter()
+        .map(|it| (field(it, "event"), summary(it)))
+        .collect();
+    assert_eq!(
+        events,
+        [(
+            "change_unconfirmed",
+            "delete_group GROUP billing".to_owned()
+        )]
+    );
+}
