@@ -13,7 +13,6 @@ mod overload;
 mod simulate;
 mod steps;
 mod structure;
-mod texts;
 mod tidy;
 mod verify;
 
