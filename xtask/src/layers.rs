@@ -35,6 +35,7 @@ const LAYERS: [&[&str]; 12] = [
         "server",
         "peers",
         "logins",
+        "client",
     ],
     &["metadata-store", "environment-os", "environment-sim"],
     &["replicas"],

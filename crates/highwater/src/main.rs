@@ -6,7 +6,6 @@ mod audit;
 mod authorization;
 mod certificates;
 mod cli;
-mod client;
 mod dynamic_security;
 mod lifecycle;
 mod process;

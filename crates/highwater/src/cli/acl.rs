@@ -6,6 +6,7 @@ use std::sync::Arc;
 use authorizer_core::{
     Authorizer, Client, Operation, PatternType, Permission, Resource, ResourceType, Rule,
 };
+use client::{Cluster, Resource as ConfigResource};
 use metadata::records::AccessControlEntryRecord;
 use metadata::{Image, Record, replay};
 use serde_json::{Value, json};
@@ -14,7 +15,6 @@ use types::{ControllerEpoch, Offset, Principal, Uuid};
 use super::Failure;
 use super::arguments::{AclArguments, AclCommand, AclWord, ResourceName, written};
 use super::output::Output;
-use crate::client::{Cluster, Resource as ConfigResource};
 
 /// An address that only rules for all hosts apply to.
 const ANY_ADDRESS: &str = "any other address";

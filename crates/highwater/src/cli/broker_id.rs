@@ -6,7 +6,7 @@ use settings::{BrokerConfig, Properties};
 
 use super::Failure;
 use super::failure::FAILED;
-use crate::client::Ensemble;
+use super::zookeeper_client::Ensemble;
 use crate::wiring;
 
 /// How long an ensemble may take to answer, which may be starting at the same time.

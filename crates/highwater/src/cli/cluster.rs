@@ -6,12 +6,12 @@ mod quorum;
 mod status;
 mod tally;
 
+use client::{Cluster, Member, TopicState};
 use serde_json::{Value, json};
 
 use super::arguments::ClusterCommand;
 use super::output::Output;
 use super::{Failure, elect, failure, shown};
-use crate::client::{Cluster, Member, TopicState};
 
 pub(crate) fn run(
     command: &ClusterCommand,
@@ -72,8 +72,8 @@ fn merge(into: &mut Value, from: Value) {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::cli::health::tests::partition;
-    use crate::client::Broker;
+    use crate::cli::fixtures::partition;
+    use client::Broker;
 
     pub(super) fn topics() -> Vec<TopicState> {
         let topic = |name: &str, partitions| TopicState {

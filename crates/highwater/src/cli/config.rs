@@ -1,11 +1,11 @@
 //! `highwater config`, and the settings of `highwater topic config`.
 
+use client::{Cluster, ConfigChange, ConfigEntry, Resource};
 use serde_json::{Value, json};
 
 use super::Failure;
 use super::arguments::ConfigCommand;
 use super::output::{self, Output};
-use crate::client::{Cluster, ConfigChange, ConfigEntry, Resource};
 
 pub(crate) fn run(
     command: &ConfigCommand,

@@ -7,6 +7,8 @@ use std::io;
 use std::thread;
 use std::time::{Duration, Instant};
 
+use client::{ClientError, Cluster, Fetcher, Membership, OffsetSpec};
+
 use super::Failure;
 use super::arguments::ConsumeCommand;
 use super::format::Format;
@@ -14,7 +16,6 @@ use super::output::{self, Output};
 use super::progress::Progress;
 use super::stop::Stop;
 use super::targets;
-use crate::client::{ClientError, Cluster, Fetcher, Membership, OffsetSpec};
 use printer::{Printer, StandardOutput};
 
 /// How long one look for records waits, and one attempt to print them.

@@ -1,12 +1,11 @@
 //! `highwater topic describe`: partitions with their replicas, what is wrong with them, and what they survive.
 
+use client::{Cluster, PartitionHealth, PartitionState, Survives, TopicState};
 use serde_json::{Value, json};
 
 use super::arguments::DescribeCommand;
-use super::health::{PartitionHealth, Survives};
 use super::output::{self, Output};
 use super::{Failure, shown};
-use crate::client::{Cluster, PartitionState, TopicState};
 
 /// A topic with what must be known to say how it is.
 struct Described {
@@ -158,7 +157,7 @@ impl Described {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::cli::health::tests::partition;
+    use crate::cli::fixtures::partition;
 
     fn described() -> Described {
         let mut second = partition(-1, &[], &[2, 3]);

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use client::{Answers, Cluster, Election, PartitionName, PartitionState, TopicState};
 use protocol::ErrorCode;
 use serde_json::{Value, json};
 
@@ -9,7 +10,6 @@ use super::arguments::{ElectCommand, ElectionKind};
 use super::failure::REFUSED;
 use super::output::{self, Output};
 use super::{Failure, explain, shown, targets};
-use crate::client::{Answers, Cluster, Election, PartitionName, PartitionState, TopicState};
 
 pub(crate) fn run(
     command: &ElectCommand,
@@ -183,7 +183,7 @@ fn report(answers: &Answers, after: &[TopicState], output: &Output) -> Result<()
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::cli::health::tests::partition;
+    use crate::cli::fixtures::partition;
 
     #[test]
     fn a_preferred_leader_must_be_up_and_in_sync() {

@@ -3,10 +3,11 @@
 use std::fmt;
 use std::time::Duration;
 
+use client::{Cluster, Member, Resource};
 use serde_json::{Value, json};
 use settings::{BrokerConfig, Properties};
 
-use crate::client::{self, Cluster, Member, Resource};
+use super::zookeeper_client;
 
 /// How long it may take to answer.
 const LIMIT: Duration = Duration::from_secs(3);
@@ -59,7 +60,7 @@ fn given(connect: &str, asked: &str) -> Option<Duration> {
     let lines = format!("broker.id=0\n{CONNECT}={connect}\n{SESSION_TIMEOUT}={asked}\n");
     let properties = Properties::parse(&lines).ok()?;
     let (config, _) = BrokerConfig::from_properties(&properties, "localhost").ok()?;
-    let ensemble = client::Ensemble::connect(config.zookeeper.as_ref()?, LIMIT).ok()?;
+    let ensemble = zookeeper_client::Ensemble::connect(config.zookeeper.as_ref()?, LIMIT).ok()?;
     let given = ensemble.session_timeout();
     ensemble.close();
     Some(given)

@@ -2,7 +2,7 @@
 
 use std::time::{SystemTime, UNIX_EPOCH};
 
-use crate::client::BrokerReports;
+use client::BrokerReports;
 
 /// From so many days on an operator should act.
 const SOON_DAYS: u64 = 30;

@@ -3,7 +3,7 @@
 use std::fmt;
 use std::io::{self, IsTerminal as _, Write as _};
 
-use crate::client::ClientError;
+use client::ClientError;
 
 /// Something went wrong.
 pub(crate) const FAILED: u8 = 1;

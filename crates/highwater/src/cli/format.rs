@@ -2,10 +2,10 @@
 
 use std::io::{self, Write};
 
+use client::Fetched;
 use serde_json::{Map, Value, json};
 
 use super::Failure;
-use crate::client::Fetched;
 
 /// A format, taken apart.
 #[derive(Clone, PartialEq, Eq, Debug)]

@@ -2,12 +2,12 @@
 
 use std::collections::BTreeMap;
 
+use client::{Cluster, GroupMember, GroupOffset, GroupState};
 use serde_json::{Value, json};
 
 use super::arguments::GroupCommand;
 use super::output::{self, Output};
 use super::{Failure, consume};
-use crate::client::{Cluster, GroupMember, GroupOffset, GroupState};
 
 pub(crate) fn run(
     command: &GroupCommand,

@@ -14,8 +14,8 @@ use types::BrokerId;
 use super::arguments::ImportCommand;
 use super::failure::{FAILED, REFUSED, USAGE};
 use super::output::{self, Output};
+use super::zookeeper_client::Ensemble;
 use super::{Failure, server, shown};
-use crate::client::Ensemble;
 
 /// How long an ensemble may take to answer.
 const LIMIT: Duration = Duration::from_secs(30);

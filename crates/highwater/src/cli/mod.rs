@@ -16,9 +16,10 @@ mod environment;
 mod expiry;
 mod explain;
 mod failure;
+#[cfg(test)]
+mod fixtures;
 mod format;
 mod group;
-mod health;
 mod import;
 mod log;
 mod log_format;
@@ -36,16 +37,16 @@ mod topic;
 mod transaction;
 mod user;
 mod voters;
+mod zookeeper_client;
 
 use clap::Parser as _;
+use client::{Cluster, Options};
 
 pub(crate) use arguments::{Arguments, Command};
 use arguments::{ClusterCommand, ConfigCommand};
 use command_config::Security;
 pub(crate) use failure::Failure;
 use output::Output;
-
-use crate::client::{Cluster, Options};
 
 /// Reads the arguments and does what they say. Returns the exit code.
 pub(crate) fn run() -> u8 {

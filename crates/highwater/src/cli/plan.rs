@@ -2,10 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use client::PartitionName;
 use serde_json::{Value, json};
 
 use super::shown;
-use crate::client::PartitionName;
 
 /// The replicas that each partition shall have, preferred leader first.
 pub(crate) type Plan = BTreeMap<PartitionName, Vec<i32>>;

@@ -5,6 +5,7 @@ use std::sync::mpsc::{Receiver, RecvTimeoutError, sync_channel};
 use std::thread;
 use std::time::Duration;
 
+use client::{Cluster, Delivered, Producer, ProducerOptions};
 use records::Compression;
 use serde_json::json;
 
@@ -14,7 +15,6 @@ use super::failure::PARTIAL;
 use super::output::Output;
 use super::progress::Progress;
 use super::targets;
-use crate::client::{Cluster, Delivered, Producer, ProducerOptions};
 
 /// How long records are gathered while no more come.
 const LINGER: Duration = Duration::from_millis(5);

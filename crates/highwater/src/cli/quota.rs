@@ -1,11 +1,11 @@
 //! `highwater quota`.
 
+use client::{Cluster, QuotaChange};
 use serde_json::{Value, json};
 
 use super::Failure;
 use super::arguments::{EntityName, QuotaCommand};
 use super::output::Output;
-use crate::client::{Cluster, QuotaChange};
 
 pub(crate) fn run(
     command: &QuotaCommand,

@@ -5,6 +5,7 @@ use std::io::{self, IsTerminal as _, Write as _};
 use std::thread;
 use std::time::Duration;
 
+use client::{Answers, Cluster, PartitionName, Reassignment, TopicState};
 use environment_os::read_text;
 use protocol::ErrorCode;
 use serde_json::{Value, json};
@@ -14,7 +15,6 @@ use super::failure::{REFUSED, USAGE};
 use super::output::Output;
 use super::plan::{self, Place, Plan};
 use super::{Failure, shown, targets};
-use crate::client::{Answers, Cluster, PartitionName, Reassignment, TopicState};
 
 /// How often progress is looked at.
 const LOOK_EVERY: Duration = Duration::from_millis(500);
@@ -278,10 +278,7 @@ fn cancel(
     let mut answers = cluster.reassign(&names)?;
     // What ended meanwhile needs no cancelling.
     answers.retain(|_, answer| {
-        let code = answer
-            .as_ref()
-            .err()
-            .and_then(crate::client::ClientError::code);
+        let code = answer.as_ref().err().and_then(client::ClientError::code);
         code != Some(ErrorCode::NoReassignmentInProgress)
     });
     let (done, failures) = parted(answers);

@@ -3,9 +3,10 @@
 use std::collections::BTreeSet;
 use std::fmt::Display;
 
+use client::{PartitionName, TopicState};
+
 use super::failure::REFUSED;
 use super::{Failure, shown};
-use crate::client::{PartitionName, TopicState};
 
 /// The partitions that are meant. A topic that is there goes before a partition of another one.
 pub(crate) fn partitions(
@@ -81,7 +82,7 @@ pub(crate) fn split(word: &str) -> Option<PartitionName> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::cli::health::tests::partition as state;
+    use crate::cli::fixtures::partition as state;
 
     fn topic(name: &str, partitions: i32) -> TopicState {
         let partitions = (0..partitions).map(|index| {

@@ -1,11 +1,11 @@
 //! `highwater topic`.
 
+use client::{Cluster, ConfigChange, NewTopic, PartitionState, Resource, TopicState};
 use serde_json::json;
 
 use super::arguments::TopicCommand;
 use super::output::Output;
 use super::{Failure, config, describe, reassign, shown};
-use crate::client::{Cluster, ConfigChange, NewTopic, PartitionState, Resource, TopicState};
 use protocol::ErrorCode;
 
 pub(crate) fn run(

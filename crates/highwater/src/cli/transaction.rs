@@ -3,12 +3,12 @@
 use std::collections::BTreeMap;
 use std::time::{SystemTime, UNIX_EPOCH};
 
+use client::{Cluster, TransactionState};
 use serde_json::{Value, json};
 
 use super::Failure;
 use super::arguments::TransactionCommand;
 use super::output::{self, Output};
-use crate::client::{Cluster, TransactionState};
 
 /// The committed offsets of groups, by topic and partition.
 type Committed = BTreeMap<String, BTreeMap<String, BTreeMap<i32, i64>>>;

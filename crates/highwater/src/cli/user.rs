@@ -4,6 +4,7 @@ use std::io::{self, BufRead as _};
 use std::num::NonZeroU32;
 
 use authentication::{Hash, ITERATIONS_MIN};
+use client::{Cluster, SaltedPassword};
 use environment::Entropy as _;
 use environment_os::OsEntropy;
 use serde_json::{Value, json};
@@ -11,7 +12,6 @@ use serde_json::{Value, json};
 use super::Failure;
 use super::arguments::{ScramMechanism, UserCommand};
 use super::output::Output;
-use crate::client::{Cluster, SaltedPassword};
 
 pub(crate) fn run(
     command: &UserCommand,

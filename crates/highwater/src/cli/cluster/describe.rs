@@ -1,5 +1,6 @@
 //! `highwater cluster describe`: the brokers, the controllers and their problems.
 
+use client::{Cluster, Member, Quorum, QuorumReplica, TopicState};
 use serde_json::{Value, json};
 
 use super::merge;
@@ -9,7 +10,6 @@ use super::tally::troubles;
 use crate::cli::ensemble::Ensemble;
 use crate::cli::output::{self, Output};
 use crate::cli::{Failure, shown};
-use crate::client::{Cluster, Member, Quorum, QuorumReplica, TopicState};
 
 const BROKER_COLUMNS: [&str; 6] = ["broker", "address", "rack", "state", "leads", "replicas"];
 

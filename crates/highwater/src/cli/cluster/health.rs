@@ -1,12 +1,12 @@
 //! `highwater cluster health`: prints the findings, and reports the verdict in the exit code.
 
+use client::Cluster;
 use serde_json::json;
 
 use super::merge;
 use super::status::{Status, Verdict};
 use crate::cli::output::{self, Output};
 use crate::cli::{Failure, failure};
-use crate::client::Cluster;
 
 pub(super) fn run(cluster: &mut Cluster, output: &Output) -> Result<(), Failure> {
     let status = Status::collect(cluster)?;

@@ -1,6 +1,6 @@
 //! Decides whether there is an active controller, and which voters keep up with it.
 
-use crate::client::{BrokerReports, ClientError, Quorum, QuorumReplica};
+use client::{BrokerReports, ClientError, Quorum, QuorumReplica};
 
 /// A voter that has not fetched or caught up for this long does not count. A healthy one fetches
 /// at least every 500 ms.

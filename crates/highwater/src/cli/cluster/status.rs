@@ -5,13 +5,14 @@ mod tests;
 
 use std::collections::BTreeMap;
 
+use client::{
+    BrokerReports, ClientError, Cluster, LogDirectoryState, Member, ReplicaProblem, Survives,
+    TopicState,
+};
+
 use super::quorum::{QuorumStatus, VoterState, is_controller_unreachable, voters_in};
 use super::tally::Tally;
-use crate::cli::health::Survives;
 use crate::cli::{Failure, expiry, shown};
-use crate::client::{
-    BrokerReports, ClientError, Cluster, LogDirectoryState, Member, ReplicaProblem, TopicState,
-};
 
 /// Maximum number of replicas that are listed for each broker and kind of problem.
 const REPLICAS_LISTED_MAX: usize = 3;

@@ -2,11 +2,10 @@
 
 use std::collections::BTreeMap;
 
+use client::{PartitionHealth, Survives, TopicState};
 use serde_json::{Value, json};
 
-use crate::cli::health::{PartitionHealth, Survives};
 use crate::cli::shown;
-use crate::client::TopicState;
 
 /// The number of partitions in each state.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

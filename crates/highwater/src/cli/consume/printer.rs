@@ -6,10 +6,10 @@ use std::io::{self, Write};
 use std::os::fd::AsFd as _;
 use std::time::{Duration, Instant};
 
+use client::Fetched;
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 
 use crate::cli::format::Format;
-use crate::client::Fetched;
 
 /// A pipe that has space takes as much without waiting.
 const WRITE_MAX: usize = 4096;

@@ -18,7 +18,7 @@ use super::arguments::DevCommand;
 use super::command_config::{self, Security};
 use super::output::{self, Output};
 use super::stop::Stop;
-use crate::client::{Cluster, Options};
+use client::{Cluster, Options};
 use layout::{Layout, USUAL_PORT};
 use nodes::Nodes;
 use serde_json::{Value, json};

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::client::{EpochEnd, Loss, PartitionName, PartitionState, ReplicaLog, ReplicaProblem};
+use client::{EpochEnd, Loss, PartitionName, PartitionState, ReplicaLog, ReplicaProblem};
 
 /// All that an explanation is made of.
 #[derive(Clone, Debug)]

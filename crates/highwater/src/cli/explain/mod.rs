@@ -12,12 +12,12 @@ mod text;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use client::{ClientError, Cluster, Member, PartitionName, PartitionState, ReplicaLog};
 use protocol::ErrorCode;
 
 use super::arguments::ExplainCommand;
 use super::output::{self, Output};
 use super::{Failure, targets};
-use crate::client::{ClientError, Cluster, Member, PartitionName, PartitionState, ReplicaLog};
 use facts::{BrokerStatus, Facts, ReplicaFacts, Silence};
 
 /// How long one broker may take to say what its replica has.

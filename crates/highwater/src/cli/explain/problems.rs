@@ -1,7 +1,8 @@
 //! The part of an explanation that comes from the replicas' brokers instead of the metadata.
 
+use client::PartitionHealth;
+
 use super::facts::{Facts, Silence};
-use crate::cli::health::PartitionHealth;
 
 /// Returns the most serious condition of the partition.
 pub(super) fn verdict(facts: &Facts, health: PartitionHealth<'_>) -> &'static str {

@@ -1,10 +1,10 @@
 //! From what is known of a partition to why it is as it is, who could lead it, and at what price. Nothing here asks anybody.
 
+use client::{PartitionHealth, ReplicaLog};
+
 use super::facts::{BrokerStatus, Facts, Silence, common_prefix};
 use super::problems;
-use crate::cli::health::PartitionHealth;
 use crate::cli::shown;
-use crate::client::ReplicaLog;
 
 /// What can be said of a partition.
 #[derive(Clone, PartialEq, Eq, Debug)]

@@ -2,11 +2,17 @@
 
 use std::collections::BTreeMap;
 
+use client::{PartitionName, PartitionState, ReplicaLog, ReplicaProblem};
+
 use super::facts::tests::log;
 use super::facts::{BrokerStatus, Facts, ReplicaFacts, Silence};
 use super::reasons::{Candidate, Claim, Explanation, Loss, explain, would_lead};
 use super::text;
-use crate::client::{A_LOSS, PartitionName, PartitionState, ReplicaLog, ReplicaProblem};
+
+/// A truncation as a broker reports it.
+const A_LOSS: &str = "at.ms=1000 partition=orders-3 topic.id=AAAAAAAAAAAAAAAAAAAAAQ leader=2 leader.epoch=7 \
+     first.offset=50 last.offset=99 committed.below=90 records=50 bytes=3400 first.timestamp=0 last.timestamp=999 \
+     unclean.election=true";
 
 /// A partition with replicas on brokers 1, 2 and 3, of which these logs are known; who has none is fenced and silent.
 fn facts(leader: i32, in_sync: &[i32], logs: [Option<ReplicaLog>; 3]) -> Facts {
@@ -266,7 +272,7 @@ fn a_broker_that_is_down_lacks_nothing_of_an_empty_partition() {
 fn what_replicas_had_to_give_up_is_informed_newest_first() {
     let with = |lines: &str| {
         let mut log = log(&[5, 7]);
-        log.losses = crate::client::Loss::parse_all(lines);
+        log.losses = client::Loss::parse_all(lines);
         Some(log)
     };
     let earlier = A_LOSS.replace("leader.epoch=7", "leader.epoch=6");

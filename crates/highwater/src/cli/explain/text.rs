@@ -1,11 +1,11 @@
 //! An explanation for people and for programs.
 
+use client::Loss as RecordedLoss;
 use serde_json::{Value, json};
 
 use super::facts::{BrokerStatus, Facts, ReplicaFacts, Silence};
 use super::reasons::{Candidate, Claim, Explanation, Loss, records};
 use crate::cli::{output, shown};
-use crate::client::Loss as RecordedLoss;
 
 /// For people.
 pub(crate) fn text(facts: &Facts, explanation: &Explanation) -> String {

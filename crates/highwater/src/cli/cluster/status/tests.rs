@@ -2,11 +2,11 @@
 
 use std::time::Duration;
 
+use client::{BrokerReport, Quorum, QuorumReplica};
 use protocol::ErrorCode;
 
 use super::*;
 use crate::cli::cluster::tests::{member, topics};
-use crate::client::{BrokerReport, Quorum, QuorumReplica};
 
 const NOW: i64 = 1_000_000;
 

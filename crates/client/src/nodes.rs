@@ -6,38 +6,38 @@ use protocol::messages::describe_log_dirs::{
 };
 use protocol::messages::unregister_broker::UnregisterBrokerRequest;
 
-use super::admin::check;
-use super::connection::Connection;
-use super::{Broker, ClientError, Cluster, PartitionName};
+use crate::admin::check;
+use crate::connection::Connection;
+use crate::{Broker, ClientError, Cluster, PartitionName};
 
 /// A broker, and whether it is fenced: registered, but not let in (KIP-1073).
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(crate) struct Member {
-    pub(crate) broker: Broker,
-    pub(crate) fenced: bool,
+pub struct Member {
+    pub broker: Broker,
+    pub fenced: bool,
 }
 
 /// A replica on a broker's disk.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(crate) struct StoredReplica {
-    pub(crate) directory: String,
-    pub(crate) size_bytes: i64,
+pub struct StoredReplica {
+    pub directory: String,
+    pub size_bytes: i64,
 }
 
 /// A log directory of a broker.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(crate) struct LogDirectoryState {
-    pub(crate) broker: i32,
-    pub(crate) path: String,
+pub struct LogDirectoryState {
+    pub broker: i32,
+    pub path: String,
     /// Whether its disk failed.
-    pub(crate) is_offline: bool,
+    pub is_offline: bool,
     /// Whether its volume has no space for records.
-    pub(crate) is_full: bool,
+    pub is_full: bool,
 }
 
 impl Cluster {
     /// All registered brokers, by id. Where the cluster does not tell of fenced ones, those that live.
-    pub(crate) fn members(&mut self) -> Result<Vec<Member>, ClientError> {
+    pub fn members(&mut self) -> Result<Vec<Member>, ClientError> {
         let request = DescribeClusterRequest {
             include_fenced_brokers: true,
             ..Default::default()
@@ -70,7 +70,7 @@ impl Cluster {
     }
 
     /// Removes the registration of a broker.
-    pub(crate) fn unregister(&mut self, broker_id: i32) -> Result<(), ClientError> {
+    pub fn unregister(&mut self, broker_id: i32) -> Result<(), ClientError> {
         let answer = self.call_any(&UnregisterBrokerRequest { broker_id }, i16::MAX)?;
         check(
             format!("unregistering broker {broker_id}"),
@@ -80,7 +80,7 @@ impl Cluster {
     }
 
     /// A partition's replica on one broker; none when its disks have none, an error when a directory that may have it failed.
-    pub(crate) fn stored_replica(
+    pub fn stored_replica(
         &mut self,
         broker: i32,
         partition: &PartitionName,
@@ -98,7 +98,7 @@ impl Cluster {
 
 impl Connection {
     /// Returns the log directories of `broker`, the peer of this connection.
-    pub(super) fn log_directories(
+    pub(crate) fn log_directories(
         &mut self,
         broker: i32,
     ) -> Result<Vec<LogDirectoryState>, ClientError> {
@@ -120,7 +120,7 @@ impl Connection {
 }
 
 /// Finds the one replica that was asked for in the answer of its broker.
-pub(super) fn stored(
+pub(crate) fn stored(
     broker: i32,
     answer: &DescribeLogDirsResponse,
 ) -> Result<Option<StoredReplica>, ClientError> {

@@ -9,12 +9,12 @@ use protocol::messages::incremental_alter_configs::{
     AlterConfigsResource, AlterableConfig, IncrementalAlterConfigsRequest,
 };
 
-use super::admin::{check, empty};
-use super::{ClientError, Cluster};
+use crate::admin::{check, empty};
+use crate::{ClientError, Cluster};
 
 /// Whose settings.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(crate) enum Resource {
+pub enum Resource {
     /// A topic's.
     Topic(String),
     /// A broker's.
@@ -25,7 +25,7 @@ pub(crate) enum Resource {
 
 /// A change of one setting.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(crate) enum ConfigChange {
+pub enum ConfigChange {
     /// It is to have this value.
     Set(String, String),
     /// It is to have no value of its own.
@@ -34,15 +34,15 @@ pub(crate) enum ConfigChange {
 
 /// A setting as the broker tells of it.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(crate) struct ConfigEntry {
-    pub(crate) name: String,
+pub struct ConfigEntry {
+    pub name: String,
     /// None when there is none or it is not shown.
-    pub(crate) value: Option<String>,
+    pub value: Option<String>,
     /// Where the value comes from, in a word or two.
-    pub(crate) source: &'static str,
-    pub(crate) read_only: bool,
-    pub(crate) sensitive: bool,
-    pub(crate) documentation: Option<String>,
+    pub source: &'static str,
+    pub read_only: bool,
+    pub sensitive: bool,
+    pub documentation: Option<String>,
 }
 
 impl Resource {
@@ -72,7 +72,7 @@ impl Resource {
 
 impl Cluster {
     /// The settings that hold for something; a broker's are asked of that broker.
-    pub(crate) fn describe_configs(
+    pub fn describe_configs(
         &mut self,
         resource: &Resource,
     ) -> Result<Vec<ConfigEntry>, ClientError> {
@@ -102,7 +102,7 @@ impl Cluster {
     }
 
     /// The values of one setting for each of some topics; those without a value are left out.
-    pub(crate) fn topic_setting(
+    pub fn topic_setting(
         &mut self,
         topics: &[&str],
         key: &str,
@@ -136,17 +136,14 @@ impl Cluster {
     }
 
     /// How many replicas must be in sync for a write with acks=all, for each of some topics.
-    pub(crate) fn min_in_sync(
-        &mut self,
-        topics: &[&str],
-    ) -> Result<BTreeMap<String, usize>, ClientError> {
+    pub fn min_in_sync(&mut self, topics: &[&str]) -> Result<BTreeMap<String, usize>, ClientError> {
         let values = self.topic_setting(topics, "min.insync.replicas")?;
         let number = |(topic, value): (String, String)| Some((topic, value.parse().ok()?));
         Ok(values.into_iter().filter_map(number).collect())
     }
 
     /// Changes settings, all or none.
-    pub(crate) fn alter_configs(
+    pub fn alter_configs(
         &mut self,
         resource: &Resource,
         changes: &[ConfigChange],

@@ -6,10 +6,10 @@
 use protocol::ErrorCode;
 use protocol::messages::describe_configs::{DescribeConfigsRequest, DescribeConfigsResource};
 
-use super::admin::check;
-use super::connection::Connection;
-use super::probe::TOPIC;
-use super::{ClientError, PartitionName};
+use crate::admin::check;
+use crate::connection::Connection;
+use crate::probe::TOPIC;
+use crate::{ClientError, PartitionName};
 
 const KEY: &str = "highwater.replica.problems";
 const LISTENER_KEY: &str = "highwater.listener.problems";
@@ -17,17 +17,17 @@ const BROKER: i8 = 4;
 
 /// One problem of one replica.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(crate) struct ReplicaProblem {
-    pub(crate) partition: PartitionName,
+pub struct ReplicaProblem {
+    pub partition: PartitionName,
     /// For example `corrupt`. Newer brokers may report kinds that this client does not know.
-    pub(crate) kind: String,
+    pub kind: String,
     /// A clause about the replica, such as "its disk is slow".
-    pub(crate) description: String,
+    pub description: String,
 }
 
 impl ReplicaProblem {
     /// Parses `PARTITION KIND DESCRIPTION`.
-    pub(crate) fn parse(topic: &str, value: &str) -> Option<Self> {
+    pub fn parse(topic: &str, value: &str) -> Option<Self> {
         let mut fields = value.splitn(3, ' ');
         Some(Self {
             partition: PartitionName {
@@ -40,14 +40,14 @@ impl ReplicaProblem {
     }
 
     /// Whether a healthy broker reports this for a moment, for example while it creates a log.
-    pub(super) fn may_be_transient(&self) -> bool {
+    pub(crate) fn may_be_transient(&self) -> bool {
         matches!(self.kind.as_str(), "not_open" | "stalled")
     }
 }
 
 impl Connection {
     /// Returns a description of each listener of this broker whose dynamic settings are unusable.
-    pub(super) fn listener_problems(&mut self, broker: i32) -> Result<Vec<String>, ClientError> {
+    pub(crate) fn listener_problems(&mut self, broker: i32) -> Result<Vec<String>, ClientError> {
         let request = DescribeConfigsRequest {
             resources: vec![DescribeConfigsResource {
                 resource_type: BROKER,
@@ -69,7 +69,7 @@ impl Connection {
 
     /// Returns the problems of this broker's replicas of `topics`, or `None` if the broker does
     /// not support the query.
-    pub(super) fn replica_problems(
+    pub(crate) fn replica_problems(
         &mut self,
         topics: &[&str],
     ) -> Result<Option<Vec<ReplicaProblem>>, ClientError> {

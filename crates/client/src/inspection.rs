@@ -6,8 +6,8 @@ use std::time::{Duration, Instant};
 
 use protocol::messages::describe_cluster::DescribeClusterRequest;
 
-use super::connection::Connection;
-use super::{Broker, ClientError, Cluster, LogDirectoryState, Quorum, ReplicaProblem};
+use crate::connection::Connection;
+use crate::{Broker, ClientError, Cluster, LogDirectoryState, Quorum, ReplicaProblem};
 
 /// Timeout of each request, and the time for which a transient result is retried.
 const TIMEOUT: Duration = Duration::from_secs(3);
@@ -15,26 +15,26 @@ const RETRY_BACKOFF: Duration = Duration::from_millis(100);
 
 /// The responses of one broker.
 #[derive(Clone, Debug)]
-pub(crate) struct BrokerReport {
+pub struct BrokerReport {
     /// `None` if the broker does not support the query.
-    pub(crate) problems: Result<Option<Vec<ReplicaProblem>>, ClientError>,
+    pub problems: Result<Option<Vec<ReplicaProblem>>, ClientError>,
     /// The listeners whose dynamic settings are unusable.
-    pub(crate) listener_problems: Result<Vec<String>, ClientError>,
-    pub(crate) directories: Result<Vec<LogDirectoryState>, ClientError>,
+    pub listener_problems: Result<Vec<String>, ClientError>,
+    pub directories: Result<Vec<LogDirectoryState>, ClientError>,
     /// The brokers that are fenced according to this broker's metadata, if it tells.
-    pub(crate) fenced: Vec<i32>,
+    pub fenced: Vec<i32>,
     /// The result of a request that the broker forwarded to the active controller.
-    pub(crate) quorum: Result<Quorum, ClientError>,
+    pub quorum: Result<Quorum, ClientError>,
     /// When its certificate expires, in Unix seconds. `None` without TLS.
-    pub(crate) certificate_expiry: Option<u64>,
+    pub certificate_expiry: Option<u64>,
 }
 
 /// Reports by broker id. An error means that the broker did not respond.
-pub(crate) type BrokerReports = BTreeMap<i32, Result<BrokerReport, ClientError>>;
+pub type BrokerReports = BTreeMap<i32, Result<BrokerReport, ClientError>>;
 
 impl Cluster {
     /// Collects a report from each broker, including the problems of its replicas of `topics`.
-    pub(crate) fn inspect<'a>(
+    pub fn inspect<'a>(
         &self,
         brokers: impl Iterator<Item = &'a Broker>,
         topics: &[&str],
@@ -55,7 +55,7 @@ impl Cluster {
 
     /// Returns the problems of a broker's replicas of `topic`, or `None` if the broker does not
     /// support the query.
-    pub(crate) fn replica_problems(
+    pub fn replica_problems(
         &self,
         broker: &Broker,
         topic: &str,

@@ -14,14 +14,14 @@ use protocol::messages::list_offsets::{
     ListOffsetsPartition, ListOffsetsPartitionResponse, ListOffsetsRequest, ListOffsetsTopic,
 };
 
-use super::admin::{check, empty};
-use super::connection::Connection;
-use super::losses::Loss;
-use super::nodes::{StoredReplica, stored};
-use super::{Broker, ClientError, Cluster, PartitionName};
+use crate::admin::{check, empty};
+use crate::connection::Connection;
+use crate::losses::Loss;
+use crate::nodes::{StoredReplica, stored};
+use crate::{Broker, ClientError, Cluster, PartitionName};
 
 /// The type of a resource that is a topic.
-pub(super) const TOPIC: i8 = 2;
+pub(crate) const TOPIC: i8 = 2;
 const LATEST: i64 = -1;
 const EARLIEST: i64 = -2;
 const MAX_TIMESTAMP: i64 = -3;
@@ -32,32 +32,32 @@ const EPOCHS_MAX: usize = 64;
 
 /// Where an epoch ends in a log.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) struct EpochEnd {
-    pub(crate) epoch: i32,
+pub struct EpochEnd {
+    pub epoch: i32,
     /// The first offset behind it.
-    pub(crate) end: i64,
+    pub end: i64,
 }
 
 /// What one replica has.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(crate) struct ReplicaLog {
-    pub(crate) start: i64,
-    pub(crate) end: i64,
+pub struct ReplicaLog {
+    pub start: i64,
+    pub end: i64,
     /// What it knows to be committed; none when it does not say.
-    pub(crate) high_watermark: Option<i64>,
+    pub high_watermark: Option<i64>,
     /// Newest first; empty when it does not say.
-    pub(crate) epochs: Vec<EpochEnd>,
+    pub epochs: Vec<EpochEnd>,
     /// The newest time of a record, in milliseconds of 1970; none in an empty log.
-    pub(crate) time_max: Option<i64>,
-    pub(crate) size_bytes: Option<u64>,
-    pub(crate) directory: Option<String>,
+    pub time_max: Option<i64>,
+    pub size_bytes: Option<u64>,
+    pub directory: Option<String>,
     /// What it had to give up, the newest times, oldest first.
-    pub(crate) losses: Vec<Loss>,
+    pub losses: Vec<Loss>,
 }
 
 impl Cluster {
     /// Asks a broker what its replica of a partition has. No epoch of it is above `epoch_max`. None when it keeps none.
-    pub(crate) fn probe(
+    pub fn probe(
         &self,
         broker: &Broker,
         partition: &PartitionName,

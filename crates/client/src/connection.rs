@@ -7,15 +7,13 @@ use std::time::Duration;
 
 use authentication::{Attempt, Credentials};
 use bytes::Bytes;
-use environment::Entropy as _;
-use environment_os::OsEntropy;
 use protocol::messages::api_versions::ApiVersionsRequest;
 use protocol::messages::sasl_authenticate::SaslAuthenticateRequest;
 use protocol::messages::sasl_handshake::SaslHandshakeRequest;
 use protocol::{ApiKey, ErrorCode, Message, Request, decode_response, encode_request};
 
-use super::stream::Stream;
-use super::{ClientError, Options};
+use crate::stream::Stream;
+use crate::{ClientError, Options};
 
 /// Longest answer that is read.
 const ANSWER_BYTES_MAX: usize = 512 << 20;
@@ -106,7 +104,8 @@ impl Connection {
             reason,
         };
         let mut random = [0; 18];
-        OsEntropy.fill(&mut random);
+        getrandom::fill(&mut random)
+            .map_err(|error| refused(format!("cannot generate a nonce: {error}")))?;
         let mut attempt = Attempt::new(credentials, authentication::nonce(&random));
         let handshake = SaslHandshakeRequest {
             mechanism: credentials.mechanism.name().into(),
@@ -146,7 +145,7 @@ impl Connection {
     }
 
     /// When the certificate of the other end expires, in seconds since 1970; none where it has none.
-    pub(super) fn expires_at(&self) -> Option<u64> {
+    pub(crate) fn expires_at(&self) -> Option<u64> {
         self.stream.expires_at()
     }
 

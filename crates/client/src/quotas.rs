@@ -4,28 +4,28 @@ use protocol::messages::alter_client_quotas::request::{EntityData, EntryData};
 use protocol::messages::alter_client_quotas::{AlterClientQuotasRequest, OpData};
 use protocol::messages::describe_client_quotas::DescribeClientQuotasRequest;
 
-use super::admin::check;
-use super::{ClientError, Cluster};
+use crate::admin::check;
+use crate::{ClientError, Cluster};
 
 /// Kinds and names; none is the default of the kind.
 type Entity = Vec<(String, Option<String>)>;
 
 /// One quota that is set.
-pub(crate) struct Quota {
-    pub(crate) entity: Entity,
-    pub(crate) key: String,
-    pub(crate) value: f64,
+pub struct Quota {
+    pub entity: Entity,
+    pub key: String,
+    pub value: f64,
 }
 
 /// A new value of a quota, or its removal.
-pub(crate) struct QuotaChange {
-    pub(crate) key: &'static str,
-    pub(crate) value: Option<f64>,
+pub struct QuotaChange {
+    pub key: &'static str,
+    pub value: Option<f64>,
 }
 
 impl Cluster {
     /// All quotas, sorted by entity.
-    pub(crate) fn quotas(&mut self) -> Result<Vec<Quota>, ClientError> {
+    pub fn quotas(&mut self) -> Result<Vec<Quota>, ClientError> {
         let request = DescribeClientQuotasRequest::default();
         let answer = self.retrying(|cluster| cluster.call_any(&request, i16::MAX))?;
         let message = answer.error_message.as_deref();
@@ -47,7 +47,7 @@ impl Cluster {
     }
 
     /// Changes quotas of one entity.
-    pub(crate) fn alter_quotas(
+    pub fn alter_quotas(
         &mut self,
         entity: &[(String, Option<String>)],
         changes: Vec<QuotaChange>,

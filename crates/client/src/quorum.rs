@@ -5,38 +5,38 @@ use std::collections::BTreeMap;
 use metadata::internal_topics::CLUSTER_METADATA;
 use protocol::messages::describe_quorum::{DescribeQuorumRequest, ReplicaState, request};
 
-use super::ClientError;
-use super::admin::{check, empty};
-use super::connection::Connection;
+use crate::ClientError;
+use crate::admin::{check, empty};
+use crate::connection::Connection;
 
 /// The state of the quorum according to its leader.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(crate) struct Quorum {
+pub struct Quorum {
     /// The active controller.
-    pub(crate) leader: i32,
-    pub(crate) epoch: i32,
-    pub(crate) high_watermark: i64,
-    pub(crate) voters: Vec<QuorumReplica>,
-    pub(crate) observers: Vec<QuorumReplica>,
+    pub leader: i32,
+    pub epoch: i32,
+    pub high_watermark: i64,
+    pub voters: Vec<QuorumReplica>,
+    pub observers: Vec<QuorumReplica>,
     /// Controller addresses by node id.
-    pub(crate) addresses: BTreeMap<i32, String>,
+    pub addresses: BTreeMap<i32, String>,
 }
 
 /// One replica of the metadata log. Times are Unix milliseconds on the leader's clock.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(crate) struct QuorumReplica {
-    pub(crate) id: i32,
+pub struct QuorumReplica {
+    pub id: i32,
     /// -1 if unknown.
-    pub(crate) log_end_offset: i64,
+    pub log_end_offset: i64,
     /// The time of its last fetch, or -1 if unknown.
-    pub(crate) last_fetch: i64,
+    pub last_fetch: i64,
     /// The last time at which it had reached the leader's log end offset, or -1 if unknown.
-    pub(crate) last_caught_up: i64,
+    pub last_caught_up: i64,
 }
 
 impl Connection {
     /// Sends DescribeQuorum, which the broker forwards to the active controller.
-    pub(super) fn describe_quorum(&mut self) -> Result<Quorum, ClientError> {
+    pub(crate) fn describe_quorum(&mut self) -> Result<Quorum, ClientError> {
         let request = DescribeQuorumRequest {
             topics: vec![request::TopicData {
                 topic_name: CLUSTER_METADATA.into(),

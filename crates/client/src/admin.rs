@@ -13,48 +13,48 @@ use protocol::messages::list_offsets::{
 };
 use protocol::messages::metadata::MetadataResponseTopic;
 
-use super::{ClientError, Cluster};
+use crate::{ClientError, Cluster};
 
 /// A topic to make.
 #[derive(Clone, Debug)]
-pub(crate) struct NewTopic {
-    pub(crate) name: String,
+pub struct NewTopic {
+    pub name: String,
     /// -1 for the brokers' default.
-    pub(crate) partitions: i32,
+    pub partitions: i32,
     /// -1 for the brokers' default.
-    pub(crate) replication_factor: i16,
-    pub(crate) configs: Vec<(String, String)>,
+    pub replication_factor: i16,
+    pub configs: Vec<(String, String)>,
     /// Whether only to check.
-    pub(crate) validate_only: bool,
+    pub validate_only: bool,
 }
 
 /// A topic as the cluster tells of it.
 #[derive(Clone, Debug)]
-pub(crate) struct TopicState {
-    pub(crate) name: String,
-    pub(crate) id: String,
-    pub(crate) internal: bool,
-    pub(crate) partitions: Vec<PartitionState>,
+pub struct TopicState {
+    pub name: String,
+    pub id: String,
+    pub internal: bool,
+    pub partitions: Vec<PartitionState>,
 }
 
 /// A partition as the cluster tells of it.
 #[derive(Clone, Debug)]
-pub(crate) struct PartitionState {
-    pub(crate) index: i32,
-    pub(crate) leader: i32,
-    pub(crate) leader_epoch: i32,
-    pub(crate) replicas: Vec<i32>,
-    pub(crate) in_sync: Vec<i32>,
-    pub(crate) offline: Vec<i32>,
+pub struct PartitionState {
+    pub index: i32,
+    pub leader: i32,
+    pub leader_epoch: i32,
+    pub replicas: Vec<i32>,
+    pub in_sync: Vec<i32>,
+    pub offline: Vec<i32>,
     /// Replicas out of the ISR that have all that is committed (KIP-966); empty where the cluster does not tell of them.
-    pub(crate) eligible: Vec<i32>,
+    pub eligible: Vec<i32>,
     /// Those that led or were eligible when nobody was any more.
-    pub(crate) last_known_eligible: Vec<i32>,
+    pub last_known_eligible: Vec<i32>,
 }
 
 /// A place in a partition.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum OffsetSpec {
+pub enum OffsetSpec {
     /// The first record that is kept.
     Earliest,
     /// Behind the last committed record.
@@ -69,10 +69,7 @@ pub(crate) enum OffsetSpec {
 
 impl Cluster {
     /// All topics, or those named; unknown ones are an error.
-    pub(crate) fn topics(
-        &mut self,
-        names: Option<&[String]>,
-    ) -> Result<Vec<TopicState>, ClientError> {
+    pub fn topics(&mut self, names: Option<&[String]>) -> Result<Vec<TopicState>, ClientError> {
         let answer = self.retrying(|cluster| {
             let answer = cluster.metadata(names, false)?;
             match answer.topics.iter().find(|topic| topic.error_code != 0) {
@@ -95,7 +92,7 @@ impl Cluster {
     }
 
     /// Makes a topic.
-    pub(crate) fn create_topic(&mut self, topic: &NewTopic) -> Result<(i32, i16), ClientError> {
+    pub fn create_topic(&mut self, topic: &NewTopic) -> Result<(i32, i16), ClientError> {
         let config = |(name, value): &(String, String)| CreatableTopicConfig {
             name: name.into(),
             value: Some(value.into()),
@@ -122,7 +119,7 @@ impl Cluster {
     }
 
     /// Deletes a topic.
-    pub(crate) fn delete_topic(&mut self, name: &str) -> Result<(), ClientError> {
+    pub fn delete_topic(&mut self, name: &str) -> Result<(), ClientError> {
         let request = DeleteTopicsRequest {
             topics: vec![DeleteTopicState {
                 name: Some(name.into()),
@@ -144,7 +141,7 @@ impl Cluster {
     }
 
     /// Gives a topic more partitions.
-    pub(crate) fn create_partitions(
+    pub fn create_partitions(
         &mut self,
         name: &str,
         count: i32,
@@ -173,7 +170,7 @@ impl Cluster {
     }
 
     /// Finds offsets in partitions of one topic, whose leaders must be known.
-    pub(crate) fn offsets(
+    pub fn offsets(
         &mut self,
         topic: &str,
         partitions: &[i32],
@@ -243,7 +240,7 @@ impl Cluster {
         })
     }
 
-    pub(super) fn timeout_ms(&self) -> i32 {
+    pub(crate) fn timeout_ms(&self) -> i32 {
         i32::try_from(self.timeout().as_millis()).unwrap_or(i32::MAX)
     }
 }
@@ -293,7 +290,7 @@ fn topic_state(topic: &MetadataResponseTopic) -> TopicState {
 }
 
 /// Makes an error of a code that is not zero.
-pub(super) fn check(what: String, code: i16, message: Option<&str>) -> Result<(), ClientError> {
+pub(crate) fn check(what: String, code: i16, message: Option<&str>) -> Result<(), ClientError> {
     match code {
         0 => Ok(()),
         code => Err(ClientError::refused(what, code, message)),
@@ -301,7 +298,7 @@ pub(super) fn check(what: String, code: i16, message: Option<&str>) -> Result<()
 }
 
 /// An answer that does not answer.
-pub(super) fn empty(what: &str) -> ClientError {
+pub(crate) fn empty(what: &str) -> ClientError {
     ClientError::Protocol {
         what: what.to_owned(),
         reason: "the answer is empty".to_owned(),

@@ -9,55 +9,55 @@ use protocol::messages::list_groups::ListGroupsRequest;
 use protocol::messages::offset_fetch::{OffsetFetchRequest, OffsetFetchRequestGroup};
 use protocol::records::consumer::ConsumerProtocolAssignment;
 
-use super::admin::{check, empty};
-use super::group::{COMMIT_VERSION, commit_request, decode};
-use super::{ClientError, Cluster, OffsetSpec};
+use crate::admin::{check, empty};
+use crate::group::{COMMIT_VERSION, commit_request, decode};
+use crate::{ClientError, Cluster, OffsetSpec};
 
 /// The last version of OffsetFetch that names topics by name.
 const FETCH_VERSION: i16 = 9;
 
 /// A group in a list.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub(crate) struct ListedGroup {
-    pub(crate) name: String,
-    pub(crate) state: String,
-    pub(crate) kind: String,
-    pub(crate) coordinator: i32,
+pub struct ListedGroup {
+    pub name: String,
+    pub state: String,
+    pub kind: String,
+    pub coordinator: i32,
 }
 
 /// A group with its members.
 #[derive(Clone, Debug)]
-pub(crate) struct GroupState {
-    pub(crate) state: String,
-    pub(crate) protocol: String,
-    pub(crate) coordinator: i32,
-    pub(crate) members: Vec<GroupMember>,
+pub struct GroupState {
+    pub state: String,
+    pub protocol: String,
+    pub coordinator: i32,
+    pub members: Vec<GroupMember>,
 }
 
 /// A member of a group.
 #[derive(Clone, Debug)]
-pub(crate) struct GroupMember {
-    pub(crate) id: String,
-    pub(crate) client_id: String,
-    pub(crate) host: String,
+pub struct GroupMember {
+    pub id: String,
+    pub client_id: String,
+    pub host: String,
     /// The partitions that it reads, by topic.
-    pub(crate) assigned: Vec<(String, Vec<i32>)>,
+    pub assigned: Vec<(String, Vec<i32>)>,
 }
 
 /// Where a group stands in one partition.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(crate) struct GroupOffset {
-    pub(crate) topic: String,
-    pub(crate) partition: i32,
+pub struct GroupOffset {
+    pub topic: String,
+    pub partition: i32,
     /// The next offset to read.
-    pub(crate) committed: i64,
+    pub committed: i64,
     /// Behind the last committed record; none when it cannot be found.
-    pub(crate) end: Option<i64>,
+    pub end: Option<i64>,
 }
 
 impl Cluster {
     /// All groups of all brokers.
-    pub(crate) fn list_groups(&mut self) -> Result<Vec<ListedGroup>, ClientError> {
+    pub fn list_groups(&mut self) -> Result<Vec<ListedGroup>, ClientError> {
         let nodes: Vec<i32> = self.brokers().map(|broker| broker.id).collect();
         let mut groups = Vec::new();
         for node in nodes {
@@ -78,7 +78,7 @@ impl Cluster {
     }
 
     /// A group's state and members. A group that nobody knows is an error.
-    pub(crate) fn describe_group(&mut self, group: &str) -> Result<GroupState, ClientError> {
+    pub fn describe_group(&mut self, group: &str) -> Result<GroupState, ClientError> {
         let request = DescribeGroupsRequest {
             groups: vec![group.into()],
             ..Default::default()
@@ -122,7 +122,7 @@ impl Cluster {
     }
 
     /// Where a group stands, in all partitions that it has committed.
-    pub(crate) fn group_offsets(&mut self, group: &str) -> Result<Vec<GroupOffset>, ClientError> {
+    pub fn group_offsets(&mut self, group: &str) -> Result<Vec<GroupOffset>, ClientError> {
         let committed = self.committed(group)?;
         let mut offsets = Vec::new();
         for (topic, partitions) in committed {
@@ -146,7 +146,7 @@ impl Cluster {
     }
 
     /// The committed offsets of a group, by topic and partition.
-    pub(crate) fn committed(
+    pub fn committed(
         &mut self,
         group: &str,
     ) -> Result<BTreeMap<String, BTreeMap<i32, i64>>, ClientError> {
@@ -186,7 +186,7 @@ impl Cluster {
     }
 
     /// Sets where a group without members stands.
-    pub(crate) fn reset_offsets(
+    pub fn reset_offsets(
         &mut self,
         group: &str,
         topic: &str,
@@ -208,7 +208,7 @@ impl Cluster {
     }
 
     /// Deletes a group without members, with its offsets.
-    pub(crate) fn delete_group(&mut self, group: &str) -> Result<(), ClientError> {
+    pub fn delete_group(&mut self, group: &str) -> Result<(), ClientError> {
         let request = DeleteGroupsRequest {
             groups_names: vec![group.into()],
         };

@@ -2,55 +2,55 @@
 
 use std::collections::BTreeSet;
 
-use crate::client::PartitionState;
+use crate::PartitionState;
 
 /// A partition, and how many replicas must be in sync for a write with acks=all.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct PartitionHealth<'a> {
-    pub(crate) partition: &'a PartitionState,
+pub struct PartitionHealth<'a> {
+    pub partition: &'a PartitionState,
     /// What `min.insync.replicas` says.
-    pub(crate) min_in_sync: usize,
+    pub min_in_sync: usize,
 }
 
 /// How many brokers may fail from now on, one after the other.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) struct Survives {
+pub struct Survives {
     /// So that writes with acks=all are still taken; none when they are refused now.
-    pub(crate) writes: Option<usize>,
+    pub writes: Option<usize>,
     /// So that there is still a leader that lacks nothing; none when there is none now.
-    pub(crate) reads: Option<usize>,
+    pub reads: Option<usize>,
     /// For good, with their disks, so that all that was acknowledged with acks=all is still there.
-    pub(crate) acknowledged: usize,
+    pub acknowledged: usize,
 }
 
 impl PartitionHealth<'_> {
     /// Whether nobody leads.
-    pub(crate) fn is_offline(self) -> bool {
+    pub fn is_offline(self) -> bool {
         self.partition.leader < 0
     }
 
     /// Whether some replica is not in sync.
-    pub(crate) fn is_under_replicated(self) -> bool {
+    pub fn is_under_replicated(self) -> bool {
         self.partition.in_sync.len() < self.partition.replicas.len()
     }
 
     /// Whether writes with acks=all are refused for want of replicas in sync.
-    pub(crate) fn is_under_min_in_sync(self) -> bool {
+    pub fn is_under_min_in_sync(self) -> bool {
         self.partition.in_sync.len() < self.needed()
     }
 
     /// Whether the next replica that falls out of sync stops writes with acks=all.
-    pub(crate) fn is_at_min_in_sync(self) -> bool {
+    pub fn is_at_min_in_sync(self) -> bool {
         self.partition.in_sync.len() == self.needed()
     }
 
     /// The replicas in sync that a write with acks=all needs: never more than there are replicas.
-    pub(crate) fn needed(self) -> usize {
+    pub fn needed(self) -> usize {
         self.min_in_sync.min(self.partition.replicas.len()).max(1)
     }
 
     /// The worst that is wrong, in a few words.
-    pub(crate) fn reported(self) -> &'static str {
+    pub fn reported(self) -> &'static str {
         if self.is_offline() {
             "offline"
         } else if self.is_under_min_in_sync() {
@@ -62,7 +62,7 @@ impl PartitionHealth<'_> {
         }
     }
 
-    pub(crate) fn survives(self) -> Survives {
+    pub fn survives(self) -> Survives {
         let in_sync = self.partition.in_sync.len();
         let is_up = |id: &&i32| !self.partition.offline.contains(id);
         let complete: BTreeSet<&i32> = self
@@ -88,7 +88,7 @@ impl PartitionHealth<'_> {
 
 impl Survives {
     /// What all of several partitions survive; none of no partition.
-    pub(crate) fn of_all(each: impl IntoIterator<Item = Self>) -> Option<Self> {
+    pub fn of_all(each: impl IntoIterator<Item = Self>) -> Option<Self> {
         // An absent number is below zero, and so the smallest.
         each.into_iter().reduce(|a, b| Self {
             writes: a.writes.min(b.writes),
@@ -98,7 +98,7 @@ impl Survives {
     }
 
     /// The numbers in a line.
-    pub(crate) fn reported(self) -> String {
+    pub fn reported(self) -> String {
         let of = |count: Option<usize>| match count {
             None => "none (not possible now)".to_owned(),
             Some(count) => count.to_string(),
@@ -113,10 +113,10 @@ impl Survives {
 }
 
 #[cfg(test)]
-pub(crate) mod tests {
+mod tests {
     use super::*;
 
-    pub(crate) fn partition(leader: i32, in_sync: &[i32], eligible: &[i32]) -> PartitionState {
+    fn partition(leader: i32, in_sync: &[i32], eligible: &[i32]) -> PartitionState {
         let replicas = vec![1, 2, 3];
         let offline = replicas
             .iter()

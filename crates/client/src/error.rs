@@ -1,30 +1,36 @@
 //! Why the client has no answer, and what to do about it.
 
-use std::fmt;
 use std::time::Duration;
 
 use protocol::ErrorCode;
 
 /// A request that did not succeed.
-#[derive(Clone, Debug)]
-pub(crate) enum ClientError {
+#[derive(Clone, Debug, thiserror::Error)]
+pub enum ClientError {
     /// None of the bootstrap addresses answers.
+    #[error("cannot reach a broker at {addresses}: {reason}")]
     Unreachable { addresses: String, reason: String },
     /// A connection ended.
+    #[error("the connection to {address} ended: {reason}")]
     Disconnected { address: String, reason: String },
     /// No answer came in time.
+    #[error("{what}: no answer within {:.1} s", .limit.as_secs_f64())]
     TimedOut { what: String, limit: Duration },
     /// The broker answered with an error.
+    #[error("{what}: {}", describe(*.code, .message.as_deref()))]
     Refused {
         what: String,
         code: ErrorCode,
         message: Option<String>,
     },
     /// The broker does not offer what is asked for.
+    #[error("{what}: {address} supports no version that this client supports")]
     Unsupported { what: String, address: String },
     /// The other side does not speak as expected.
+    #[error("{what}: {reason}")]
     Protocol { what: String, reason: String },
     /// The broker does not let this client in.
+    #[error("cannot log in at {address} as {user}: {reason}")]
     LoginRefused {
         address: String,
         user: String,
@@ -33,7 +39,7 @@ pub(crate) enum ClientError {
 }
 
 impl ClientError {
-    pub(crate) fn refused(what: impl Into<String>, code: i16, message: Option<&str>) -> Self {
+    pub fn refused(what: impl Into<String>, code: i16, message: Option<&str>) -> Self {
         let code = ErrorCode::from_code(code).unwrap_or(ErrorCode::UnknownServerError);
         let message = match code {
             // Kafka's words are about the server, and sound as if another one had the topic.
@@ -48,7 +54,7 @@ impl ClientError {
     }
 
     /// The broker's error, if it answered with one.
-    pub(crate) fn code(&self) -> Option<ErrorCode> {
+    pub fn code(&self) -> Option<ErrorCode> {
         match self {
             Self::Refused { code, .. } => Some(*code),
             _ => None,
@@ -56,12 +62,12 @@ impl ClientError {
     }
 
     /// Whether the broker does not offer what is asked for.
-    pub(crate) fn is_unsupported(&self) -> bool {
+    pub fn is_unsupported(&self) -> bool {
         matches!(self, Self::Unsupported { .. })
     }
 
     /// Whether the ACLs deny the request.
-    pub(crate) fn is_denied(&self) -> bool {
+    pub fn is_denied(&self) -> bool {
         matches!(
             self.code(),
             Some(ErrorCode::ClusterAuthorizationFailed | ErrorCode::TopicAuthorizationFailed)
@@ -69,7 +75,7 @@ impl ClientError {
     }
 
     /// Whether the same request may succeed a moment later.
-    pub(crate) fn is_retriable(&self) -> bool {
+    pub fn is_retriable(&self) -> bool {
         match self {
             Self::Refused { code, .. } => code.is_retriable(),
             Self::Disconnected { .. } => true,
@@ -83,13 +89,13 @@ impl ClientError {
 
     /// Whether the cluster understood the request and says no. A topic that is not there is an answer, though a client may ask
     /// again.
-    pub(crate) fn is_refusal(&self) -> bool {
+    pub fn is_refusal(&self) -> bool {
         matches!(self, Self::Refused { code, .. } if is_unknown_topic(*code)
             || !code.is_retriable() && *code != ErrorCode::UnknownServerError)
     }
 
     /// What to do next, where that is known.
-    pub(crate) fn remedy(&self) -> Option<&'static str> {
+    pub fn remedy(&self) -> Option<&'static str> {
         let code = match self {
             Self::Unreachable { .. } => {
                 return Some(
@@ -158,47 +164,13 @@ fn is_unknown_topic(code: ErrorCode) -> bool {
     )
 }
 
-impl fmt::Display for ClientError {
-    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Unreachable { addresses, reason } => {
-                write!(out, "cannot reach a broker at {addresses}: {reason}")
-            }
-            Self::Disconnected { address, reason } => {
-                write!(out, "the connection to {address} ended: {reason}")
-            }
-            Self::TimedOut { what, limit } => {
-                write!(out, "{what}: no answer within {:.1} s", limit.as_secs_f64())
-            }
-            Self::Refused {
-                what,
-                code,
-                message: Some(message),
-            } => {
-                write!(out, "{what}: {message} ({})", code.name())
-            }
-            Self::Refused {
-                what,
-                code,
-                message: None,
-            } => write!(out, "{what}: {}", code.name()),
-            Self::Unsupported { what, address } => {
-                write!(
-                    out,
-                    "{what}: {address} supports no version that this client supports"
-                )
-            }
-            Self::Protocol { what, reason } => write!(out, "{what}: {reason}"),
-            Self::LoginRefused {
-                address,
-                user,
-                reason,
-            } => write!(out, "cannot log in at {address} as {user}: {reason}"),
-        }
+/// Formats an error code after the broker's message, if there is one.
+fn describe(code: ErrorCode, message: Option<&str>) -> String {
+    match message {
+        Some(message) => format!("{message} ({})", code.name()),
+        None => code.name().to_owned(),
     }
 }
-
-impl std::error::Error for ClientError {}
 
 #[cfg(test)]
 mod tests {

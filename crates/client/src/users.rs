@@ -5,28 +5,28 @@ use protocol::messages::alter_user_scram_credentials::{
 };
 use protocol::messages::describe_user_scram_credentials::DescribeUserScramCredentialsRequest;
 
-use super::admin::check;
-use super::{ClientError, Cluster};
+use crate::admin::check;
+use crate::{ClientError, Cluster};
 
 /// One way in which a user logs in.
-pub(crate) struct User {
-    pub(crate) name: String,
+pub struct User {
+    pub name: String,
     /// The number of its mechanism.
-    pub(crate) mechanism: i8,
-    pub(crate) iterations: i32,
+    pub mechanism: i8,
+    pub iterations: i32,
 }
 
 /// What the cluster keeps of a password.
-pub(crate) struct SaltedPassword {
-    pub(crate) mechanism: i8,
-    pub(crate) iterations: u32,
-    pub(crate) salt: Vec<u8>,
-    pub(crate) salted: Vec<u8>,
+pub struct SaltedPassword {
+    pub mechanism: i8,
+    pub iterations: u32,
+    pub salt: Vec<u8>,
+    pub salted: Vec<u8>,
 }
 
 impl Cluster {
     /// All users, once for each mechanism.
-    pub(crate) fn users(&mut self) -> Result<Vec<User>, ClientError> {
+    pub fn users(&mut self) -> Result<Vec<User>, ClientError> {
         let request = DescribeUserScramCredentialsRequest { users: None };
         let answer = self.retrying(|cluster| cluster.call_any(&request, i16::MAX))?;
         let message = answer.error_message.as_deref();
@@ -44,7 +44,7 @@ impl Cluster {
     }
 
     /// Adds a user, or changes its password.
-    pub(crate) fn set_password(
+    pub fn set_password(
         &mut self,
         name: &str,
         password: &SaltedPassword,
@@ -63,7 +63,7 @@ impl Cluster {
     }
 
     /// Removes the ways in which a user logs in.
-    pub(crate) fn remove_user(&mut self, name: &str, mechanisms: &[i8]) -> Result<(), ClientError> {
+    pub fn remove_user(&mut self, name: &str, mechanisms: &[i8]) -> Result<(), ClientError> {
         let deletions = mechanisms.iter().map(|&mechanism| ScramCredentialDeletion {
             name: name.into(),
             mechanism,

@@ -15,17 +15,17 @@ use protocol::messages::list_partition_reassignments::{
     ListPartitionReassignmentsRequest, ListPartitionReassignmentsTopics,
 };
 
-use super::admin::check;
-use super::{ClientError, Cluster, PartitionState, TopicState};
+use crate::admin::check;
+use crate::{ClientError, Cluster, PartitionState, TopicState};
 
 /// Partitions in one page of a description.
 const PAGE_PARTITIONS: i32 = 2000;
 
 /// A partition of a topic, by name.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub(crate) struct PartitionName {
-    pub(crate) topic: String,
-    pub(crate) index: i32,
+pub struct PartitionName {
+    pub topic: String,
+    pub index: i32,
 }
 
 impl std::fmt::Display for PartitionName {
@@ -36,7 +36,7 @@ impl std::fmt::Display for PartitionName {
 
 /// Which leader is wanted (KIP-460).
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum Election {
+pub enum Election {
     /// The first replica.
     Preferred,
     /// Any that is up, where there is no leader: also one that lacks records.
@@ -45,21 +45,21 @@ pub(crate) enum Election {
 
 /// A partition whose replicas move (KIP-455).
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(crate) struct Reassignment {
-    pub(crate) partition: PartitionName,
+pub struct Reassignment {
+    pub partition: PartitionName,
     /// All of them: those that stay, those that come, and those that go.
-    pub(crate) replicas: Vec<i32>,
-    pub(crate) adding: Vec<i32>,
-    pub(crate) removing: Vec<i32>,
+    pub replicas: Vec<i32>,
+    pub adding: Vec<i32>,
+    pub removing: Vec<i32>,
 }
 
 /// How something went for each of several partitions.
-pub(crate) type Answers = BTreeMap<PartitionName, Result<(), ClientError>>;
+pub type Answers = BTreeMap<PartitionName, Result<(), ClientError>>;
 
 impl Cluster {
     /// All topics, or those named, with the eligible leaders of their partitions where the cluster tells of them (KIP-966);
     /// unknown topics are an error.
-    pub(crate) fn describe_topics(
+    pub fn describe_topics(
         &mut self,
         names: Option<&[String]>,
     ) -> Result<Vec<TopicState>, ClientError> {
@@ -121,7 +121,7 @@ impl Cluster {
     }
 
     /// Elects leaders, for some partitions or for all; those of all that need none are left out of the answer.
-    pub(crate) fn elect_leaders(
+    pub fn elect_leaders(
         &mut self,
         election: Election,
         partitions: Option<&BTreeSet<PartitionName>>,
@@ -161,7 +161,7 @@ impl Cluster {
     }
 
     /// Has partitions kept by other brokers; none takes a reassignment back that is under way.
-    pub(crate) fn reassign(
+    pub fn reassign(
         &mut self,
         wanted: &BTreeMap<PartitionName, Option<Vec<i32>>>,
     ) -> Result<Answers, ClientError> {
@@ -203,7 +203,7 @@ impl Cluster {
     }
 
     /// The partitions whose replicas move, of all or of some.
-    pub(crate) fn reassignments(
+    pub fn reassignments(
         &mut self,
         partitions: Option<&BTreeSet<PartitionName>>,
     ) -> Result<Vec<Reassignment>, ClientError> {

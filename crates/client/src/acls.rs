@@ -6,15 +6,15 @@ use protocol::messages::create_acls::{AclCreation, CreateAclsRequest};
 use protocol::messages::delete_acls::{DeleteAclsFilter, DeleteAclsRequest};
 use protocol::messages::describe_acls::DescribeAclsRequest;
 
-use super::admin::{check, empty};
-use super::{ClientError, Cluster};
+use crate::admin::{check, empty};
+use crate::{ClientError, Cluster};
 
 /// Kafka's number for "all" in filters.
 const ANY: i8 = 1;
 
 impl Cluster {
     /// All entries, without their ids, which only the cluster knows.
-    pub(crate) fn acls(&mut self) -> Result<Vec<AccessControlEntryRecord>, ClientError> {
+    pub fn acls(&mut self) -> Result<Vec<AccessControlEntryRecord>, ClientError> {
         let request = DescribeAclsRequest {
             resource_type_filter: ANY,
             resource_name_filter: None,
@@ -44,10 +44,7 @@ impl Cluster {
     }
 
     /// Adds entries, or says why the first that failed is none.
-    pub(crate) fn create_acls(
-        &mut self,
-        entries: &[AccessControlEntryRecord],
-    ) -> Result<(), ClientError> {
+    pub fn create_acls(&mut self, entries: &[AccessControlEntryRecord]) -> Result<(), ClientError> {
         let creations = entries.iter().map(|entry| AclCreation {
             resource_type: entry.resource_type,
             resource_name: entry.resource_name.clone(),
@@ -69,7 +66,7 @@ impl Cluster {
     }
 
     /// Removes exactly these entries. Returns how many there were.
-    pub(crate) fn delete_acls(
+    pub fn delete_acls(
         &mut self,
         entries: &[AccessControlEntryRecord],
     ) -> Result<usize, ClientError> {

@@ -8,8 +8,8 @@ use protocol::messages::list_offsets::{
 };
 use protocol::messages::list_transactions::ListTransactionsRequest;
 
-use super::admin::{check, empty};
-use super::{ClientError, Cluster, OffsetSpec};
+use crate::admin::{check, empty};
+use crate::{ClientError, Cluster, OffsetSpec};
 
 /// The state of a transactional id with an open transaction.
 const ONGOING: &str = "Ongoing";
@@ -20,34 +20,31 @@ const LATEST: i64 = -1;
 
 /// A transactional id.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub(crate) struct TransactionState {
-    pub(crate) id: String,
-    pub(crate) state: String,
-    pub(crate) producer_id: i64,
-    pub(crate) producer_epoch: i16,
-    pub(crate) timeout_ms: i32,
+pub struct TransactionState {
+    pub id: String,
+    pub state: String,
+    pub producer_id: i64,
+    pub producer_epoch: i16,
+    pub timeout_ms: i32,
     /// When its transaction began, in milliseconds of 1970; none where it has none open.
-    pub(crate) started_ms: Option<i64>,
-    pub(crate) coordinator: i32,
+    pub started_ms: Option<i64>,
+    pub coordinator: i32,
     /// The partitions of its open transaction.
-    pub(crate) partitions: Vec<(String, i32)>,
+    pub partitions: Vec<(String, i32)>,
 }
 
 /// What consumers with `isolation.level=read_committed` see of a partition.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) struct StableEnd {
+pub struct StableEnd {
     /// Where they stop: the first record of the oldest open transaction.
-    pub(crate) stable: i64,
+    pub stable: i64,
     /// Where all others stop.
-    pub(crate) end: i64,
+    pub end: i64,
 }
 
 impl Cluster {
     /// All transactional ids of all brokers, or only those with an open transaction.
-    pub(crate) fn transactions(
-        &mut self,
-        only_open: bool,
-    ) -> Result<Vec<TransactionState>, ClientError> {
+    pub fn transactions(&mut self, only_open: bool) -> Result<Vec<TransactionState>, ClientError> {
         let nodes: Vec<i32> = self.brokers().map(|broker| broker.id).collect();
         let open = ["Ongoing", "PrepareCommit", "PrepareAbort"].map(Into::into);
         let request = ListTransactionsRequest {
@@ -75,7 +72,7 @@ impl Cluster {
     }
 
     /// One transactional id. One that nobody knows is an error.
-    pub(crate) fn transaction(&mut self, id: &str) -> Result<TransactionState, ClientError> {
+    pub fn transaction(&mut self, id: &str) -> Result<TransactionState, ClientError> {
         let found = self.retrying(|cluster| {
             let node = cluster.transaction_coordinator(id)?;
             cluster.describe_transactions(node, &[id.to_owned()])
@@ -125,7 +122,7 @@ impl Cluster {
     }
 
     /// Aborts the open transaction of a transactional id, if it has one, and fences its producer.
-    pub(crate) fn abort_transaction(&mut self, id: &str) -> Result<(), ClientError> {
+    pub fn abort_transaction(&mut self, id: &str) -> Result<(), ClientError> {
         let request = InitProducerIdRequest {
             transactional_id: Some(id.into()),
             // Nobody will write with the new epoch.
@@ -140,11 +137,7 @@ impl Cluster {
     }
 
     /// Where readers of a partition stop.
-    pub(crate) fn stable_end(
-        &mut self,
-        topic: &str,
-        partition: i32,
-    ) -> Result<StableEnd, ClientError> {
+    pub fn stable_end(&mut self, topic: &str, partition: i32) -> Result<StableEnd, ClientError> {
         self.find_topic(topic, false)?;
         let end = self.offsets(topic, &[partition], OffsetSpec::Latest)?;
         let request = ListOffsetsRequest {
@@ -181,7 +174,7 @@ impl Cluster {
     }
 
     /// Where the open transaction of a producer begins in a partition; none where it has written nothing.
-    pub(crate) fn transaction_start(
+    pub fn transaction_start(
         &mut self,
         topic: &str,
         partition: i32,

@@ -4,28 +4,28 @@ use std::collections::BTreeMap;
 
 /// One time that a replica cut what its leader does not have.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(crate) struct Loss {
+pub struct Loss {
     /// When it was found, in milliseconds of 1970.
-    pub(crate) at: i64,
-    pub(crate) leader: i32,
+    pub at: i64,
+    pub leader: i32,
     /// Since when that leads.
-    pub(crate) leader_epoch: i32,
-    pub(crate) first_offset: i64,
-    pub(crate) last_offset: i64,
+    pub leader_epoch: i32,
+    pub first_offset: i64,
+    pub last_offset: i64,
     /// Below this they were known to be committed.
-    pub(crate) committed_below: i64,
-    pub(crate) records: u64,
-    pub(crate) bytes: u64,
+    pub committed_below: i64,
+    pub records: u64,
+    pub bytes: u64,
     /// Times of the first and the last record, in milliseconds of 1970.
-    pub(crate) first_timestamp: i64,
-    pub(crate) last_timestamp: i64,
+    pub first_timestamp: i64,
+    pub last_timestamp: i64,
     /// Whether an unclean election is known to be the reason.
-    pub(crate) unclean: bool,
+    pub unclean: bool,
 }
 
 impl Loss {
     /// Reads the lines of a broker, oldest first. What cannot be read is left out.
-    pub(crate) fn parse_all(lines: &str) -> Vec<Self> {
+    pub fn parse_all(lines: &str) -> Vec<Self> {
         lines.lines().filter_map(Self::parse).collect()
     }
 
@@ -50,18 +50,18 @@ impl Loss {
     }
 
     /// How many offsets of it were known to be committed.
-    pub(crate) fn committed(&self) -> i64 {
+    pub fn committed(&self) -> i64 {
         let end = self.committed_below.min(self.last_offset.saturating_add(1));
         end.saturating_sub(self.first_offset).max(0)
     }
 }
 
 #[cfg(test)]
-pub(crate) mod tests {
+mod tests {
     use super::*;
 
     /// As a broker writes it.
-    pub(crate) const LINE: &str = "at.ms=1000 partition=orders-3 topic.id=AAAAAAAAAAAAAAAAAAAAAQ leader=2 leader.epoch=7 \
+    const LINE: &str = "at.ms=1000 partition=orders-3 topic.id=AAAAAAAAAAAAAAAAAAAAAQ leader=2 leader.epoch=7 \
          first.offset=50 last.offset=99 committed.below=90 records=50 bytes=3400 first.timestamp=0 last.timestamp=999 \
          unclean.election=true";
 

@@ -19,18 +19,18 @@ use protocol::records::consumer::{ConsumerProtocolAssignment, ConsumerProtocolSu
 use protocol::records::encode_value;
 use protocol::{ErrorCode, Message, Reader, Request};
 
-use super::{ClientError, Cluster};
+use crate::{ClientError, Cluster};
 
 const PROTOCOL: &str = "range";
 /// The last version of OffsetCommit that names topics by name.
-pub(super) const COMMIT_VERSION: i16 = 9;
+pub(crate) const COMMIT_VERSION: i16 = 9;
 const SESSION_TIMEOUT: Duration = Duration::from_secs(45);
 const REBALANCE_TIMEOUT: Duration = Duration::from_secs(60);
 const HEARTBEAT_INTERVAL: Duration = Duration::from_secs(3);
 
 /// One member of a group that reads one topic.
 #[derive(Debug)]
-pub(crate) struct Membership {
+pub struct Membership {
     group: String,
     topic: String,
     coordinator: i32,
@@ -42,11 +42,7 @@ pub(crate) struct Membership {
 
 impl Membership {
     /// Joins the group and waits for its assignment.
-    pub(crate) fn join(
-        cluster: &mut Cluster,
-        group: &str,
-        topic: &str,
-    ) -> Result<Self, ClientError> {
+    pub fn join(cluster: &mut Cluster, group: &str, topic: &str) -> Result<Self, ClientError> {
         let mut membership = Self {
             group: group.to_owned(),
             topic: topic.to_owned(),
@@ -61,12 +57,12 @@ impl Membership {
     }
 
     /// The partitions that this member reads.
-    pub(crate) fn assigned(&self) -> &[i32] {
+    pub fn assigned(&self) -> &[i32] {
         &self.assigned
     }
 
     /// Joins again after the group has changed, until there is an assignment.
-    pub(crate) fn rejoin(&mut self, cluster: &mut Cluster) -> Result<(), ClientError> {
+    pub fn rejoin(&mut self, cluster: &mut Cluster) -> Result<(), ClientError> {
         let deadline = Instant::now() + cluster.timeout() + REBALANCE_TIMEOUT;
         loop {
             match self.try_join(cluster) {
@@ -223,7 +219,7 @@ impl Membership {
     }
 
     /// Sends a heartbeat when one is due. False when the group is being rebalanced and this member must join again.
-    pub(crate) fn heartbeat(&mut self, cluster: &mut Cluster) -> Result<bool, ClientError> {
+    pub fn heartbeat(&mut self, cluster: &mut Cluster) -> Result<bool, ClientError> {
         if Instant::now() < self.next_heartbeat {
             return Ok(true);
         }
@@ -239,7 +235,7 @@ impl Membership {
     }
 
     /// Commits the next offset to read of each partition. False as for [`Membership::heartbeat`].
-    pub(crate) fn commit(
+    pub fn commit(
         &mut self,
         cluster: &mut Cluster,
         offsets: &BTreeMap<i32, i64>,
@@ -276,7 +272,7 @@ impl Membership {
     }
 
     /// Leaves the group, so that the others need not wait for the session to end.
-    pub(crate) fn leave(&self, cluster: &mut Cluster) -> Result<(), ClientError> {
+    pub fn leave(&self, cluster: &mut Cluster) -> Result<(), ClientError> {
         let request = LeaveGroupRequest {
             group_id: self.group.as_str().into(),
             members: vec![MemberIdentity {
@@ -311,7 +307,7 @@ fn ranges(partitions: usize, members: usize) -> impl Iterator<Item = std::ops::R
 }
 
 /// A commit outside of any generation.
-pub(super) fn commit_request(
+pub(crate) fn commit_request(
     group: &str,
     topic: &str,
     offsets: &BTreeMap<i32, i64>,
@@ -335,7 +331,7 @@ pub(super) fn commit_request(
 }
 
 /// Reads what a consumer says to others. Later versions only add fields at the end: as in Kafka, the known ones are read.
-pub(super) fn decode<M: Message>(bytes: Bytes) -> Result<M, ClientError> {
+pub(crate) fn decode<M: Message>(bytes: Bytes) -> Result<M, ClientError> {
     let mut reader = Reader::trusting(bytes);
     let version = reader.i16(M::NAME).map_err(|error| broken(&error))?;
     M::decode(&mut reader, version.min(M::HIGHEST_VERSION)).map_err(|error| broken(&error))

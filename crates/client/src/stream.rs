@@ -10,14 +10,14 @@ use tls::rustls::{ClientConfig, ClientConnection, StreamOwned};
 
 /// An open stream to a broker.
 #[derive(Debug)]
-pub(super) enum Stream {
+pub(crate) enum Stream {
     Plain(TcpStream),
     Encrypted(Box<StreamOwned<ClientConnection, TcpStream>>),
 }
 
 impl Stream {
     /// Does the handshake, if there is one.
-    pub(super) fn new(
+    pub(crate) fn new(
         mut stream: TcpStream,
         host: &str,
         encryption: Option<&Arc<ClientConfig>>,
@@ -36,7 +36,7 @@ impl Stream {
     }
 
     /// When the certificate of the server expires, in seconds since 1970; none where there is none.
-    pub(super) fn expires_at(&self) -> Option<u64> {
+    pub(crate) fn expires_at(&self) -> Option<u64> {
         match self {
             Self::Plain(_) => None,
             Self::Encrypted(stream) => {
@@ -46,7 +46,7 @@ impl Stream {
         }
     }
 
-    pub(super) fn set_read_timeout(&self, limit: Duration) -> io::Result<()> {
+    pub(crate) fn set_read_timeout(&self, limit: Duration) -> io::Result<()> {
         match self {
             Self::Plain(stream) => stream.set_read_timeout(Some(limit)),
             Self::Encrypted(stream) => stream.get_ref().set_read_timeout(Some(limit)),

@@ -17,7 +17,7 @@ use protocol::{ErrorCode, Records};
 use records::{BatchBuilder, Compression};
 use types::{Offset, ProducerEpoch, ProducerId, Timestamp};
 
-use super::{ClientError, Cluster, partitioner};
+use crate::{ClientError, Cluster, partitioner};
 
 /// The last version of Produce that names topics by name.
 const PRODUCE_VERSION: i16 = 12;
@@ -26,22 +26,22 @@ const IN_FLIGHT_MAX: usize = 5;
 
 /// How a producer behaves.
 #[derive(Clone, Debug)]
-pub(crate) struct ProducerOptions {
+pub struct ProducerOptions {
     /// 0, 1, or -1 for all in-sync replicas.
-    pub(crate) acks: i16,
+    pub acks: i16,
     /// Codec of the batches.
-    pub(crate) compression: Compression,
+    pub compression: Compression,
     /// Size at which a batch is sent.
-    pub(crate) batch_bytes: usize,
+    pub batch_bytes: usize,
     /// How long a batch is tried.
-    pub(crate) delivery_timeout: Duration,
+    pub delivery_timeout: Duration,
 }
 
 /// What has been acknowledged.
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
-pub(crate) struct Delivered {
-    pub(crate) records: u64,
-    pub(crate) bytes: u64,
+pub struct Delivered {
+    pub records: u64,
+    pub bytes: u64,
 }
 
 /// A batch on its way.
@@ -56,7 +56,7 @@ struct Sent {
 
 /// Sends records to one topic.
 #[derive(Debug)]
-pub(crate) struct Producer<'c> {
+pub struct Producer<'c> {
     cluster: &'c mut Cluster,
     topic: String,
     options: ProducerOptions,
@@ -70,7 +70,7 @@ pub(crate) struct Producer<'c> {
 
 impl<'c> Producer<'c> {
     /// Finds the topic, makes it when the brokers may, and gets an identity.
-    pub(crate) fn new(
+    pub fn new(
         cluster: &'c mut Cluster,
         topic: &str,
         options: ProducerOptions,
@@ -96,17 +96,17 @@ impl<'c> Producer<'c> {
     }
 
     /// What has been acknowledged so far.
-    pub(crate) fn delivered(&self) -> Delivered {
+    pub fn delivered(&self) -> Delivered {
         self.delivered
     }
 
     /// How many partitions the topic has.
-    pub(crate) fn partitions(&self) -> usize {
+    pub fn partitions(&self) -> usize {
         self.open.len()
     }
 
     /// Adds a record to a batch, and sends the batch when it is full. `partition` must be one of the topic's.
-    pub(crate) fn send(
+    pub fn send(
         &mut self,
         partition: Option<usize>,
         key: Option<&[u8]>,
@@ -135,7 +135,7 @@ impl<'c> Producer<'c> {
     }
 
     /// Sends all that is gathered and waits until everything is acknowledged.
-    pub(crate) fn flush(&mut self) -> Result<(), ClientError> {
+    pub fn flush(&mut self) -> Result<(), ClientError> {
         for place in 0..self.open.len() {
             if self.open.get(place).is_some_and(|batch| !batch.is_empty()) {
                 self.close(place)?;

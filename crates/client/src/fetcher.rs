@@ -7,7 +7,7 @@ use protocol::ErrorCode;
 use protocol::messages::fetch::{FetchPartition, FetchRequest, FetchTopic, PartitionData};
 use records::{Batch, Record};
 
-use super::{ClientError, Cluster, OffsetSpec};
+use crate::{ClientError, Cluster, OffsetSpec};
 
 /// The last version of Fetch that names topics by name.
 const FETCH_VERSION: i16 = 12;
@@ -18,9 +18,9 @@ const INFLATED_BYTES_MAX: u64 = 1 << 30;
 
 /// A record and where it was.
 #[derive(Clone, Debug)]
-pub(crate) struct Fetched {
-    pub(crate) partition: i32,
-    pub(crate) record: Record,
+pub struct Fetched {
+    pub partition: i32,
+    pub record: Record,
 }
 
 /// Where reading stands in one partition.
@@ -34,7 +34,7 @@ struct Position {
 
 /// Reads some partitions of a topic.
 #[derive(Debug)]
-pub(crate) struct Fetcher {
+pub struct Fetcher {
     topic: String,
     positions: BTreeMap<i32, Position>,
     /// Where to go on when an offset is out of range.
@@ -43,7 +43,7 @@ pub(crate) struct Fetcher {
 
 impl Fetcher {
     /// Reads from the given offsets by partition.
-    pub(crate) fn new(topic: &str, from: BTreeMap<i32, i64>, reset: OffsetSpec) -> Self {
+    pub fn new(topic: &str, from: BTreeMap<i32, i64>, reset: OffsetSpec) -> Self {
         let position = |next| Position {
             next,
             high_watermark: i64::MAX,
@@ -59,7 +59,7 @@ impl Fetcher {
     }
 
     /// The next offset to read of each partition.
-    pub(crate) fn positions(&self) -> BTreeMap<i32, i64> {
+    pub fn positions(&self) -> BTreeMap<i32, i64> {
         self.positions
             .iter()
             .map(|(&partition, position)| (partition, position.next))
@@ -74,14 +74,14 @@ impl Fetcher {
     }
 
     /// Whether all partitions are read to the end that was last reported.
-    pub(crate) fn is_at_end(&self) -> bool {
+    pub fn is_at_end(&self) -> bool {
         self.positions
             .values()
             .all(|position| position.next >= position.high_watermark)
     }
 
     /// Waits up to `wait` for records. Positions move behind what is returned.
-    pub(crate) fn poll(
+    pub fn poll(
         &mut self,
         cluster: &mut Cluster,
         wait: Duration,

@@ -11,36 +11,36 @@ use protocol::messages::metadata::{MetadataRequest, MetadataRequestTopic, Metada
 use protocol::{ErrorCode, Request};
 use tls::rustls::ClientConfig;
 
-use super::ClientError;
-use super::connection::Connection;
+use crate::ClientError;
+use crate::connection::Connection;
 
 /// How the client behaves.
 #[derive(Clone, Debug)]
-pub(crate) struct Options {
+pub struct Options {
     /// Where to begin, as `host:port,host:port`.
-    pub(crate) bootstrap: String,
+    pub bootstrap: String,
     /// What the client calls itself.
-    pub(crate) client_id: String,
+    pub client_id: String,
     /// How long one request may take, with all its repetitions.
-    pub(crate) timeout: Duration,
+    pub timeout: Duration,
     /// TLS of all connections; none for plain ones.
-    pub(crate) encryption: Option<Arc<ClientConfig>>,
+    pub encryption: Option<Arc<ClientConfig>>,
     /// With what it logs in; none where it does not.
-    pub(crate) login: Option<Credentials>,
+    pub login: Option<Credentials>,
 }
 
 /// A broker as the cluster tells of it.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(crate) struct Broker {
-    pub(crate) id: i32,
-    pub(crate) host: String,
-    pub(crate) port: u16,
-    pub(crate) rack: Option<String>,
+pub struct Broker {
+    pub id: i32,
+    pub host: String,
+    pub port: u16,
+    pub rack: Option<String>,
 }
 
 /// A cluster and the connections to it.
 #[derive(Debug)]
-pub(crate) struct Cluster {
+pub struct Cluster {
     options: Options,
     brokers: BTreeMap<i32, Broker>,
     cluster_id: String,
@@ -52,7 +52,7 @@ pub(crate) struct Cluster {
 
 impl Cluster {
     /// Finds the cluster through the first bootstrap address that answers.
-    pub(crate) fn connect(options: Options) -> Result<Self, ClientError> {
+    pub fn connect(options: Options) -> Result<Self, ClientError> {
         let mut cluster = Self {
             options,
             brokers: BTreeMap::new(),
@@ -78,27 +78,27 @@ impl Cluster {
     }
 
     /// Its name.
-    pub(crate) fn cluster_id(&self) -> &str {
+    pub fn cluster_id(&self) -> &str {
         &self.cluster_id
     }
 
     /// The broker that the cluster reports as the controller.
-    pub(crate) fn controller_id(&self) -> i32 {
+    pub fn controller_id(&self) -> i32 {
         self.controller_id
     }
 
     /// The brokers that live, by id.
-    pub(crate) fn brokers(&self) -> impl Iterator<Item = &Broker> {
+    pub fn brokers(&self) -> impl Iterator<Item = &Broker> {
         self.brokers.values()
     }
 
     /// How the client behaves.
-    pub(super) fn options(&self) -> &Options {
+    pub(crate) fn options(&self) -> &Options {
         &self.options
     }
 
     /// How long one request may take.
-    pub(crate) fn timeout(&self) -> Duration {
+    pub fn timeout(&self) -> Duration {
         self.options.timeout
     }
 
@@ -282,7 +282,7 @@ impl Cluster {
     }
 
     /// How many partitions a topic has, asked again; waits while the topic is being made or has no leaders.
-    pub(crate) fn find_topic(&mut self, topic: &str, create: bool) -> Result<usize, ClientError> {
+    pub fn find_topic(&mut self, topic: &str, create: bool) -> Result<usize, ClientError> {
         let names = [topic.to_owned()];
         let what = || format!("topic {topic}");
         let found = self.retrying(|cluster| {
@@ -302,7 +302,7 @@ impl Cluster {
     }
 
     /// Asks again who leads a topic's partitions. When no known broker answers, the bootstrap addresses are asked.
-    pub(crate) fn refresh(&mut self, topic: &str) -> Result<(), ClientError> {
+    pub fn refresh(&mut self, topic: &str) -> Result<(), ClientError> {
         let names = [topic.to_owned()];
         if self.metadata(Some(&names), false).is_err() {
             self.bootstrap()?;
@@ -327,7 +327,7 @@ impl Cluster {
     }
 
     /// The broker that keeps a transactional id.
-    pub(super) fn transaction_coordinator(&mut self, id: &str) -> Result<i32, ClientError> {
+    pub(crate) fn transaction_coordinator(&mut self, id: &str) -> Result<i32, ClientError> {
         self.find_coordinator(1, id)
     }
 

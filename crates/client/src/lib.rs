@@ -1,0 +1,51 @@
+//! A small blocking Kafka client for administration, producing and consuming.
+//!
+//! [`Cluster`] owns the broker connections and the cached metadata, and has one method for each
+//! administrative operation. [`Producer`], [`Fetcher`] and [`Membership`] build on it. Most
+//! operations send one request at a time from the calling thread.
+//!
+//! The client uses the same protocol crates as the broker, and works with Kafka 3.0 and later.
+
+mod acls;
+mod admin;
+mod cluster;
+mod configs;
+mod connection;
+mod error;
+mod fetcher;
+mod group;
+mod group_admin;
+mod health;
+mod inspection;
+mod losses;
+mod nodes;
+mod partitioner;
+mod partitions;
+mod probe;
+mod problems;
+mod producer;
+mod quorum;
+mod quotas;
+mod stream;
+mod transactions;
+mod users;
+
+pub use admin::{NewTopic, OffsetSpec, PartitionState, TopicState};
+pub use cluster::{Broker, Cluster, Options};
+pub use configs::{ConfigChange, ConfigEntry, Resource};
+pub use error::ClientError;
+pub use fetcher::{Fetched, Fetcher};
+pub use group::Membership;
+pub use group_admin::{GroupMember, GroupOffset, GroupState, ListedGroup};
+pub use health::{PartitionHealth, Survives};
+pub use inspection::{BrokerReport, BrokerReports};
+pub use losses::Loss;
+pub use nodes::{LogDirectoryState, Member, StoredReplica};
+pub use partitions::{Answers, Election, PartitionName, Reassignment};
+pub use probe::{EpochEnd, ReplicaLog};
+pub use problems::ReplicaProblem;
+pub use producer::{Delivered, Producer, ProducerOptions};
+pub use quorum::{Quorum, QuorumReplica};
+pub use quotas::{Quota, QuotaChange};
+pub use transactions::{StableEnd, TransactionState};
+pub use users::{SaltedPassword, User};
