@@ -2,17 +2,9 @@
 //!
 //! This crate decides nothing: it reads arguments and settings, puts the other crates together and lets them run.
 
-mod audit;
-mod authorization;
-mod certificates;
 mod cli;
-mod dynamic_security;
-mod lifecycle;
-mod process;
-mod scrape;
+mod server;
 mod trust;
-mod watched;
-mod wiring;
 
 use std::process::ExitCode;
 

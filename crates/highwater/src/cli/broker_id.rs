@@ -7,7 +7,7 @@ use settings::{BrokerConfig, Properties};
 use super::Failure;
 use super::failure::FAILED;
 use super::zookeeper_client::Ensemble;
-use crate::wiring;
+use crate::server::wiring;
 
 /// How long an ensemble may take to answer, which may be starting at the same time.
 const LIMIT: Duration = Duration::from_secs(60);

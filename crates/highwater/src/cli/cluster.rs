@@ -1,17 +1,20 @@
 //! `highwater cluster`: its brokers and controllers, and whether it is well.
 
+mod certificate_expiry;
 mod describe;
+mod elect;
 mod health;
 mod quorum;
 mod status;
 mod tally;
+mod zookeeper;
 
 use client::{Cluster, Member, TopicState};
 use serde_json::{Value, json};
 
 use super::arguments::ClusterCommand;
 use super::output::Output;
-use super::{Failure, elect, failure, shown};
+use super::{Failure, failure, humanize};
 
 pub(crate) fn run(
     command: &ClusterCommand,
@@ -52,7 +55,7 @@ fn still_needed(
     let kept = kept.count();
     let is_running = |member: &Member| member.broker.id == broker && !member.fenced;
     if kept > 0 {
-        let kept = shown::count(kept, "partition");
+        let kept = humanize::count(kept, "partition");
         let why = format!("broker {broker} has replicas of {kept}");
         return Some((
             why,

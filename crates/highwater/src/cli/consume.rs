@@ -1,5 +1,6 @@
 //! `highwater consume`: records in, lines out.
 
+mod format;
 mod printer;
 
 use std::collections::BTreeMap;
@@ -9,13 +10,13 @@ use std::time::{Duration, Instant};
 
 use client::{ClientError, Cluster, Fetcher, Membership, OffsetSpec};
 
+use self::format::Format;
 use super::Failure;
 use super::arguments::ConsumeCommand;
-use super::format::Format;
 use super::output::{self, Output};
+use super::partition_names;
 use super::progress::Progress;
-use super::stop::Stop;
-use super::targets;
+use super::signals::Stop;
 use printer::{Printer, StandardOutput};
 
 /// How long one look for records waits, and one attempt to print them.
@@ -259,7 +260,7 @@ pub(crate) fn offset(text: &str) -> Result<OffsetSpec, Failure> {
 /// The partitions that were asked for, all when none was; one that the topic lacks is an error.
 pub(crate) fn chosen(topic: &str, all: &[i32], asked: &[i32]) -> Result<Vec<i32>, Failure> {
     match asked.iter().find(|index| !all.contains(index)) {
-        Some(missing) => Err(targets::no_partition(topic, missing, all.len())),
+        Some(missing) => Err(partition_names::no_partition(topic, missing, all.len())),
         None if asked.is_empty() => Ok(all.to_vec()),
         None => Ok(asked.to_vec()),
     }

@@ -10,7 +10,7 @@ use settings::{BrokerConfig, Properties};
 use super::arguments::ServerCommand;
 use super::failure::USAGE;
 use super::{Failure, broker_id, log, server};
-use crate::wiring;
+use crate::server::wiring;
 
 const PREFIX: &str = "KAFKA_";
 /// The id that a new cluster gets.

@@ -15,7 +15,7 @@ use super::arguments::ImportCommand;
 use super::failure::{FAILED, REFUSED, USAGE};
 use super::output::{self, Output};
 use super::zookeeper_client::Ensemble;
-use super::{Failure, server, shown};
+use super::{Failure, humanize, server};
 
 /// How long an ensemble may take to answer.
 const LIMIT: Duration = Duration::from_secs(30);
@@ -318,7 +318,7 @@ const PARTITION_COLUMNS: [&str; 7] = [
 ];
 
 fn partition_rows(survey: &Survey) -> Vec<Vec<Value>> {
-    let list = |ids: &[BrokerId]| shown::list(&ids.iter().map(|id| id.0).collect::<Vec<_>>());
+    let list = |ids: &[BrokerId]| humanize::list(&ids.iter().map(|id| id.0).collect::<Vec<_>>());
     let mut rows = Vec::new();
     for topic in survey.image.topics().iter() {
         for (index, partition) in topic.partitions.iter() {
@@ -352,7 +352,7 @@ fn of_clients(survey: &Survey, has_authorizer: bool) -> Vec<String> {
     ];
     let counts = counts.into_iter().filter(|(count, _)| *count > 0);
     let mut notes: Vec<_> = counts
-        .map(|(count, what)| format!("taken over: {}", shown::count(count, what)))
+        .map(|(count, what)| format!("taken over: {}", humanize::count(count, what)))
         .collect();
     if acls > 0 && !has_authorizer {
         let why = "the ACLs have no effect: a file has no authorizer.class.name, so every client can do everything";
@@ -411,7 +411,7 @@ fn notes(survey: &Survey, held: &[Directory], has_authorizer: bool) -> Vec<Strin
             } else {
                 "brokers"
             },
-            shown::list(&unseen)
+            humanize::list(&unseen)
         ));
     }
     notes
@@ -443,8 +443,8 @@ fn tell(
     let mut text = format!(
         "cluster {}: {}, {}, last controller epoch {}\n\n",
         survey.cluster_id,
-        shown::count(survey.image.topics().iter().count(), "topic"),
-        shown::count(partitions.len(), "partition"),
+        humanize::count(survey.image.topics().iter().count(), "topic"),
+        humanize::count(partitions.len(), "partition"),
         survey.controller_epoch
     );
     text.push_str(&output::table(&TOPIC_COLUMNS, &topic_rows(survey)));

@@ -20,7 +20,7 @@ use tracing_subscriber::layer::SubscriberExt as _;
 use tracing_subscriber::util::SubscriberInitExt as _;
 
 use super::log_format::{MESSAGE_BYTES_MAX, RawAudit, escaped_fields};
-use crate::audit;
+use crate::server::audit;
 
 /// Which lines are wanted, such as `info` or `warn,broker=debug`.
 const VARIABLE: &str = "HIGHWATER_LOG";

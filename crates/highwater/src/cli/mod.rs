@@ -7,32 +7,26 @@ mod cluster;
 mod command_config;
 mod config;
 mod consume;
-mod describe;
 mod dev;
 mod docs;
-mod elect;
-mod ensemble;
 mod environment;
-mod expiry;
 mod explain;
 mod failure;
 #[cfg(test)]
 mod fixtures;
-mod format;
 mod group;
+mod humanize;
 mod import;
 mod log;
 mod log_format;
 mod output;
-mod plan;
+mod partition_names;
 mod produce;
 mod progress;
 mod quota;
 mod reassign;
 mod server;
-mod shown;
-mod stop;
-mod targets;
+mod signals;
 mod topic;
 mod transaction;
 mod user;
@@ -74,7 +68,7 @@ fn dispatch(arguments: &Arguments) -> Result<(), Failure> {
         Command::Server(command) if command.from_environment => environment::run(command),
         Command::Server(command) => server::run(command),
         Command::Dev(command) => dev::run(command, &output),
-        Command::WithParent(command) => stop::run_with_parent(command),
+        Command::WithParent(command) => signals::run_with_parent(command),
         Command::Topic(command) => topic::run(command, &mut connect(arguments)?, &output),
         Command::Produce(command) => produce::run(command, &mut connect(arguments)?, &output),
         Command::Consume(command) => consume::run(command, &mut connect(arguments)?, &output),

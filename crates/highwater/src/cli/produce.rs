@@ -13,8 +13,8 @@ use super::Failure;
 use super::arguments::{Acks, Codec, ProduceCommand};
 use super::failure::PARTIAL;
 use super::output::Output;
+use super::partition_names;
 use super::progress::Progress;
-use super::targets;
 
 /// How long records are gathered while no more come.
 const LINGER: Duration = Duration::from_millis(5);
@@ -48,7 +48,11 @@ pub(crate) fn run(
         .partition
         .filter(|&partition| partition >= partitions)
     {
-        return Err(targets::no_partition(&command.topic, partition, partitions));
+        return Err(partition_names::no_partition(
+            &command.topic,
+            partition,
+            partitions,
+        ));
     }
     let mut progress = Progress::new("sent");
     let outcome = send_all(command, &mut producer, &mut progress);

@@ -1,5 +1,7 @@
 //! `highwater topic reassign`: partitions on other brokers, more of them, or fewer.
 
+mod plan;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, IsTerminal as _, Write as _};
 use std::thread;
@@ -10,11 +12,11 @@ use environment_os::read_text;
 use protocol::ErrorCode;
 use serde_json::{Value, json};
 
+use self::plan::{Place, Plan};
 use super::arguments::ReassignCommand;
 use super::failure::{REFUSED, USAGE};
 use super::output::Output;
-use super::plan::{self, Place, Plan};
-use super::{Failure, shown, targets};
+use super::{Failure, humanize, partition_names};
 
 /// How often progress is looked at.
 const LOOK_EVERY: Duration = Duration::from_millis(500);
@@ -25,7 +27,7 @@ pub(crate) fn run(
     output: &Output,
 ) -> Result<(), Failure> {
     let topics = cluster.describe_topics(None)?;
-    let named = targets::partitions(&command.partitions, &topics)?;
+    let named = partition_names::partitions(&command.partitions, &topics)?;
     if command.list {
         return list(&named, cluster, &topics, output);
     }
@@ -54,7 +56,7 @@ pub(crate) fn run(
 fn current(topics: &[TopicState]) -> Plan {
     let of = |topic: &TopicState| -> Vec<(PartitionName, Vec<i32>)> {
         let replicas = topic.partitions.iter().map(|it| it.replicas.clone());
-        targets::all(topic).zip(replicas).collect()
+        partition_names::all(topic).zip(replicas).collect()
     };
     topics.iter().flat_map(of).collect()
 }
@@ -123,7 +125,7 @@ fn places(brokers: &[i32], cluster: &mut Cluster) -> Result<Vec<Place>, Failure>
             REFUSED,
             format!(
                 "broker {broker} is not running. Running brokers: {}",
-                shown::list(&live.keys().copied().collect::<Vec<i32>>())
+                humanize::list(&live.keys().copied().collect::<Vec<i32>>())
             ),
             "`highwater cluster describe` shows the brokers.",
         )),
@@ -195,7 +197,7 @@ fn begin(
     if !moves.is_empty() {
         let before = moves.keys().filter_map(|name| current.get_key_value(name));
         let before: Plan = before.map(|(a, b)| (a.clone(), b.clone())).collect();
-        let moved = shown::count(moves.len(), "partition");
+        let moved = humanize::count(moves.len(), "partition");
         let sentence = match command.wait {
             true => format!("moved {moved}"),
             false => format!(

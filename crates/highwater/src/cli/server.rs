@@ -10,13 +10,13 @@ use settings::{Applied, BrokerConfig, Checked, ConfigError, Elsewhere, Propertie
 
 use super::arguments::ServerCommand;
 use super::failure::USAGE;
-use super::{Failure, broker_id, log, stop, voters};
-use crate::wiring;
+use super::{Failure, broker_id, log, signals, voters};
+use crate::server::wiring;
 
 pub(crate) fn run(command: &ServerCommand) -> Result<(), Failure> {
     let _finish = log::start("info");
     if let Some(parent) = command.stop_with_parent
-        && !stop::stop_with_parent(parent)
+        && !signals::stop_with_parent(parent)
     {
         return Ok(());
     }

@@ -1,11 +1,13 @@
 //! `highwater topic`.
 
+mod describe;
+
 use client::{Cluster, ConfigChange, NewTopic, PartitionState, Resource, TopicState};
 use serde_json::json;
 
 use super::arguments::TopicCommand;
 use super::output::Output;
-use super::{Failure, config, describe, reassign, shown};
+use super::{Failure, config, humanize, reassign};
 use protocol::ErrorCode;
 
 pub(crate) fn run(
@@ -82,8 +84,8 @@ fn create(
             output.done(
                 &format!(
                     "topic {name} {how}: {}, {} each",
-                    shown::count(usize::try_from(partitions).unwrap_or(0), "partition"),
-                    shown::count(usize::try_from(replicas).unwrap_or(0), "replica"),
+                    humanize::count(usize::try_from(partitions).unwrap_or(0), "partition"),
+                    humanize::count(usize::try_from(replicas).unwrap_or(0), "replica"),
                 ),
                 &json!({
                     "topic": name,

@@ -7,9 +7,9 @@ use super::merge;
 use super::quorum::QuorumStatus;
 use super::status::{Status, Verdict};
 use super::tally::troubles;
-use crate::cli::ensemble::Ensemble;
+use super::zookeeper::Ensemble;
 use crate::cli::output::{self, Output};
-use crate::cli::{Failure, shown};
+use crate::cli::{Failure, humanize};
 
 const BROKER_COLUMNS: [&str; 6] = ["broker", "address", "rack", "state", "leads", "replicas"];
 
@@ -55,8 +55,8 @@ fn as_text(cluster_id: &str, status: &Status, ensemble: Option<&Ensemble>) -> St
     };
     let mut text = format!(
         "cluster {cluster_id}: {}, {}\nmetadata is kept by {}; {controller}\n",
-        shown::count(status.tally.topics, "topic"),
-        shown::count(status.tally.partitions, "partition"),
+        humanize::count(status.tally.topics, "topic"),
+        humanize::count(status.tally.partitions, "partition"),
         store(status, ensemble),
     );
     let (troubles, findings) = (troubles(status.tally), status.findings());
@@ -112,7 +112,7 @@ fn quorum_rows(quorum: &Quorum) -> Vec<Vec<Value>> {
         let address = quorum.addresses.get(&replica.id);
         let caught_up = match (replica.id == quorum.leader, replica.last_caught_up) {
             (true, _) | (false, ..=-1) => Value::Null,
-            (false, moment) => shown::moment(moment).into(),
+            (false, moment) => humanize::moment(moment).into(),
         };
         vec![
             replica.id.into(),

@@ -10,9 +10,10 @@ use client::{
     TopicState,
 };
 
+use super::certificate_expiry;
 use super::quorum::{QuorumStatus, VoterState, is_controller_unreachable, voters_in};
 use super::tally::Tally;
-use crate::cli::{Failure, expiry, shown};
+use crate::cli::{Failure, humanize};
 
 /// Maximum number of replicas that are listed for each broker and kind of problem.
 const REPLICAS_LISTED_MAX: usize = 3;
@@ -124,7 +125,9 @@ impl Status {
         self.check_metadata(&mut findings);
         self.check_quorum(&mut findings);
         self.check_brokers(&mut findings);
-        findings.problems.extend(expiry::findings(&self.reports));
+        findings
+            .problems
+            .extend(certificate_expiry::findings(&self.reports));
         findings
     }
 
@@ -150,7 +153,7 @@ impl Status {
             if count > 0 {
                 findings.problems.push(format!(
                     "{} {state} (`highwater topic describe --{option}`)",
-                    shown::count(count, "partition")
+                    humanize::count(count, "partition")
                 ));
             }
         }
@@ -253,7 +256,7 @@ fn mark_fenced(members: &mut [Member], reports: &BrokerReports) {
 /// Formats ids as "broker 1" or "brokers 1 and 2".
 fn nodes(noun: &str, ids: &[i32]) -> String {
     let plural = if ids.len() == 1 { "" } else { "s" };
-    format!("{noun}{plural} {}", shown::list(ids))
+    format!("{noun}{plural} {}", humanize::list(ids))
 }
 
 fn directory(directory: &LogDirectoryState) -> Option<String> {
@@ -287,7 +290,7 @@ fn replica_findings(broker: i32, problems: &[ReplicaProblem]) -> Vec<String> {
             ));
         }
         if let more @ 1.. = problems.len().saturating_sub(REPLICAS_LISTED_MAX) {
-            let more = shown::count(more, "more replica");
+            let more = humanize::count(more, "more replica");
             findings.push(format!("{label}: {more} on broker {broker}"));
         }
     }

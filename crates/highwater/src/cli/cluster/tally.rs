@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use client::{PartitionHealth, Survives, TopicState};
 use serde_json::{Value, json};
 
-use crate::cli::shown;
+use crate::cli::humanize;
 
 /// The number of partitions in each state.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -69,7 +69,7 @@ pub(super) fn troubles(tally: Tally) -> Vec<String> {
     counts
         .iter()
         .filter(|(count, _)| *count > 0)
-        .map(|(count, what)| format!("{} {what}", shown::count(*count, "partition")))
+        .map(|(count, what)| format!("{} {what}", humanize::count(*count, "partition")))
         .collect()
 }
 

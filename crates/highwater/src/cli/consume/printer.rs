@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 use client::Fetched;
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 
-use crate::cli::format::Format;
+use super::format::Format;
 
 /// A pipe that has space takes as much without waiting.
 const WRITE_MAX: usize = 4096;

@@ -17,7 +17,7 @@ use super::Failure;
 use super::arguments::DevCommand;
 use super::command_config::{self, Security};
 use super::output::{self, Output};
-use super::stop::Stop;
+use super::signals::Stop;
 use client::{Cluster, Options};
 use layout::{Layout, USUAL_PORT};
 use nodes::Nodes;

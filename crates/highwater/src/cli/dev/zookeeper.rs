@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 
 use crate::cli::Failure;
 use crate::cli::failure::FAILED;
-use crate::cli::stop::Stop;
+use crate::cli::signals::Stop;
 
 /// The release that the tests run too.
 const VERSION: &str = "3.9.4";

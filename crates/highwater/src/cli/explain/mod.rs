@@ -17,7 +17,7 @@ use protocol::ErrorCode;
 
 use super::arguments::ExplainCommand;
 use super::output::{self, Output};
-use super::{Failure, targets};
+use super::{Failure, partition_names};
 use facts::{BrokerStatus, Facts, ReplicaFacts, Silence};
 
 /// How long one broker may take to say what its replica has.
@@ -31,12 +31,12 @@ pub(crate) fn run(
     let topics = cluster.describe_topics(None)?;
     let name = match topics.iter().find(|it| it.name == command.partition) {
         // One partition needs no number.
-        Some(topic) if topic.partitions.len() == 1 => targets::all(topic).next(),
+        Some(topic) if topic.partitions.len() == 1 => partition_names::all(topic).next(),
         Some(_) | None => None,
     };
     let name = match name {
         Some(name) => name,
-        None => targets::partition(&command.partition, &topics)?,
+        None => partition_names::partition(&command.partition, &topics)?,
     };
     let facts = collect(&name, cluster)?;
     let explanation = reasons::explain(&facts);

@@ -4,7 +4,7 @@ use client::{PartitionHealth, ReplicaLog};
 
 use super::facts::{BrokerStatus, Facts, Silence, common_prefix};
 use super::problems;
-use crate::cli::shown;
+use crate::cli::humanize;
 
 /// What can be said of a partition.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -127,7 +127,7 @@ fn replicas_are(ids: &[i32]) -> String {
     match ids {
         [] => "no replica is".to_owned(),
         [id] => format!("only replica {id} is"),
-        ids => format!("replicas {} are", shown::list(ids)),
+        ids => format!("replicas {} are", humanize::list(ids)),
     }
 }
 
@@ -147,7 +147,7 @@ fn why_offline(facts: &Facts) -> String {
             [] => "Nobody leads: no replica is known to have everything.".to_owned(),
             last => format!(
                 "Nobody leads: all replicas stopped uncleanly, and the election waits for the last leader ({}).",
-                shown::list(last)
+                humanize::list(last)
             ),
         };
     }
@@ -280,7 +280,7 @@ fn silent_in_sync(facts: &Facts, broker: i32) -> Option<String> {
 }
 
 pub(crate) fn records(count: i64) -> String {
-    shown::count(usize::try_from(count).unwrap_or(0), "record")
+    humanize::count(usize::try_from(count).unwrap_or(0), "record")
 }
 
 fn candidate(facts: &Facts, broker: i32) -> Candidate {
@@ -400,7 +400,7 @@ fn advice(facts: &Facts, health: PartitionHealth<'_>, candidates: &[Candidate]) 
         advice.push(format!(
             "Bring {brokers} {} back: {follow} without further ado. Of one that is gone for good, move the replicas: \
              `highwater topic reassign {} --brokers …`.",
-            shown::list(&down),
+            humanize::list(&down),
             facts.partition
         ));
     }

@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 
 use super::facts::{BrokerStatus, Facts, ReplicaFacts, Silence};
 use super::reasons::{Candidate, Claim, Explanation, Loss, records};
-use crate::cli::{output, shown};
+use crate::cli::{humanize, output};
 
 /// For people.
 pub(crate) fn text(facts: &Facts, explanation: &Explanation) -> String {
@@ -16,7 +16,7 @@ pub(crate) fn text(facts: &Facts, explanation: &Explanation) -> String {
     };
     let eligible = match state.eligible.as_slice() {
         [] => String::new(),
-        eligible => format!(", eligible {}", shown::list(eligible)),
+        eligible => format!(", eligible {}", humanize::list(eligible)),
     };
     let mut text = format!(
         "{}: {}\n{leader}, epoch {}, in sync {}{eligible}; min.insync.replicas={}, \
@@ -24,7 +24,7 @@ pub(crate) fn text(facts: &Facts, explanation: &Explanation) -> String {
         facts.partition,
         explanation.verdict,
         state.leader_epoch,
-        shown::list(&state.in_sync),
+        humanize::list(&state.in_sync),
         facts.min_in_sync,
         facts.unclean_enabled,
     );
@@ -79,7 +79,7 @@ fn rows(facts: &Facts) -> Vec<Vec<Value>> {
                     .map(|it| it.epoch.into()),
             ),
             log.and_then(|log| log.size_bytes)
-                .map_or(Value::Null, |bytes| shown::bytes(bytes).into()),
+                .map_or(Value::Null, |bytes| humanize::bytes(bytes).into()),
         ])
     };
     replicas.filter_map(row).collect()
@@ -190,7 +190,7 @@ fn reported(loss: &Loss) -> String {
                 records(count)
             );
             if let Some(bytes) = loss.bytes {
-                text.push_str(&format!(", about {}", shown::bytes(bytes)));
+                text.push_str(&format!(", about {}", humanize::bytes(bytes)));
             }
             text.push_str(&match loss.committed {
                 0 => ", none known to be committed)".to_owned(),
@@ -200,11 +200,11 @@ fn reported(loss: &Loss) -> String {
             match (loss.after, loss.until) {
                 (Some(after), Some(until)) if after < until => text.push_str(&format!(
                     ", with times after {} up to {}",
-                    shown::moment(after),
-                    shown::moment(until)
+                    humanize::moment(after),
+                    humanize::moment(until)
                 )),
                 (_, Some(until)) => {
-                    text.push_str(&format!(", with times up to {}", shown::moment(until)));
+                    text.push_str(&format!(", with times up to {}", humanize::moment(until)));
                 }
                 (_, None) => {}
             }
@@ -218,7 +218,7 @@ fn reported(loss: &Loss) -> String {
         };
         text.push_str(&format!(
             "; {noun} {} may have more records, which would be lost too",
-            shown::list(&loss.unknown)
+            humanize::list(&loss.unknown)
         ));
     }
     text
@@ -240,16 +240,16 @@ fn lost((broker, loss): (i32, &RecordedLoss)) -> String {
          {}, {why}; truncated at {}",
         loss.first_offset,
         loss.last_offset,
-        shown::count(
+        humanize::count(
             usize::try_from(loss.records).unwrap_or(usize::MAX),
             "record"
         ),
-        shown::bytes(loss.bytes),
-        shown::moment(loss.first_timestamp),
-        shown::moment(loss.last_timestamp),
+        humanize::bytes(loss.bytes),
+        humanize::moment(loss.first_timestamp),
+        humanize::moment(loss.last_timestamp),
         loss.leader,
         loss.leader_epoch,
-        shown::moment(loss.at),
+        humanize::moment(loss.at),
     )
 }
 
@@ -306,7 +306,7 @@ pub(crate) fn json(facts: &Facts, explanation: &Explanation) -> Value {
         "topic": facts.partition.topic,
         "partition": facts.partition.index,
         "state": explanation.verdict,
-        "leader": shown::broker(state.leader),
+        "leader": humanize::broker(state.leader),
         "leader_epoch": state.leader_epoch,
         "in_sync": state.in_sync,
         "eligible": state.eligible,

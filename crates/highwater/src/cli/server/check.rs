@@ -8,7 +8,7 @@ use settings::{Difference, Warning};
 use super::super::failure::USAGE;
 use super::super::output::{self, Output};
 use super::super::{Failure, broker_id};
-use crate::wiring;
+use crate::server::wiring;
 
 /// Prints what a start with a file would find. Fails if the node would not start.
 pub(crate) fn run(

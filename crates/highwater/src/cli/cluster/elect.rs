@@ -6,10 +6,10 @@ use client::{Answers, Cluster, Election, PartitionName, PartitionState, TopicSta
 use protocol::ErrorCode;
 use serde_json::{Value, json};
 
-use super::arguments::{ElectCommand, ElectionKind};
-use super::failure::REFUSED;
-use super::output::{self, Output};
-use super::{Failure, explain, shown, targets};
+use crate::cli::arguments::{ElectCommand, ElectionKind};
+use crate::cli::failure::REFUSED;
+use crate::cli::output::{self, Output};
+use crate::cli::{Failure, explain, humanize, partition_names};
 
 pub(crate) fn run(
     command: &ElectCommand,
@@ -18,8 +18,8 @@ pub(crate) fn run(
 ) -> Result<(), Failure> {
     let topics = cluster.describe_topics(None)?;
     let named = match command.all {
-        true => topics.iter().flat_map(targets::all).collect(),
-        false => targets::partitions(&command.partitions, &topics)?,
+        true => topics.iter().flat_map(partition_names::all).collect(),
+        false => partition_names::partitions(&command.partitions, &topics)?,
     };
     let needed: BTreeSet<PartitionName> = named
         .into_iter()
@@ -76,7 +76,7 @@ fn unsafe_without_consent(needed: &BTreeSet<PartitionName>) -> Failure {
         REFUSED,
         format!(
             "an unclean election of {} ({}{more}) may lose acknowledged records for good",
-            shown::count(needed.len(), "partition"),
+            humanize::count(needed.len(), "partition"),
             names.join(", ")
         ),
         format!(
@@ -124,7 +124,7 @@ fn dry_run(
         Some(vec![
             name.topic.as_str().into(),
             name.index.into(),
-            shown::broker(state.leader),
+            humanize::broker(state.leader),
             would_lead(kind, state).map_or(Value::Null, Value::from),
         ])
     });
@@ -167,7 +167,7 @@ fn report(answers: &Answers, after: &[TopicState], output: &Output) -> Result<()
         rows.push(vec![
             name.topic.as_str().into(),
             name.index.into(),
-            shown::broker(leader(name)),
+            humanize::broker(leader(name)),
             outcome.into(),
         ]);
     }

@@ -9,7 +9,7 @@ use node::FoundDirectory;
 use settings::{BrokerConfig, Listener};
 use tracing::{info, warn};
 
-use crate::audit;
+use crate::server::audit;
 use service_manager::Progress;
 
 /// The node begins to start: nothing is opened yet.

@@ -6,7 +6,7 @@ use std::fmt::Display;
 use client::{PartitionName, TopicState};
 
 use super::failure::REFUSED;
-use super::{Failure, shown};
+use super::{Failure, humanize};
 
 /// The partitions that are meant. A topic that is there goes before a partition of another one.
 pub(crate) fn partitions(
@@ -63,7 +63,7 @@ pub(crate) fn no_partition(topic: &str, index: impl Display, count: usize) -> Fa
         REFUSED,
         format!(
             "topic {topic} has no partition {index}: it has {}, counted from 0",
-            shown::count(count, "partition")
+            humanize::count(count, "partition")
         ),
         format!("`highwater topic describe {topic}` shows them."),
     )

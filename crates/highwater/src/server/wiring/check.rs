@@ -8,7 +8,7 @@ use environment_os::{DryRunDisk, OsClock, OsEntropy};
 use settings::{BrokerConfig, SigningKeys, TokenConfig};
 
 use super::own_address;
-use crate::{certificates, dynamic_security};
+use crate::server::{certificates, dynamic_security};
 
 /// What a check has found.
 #[derive(Default)]

@@ -20,10 +20,10 @@ use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpStream;
 use tokio::task::JoinHandle;
 
-use crate::certificates::Expiries;
-use crate::process::Process;
-use crate::watched::Watch;
-use crate::wiring::unbound;
+use crate::server::certificates::Expiries;
+use crate::server::process::Process;
+use crate::server::request_metrics::Watch;
+use crate::server::wiring::unbound;
 
 /// Longest head of a request.
 const HEAD_BYTES_MAX: usize = 8 << 10;

@@ -7,7 +7,7 @@ use client::{Cluster, Member, Resource};
 use serde_json::{Value, json};
 use settings::{BrokerConfig, Properties};
 
-use super::zookeeper_client;
+use crate::cli::zookeeper_client;
 
 /// How long it may take to answer.
 const LIMIT: Duration = Duration::from_secs(3);

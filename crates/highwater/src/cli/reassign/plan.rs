@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use client::PartitionName;
 use serde_json::{Value, json};
 
-use super::shown;
+use crate::cli::humanize;
 
 /// The replicas that each partition shall have, preferred leader first.
 pub(crate) type Plan = BTreeMap<PartitionName, Vec<i32>>;
@@ -111,7 +111,7 @@ pub(crate) fn check_replicas(replicas: &[i32]) -> Result<(), String> {
     if distinct.len() < replicas.len() {
         return Err(format!(
             "names a broker twice: {}; each replica needs a different broker",
-            shown::list(replicas)
+            humanize::list(replicas)
         ));
     }
     Ok(())
@@ -131,8 +131,8 @@ pub(crate) fn place(
     if most > places.len() {
         return Err(format!(
             "{} each cannot be on {}: name more with --brokers, or fewer replicas with --replication-factor",
-            shown::count(most, "replica"),
-            shown::count(places.len(), "broker")
+            humanize::count(most, "replica"),
+            humanize::count(places.len(), "broker")
         ));
     }
     let mut placing = Placing::new(places);

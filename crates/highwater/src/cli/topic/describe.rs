@@ -3,9 +3,9 @@
 use client::{Cluster, PartitionHealth, PartitionState, Survives, TopicState};
 use serde_json::{Value, json};
 
-use super::arguments::DescribeCommand;
-use super::output::{self, Output};
-use super::{Failure, shown};
+use crate::cli::arguments::DescribeCommand;
+use crate::cli::output::{self, Output};
+use crate::cli::{Failure, humanize};
 
 /// A topic with what must be known to say how it is.
 struct Described {
@@ -86,8 +86,8 @@ impl Described {
         let mut text = format!(
             "topic {}: {}, {}, min.insync.replicas={}, id {}\n",
             self.topic.name,
-            shown::count(self.topic.partitions.len(), "partition"),
-            shown::count(replicas.max().unwrap_or(0), "replica"),
+            humanize::count(self.topic.partitions.len(), "partition"),
+            humanize::count(replicas.max().unwrap_or(0), "replica"),
             self.min_in_sync,
             self.topic.id,
         );
@@ -107,7 +107,7 @@ impl Described {
         let row = |it: &&PartitionState| -> Vec<Value> {
             vec![
                 it.index.into(),
-                shown::broker(it.leader),
+                humanize::broker(it.leader),
                 it.leader_epoch.into(),
                 it.replicas.clone().into(),
                 it.in_sync.clone().into(),
@@ -130,7 +130,7 @@ impl Described {
             json!({
                 "topic": self.topic.name,
                 "partition": it.index,
-                "leader": shown::broker(it.leader),
+                "leader": humanize::broker(it.leader),
                 "leader_epoch": it.leader_epoch,
                 "replicas": it.replicas,
                 "in_sync": it.in_sync,

@@ -13,8 +13,8 @@ use settings::{
 };
 
 use self::saved::SavedSettings;
-use crate::certificates::{self, Certificates};
-use crate::wiring::check_token_keys;
+use crate::server::certificates::{self, Certificates};
+use crate::server::wiring::check_token_keys;
 
 /// How often files are checked for changes, and unusable settings are retried.
 const RELOAD_INTERVAL: Duration = Duration::from_secs(5);

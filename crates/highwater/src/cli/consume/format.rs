@@ -5,7 +5,7 @@ use std::io::{self, Write};
 use client::Fetched;
 use serde_json::{Map, Value, json};
 
-use super::Failure;
+use crate::cli::Failure;
 
 /// A format, taken apart.
 #[derive(Clone, PartialEq, Eq, Debug)]

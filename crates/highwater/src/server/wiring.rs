@@ -14,12 +14,12 @@ use environment_os::{
 use partition_log::LogDirectory;
 use settings::{BrokerConfig, ClientAuth, Properties};
 
-use crate::authorization::{FetchedKeys, OwnTokens};
-use crate::certificates::{Certificates, Expiries};
-use crate::dynamic_security::{self, OsSecurity};
-use crate::lifecycle;
-use crate::scrape::{self, Sources};
-use crate::watched::{Watch, Watched};
+use crate::server::certificates::{Certificates, Expiries};
+use crate::server::dynamic_security::{self, OsSecurity};
+use crate::server::http::{self, Sources};
+use crate::server::lifecycle;
+use crate::server::oauth::{FetchedKeys, OwnTokens};
+use crate::server::request_metrics::{Watch, Watched};
 
 mod check;
 mod own_address;
@@ -70,7 +70,7 @@ pub(crate) fn run(mut config: BrokerConfig) -> Result<(), String> {
     let bound = bind(&mut config, &certificates)?;
     let at_startup = Arc::new(config.clone());
     let scraped = config.metrics_listener.as_ref();
-    let scraped = scraped.map(|(host, port)| scrape::bind(host, *port));
+    let scraped = scraped.map(|(host, port)| http::bind(host, *port));
     let scraped = scraped.transpose()?;
     let settings = driver_settings(&config);
     let listeners = config.listeners.iter().map(|it| it.name.clone());
@@ -101,7 +101,7 @@ pub(crate) fn run(mut config: BrokerConfig) -> Result<(), String> {
     }
     let driver = Driver::start(hosted, clock, settings).map_err(text)?;
     if let Some(listener) = scraped {
-        let address = scrape::serve(listener, sources).map_err(text)?;
+        let address = http::serve(listener, sources).map_err(text)?;
         tracing::info!("metrics are at http://{address}/metrics");
     }
     if !at_startup.roles.broker || driver.wait_for_ready() {

@@ -1,0 +1,15 @@
+//! Runs a node in this process.
+//!
+//! [`wiring`] connects the node to the operating system's clock, disks and sockets. The other
+//! modules provide the services that depend on the process or the machine: certificates, OAuth
+//! keys and tokens, the audit log, and the HTTP endpoint for metrics.
+
+pub(crate) mod audit;
+mod certificates;
+mod dynamic_security;
+mod http;
+mod lifecycle;
+mod oauth;
+mod process;
+mod request_metrics;
+pub(crate) mod wiring;
