@@ -12,9 +12,9 @@ use std::collections::VecDeque;
 use environment::{JobId, Output};
 
 use crate::broker::Broker;
-use replicas::context::Context;
 use replicas::locked;
-use replicas::sync::Mutex;
+use replicas::runtime::context::Context;
+use replicas::runtime::sync::Mutex;
 
 /// The id of the [`Output::Defer`] that passes the ownership on. Disk jobs count from one.
 pub(crate) const HANDOVER: JobId = JobId(0);

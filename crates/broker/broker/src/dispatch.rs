@@ -13,8 +13,8 @@ use crate::handlers::{Body, Route, api_versions_unsupported};
 use crate::quotas;
 use crate::request::Request;
 use crate::versions;
-use replicas::context::Context;
-use replicas::return_address::ReturnAddress;
+use replicas::runtime::context::Context;
+use replicas::runtime::return_address::ReturnAddress;
 
 /// Decodes a request and hands it to who answers it.
 pub(crate) fn dispatch(

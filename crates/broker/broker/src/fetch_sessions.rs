@@ -8,7 +8,7 @@ use environment::ConnectionId;
 use types::Instant;
 
 use replicas::locked;
-use replicas::sync::Mutex;
+use replicas::runtime::sync::Mutex;
 use replicas::waiting::{FetchSession, NotNext};
 
 /// How long the session of a consumer keeps its place without being used, while others want one. As in Kafka.
@@ -219,7 +219,7 @@ mod tests {
     use types::{LeaderEpoch, Offset, PartitionIndex, TopicName};
 
     use super::*;
-    use replicas::return_address::ReturnAddress;
+    use replicas::runtime::return_address::ReturnAddress;
     use replicas::waiting::{ParkedFetch, SessionKey, SessionPartition, TopicRef, Unparked};
 
     const NOW: Instant = Instant(1_000_000_000);

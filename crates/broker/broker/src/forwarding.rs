@@ -21,12 +21,12 @@ use crate::broker::Broker;
 use crate::handlers::alter_configs::{Refused, complete};
 use crate::metadata_log;
 use crate::request::Request;
-use replicas::calls::LANE_FORWARD;
-use replicas::context::Context;
-use replicas::deadlines::{Due, Task};
 use replicas::locked;
-use replicas::return_address::ReturnAddress;
-use replicas::sync::Mutex;
+use replicas::runtime::calls::LANE_FORWARD;
+use replicas::runtime::context::Context;
+use replicas::runtime::deadlines::{Due, Task};
+use replicas::runtime::return_address::ReturnAddress;
+use replicas::runtime::sync::Mutex;
 
 /// How long an answer waits for its change to be applied here.
 const APPLY_PATIENCE: Duration = Duration::from_secs(1);

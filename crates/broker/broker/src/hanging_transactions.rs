@@ -31,13 +31,13 @@ use self::verdict::{Description, Evidence, Verdict};
 use crate::access::Topics;
 use crate::broker::Broker;
 use crate::coordinators::{Leadership, partition_of};
-use replicas::calls::LANE_TRANSACTIONS;
-use replicas::context::Context;
-use replicas::deadlines::{Due, Task};
 use replicas::locked;
 use replicas::partitions::{HostedPartition, OpenTransaction};
-use replicas::shared::ImageView;
-use replicas::sync::Mutex;
+use replicas::runtime::calls::LANE_TRANSACTIONS;
+use replicas::runtime::context::Context;
+use replicas::runtime::deadlines::{Due, Task};
+use replicas::runtime::shared::ImageView;
+use replicas::runtime::sync::Mutex;
 
 /// How often open transactions are looked at.
 const LOOK_EVERY: Duration = Duration::from_secs(10);

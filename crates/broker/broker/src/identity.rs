@@ -13,8 +13,8 @@ use crate::broker::Broker;
 use crate::lifecycle;
 use crate::lifecycle::Obstacle;
 use crate::lifecycle::note_obstacle;
-use replicas::context::Context;
-use replicas::deadlines::{Due, Task};
+use replicas::runtime::context::Context;
+use replicas::runtime::deadlines::{Due, Task};
 
 /// The endpoint type of controllers (KIP-919).
 const CONTROLLERS: i8 = 2;

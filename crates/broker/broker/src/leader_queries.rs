@@ -18,11 +18,11 @@ use types::{BrokerId, Instant, Now};
 use crate::broker::Broker;
 use crate::handlers::{coordinator_response, coordinator_topic, metadata_response};
 use crate::request::Request;
-use replicas::context::Context;
-use replicas::deadlines::{Due, Task};
 use replicas::locked;
-use replicas::return_address::ReturnAddress;
-use replicas::sync::Mutex;
+use replicas::runtime::context::Context;
+use replicas::runtime::deadlines::{Due, Task};
+use replicas::runtime::return_address::ReturnAddress;
+use replicas::runtime::sync::Mutex;
 
 pub(crate) use fenced::FencedLately;
 

@@ -27,16 +27,16 @@ use crate::identity;
 use crate::metadata_log::{self, MetadataFetcher};
 use crate::startup_gate;
 use crate::startup_gate::StartupGate;
-use replicas::context::Context;
-use replicas::controllers::Voter;
-use replicas::deadlines::{Due, Task};
 use replicas::locked;
-use replicas::sync::Mutex;
+use replicas::runtime::context::Context;
+use replicas::runtime::controllers::Voter;
+use replicas::runtime::deadlines::{Due, Task};
+use replicas::runtime::sync::Mutex;
 
 /// Heartbeats while the broker waits to be let in.
 const HEARTBEAT_WHILE_STARTING: Duration = Duration::from_millis(10);
 
-/// Where the broker stands with its controller. Its lock comes before that of [`replicas::controllers::Controllers`].
+/// Where the broker stands with its controller. Its lock comes before that of [`replicas::runtime::controllers::Controllers`].
 #[derive(Debug)]
 pub(crate) struct Lifecycle {
     pub(crate) gate: StartupGate,

@@ -15,8 +15,8 @@ use types::{BrokerId, TopicPartition};
 
 use crate::broker::Broker;
 use crate::coordinators::Leadership;
-use replicas::calls::LANE_MARKERS;
-use replicas::context::Context;
+use replicas::runtime::calls::LANE_MARKERS;
+use replicas::runtime::context::Context;
 
 /// A marker for the partitions that one broker leads, and the coordinator that waits for it.
 type Sent = (Leadership, Marker);

@@ -13,7 +13,7 @@ use crate::metadata_log;
 use crate::metadata_log::Acting;
 use crate::topic_creation;
 use crate::verification;
-use replicas::context::Context;
+use replicas::runtime::context::Context;
 
 impl Broker {
     /// The metadata that this broker has applied.

@@ -23,11 +23,11 @@ use crate::forwarding;
 use crate::lifecycle;
 use crate::lifecycle::startup_deadline;
 use crate::metadata_applier;
-use replicas::calls::{LANE_METADATA, Target};
-use replicas::context::Context;
-use replicas::deadlines::{Due, Task};
 use replicas::locked;
-use replicas::sync::Mutex;
+use replicas::runtime::calls::{LANE_METADATA, Target};
+use replicas::runtime::context::Context;
+use replicas::runtime::deadlines::{Due, Task};
+use replicas::runtime::sync::Mutex;
 
 /// How long the controller may hold a fetch that has nothing to tell.
 const LONG_POLL: Duration = Duration::from_millis(500);

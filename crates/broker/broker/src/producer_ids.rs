@@ -15,9 +15,9 @@ use types::{BrokerEpoch, BrokerId, ProducerId};
 
 use crate::broker::Broker;
 use crate::handlers::{InitProducerId, init_with_ids};
-use replicas::context::Context;
 use replicas::locked;
-use replicas::sync::Mutex;
+use replicas::runtime::context::Context;
+use replicas::runtime::sync::Mutex;
 use transactions::RefusedTransactions;
 
 /// The block in use and who waits for the next, under a leaf lock; the transactional ids that got none.

@@ -12,7 +12,7 @@ use metadata::SecurityAndQuotas;
 use metrics::{Exposition, Metric, metric};
 use quota_core::{ClientLimits, ClientName, QuotaType, RateQuota, Windows};
 use replicas::locked;
-use replicas::sync::{AtomicBool, Mutex, Ordering};
+use replicas::runtime::sync::{AtomicBool, Mutex, Ordering};
 use settings::QuotaWindows;
 use types::{Instant, Principal};
 

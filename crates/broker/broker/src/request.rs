@@ -11,7 +11,7 @@ use quota_core::ClientName;
 use types::Principal;
 
 use environment::{ConnectionInfo, Reply};
-use replicas::return_address::ReturnAddress;
+use replicas::runtime::return_address::ReturnAddress;
 
 use crate::access::{Access, Operation, Resource, Topics};
 use crate::broker::Broker;

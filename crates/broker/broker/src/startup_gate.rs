@@ -5,9 +5,9 @@ use bytes::Bytes;
 use environment::{ConnectionId, ConnectionInfo, Output, Reply, RequestId};
 
 use crate::broker::Broker;
-use replicas::context::Context;
 use replicas::locked;
-use replicas::sync::{AtomicBool, Mutex, Ordering};
+use replicas::runtime::context::Context;
+use replicas::runtime::sync::{AtomicBool, Mutex, Ordering};
 
 /// A request as it came.
 #[derive(Debug)]

@@ -19,11 +19,11 @@ use crate::broker::Broker;
 use crate::forwarding;
 use crate::leader_queries::{LeaderQuery, WaitingRequest};
 use crate::request::Request;
-use replicas::calls::LANE_FORWARD;
-use replicas::context::Context;
-use replicas::deadlines::{Due, Task};
 use replicas::locked;
-use replicas::sync::Mutex;
+use replicas::runtime::calls::LANE_FORWARD;
+use replicas::runtime::context::Context;
+use replicas::runtime::deadlines::{Due, Task};
+use replicas::runtime::sync::Mutex;
 
 /// How long a request waits for its topic before it is answered with what there is.
 const PATIENCE: Duration = Duration::from_secs(2);

@@ -19,11 +19,11 @@ use types::{Instant, PartitionIndex, ProducerEpoch, ProducerId, TopicName};
 use crate::access::Topics;
 use crate::broker::Broker;
 use crate::coordinators::partition_of;
-use replicas::calls::{LANE_TRANSACTIONS, Target};
-use replicas::context::Context;
-use replicas::deadlines::Due;
 use replicas::locked;
-use replicas::sync::Mutex;
+use replicas::runtime::calls::{LANE_TRANSACTIONS, Target};
+use replicas::runtime::context::Context;
+use replicas::runtime::deadlines::Due;
+use replicas::runtime::sync::Mutex;
 
 /// Whether producers that add partitions by themselves are checked.
 const IS_ENABLED: &str = "transaction.partition.verification.enable";

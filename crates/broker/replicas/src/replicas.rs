@@ -4,33 +4,33 @@ use std::sync::Arc;
 
 use partition_log::{DirectoryHandle, FileCache, LogDirectory, OfflineDirectory};
 
-use crate::calls::{CallNumbers, Calls};
-use crate::compacting::Compacting;
-use crate::directories::{Offline, RequestedDirectories};
-use crate::directory_assignments::DirectoryAssignments;
-use crate::disk_jobs::DiskJobs;
-use crate::elr_ages::ElrAges;
+use crate::disks::compaction::Compacting;
+use crate::disks::directories::{Offline, RequestedDirectories};
+use crate::disks::free_space::FreeSpace;
+use crate::disks::hung_disks::HungDisks;
+use crate::disks::jobs::DiskJobs;
+use crate::disks::repair::Repairs;
+use crate::disks::scrubbing::Scrubbing;
+use crate::disks::slow_appends::SlowAppends;
 use crate::fetcher::ReplicaFetcher;
-use crate::free_space::FreeSpace;
-use crate::hung_disks::HungDisks;
-use crate::leader_isolation::LeaderIsolation;
-use crate::leader_probes::LeaderProbes;
-use crate::log_reports::LogReports;
-use crate::losses::Losses;
-use crate::offload::Offloaded;
+use crate::fetcher::throttles::ReplicationThrottles;
+use crate::fetcher::unreachable_leaders::UnreachableLeaders;
+use crate::monitoring::elr_ages::ElrAges;
+use crate::monitoring::losses::Losses;
+use crate::partitions::leader_isolation::LeaderIsolation;
 use crate::partitions::{Proposals, Table};
-use crate::repairing::Repairs;
-use crate::scrubbing::Scrubbing;
-use crate::shared::Shared;
-use crate::slow_appends::SlowAppends;
-use crate::sync::Mutex;
-use crate::throttles::ReplicationThrottles;
-use crate::unreachable_leaders::UnreachableLeaders;
-use crate::watched_lock::WatchedLock;
-use crate::withdrawals::ImpairedDirectories;
+use crate::reports::directory_assignments::DirectoryAssignments;
+use crate::reports::leader_probes::LeaderProbes;
+use crate::reports::log_reports::LogReports;
+use crate::reports::withdrawals::ImpairedDirectories;
+use crate::runtime::calls::{CallNumbers, Calls};
+use crate::runtime::offload::Offloaded;
+use crate::runtime::shared::Shared;
+use crate::runtime::sync::Mutex;
+use crate::runtime::watched_lock::WatchedLock;
 
 /// Everything that has to do with replicas. It knows nothing of requests, coordinators, and the life of the broker: what they
-/// have to know is in [`crate::context::Effects`].
+/// have to know is in [`crate::runtime::context::Effects`].
 #[derive(Debug)]
 pub struct Replicas {
     pub(crate) shared: Arc<Shared>,

@@ -13,11 +13,11 @@ use types::{LeaderEpoch, Now, Offset, PartitionIndex, TopicName};
 use super::loading::{Loading, PAUSE};
 use super::log::PartitionWriter;
 use super::{AnyKind, Schedule, Stored};
-use replicas::context::Context;
 use replicas::locked;
 use replicas::partitions::{HostedPartition, Table};
-use replicas::return_address::ReturnAddress;
-use replicas::sync::Mutex;
+use replicas::runtime::context::Context;
+use replicas::runtime::return_address::ReturnAddress;
+use replicas::runtime::sync::Mutex;
 
 /// Why this broker cannot answer for a key now.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

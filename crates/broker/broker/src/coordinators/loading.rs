@@ -12,10 +12,10 @@ use types::{LeaderEpoch, Offset};
 
 use super::Stored;
 use crate::error_map;
-use replicas::context::Context;
 use replicas::partitions::{Consumer, HostedPartition, ReadFailure, ReadRequest, Reader};
-use replicas::shared::ImageView;
-use replicas::shared::Shared;
+use replicas::runtime::context::Context;
+use replicas::runtime::shared::ImageView;
+use replicas::runtime::shared::Shared;
 
 /// How often the watermark is looked at while it is below the end.
 pub(super) const PAUSE: Duration = Duration::from_millis(10);

@@ -10,10 +10,10 @@ use types::{Now, Offset};
 
 use super::{Storage, Stored};
 use crate::error_map;
-use replicas::context::Effects;
 use replicas::partitions::{AppendFailure, Appended, HostedPartition, Marker, NewBatch};
-use replicas::shared::ImageView;
-use replicas::shared::Shared;
+use replicas::runtime::context::Effects;
+use replicas::runtime::shared::ImageView;
+use replicas::runtime::shared::Shared;
 use replicas::waiting::Waiter;
 
 /// The partition of a coordinator, at one moment.

@@ -29,11 +29,11 @@ use transaction_core::Transactions;
 use types::{Instant, Offset, TopicName};
 
 use crate::producer_ids::ProducerIds;
-use replicas::context::Context;
-use replicas::deadlines::{Due, Task};
 use replicas::partitions::{HostedPartition, Table};
-use replicas::shared::Shared;
-use replicas::sync::{AtomicU64, Ordering};
+use replicas::runtime::context::Context;
+use replicas::runtime::deadlines::{Due, Task};
+use replicas::runtime::shared::Shared;
+use replicas::runtime::sync::{AtomicU64, Ordering};
 
 pub(crate) use kind::{Kind, Leadership, Unavailable, partition_of};
 

@@ -10,7 +10,7 @@ use protocol::messages::describe_acls::{DescribeAclsRequest, DescribeAclsRespons
 use crate::access::{Operation, Resource};
 use crate::broker::Broker;
 use crate::request::Request;
-use replicas::context::Context;
+use replicas::runtime::context::Context;
 
 pub(crate) fn describe_acls(
     broker: &Broker,

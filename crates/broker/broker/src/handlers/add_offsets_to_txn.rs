@@ -11,7 +11,7 @@ use super::transactions::{Answer, known_to, may_commit_offsets, outcome_of, prod
 use crate::broker::Broker;
 use crate::coordinators::partition_of;
 use crate::request::Request;
-use replicas::context::Context;
+use replicas::runtime::context::Context;
 
 /// From here on clients know the code for a fenced producer.
 const FENCED_VERSION: i16 = 2;

@@ -18,7 +18,7 @@ use super::transactions::{Answer, known_to, outcome_of, partition, producer};
 use crate::access::{Operation, Resource, Topics};
 use crate::broker::Broker;
 use crate::request::Request;
-use replicas::context::Context;
+use replicas::runtime::context::Context;
 
 /// From here on clients know the code for a fenced producer.
 const FENCED_VERSION: i16 = 2;

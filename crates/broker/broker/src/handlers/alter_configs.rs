@@ -24,8 +24,8 @@ use crate::background;
 use crate::broker::Broker;
 use crate::forwarding;
 use crate::request::Request;
-use replicas::context::Context;
-use replicas::return_address::ReturnAddress;
+use replicas::runtime::context::Context;
+use replicas::runtime::return_address::ReturnAddress;
 
 /// The type of a broker's settings in requests.
 const BROKER: i8 = 4;

@@ -16,7 +16,7 @@ use types::PartitionIndex;
 use crate::access::{Operation, Resource, own_topic};
 use crate::broker::Broker;
 use crate::request::Request;
-use replicas::context::Context;
+use replicas::runtime::context::Context;
 
 pub(crate) fn alter_replica_log_dirs(
     broker: &Broker,

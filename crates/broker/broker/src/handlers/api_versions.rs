@@ -11,8 +11,8 @@ use crate::broker::Broker;
 use crate::lifecycle::controller_features;
 use crate::request::Request;
 use crate::versions::{advertised, served_to_nodes};
-use replicas::context::Context;
-use replicas::return_address::ReturnAddress;
+use replicas::runtime::context::Context;
+use replicas::runtime::return_address::ReturnAddress;
 
 pub(crate) fn api_versions(
     broker: &Broker,

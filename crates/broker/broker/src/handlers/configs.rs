@@ -20,8 +20,8 @@ use types::{PartitionIndex, TopicName, TopicPartition};
 use crate::access::{Access, Operation, Resource, Topics, own_topic};
 use crate::broker::Broker;
 use crate::request::Request;
-use replicas::context::Context;
-use replicas::losses;
+use replicas::monitoring::losses;
+use replicas::runtime::context::Context;
 
 const BROKER_LOGGER: i8 = 8;
 const CLIENT_METRICS: i8 = ConfigResourceType::CLIENT_METRICS.0;

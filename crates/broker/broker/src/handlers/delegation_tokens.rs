@@ -21,7 +21,7 @@ use protocol::{ErrorCode, Text, decode_request, decode_request_header};
 use crate::access::{Operation, Resource};
 use crate::broker::Broker;
 use crate::request::Request;
-use replicas::context::Context;
+use replicas::runtime::context::Context;
 
 /// What an answer has in place of a time when there is no token.
 const NO_TIME: i64 = -1;

@@ -13,7 +13,7 @@ use super::groups::{Parts, outcome_of};
 use crate::access::{Operation, Resource};
 use crate::broker::Broker;
 use crate::request::Request;
-use replicas::context::Context;
+use replicas::runtime::context::Context;
 
 pub(crate) fn delete_groups(
     broker: &Broker,

@@ -19,9 +19,9 @@ use crate::access::{Operation, Resource};
 use crate::broker::Broker;
 use crate::error_map;
 use crate::request::Request;
-use replicas::context::Context;
-use replicas::deadlines::Due;
 use replicas::partitions::{HostedPartition, PartitionState, ReadFailure};
+use replicas::runtime::context::Context;
+use replicas::runtime::deadlines::Due;
 use replicas::waiting::{Pending, PendingDelete, Slot, Waiter};
 
 /// Stands for the high watermark.

@@ -10,7 +10,7 @@ use quota_core::{QuotaFilter, QuotaFilterError};
 use crate::access::{Operation, Resource};
 use crate::broker::Broker;
 use crate::request::Request;
-use replicas::context::Context;
+use replicas::runtime::context::Context;
 
 pub(crate) fn describe_client_quotas(
     broker: &Broker,

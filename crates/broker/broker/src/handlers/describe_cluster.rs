@@ -11,7 +11,7 @@ use super::operations;
 use crate::broker::Broker;
 use crate::handlers::metadata::shown_controller;
 use crate::request::Request;
-use replicas::context::Context;
+use replicas::runtime::context::Context;
 
 const BROKERS: i8 = 1;
 const CONTROLLERS: i8 = 2;

@@ -12,7 +12,7 @@ use crate::access::{Operation, Resource};
 use crate::broker::Broker;
 use crate::error_map;
 use crate::request::Request;
-use replicas::context::Context;
+use replicas::runtime::context::Context;
 
 /// From here on a group that does not exist is an error (KIP-1043).
 const NOT_FOUND_VERSION: i16 = 6;

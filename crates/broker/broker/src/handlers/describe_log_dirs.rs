@@ -14,7 +14,7 @@ use replica_core::Role;
 use crate::access::{Operation, Resource};
 use crate::broker::Broker;
 use crate::request::Request;
-use replicas::context::Context;
+use replicas::runtime::context::Context;
 
 pub(crate) fn describe_log_dirs(
     broker: &Broker,

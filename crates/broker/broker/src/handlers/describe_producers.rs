@@ -13,7 +13,7 @@ use crate::access::Operation;
 use crate::broker::Broker;
 use crate::error_map;
 use crate::request::Request;
-use replicas::context::Context;
+use replicas::runtime::context::Context;
 
 pub(crate) fn describe_producers(
     broker: &Broker,

@@ -17,7 +17,7 @@ use super::operations;
 use crate::access::{Access, Operation, Resource};
 use crate::broker::Broker;
 use crate::request::Request;
-use replicas::context::Context;
+use replicas::runtime::context::Context;
 
 pub(crate) fn describe_topic_partitions(
     broker: &Broker,

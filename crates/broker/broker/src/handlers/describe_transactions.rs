@@ -13,7 +13,7 @@ use crate::broker::Broker;
 use crate::error_map;
 use crate::hanging_transactions::unfiltered::{self, UNFILTERED};
 use crate::request::Request;
-use replicas::context::Context;
+use replicas::runtime::context::Context;
 
 pub(crate) fn describe_transactions(
     broker: &Broker,

@@ -14,7 +14,7 @@ use protocol::{ErrorCode, Text};
 use crate::access::{Operation, Resource};
 use crate::broker::Broker;
 use crate::request::Request;
-use replicas::context::Context;
+use replicas::runtime::context::Context;
 
 pub(crate) fn describe_user_scram_credentials(
     broker: &Broker,

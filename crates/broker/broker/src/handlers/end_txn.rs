@@ -9,7 +9,7 @@ use super::transactions::{Answer, known_to, outcome_of, producer};
 use crate::access::{Operation, Resource};
 use crate::broker::Broker;
 use crate::request::Request;
-use replicas::context::Context;
+use replicas::runtime::context::Context;
 
 /// From here on clients know the code for a fenced producer.
 const FENCED_VERSION: i16 = 2;

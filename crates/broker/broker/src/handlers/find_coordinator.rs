@@ -18,8 +18,8 @@ use crate::leader_queries::{self, LeaderQuery, WaitingRequest};
 use crate::producer_ids::transactions;
 use crate::request::Request;
 use crate::topic_creation;
-use replicas::context::Context;
-use replicas::return_address::ReturnAddress;
+use replicas::runtime::context::Context;
+use replicas::runtime::return_address::ReturnAddress;
 
 /// Kinds of coordinators, as they are numbered in requests.
 const GROUP: i8 = 0;

@@ -11,7 +11,7 @@ use protocol::ErrorCode;
 use crate::coordinators::Unavailable;
 use crate::error_map;
 use replicas::locked;
-use replicas::sync::Mutex;
+use replicas::runtime::sync::Mutex;
 
 /// What came of a request to a coordinator, as a code where it failed.
 pub(super) fn outcome_of<T>(

@@ -10,7 +10,7 @@ use crate::access::{Operation, Resource};
 use crate::broker::Broker;
 use crate::coordinators::Unavailable;
 use crate::request::Request;
-use replicas::context::Context;
+use replicas::runtime::context::Context;
 
 pub(crate) fn heartbeat(
     broker: &Broker,

@@ -11,8 +11,8 @@ use crate::access::{Operation, Resource};
 use crate::broker::Broker;
 use crate::producer_ids::{self, transactions};
 use crate::request::Request;
-use replicas::context::Context;
-use replicas::return_address::ReturnAddress;
+use replicas::runtime::context::Context;
+use replicas::runtime::return_address::ReturnAddress;
 
 /// From here on clients know the code for a fenced producer.
 const FENCED_VERSION: i16 = 4;

@@ -16,7 +16,7 @@ use crate::broker::Broker;
 use crate::coordinators::Unavailable;
 use crate::error_map;
 use crate::request::Request;
-use replicas::context::Context;
+use replicas::runtime::context::Context;
 
 /// From here on a request says how long its member needs to rejoin.
 const REBALANCE_TIMEOUT_VERSION: i16 = 1;

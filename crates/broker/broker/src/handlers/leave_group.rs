@@ -12,7 +12,7 @@ use crate::broker::Broker;
 use crate::coordinators::Unavailable;
 use crate::error_map;
 use crate::request::Request;
-use replicas::context::Context;
+use replicas::runtime::context::Context;
 
 /// From here on a request names many members, and each has its own outcome.
 const BATCHED_VERSION: i16 = 3;

@@ -8,7 +8,7 @@ use crate::access::{Operation, Resource};
 use crate::broker::Broker;
 use crate::error_map;
 use crate::request::Request;
-use replicas::context::Context;
+use replicas::runtime::context::Context;
 
 /// The one type of groups there is.
 const CLASSIC: &str = "classic";

@@ -17,8 +17,8 @@ use crate::access::{Operation, Resource, Topics};
 use crate::broker::Broker;
 use crate::error_map;
 use crate::request::Request;
-use replicas::context::Context;
 use replicas::partitions::{PartitionState, ReadFailure};
+use replicas::runtime::context::Context;
 
 /// The end of the log, as far as the reader may see it.
 const LATEST: i64 = -1;

@@ -15,7 +15,7 @@ use crate::broker::Broker;
 use crate::error_map;
 use crate::hanging_transactions::unfiltered;
 use crate::request::Request;
-use replicas::context::Context;
+use replicas::runtime::context::Context;
 
 /// The most memory that a pattern may take.
 const PATTERN_BYTES_MAX: usize = 1 << 20;

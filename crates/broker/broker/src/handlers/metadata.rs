@@ -20,8 +20,8 @@ use crate::broker::Broker;
 use crate::leader_queries::{self, LeaderQuery, WaitingRequest};
 use crate::request::Request;
 use crate::topic_creation;
-use replicas::context::Context;
-use replicas::return_address::ReturnAddress;
+use replicas::runtime::context::Context;
+use replicas::runtime::return_address::ReturnAddress;
 
 /// From here on topics may be named by their ids (KIP-516).
 const TOPIC_ID_VERSION: i16 = 12;

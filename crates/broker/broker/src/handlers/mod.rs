@@ -56,7 +56,7 @@ use protocol::{ApiKey, Reader, Request as WireRequest, RequestHeader, decode_req
 use crate::broker::Broker;
 use crate::forwarding;
 use crate::request::Request;
-use replicas::context::Context;
+use replicas::runtime::context::Context;
 
 pub(crate) use api_versions::api_versions_unsupported;
 pub(crate) use delete_records::{expire as expire_delete, settle as settle_delete};

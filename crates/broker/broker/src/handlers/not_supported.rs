@@ -17,7 +17,7 @@ use protocol::messages::streams_group_heartbeat::{
 
 use crate::broker::Broker;
 use crate::request::Request;
-use replicas::context::Context;
+use replicas::runtime::context::Context;
 
 /// The first request of a new kind of group gets the answer of a Kafka that has this kind switched off.
 macro_rules! refuse_group {

@@ -18,7 +18,7 @@ use crate::broker::Broker;
 use crate::coordinators::Unavailable;
 use crate::error_map;
 use crate::request::Request;
-use replicas::context::Context;
+use replicas::runtime::context::Context;
 
 /// From here on a group that does not exist has another error than an old generation.
 const NOT_FOUND_VERSION: i16 = 9;

@@ -19,7 +19,7 @@ use crate::access::{Operation, Resource};
 use crate::broker::Broker;
 use crate::error_map;
 use crate::request::Request;
-use replicas::context::Context;
+use replicas::runtime::context::Context;
 
 pub(crate) fn offset_delete(
     broker: &Broker,

@@ -18,7 +18,7 @@ use super::groups::{Parts, outcome_of};
 use crate::access::{Access, Operation, Resource, authorizer, own_topic};
 use crate::broker::Broker;
 use crate::request::Request;
-use replicas::context::Context;
+use replicas::runtime::context::Context;
 
 /// From here on a group's error has a place of its own.
 const TOP_LEVEL_ERROR_VERSION: i16 = 2;

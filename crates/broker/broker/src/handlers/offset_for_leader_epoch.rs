@@ -14,7 +14,7 @@ use crate::access::{Operation, Resource, own_topic};
 use crate::broker::Broker;
 use crate::error_map;
 use crate::request::Request;
-use replicas::context::Context;
+use replicas::runtime::context::Context;
 
 pub(crate) fn offset_for_leader_epoch(
     broker: &Broker,

@@ -28,10 +28,10 @@ use crate::broker::Broker;
 use crate::error_map;
 use crate::quotas;
 use crate::request::Request;
-use replicas::context::Context;
-use replicas::deadlines::Due;
 use replicas::partitions::{AppendFailure, Appended, HostedPartition, NewBatch};
-use replicas::shared::ImageView;
+use replicas::runtime::context::Context;
+use replicas::runtime::deadlines::Due;
+use replicas::runtime::shared::ImageView;
 use replicas::waiting::{PendingProduce, Slot, Waiter};
 use transactional::Verified;
 

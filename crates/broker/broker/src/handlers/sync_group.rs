@@ -11,7 +11,7 @@ use crate::access::{Operation, Resource};
 use crate::broker::Broker;
 use crate::coordinators::Unavailable;
 use crate::request::Request;
-use replicas::context::Context;
+use replicas::runtime::context::Context;
 
 /// From here on a request must say what it takes the group's protocol for (KIP-559).
 const PROTOCOL_VERSION: i16 = 5;

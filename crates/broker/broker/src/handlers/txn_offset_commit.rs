@@ -23,8 +23,8 @@ use crate::coordinators::{Unavailable, partition_of};
 use crate::error_map;
 use crate::request::Request;
 use crate::verification::{self, ClientSupport, Question, Turn};
-use replicas::context::Context;
-use replicas::return_address::ReturnAddress;
+use replicas::runtime::context::Context;
+use replicas::runtime::return_address::ReturnAddress;
 
 /// From here on topics are named by their ids.
 const TOPIC_ID_VERSION: i16 = 6;

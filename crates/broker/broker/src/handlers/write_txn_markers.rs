@@ -17,10 +17,10 @@ use crate::access::{Operation, Resource, own_topic};
 use crate::broker::Broker;
 use crate::error_map;
 use crate::request::Request;
-use replicas::context::Context;
-use replicas::deadlines::Due;
 use replicas::partitions::{HostedPartition, Marker};
-use replicas::shared::ImageView;
+use replicas::runtime::context::Context;
+use replicas::runtime::deadlines::Due;
+use replicas::runtime::shared::ImageView;
 use replicas::waiting::{Markers, PendingMarkers, Slot, Waiter};
 
 /// From this level of `transaction.version` on, the epoch of a marker is new.

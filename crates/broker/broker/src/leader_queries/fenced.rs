@@ -10,7 +10,7 @@ use metadata::{BrokerRegistration, Delta};
 use types::{BrokerEpoch, BrokerId, Instant};
 
 use replicas::locked;
-use replicas::sync::Mutex;
+use replicas::runtime::sync::Mutex;
 
 /// When brokers were fenced, and under which registration. A leaf lock.
 #[derive(Debug, Default)]

@@ -7,8 +7,8 @@ use protocol::ErrorCode;
 use types::{BrokerId, Instant, Now};
 
 use crate::broker::Broker;
-use replicas::controllers::RETRY;
 use replicas::locked;
+use replicas::runtime::controllers::RETRY;
 
 /// Controllers that are elected or restarted are not worth a line within this time.
 const ELECTION_TAKES: Duration = Duration::from_secs(3);

@@ -24,10 +24,10 @@ use crate::broker::Broker;
 use crate::lifecycle;
 use crate::lifecycle::obstacle;
 use crate::lifecycle::startup_deadline;
-use replicas::calls::LANE_CONTROL;
-use replicas::context::Context;
-use replicas::deadlines::{Due, Task};
 use replicas::locked;
+use replicas::runtime::calls::LANE_CONTROL;
+use replicas::runtime::context::Context;
+use replicas::runtime::deadlines::{Due, Task};
 
 /// Who registers.
 #[derive(Debug)]

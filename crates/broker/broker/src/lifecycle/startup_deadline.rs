@@ -5,9 +5,9 @@ use types::Now;
 use crate::broker::Broker;
 use crate::lifecycle;
 use crate::lifecycle::obstacle;
-use replicas::context::Context;
-use replicas::deadlines::{Due, Task};
 use replicas::locked;
+use replicas::runtime::context::Context;
+use replicas::runtime::deadlines::{Due, Task};
 
 /// The setting that says where the controllers are.
 pub(crate) fn finds_controllers_by(broker: &Broker) -> &'static str {

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use controller_core::NewValues;
 use metadata::Config;
 use replicas::locked;
-use replicas::sync::Mutex;
+use replicas::runtime::sync::Mutex;
 use types::Instant;
 
 /// The validated changes that are not in the metadata yet, oldest first, each with the time at which its request expires.

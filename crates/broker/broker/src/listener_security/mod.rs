@@ -18,7 +18,7 @@ use std::sync::Arc;
 
 use environment::Entropy;
 use replicas::locked;
-use replicas::sync::{Mutex, Swap};
+use replicas::runtime::sync::{Mutex, Swap};
 use settings::{
     BrokerConfig, Elsewhere, ListenerSettings, SaslConfig, SecurityValues, applies_to_listener,
     is_security_password,

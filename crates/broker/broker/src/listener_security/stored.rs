@@ -8,8 +8,8 @@ use protocol::messages::incremental_alter_configs::{
     AlterConfigsResource, AlterableConfig, IncrementalAlterConfigsRequest,
 };
 use protocol::{ErrorCode, decode_response, encode_request};
-use replicas::calls::LANE_FORWARD;
-use replicas::context::Context;
+use replicas::runtime::calls::LANE_FORWARD;
+use replicas::runtime::context::Context;
 use settings::{SecurityValues, is_security_password, security_setting};
 
 use super::password_encoder;

@@ -9,7 +9,7 @@ use types::BrokerId;
 use crate::broker::Broker;
 use crate::request::Request;
 use replicas::locked;
-use replicas::sync::Mutex;
+use replicas::runtime::sync::Mutex;
 
 /// What clients show to their users, and the log says.
 pub(crate) fn refusal(without: BrokerId) -> String {

@@ -1,7 +1,7 @@
 //! The broker between the failure of its last log directory and the end of its process.
 
 use environment::Output;
-use replicas::context::Context;
+use replicas::runtime::context::Context;
 use types::{Instant, Now, Timestamp};
 
 use super::in_one_order;

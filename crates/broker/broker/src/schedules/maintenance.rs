@@ -8,7 +8,7 @@ use environment::Lane;
 use metadata::internal_topics::CONSUMER_OFFSETS;
 use metadata::records::PartitionChangeRecord;
 use protocol::ErrorCode;
-use replicas::deadlines::Task;
+use replicas::runtime::deadlines::Task;
 use types::Uuid;
 
 use super::partition::{

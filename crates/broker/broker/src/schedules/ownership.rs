@@ -8,7 +8,7 @@ use environment::{Event, Lane};
 use protocol::messages::broker_heartbeat::BrokerHeartbeatResponse;
 use protocol::messages::broker_registration::BrokerRegistrationResponse;
 use protocol::{ApiKey, ErrorCode};
-use replicas::deadlines::Task;
+use replicas::runtime::deadlines::Task;
 use types::Uuid;
 
 use super::partition::{

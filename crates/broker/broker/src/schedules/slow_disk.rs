@@ -9,9 +9,9 @@ use environment_sim::{DiskFault, DiskOperation};
 use protocol::messages::broker_heartbeat::{BrokerHeartbeatRequest, BrokerHeartbeatResponse};
 use protocol::messages::broker_registration::BrokerRegistrationResponse;
 use protocol::{ApiKey, decode_request, decode_request_header};
-use replicas::context::Context;
-use replicas::deadlines::{Due, Task};
 use replicas::partitions::HostedPartition;
+use replicas::runtime::context::Context;
+use replicas::runtime::deadlines::{Due, Task};
 use types::{Instant, Now, PartitionIndex, Timestamp, Uuid};
 
 use super::in_one_order;

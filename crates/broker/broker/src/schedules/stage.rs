@@ -29,8 +29,8 @@ use super::requests::{Ask, Reported};
 use crate::background;
 use crate::startup_gate;
 use crate::{Broker, BrokerParts, Voter};
-use replicas::context::Context;
-use replicas::deadlines::{Due, Task};
+use replicas::runtime::context::Context;
+use replicas::runtime::deadlines::{Due, Task};
 
 /// The broker.
 pub(super) const LEADER: i32 = 1;

@@ -11,11 +11,11 @@ use types::{LeaderEpoch, Offset, PartitionIndex};
 
 use super::{Asked, Key, SentFetch, Session, SessionId};
 use crate::Replicas;
-use crate::calls::describe;
-use crate::context::Context;
+use crate::fetcher::throttles::is_in_sync;
 use crate::partitions::{Fetched, HostedPartition, Outcome, Refused};
-use crate::shared::ImageView;
-use crate::throttles::is_in_sync;
+use crate::runtime::calls::describe;
+use crate::runtime::context::Context;
+use crate::runtime::shared::ImageView;
 
 impl Replicas {
     /// Handles a fetch response on the calling thread, or offloads it if that may flush. The fetch

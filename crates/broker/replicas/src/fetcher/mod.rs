@@ -13,7 +13,10 @@
 mod answer;
 mod limits;
 mod offsets;
+pub(crate) mod recopy;
 mod session;
+pub mod throttles;
+pub mod unreachable_leaders;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -29,12 +32,12 @@ use replica_core::Durability;
 use types::{BrokerEpoch, BrokerId, Instant, TopicId};
 
 use crate::Replicas;
-use crate::calls::Target;
-use crate::context::{Context, Effects};
-use crate::deadlines::Due;
 use crate::locked;
 use crate::partitions::{FetchGenerations, HostedPartition, NextFetch};
-use crate::sync::{AtomicU64, Mutex, Ordering};
+use crate::runtime::calls::Target;
+use crate::runtime::context::{Context, Effects};
+use crate::runtime::deadlines::Due;
+use crate::runtime::sync::{AtomicU64, Mutex, Ordering};
 
 use limits::TimeoutRange;
 use session::{Ask, Session};

@@ -15,8 +15,8 @@ use types::{Offset, PartitionIndex};
 use super::answer::refused;
 use super::{Asked, Key, SessionId};
 use crate::Replicas;
-use crate::calls::{LANE_CONTROL, Target};
-use crate::context::Context;
+use crate::runtime::calls::{LANE_CONTROL, Target};
+use crate::runtime::context::Context;
 
 const LATEST: i64 = -1;
 const EARLIEST: i64 = -2;

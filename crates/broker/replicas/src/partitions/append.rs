@@ -13,7 +13,7 @@ use replica_core::{
 use types::{LeaderEpoch, Now, Offset, Timestamp};
 
 use super::{HostedPartition, PartitionState};
-use crate::context::Effects;
+use crate::runtime::context::Effects;
 use crate::waiting::Waiter;
 
 /// A finished append, which may still have to be waited for.

@@ -9,9 +9,9 @@ use replica_core::{BrokerView, Consequences, DivergingEpoch, Durability, FetchRe
 use types::{BrokerId, LeaderEpoch, Now, Offset};
 
 use super::{HostedPartition, PartitionState};
-use crate::context::Effects;
-use crate::losses::Loss;
-use crate::sync::{AtomicU64, Ordering};
+use crate::monitoring::losses::Loss;
+use crate::runtime::context::Effects;
+use crate::runtime::sync::{AtomicU64, Ordering};
 
 /// Where a replica that follows fetches next.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

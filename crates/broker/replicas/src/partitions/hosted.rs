@@ -13,12 +13,12 @@ use replica_core::{
 use types::{BrokerId, LeaderEpoch, Now, Offset, PartitionEpoch, TopicId, TopicPartition};
 
 use super::Completeness;
-use crate::context::Effects;
-use crate::counters::TopicCounters;
-use crate::sync::MutexGuard;
+use crate::monitoring::counters::TopicCounters;
+use crate::reports::withdrawals::DiskFlags;
+use crate::runtime::context::Effects;
+use crate::runtime::sync::MutexGuard;
+use crate::runtime::watched_lock::WatchedLock;
 use crate::waiting::{AckWait, FetchSession, SessionKey, Waiter};
-use crate::watched_lock::WatchedLock;
-use crate::withdrawals::DiskFlags;
 
 /// The settings of one partition, resolved from its topic's.
 #[derive(Clone, PartialEq, Eq, Debug)]

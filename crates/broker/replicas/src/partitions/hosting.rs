@@ -12,12 +12,12 @@ use types::{Now, Offset, PartitionIndex, TopicId, TopicPartition};
 use super::transactions::log_open_transactions;
 use super::{HostedPartition, PartitionSettings, PartitionState};
 use crate::Replicas;
-use crate::context::{Context, Effects};
-use crate::deadlines::{Due, Task};
-use crate::directories::NotHosted;
+use crate::disks::directories::NotHosted;
 use crate::locked;
-use crate::shared::ImageView;
-use crate::sync::MutexGuard;
+use crate::runtime::context::{Context, Effects};
+use crate::runtime::deadlines::{Due, Task};
+use crate::runtime::shared::ImageView;
+use crate::runtime::sync::MutexGuard;
 
 /// How often `flush.ms` is looked at, where `log.flush.scheduler.interval.ms` does not say.
 const FLUSH_INTERVAL: Duration = Duration::from_millis(500);

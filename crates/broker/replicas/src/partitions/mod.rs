@@ -1,10 +1,12 @@
 //! The partitions that this broker hosts: the log, the deciding replica, and who waits for them, each under one lock.
 
 mod append;
+pub mod assignments;
 mod completeness;
 mod follow;
 mod hosted;
 mod hosting;
+pub mod leader_isolation;
 mod proposals;
 mod read;
 mod table;

@@ -15,11 +15,11 @@ use types::{BrokerId, LeaderEpoch, PartitionEpoch, PartitionIndex, TopicId};
 
 use super::HostedPartition;
 use crate::Replicas;
-use crate::context::Context;
-use crate::deadlines::{Due, Task};
 use crate::locked;
-use crate::shared::ImageView;
-use crate::sync::Mutex;
+use crate::runtime::context::Context;
+use crate::runtime::deadlines::{Due, Task};
+use crate::runtime::shared::ImageView;
+use crate::runtime::sync::Mutex;
 
 type Key = (TopicId, PartitionIndex);
 

@@ -12,7 +12,7 @@ use replica_core::{
 use types::{BrokerId, LeaderEpoch, Now, Offset};
 
 use super::{HostedPartition, PartitionState};
-use crate::context::Effects;
+use crate::runtime::context::Effects;
 use crate::waiting::{FetchSession, SessionKey};
 
 /// Who reads.

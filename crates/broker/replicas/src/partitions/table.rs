@@ -8,7 +8,7 @@ use types::{PartitionIndex, TopicId};
 use super::HostedPartition;
 
 use crate::locked;
-use crate::sync::{AtomicU64, Mutex, Ordering, RwLock};
+use crate::runtime::sync::{AtomicU64, Mutex, Ordering, RwLock};
 
 /// Hosted partitions by topic id and number.
 #[derive(Debug, Default)]

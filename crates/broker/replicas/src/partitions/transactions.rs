@@ -13,7 +13,7 @@ use types::{Now, Offset, ProducerEpoch, ProducerId, Timestamp, TopicPartition};
 
 use super::append::Written;
 use super::{AppendFailure, Appended, HostedPartition, PartitionState};
-use crate::context::Effects;
+use crate::runtime::context::Effects;
 use crate::waiting::Waiter;
 
 /// So many transactions of a partition are logged.

@@ -17,8 +17,8 @@ use types::{
 };
 
 use crate::locked;
-use crate::return_address::ReturnAddress;
-use crate::sync::{AtomicU64, Mutex, Ordering};
+use crate::runtime::return_address::ReturnAddress;
+use crate::runtime::sync::{AtomicU64, Mutex, Ordering};
 
 /// A topic as a client names it: by id where the version has it, else by name.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]

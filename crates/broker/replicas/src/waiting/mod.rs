@@ -1,7 +1,7 @@
 //! Parked requests and what ends them: an offset, bytes, or a deadline.
 //!
 //! A wait is registered under the lock of the partition that it waits for, so that no change slips between the look and the
-//! wait. What a change sets free is returned from under the lock as [`crate::context::Effects`] and carried out after it.
+//! wait. What a change sets free is returned from under the lock as [`crate::runtime::context::Effects`] and carried out after it.
 
 mod fetch_session;
 mod markers;

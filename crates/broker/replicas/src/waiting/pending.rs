@@ -7,8 +7,8 @@ use protocol::messages::produce::{PartitionProduceResponse, ProduceResponse};
 
 use super::Waiter;
 use crate::locked;
-use crate::return_address::ReturnAddress;
-use crate::sync::Mutex;
+use crate::runtime::return_address::ReturnAddress;
+use crate::runtime::sync::Mutex;
 
 /// The place of one partition in a response.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

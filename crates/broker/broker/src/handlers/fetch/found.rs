@@ -8,7 +8,7 @@ use protocol::messages::fetch::{AbortedTransaction, EpochEndOffset, PartitionDat
 use replica_core::Isolation;
 use types::{BrokerId, Offset};
 
-use replicas::counters::TopicCounters;
+use replicas::monitoring::counters::TopicCounters;
 use replicas::partitions::ReadOutcome;
 use replicas::waiting::{SessionKey, SessionPartition};
 

@@ -10,7 +10,7 @@ use types::Instant;
 use crate::broker::Broker;
 use crate::quotas;
 use crate::request::Request;
-use replicas::throttles::is_in_sync;
+use replicas::fetcher::throttles::is_in_sync;
 use replicas::waiting::{Consumer, FetchSession, ParkedFetch, SessionKey};
 
 use super::{Found, Look};

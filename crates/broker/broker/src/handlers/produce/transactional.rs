@@ -18,8 +18,8 @@ use crate::broker::Broker;
 use crate::error_map;
 use crate::request::Request;
 use crate::verification::{self, ClientSupport, Question, Refused, Turn};
-use replicas::context::Context;
-use replicas::return_address::ReturnAddress;
+use replicas::runtime::context::Context;
+use replicas::runtime::return_address::ReturnAddress;
 use replicas::waiting::Slot;
 
 /// From here on the leader adds the partitions to the transaction.

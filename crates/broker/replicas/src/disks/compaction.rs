@@ -1,0 +1,446 @@
+//! Log compaction: which partitions are cleaned, one step after the other, and how fast.
+//!
+//! The dirtiest log comes first, as in Kafka. A step is a job on the disk of the log; what it read and wrote sets the pause before the
+//! next one, so that all cleanings together stay within `log.cleaner.io.max.bytes.per.second`.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+use environment::Output;
+use metrics::{Exposition, metric};
+use partition_log::{Cleanable, Cleaned, Cleaning, CleaningProgress, CleaningTerms, LogError};
+use replica_core::Consequences;
+use settings::CleanerConfig;
+use types::{Instant, Now};
+
+use crate::Replicas;
+use crate::disks::jobs::DiskJob;
+use crate::locked;
+use crate::partitions::{HostedPartition, PartitionState};
+use crate::reports::directory_assignments::INCOMPLETE_DIRECTORY;
+use crate::runtime::context::Context;
+use crate::runtime::deadlines::{Due, Task};
+use crate::runtime::sync::Mutex;
+
+/// Bytes that a step reads and writes.
+const STEP_BYTES: u64 = 4 << 20;
+/// A step takes at most this part of what may be read and written in a second.
+const STEP_SHARE: f64 = 0.1;
+/// A log that could not be cleaned is tried again after this time.
+const RETRY_AFTER: Duration = Duration::from_secs(600);
+/// A cleaning whose partition is stalled continues after this time.
+const STALLED_PAUSE: Duration = Duration::from_millis(100);
+
+/// The age of metadata that counts as current whatever `delete.retention.ms` is: three idle fetches.
+const METADATA_AGE_MIN: Duration = Duration::from_millis(1500);
+
+type Run = (Arc<HostedPartition>, Arc<Cleaning>);
+
+/// What is being cleaned. A leaf lock.
+#[derive(Debug, Default)]
+pub(crate) struct Compacting {
+    state: Mutex<State>,
+}
+
+#[derive(Debug, Default)]
+struct State {
+    /// By the serial numbers of partitions, with the moment at which each cleaning began.
+    under_way: BTreeMap<u64, Instant>,
+    /// Cleanings whose next step is due later.
+    paused: Vec<Run>,
+    /// When the next step may begin.
+    next_step: Instant,
+    /// Logs that could not be cleaned, and until when they are left alone.
+    skipped: BTreeMap<u64, Instant>,
+    has_announced: bool,
+    /// The image has all changes that were committed before this time.
+    metadata_current_at: Instant,
+    /// The largest part of a log that was not cleaned yet when logs were looked at last.
+    dirty_ratio_max: f64,
+    last: Last,
+}
+
+/// What the last cleaning came to.
+#[derive(Clone, Copy, Debug, Default)]
+struct Last {
+    took: Duration,
+    /// Bytes that were kept over those that were there.
+    recopied: f64,
+}
+
+impl State {
+    fn may_clean(&self, now: Instant, hosted: &HostedPartition) -> bool {
+        let skipped = self.skipped.get(&hosted.serial);
+        !self.under_way.contains_key(&hosted.serial) && skipped.is_none_or(|until| *until <= now)
+    }
+
+    /// Reserves one of the cleaners for a log. Returns false if none is free or the log has one.
+    fn reserve(&mut self, now: Instant, hosted: &HostedPartition, cleanings_max: usize) -> bool {
+        let is_free = self.under_way.len() < cleanings_max && self.may_clean(now, hosted);
+        if is_free {
+            self.under_way.insert(hosted.serial, now);
+        }
+        is_free
+    }
+
+    /// Notes that a log is clean.
+    fn note(&mut self, serial: u64, cleaned: &Cleaned, now: Instant) {
+        self.skipped.remove(&serial);
+        let began = self.under_way.get(&serial).copied().unwrap_or(now);
+        self.last = Last {
+            took: now.since(began),
+            recopied: cleaned.bytes_after as f64 / cleaned.bytes_before.max(1) as f64,
+        };
+    }
+}
+
+impl Replicas {
+    /// Begins to look for logs that are to be cleaned. As in Kafka this does not wait as long as other regular tasks do: meanwhile a
+    /// log could grow to many times its size.
+    pub(crate) fn begin_compacting(&self, cx: &mut Context<'_>) {
+        let config = &self.shared.config;
+        if config.cleaner.is_enabled {
+            let delay = config.log.initial_task_delay.min(config.cleaner.backoff);
+            let at = cx.now.instant + delay;
+            let due = Due::Task(Task::Compact);
+            self.shared.deadlines.enter(at, due, cx.out);
+        }
+    }
+
+    /// Looks for logs that are to be cleaned, every `log.cleaner.backoff.ms`.
+    pub fn compact_due(&self, cx: &mut Context<'_>) {
+        let settings = self.shared.live_config(&self.shared.image.load()).cleaner;
+        self.announce_first_cleanings();
+        self.roll_overdue_segments(cx);
+        self.begin_cleanings(cx, &settings);
+        let at = cx.now.instant + settings.backoff.max(Duration::from_millis(1));
+        let due = Due::Task(Task::Compact);
+        self.shared.deadlines.enter(at, due, cx.out);
+    }
+
+    /// Enforces `max.compaction.lag.ms` for active segments.
+    fn roll_overdue_segments(&self, cx: &mut Context<'_>) {
+        for hosted in self.partitions.all() {
+            let has_limit = hosted
+                .lock_unless_stalled()
+                .is_some_and(|state| state.log.config().max_compaction_lag_ms.is_some());
+            if !has_limit {
+                continue;
+            }
+            let rolled = hosted.change_unless_stalled(cx.now, &mut cx.effects, |state| {
+                (state.log.roll_if_overdue(cx.now), Consequences::default())
+            });
+            if let Some(Err(error)) = rolled {
+                self.give_up_cleaning(cx, &hosted, &error);
+            }
+        }
+    }
+
+    /// Records that the image has all changes that were committed before `at`.
+    pub fn note_metadata_current(&self, at: Instant) {
+        locked(&self.compacting.state).metadata_current_at = at;
+    }
+
+    /// Whether every replica has the tombstones and transaction markers that have expired. Until
+    /// then they stay: a replica that missed one would keep a deleted key or an aborted record.
+    ///
+    /// They were committed at least `delete.retention.ms` ago, so an older ISR proves nothing.
+    fn is_fully_replicated(&self, now: Now, hosted: &HostedPartition) -> bool {
+        let age = now
+            .instant
+            .since(locked(&self.compacting.state).metadata_current_at);
+        let is_current = |state: &PartitionState| {
+            age <= state.log.config().delete_retention_ms.max(METADATA_AGE_MIN)
+        };
+        if !hosted
+            .lock_unless_stalled()
+            .is_some_and(|state| is_current(&state))
+        {
+            return false;
+        }
+        let image = self.shared.image.load();
+        let partition = image.partition(hosted.topic_id, hosted.name.partition);
+        partition.is_some_and(|it| {
+            it.replicas.iter().all(|id| it.in_sync.contains(id))
+                && !it.directories.contains(&INCOMPLETE_DIRECTORY)
+        })
+    }
+
+    /// Names the topics whose records were all kept until now: versions before this one did not compact.
+    fn announce_first_cleanings(&self) {
+        if std::mem::replace(&mut locked(&self.compacting.state).has_announced, true) {
+            return;
+        }
+        let mut topics = BTreeSet::new();
+        for hosted in self.partitions.all() {
+            let Some(state) = hosted.lock_unless_stalled() else {
+                continue;
+            };
+            let is_first = state.settings.topic.cleanup_policy.compact
+                && state.log.segment_count() > 1
+                && !state.log.was_cleaned();
+            if is_first {
+                topics.insert(hosted.name.topic.to_string());
+            }
+        }
+        if !topics.is_empty() {
+            let topics: Vec<_> = topics.into_iter().collect();
+            tracing::warn!(
+                name: "topics are compacted for the first time", topics = topics.join(","),
+                "compacting these topics for the first time: only the newest record of each key is kept, and none without a key"
+            );
+        }
+    }
+
+    /// Begins as many cleanings as may run at a time, while there is something to clean.
+    fn begin_cleanings(&self, cx: &mut Context<'_>, settings: &CleanerConfig) {
+        let cleanings_max = settings.cleanings_max.max(1) as usize;
+        while locked(&self.compacting.state).under_way.len() < cleanings_max {
+            let Some(hosted) = self.dirtiest(cx) else {
+                return;
+            };
+            if !locked(&self.compacting.state).reserve(cx.now.instant, &hosted, cleanings_max) {
+                return;
+            }
+            let mut hash_key = [0; 16];
+            self.shared.entropy.fill(&mut hash_key);
+            let terms = CleaningTerms {
+                keys_bytes_max: settings.keys_bytes_max / cleanings_max as u64,
+                load_factor: settings.load_factor,
+                hash_key,
+                keeps_tombstones: !self.is_fully_replicated(cx.now, &hosted),
+            };
+            let begun = hosted
+                .lock_unless_stalled()
+                .map_or(Ok(None), |mut state| state.begin_cleaning(&terms, cx.now));
+            match begun {
+                Ok(None) => self.end_cleaning(&hosted),
+                Ok(Some(cleaning)) => {
+                    cleaning.set_step_bytes(step_bytes(settings));
+                    self.run_step(cx, (hosted, Arc::new(cleaning)));
+                }
+                Err(error) => {
+                    self.give_up_cleaning(cx, &hosted, &error);
+                    self.end_cleaning(&hosted);
+                }
+            }
+        }
+    }
+
+    /// The log of which the largest part was not cleaned yet, if any is to be cleaned.
+    fn dirtiest(&self, cx: &mut Context<'_>) -> Option<Arc<HostedPartition>> {
+        let mut dirtiest: Option<(Arc<HostedPartition>, Cleanable)> = None;
+        let mut dirty_ratio_max = 0.0_f64;
+        for hosted in self.partitions.all() {
+            let may_clean = locked(&self.compacting.state).may_clean(cx.now.instant, &hosted);
+            if !may_clean {
+                continue;
+            }
+            let Some(mut state) = hosted.lock_unless_stalled() else {
+                continue;
+            };
+            if state.retired || !state.settings.topic.cleanup_policy.compact {
+                continue;
+            }
+            let stable_end = state.last_stable_offset();
+            let found = state.log.cleanable(stable_end, cx.now);
+            let ratio_min = state.settings.topic.min_cleanable_dirty_ratio;
+            drop(state);
+            if let Ok(Some(found)) = &found {
+                dirty_ratio_max = dirty_ratio_max.max(found.dirty_ratio());
+            }
+            match found {
+                Ok(Some(found))
+                    if found.is_due(ratio_min)
+                        || found.has_expired_tombstones
+                            && self.is_fully_replicated(cx.now, &hosted) =>
+                {
+                    let most = dirtiest.as_ref().map(|(_, most)| most.dirty_ratio());
+                    if most.is_none_or(|most| found.dirty_ratio() > most) {
+                        dirtiest = Some((hosted, found));
+                    }
+                }
+                Ok(_) => {}
+                Err(error) => self.give_up_cleaning(cx, &hosted, &error),
+            }
+        }
+        locked(&self.compacting.state).dirty_ratio_max = dirty_ratio_max;
+        dirtiest.map(|(hosted, _)| hosted)
+    }
+
+    /// Has the next step run, now or when the one before it has been paid for.
+    fn run_step(&self, cx: &mut Context<'_>, (hosted, cleaning): Run) {
+        let at = {
+            let mut state = locked(&self.compacting.state);
+            let at = state.next_step;
+            if at > cx.now.instant {
+                state.paused.push((hosted, cleaning));
+                Some(at)
+            } else {
+                drop(state);
+                let work = DiskJob::Clean(hosted, Arc::clone(&cleaning));
+                let job = self.disk_jobs.begin(cx.now.instant, work);
+                cx.out.push(Output::Run(job, cleaning));
+                None
+            }
+        };
+        if let Some(at) = at {
+            let due = Due::Task(Task::CompactStep);
+            self.shared.deadlines.enter(at, due, cx.out);
+        }
+    }
+
+    /// The pause before a step is over.
+    pub fn compact_step_due(&self, cx: &mut Context<'_>) {
+        let paused = std::mem::take(&mut locked(&self.compacting.state).paused);
+        for run in paused {
+            self.run_step(cx, run);
+        }
+    }
+
+    /// A step of a cleaning has run.
+    pub(crate) fn on_cleaned(&self, cx: &mut Context<'_>, run: Run) {
+        let settings = self.shared.live_config(&self.shared.image.load()).cleaner;
+        let (hosted, cleaning) = run;
+        let progress = hosted.change_unless_stalled(cx.now, &mut cx.effects, |state| {
+            let progress = state.continue_cleaning(&cleaning, cx.now);
+            (progress, Consequences::default())
+        });
+        let Some(progress) = progress else {
+            // The job does nothing until its result has been taken, so it can simply run again.
+            locked(&self.compacting.state)
+                .paused
+                .push((hosted, cleaning));
+            let (at, due) = (cx.now.instant + STALLED_PAUSE, Due::Task(Task::CompactStep));
+            return self.shared.deadlines.enter(at, due, cx.out);
+        };
+        match progress {
+            Ok(CleaningProgress::Continue(bytes)) => {
+                let pause = bytes as f64 / settings.bytes_per_second_max.max(1.0);
+                {
+                    let mut state = locked(&self.compacting.state);
+                    let from = state.next_step.max(cx.now.instant);
+                    state.next_step = from + Duration::from_secs_f64(pause);
+                }
+                cleaning.set_step_bytes(step_bytes(&settings));
+                return self.run_step(cx, (hosted, cleaning));
+            }
+            Ok(CleaningProgress::Done(cleaned)) => {
+                locked(&self.compacting.state).note(hosted.serial, &cleaned, cx.now.instant);
+                log_cleaned(&hosted, &cleaned);
+            }
+            Ok(CleaningProgress::Abandoned(why)) => {
+                tracing::debug!(partition = %hosted.name, why, "a partition is not compacted now");
+            }
+            Err(error) => self.give_up_cleaning(cx, &hosted, &error),
+        }
+        self.end_cleaning(&hosted);
+        self.begin_cleanings(cx, &settings);
+    }
+
+    /// Notes that nothing is done about a log any more.
+    pub(crate) fn end_cleaning(&self, hosted: &HostedPartition) {
+        locked(&self.compacting.state)
+            .under_way
+            .remove(&hosted.serial);
+    }
+
+    /// Leaves a log alone for a while that could not be cleaned.
+    fn give_up_cleaning(
+        &self,
+        cx: &mut Context<'_>,
+        hosted: &Arc<HostedPartition>,
+        error: &LogError,
+    ) {
+        {
+            let mut state = locked(&self.compacting.state);
+            state.skipped.retain(|_, until| *until > cx.now.instant);
+            let until = cx.now.instant + RETRY_AFTER;
+            state.skipped.insert(hosted.serial, until);
+        }
+        if cx.effects.note_disk_failure(hosted, error) {
+            return;
+        }
+        if matches!(error, LogError::Damaged { .. }) {
+            cx.effects.damaged.push(Arc::clone(hosted));
+        }
+        tracing::warn!(
+            name: "a partition cannot be compacted", partition = %hosted.name, %error,
+            "cannot compact the log of a partition: trying again in {} minutes", RETRY_AFTER.as_secs() / 60
+        );
+    }
+}
+
+impl Replicas {
+    /// Writes down how dirty logs are, what the last cleaning came to, and how many partitions could not be cleaned.
+    pub(crate) fn expose_compaction(
+        &self,
+        text: &mut Exposition,
+        partitions: &[Arc<HostedPartition>],
+    ) {
+        let (dirty, last, skipped) = {
+            let state = locked(&self.compacting.state);
+            let skipped: BTreeSet<u64> = state.skipped.keys().copied().collect();
+            (state.dirty_ratio_max, state.last, skipped)
+        };
+        text.value(&metric::MAX_DIRTY, dirty * 100.0);
+        text.value(&metric::MAX_CLEAN_TIME, last.took.as_secs_f64());
+        text.value(&metric::RECOPIED, last.recopied * 100.0);
+        for (place, directory) in self.online_directories() {
+            let path = directory.path().display().to_string();
+            let here = |hosted: &&Arc<HostedPartition>| {
+                hosted.directory == place && skipped.contains(&hosted.serial)
+            };
+            let count = partitions.iter().filter(here).count();
+            text.labelled(&metric::UNCLEANABLE, &[&path], count);
+        }
+    }
+}
+
+impl PartitionState {
+    /// Selects the segments again, because the log may have changed since it was chosen.
+    fn begin_cleaning(
+        &mut self,
+        terms: &CleaningTerms,
+        now: Now,
+    ) -> Result<Option<Cleaning>, LogError> {
+        let stable_end = self.last_stable_offset();
+        let cleanable = self.log.cleanable(stable_end, now)?;
+        cleanable
+            .map(|cleanable| self.log.begin_cleaning(&cleanable, terms, now))
+            .transpose()
+    }
+
+    /// Advances a cleaning. Retention, which waits for it, runs as soon as it has ended.
+    fn continue_cleaning(
+        &mut self,
+        cleaning: &Cleaning,
+        now: Now,
+    ) -> Result<CleaningProgress, LogError> {
+        let progress = self.log.continue_cleaning(cleaning, now)?;
+        if matches!(progress, CleaningProgress::Done(_)) {
+            self.enforce_retention(now)?;
+        }
+        Ok(progress)
+    }
+}
+
+fn step_bytes(settings: &CleanerConfig) -> u64 {
+    let share = (settings.bytes_per_second_max * STEP_SHARE) as u64;
+    share.clamp(1, STEP_BYTES)
+}
+
+fn log_cleaned(hosted: &HostedPartition, cleaned: &Cleaned) {
+    tracing::info!(
+        name: "a partition is compacted", partition = %hosted.name, from = %cleaned.from, below = %cleaned.below,
+        bytes_before = cleaned.bytes_before, bytes_after = cleaned.bytes_after,
+        "compacted the log of a partition"
+    );
+    if cleaned.without_key > 0 {
+        tracing::warn!(
+            partition = %hosted.name, records = cleaned.without_key,
+            "deleted records without a key, which a compacted topic cannot keep"
+        );
+    }
+}

@@ -1,0 +1,392 @@
+//! The log directories of this broker: where a replica belongs, and what happens when a disk fails.
+//!
+//! A failed directory is not used again: this broker closes its replicas and reports it with the next heartbeat, and the
+//! controller elects other leaders. The other directories stay in use. When none is left, or the controller of the same
+//! process has its log there, the process ends.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::PathBuf;
+use std::sync::Arc;
+
+use environment::Output;
+use metadata::{Image, PartitionRegistration};
+use partition_log::{DirectoryHandle, DirectoryKind, LogDirectory, LogError, OfflineDirectory};
+use protocol::ErrorCode;
+use types::{
+    BrokerId, DirectoryId, Instant, Now, PartitionIndex, Timestamp, TopicId, TopicPartition,
+};
+
+use crate::Replicas;
+use crate::locked;
+use crate::partitions::HostedPartition;
+use crate::runtime::context::{Context, Effects};
+use crate::runtime::sync::{Mutex, MutexGuard};
+
+/// Why a replica is not hosted.
+#[derive(Debug)]
+pub(crate) enum NotHosted {
+    /// It is, or may be, in a directory that is offline.
+    Offline,
+    /// Its log cannot be opened, in the directory at this place.
+    Log(usize, LogError),
+}
+
+/// What is offline. A leaf lock.
+#[derive(Debug)]
+pub struct Offline {
+    state: Mutex<State>,
+}
+
+#[derive(Debug, Default)]
+struct State {
+    /// In the order in which they went.
+    directories: Vec<OfflineDirectory>,
+    /// Those that failed after they were opened, and when: some of them the controller still has as online.
+    failed: Vec<(DirectoryId, Instant)>,
+    replicas: BTreeSet<(TopicId, PartitionIndex)>,
+}
+
+impl Offline {
+    pub(crate) fn new(directories: Vec<OfflineDirectory>) -> Self {
+        for OfflineDirectory { path, why } in &directories {
+            tracing::error!(path = %path.display(), %why, "a log directory is offline, and its replicas are unavailable: repair or \
+                replace its disk, then restart this broker");
+        }
+        let state = State {
+            directories,
+            ..State::default()
+        };
+        Self {
+            state: Mutex::new(state),
+        }
+    }
+
+    fn state(&self) -> MutexGuard<'_, State> {
+        locked(&self.state)
+    }
+
+    /// What heartbeats report.
+    pub fn ids(&self) -> Vec<DirectoryId> {
+        self.state().failed.iter().map(|(id, _)| *id).collect()
+    }
+
+    /// When the one at `place` failed, in the order of [`Offline::ids`]; none where so many have not failed.
+    pub fn failed_at(&self, place: usize) -> Option<Instant> {
+        self.state().failed.get(place).map(|(_, at)| *at)
+    }
+
+    /// Where they are.
+    pub fn paths(&self) -> Vec<PathBuf> {
+        let state = self.state();
+        let paths = state.directories.iter();
+        paths.map(|offline| offline.path.clone()).collect()
+    }
+
+    /// Whether a replica is unavailable because its directory is offline.
+    pub(crate) fn holds(&self, topic: TopicId, partition: PartitionIndex) -> bool {
+        self.state().replicas.contains(&(topic, partition))
+    }
+
+    /// Takes note of a replica that is, or may be, in a directory that is offline.
+    pub(crate) fn add(&self, topic: TopicId, partition: PartitionIndex) -> bool {
+        self.state().replicas.insert((topic, partition))
+    }
+
+    /// How many replicas are unavailable because of it.
+    pub(crate) fn replica_count(&self) -> usize {
+        self.state().replicas.len()
+    }
+
+    /// Forgets a replica that is no longer this broker's.
+    pub(crate) fn forget(&self, topic: TopicId, partition: PartitionIndex) {
+        self.state().replicas.remove(&(topic, partition));
+    }
+}
+
+/// Where replicas shall lie that are not here yet (KIP-113): a place among the directories for each. Lost with the process, as
+/// in Kafka. A leaf lock.
+#[derive(Debug, Default)]
+pub struct RequestedDirectories {
+    state: Mutex<BTreeMap<(TopicId, PartitionIndex), usize>>,
+}
+
+impl RequestedDirectories {
+    /// Takes note of one.
+    pub fn add(&self, topic: TopicId, partition: PartitionIndex, place: usize) {
+        locked(&self.state).insert((topic, partition), place);
+    }
+
+    /// The one for a replica; it is fulfilled now or never.
+    fn take(&self, topic: TopicId, partition: PartitionIndex) -> Option<usize> {
+        locked(&self.state).remove(&(topic, partition))
+    }
+
+    /// Forgets those for a topic that is no more.
+    pub(crate) fn forget(&self, topic: TopicId) {
+        locked(&self.state).retain(|(of, _), _| *of != topic);
+    }
+}
+
+impl Replicas {
+    /// The error for requests that name a partition without a replica on this broker.
+    pub fn not_hosted(&self, topic: TopicId, partition: PartitionIndex) -> ErrorCode {
+        if self.offline.holds(topic, partition) {
+            ErrorCode::KafkaStorageError
+        } else {
+            ErrorCode::NotLeaderOrFollower
+        }
+    }
+
+    /// Takes note of a replica that cannot be hosted.
+    pub(crate) fn note_not_hosted(
+        &self,
+        topic: TopicId,
+        name: &TopicPartition,
+        why: NotHosted,
+        effects: &mut Effects,
+    ) {
+        match why {
+            NotHosted::Offline => {
+                if self.offline.add(topic, name.partition) {
+                    tracing::warn!(partition = %name, "a replica is unavailable because its log directory is offline");
+                }
+            }
+            NotHosted::Log(place, error) if error.is_disk_failure() => {
+                self.offline.add(topic, name.partition);
+                effects.failed_directories.push((place, error.to_string()));
+            }
+            NotHosted::Log(_, error) => {
+                tracing::error!(partition = %name, %error, "cannot open the log of a partition: its replica is unavailable");
+            }
+        }
+    }
+
+    /// Returns the log directories that are neither closed nor failed, with their indexes. Never
+    /// waits for a disk.
+    pub fn online_directories(&self) -> Vec<(usize, DirectoryHandle)> {
+        let handles = locked(&self.directory_handles).clone();
+        let indexed = handles.into_iter().enumerate();
+        let online = indexed.filter_map(|(index, handle)| Some((index, handle?)));
+        online.collect()
+    }
+
+    /// Returns the log directory at `index`, unless it is closed or failed. Never waits for a disk.
+    pub(crate) fn online_directory(&self, index: usize) -> Option<DirectoryHandle> {
+        locked(&self.directory_handles).get(index)?.clone()
+    }
+
+    /// Returns the id of the log directory at `index`, unless it is closed or failed.
+    pub(crate) fn directory_id(&self, index: usize) -> Option<DirectoryId> {
+        self.online_directory(index).map(|directory| directory.id())
+    }
+
+    /// The place of the directory of a replica: where its log is, else the one that metadata names, else, for a replica that
+    /// cannot have a log yet, the one that was requested, or the one with the fewest partitions.
+    ///
+    /// While a directory is offline a log that is found nowhere may be in there. An empty one in its stead could be taken for
+    /// the whole log, so none is made.
+    pub(crate) fn directory_for(
+        &self,
+        wall: Timestamp,
+        topic: TopicId,
+        name: &TopicPartition,
+        registration: &PartitionRegistration,
+    ) -> Result<usize, NotHosted> {
+        if self.offline.holds(topic, name.partition) {
+            return Err(NotHosted::Offline);
+        }
+        let directories = self.directories.lock();
+        let open: Vec<_> = directories
+            .iter()
+            .enumerate()
+            .filter_map(|(place, directory)| Some((place, directory.as_ref()?)))
+            .collect();
+        let is_any_offline = !self.offline.paths().is_empty();
+        if let ([(place, _)], false) = (open.as_slice(), is_any_offline) {
+            return Ok(*place);
+        }
+        let assigned = registration.directory(self.shared.id);
+        let named = open
+            .iter()
+            .find(|(_, directory)| Some(directory.id()) == assigned)
+            .map(|(place, _)| *place);
+        let mut holding = Vec::new();
+        for (place, directory) in &open {
+            match holds(directory, topic, name) {
+                Ok(true) => holding.push(*place),
+                Ok(false) => {}
+                Err(error) => return Err(NotHosted::Log(*place, error)),
+            }
+        }
+        if let Some(place) = named.filter(|place| holding.is_empty() || holding.contains(place)) {
+            // A directory that came back may hold a copy that went on elsewhere meanwhile.
+            let copies = holding.into_iter().filter(|holder| *holder != place);
+            for copy in copies.filter_map(|copy| directories[copy].as_ref()) {
+                copy.mark_stray(name, topic, wall)
+                    .map_err(|error| NotHosted::Log(place, error))?;
+            }
+            return Ok(place);
+        }
+        if let Some(&place) = holding.first() {
+            return Ok(place);
+        }
+        let is_somewhere_else = assigned.is_some_and(|assigned| !assigned.is_reserved());
+        if is_any_offline && (is_somewhere_else || !self.may_begin_empty(registration)) {
+            return Err(NotHosted::Offline);
+        }
+        let requested = self.requested_directories.take(topic, name.partition);
+        if let Some(place) =
+            requested.filter(|requested| open.iter().any(|(place, _)| place == requested))
+        {
+            return Ok(place);
+        }
+        let places = open.iter().map(|(place, _)| *place);
+        places
+            .min_by_key(|place| self.partitions.count_in(*place))
+            .ok_or(NotHosted::Offline)
+    }
+
+    /// Whether a replica without a log lacks nothing that anybody counts on.
+    fn may_begin_empty(&self, registration: &PartitionRegistration) -> bool {
+        let is_new = registration.partition_epoch.0 == 0;
+        let is_counted = registration.in_sync.contains(&self.shared.id)
+            || registration.eligible_leaders.contains(&self.shared.id)
+            || registration
+                .last_known_eligible_leaders
+                .contains(&self.shared.id);
+        is_new || !is_counted
+    }
+
+    /// A disk whose content is no longer known serves nothing any more. Returns the partitions that are closed with it, or `None`
+    /// if it had failed before.
+    pub fn fail_directory(
+        &self,
+        cx: &mut Context<'_>,
+        place: usize,
+        why: &str,
+    ) -> Option<Vec<Arc<HostedPartition>>> {
+        let (failed, left) = {
+            let mut directories = self.directories.lock();
+            let failed = directories.get_mut(place).and_then(Option::take);
+            (failed, directories.iter().flatten().count())
+        };
+        let failed = failed?;
+        locked(&self.directory_handles)[place] = None;
+        let path = failed.path().to_owned();
+        let shown = path.display();
+        {
+            let mut offline = self.offline.state();
+            offline.failed.push((failed.id(), cx.now.instant));
+            offline.directories.push(OfflineDirectory {
+                path: path.clone(),
+                why: why.to_owned(),
+            });
+        }
+        failed.abandon();
+        // Also if the process ends: a replica that kept fetching would rejoin the ISR and block the shutdown.
+        let closed = self.retire_directory(cx, place);
+        let of_controller =
+            self.shared.config.roles.controller && path == self.shared.config.metadata_log_dir;
+        if left == 0 || of_controller {
+            let consequence = match of_controller {
+                true => "it holds the log of this node's controller",
+                false => "no other log directory is left",
+            };
+            let message = format!(
+                "log directory {shown} failed and {consequence}: {why}; replace the disk, or remove the directory from log.dirs, \
+                 and start this node again"
+            );
+            tracing::error!(name: "the last log directory fails", "{message}");
+            cx.out.push(Output::Exit(message));
+            return Some(closed);
+        }
+        tracing::error!(
+            path = %shown, %why, replicas = closed.len(),
+            "a log directory failed, and its replicas are offline; the other log directories stay in use. Replace the disk, or \
+             remove the directory from log.dirs, and restart this broker"
+        );
+        Some(closed)
+    }
+
+    /// Lets go of all replicas in a directory.
+    fn retire_directory(&self, cx: &mut Context<'_>, place: usize) -> Vec<Arc<HostedPartition>> {
+        let mut retired = Vec::new();
+        for hosted in self.partitions.all() {
+            if hosted.directory != place {
+                continue;
+            }
+            let index = hosted.name.partition;
+            // First, so that no request gets the answer that another broker leads.
+            self.offline.add(hosted.topic_id, index);
+            self.partitions.remove(hosted.topic_id, index);
+            self.fetcher.forget((hosted.topic_id, index));
+            self.directory_assignments.forget((hosted.topic_id, index));
+            let ended = hosted.retire(cx.now, &mut cx.effects, |log| {
+                log.abandon();
+                Ok(())
+            });
+            debug_assert!(ended.is_ok(), "nothing is written to a disk that failed");
+            retired.push(hosted);
+        }
+        retired
+    }
+
+    /// To be called once all replicas that existed at startup are hosted.
+    pub fn forget_expected_ends(&self) {
+        for directory in self.directories.lock().iter().flatten() {
+            directory.forget_expected_ends();
+        }
+    }
+
+    /// Marks logs as stray whose replicas went to other brokers while this one was away, once it knows all that was decided until it
+    /// registered. What the metadata do not have at all stays where it is: that may be a question of which metadata these are.
+    pub fn mark_reassigned_logs_stray(&self, now: Now) {
+        let image = self.shared.image.load();
+        for directory in self.directories.lock().iter().flatten() {
+            let listed = directory.listed().iter();
+            for listed in listed.filter(|listed| listed.kind == DirectoryKind::Log) {
+                let name = &listed.partition;
+                let Some(topic) = went_elsewhere(directory, &image, self.shared.id, name) else {
+                    continue;
+                };
+                tracing::warn!(partition = %name, "a replica was reassigned to other brokers: moving its log to a -stray directory");
+                let marked = directory
+                    .mark_stray(name, topic, now.wall)
+                    .and_then(|()| directory.note_removed(topic, Some(name.partition), now.wall));
+                if let Err(error) = marked {
+                    tracing::error!(partition = %name, %error, "cannot move the log of a reassigned replica to a -stray directory");
+                }
+            }
+        }
+    }
+}
+
+/// The topic of a log that is in a directory, where the metadata have its replicas on other brokers only.
+fn went_elsewhere(
+    directory: &LogDirectory,
+    image: &Image,
+    broker: BrokerId,
+    name: &TopicPartition,
+) -> Option<TopicId> {
+    let topic = image.topic(name.topic.as_str())?;
+    let registration = topic.partitions.get(&name.partition)?;
+    if registration.replicas.contains(&broker) || !directory.has_log(name) {
+        return None;
+    }
+    // Where it cannot be read whose it is, it stays.
+    let id = directory.topic_id_of(name).ok().flatten()?;
+    (id == topic.id).then_some(id)
+}
+
+fn holds(
+    directory: &LogDirectory,
+    topic: TopicId,
+    name: &TopicPartition,
+) -> Result<bool, LogError> {
+    if !directory.had_log(name) {
+        return Ok(false);
+    }
+    // A log that Kafka wrote before topic ids existed belongs to the topic of that name.
+    let id = directory.topic_id_of(name)?;
+    Ok(directory.has_log(name) && id.is_none_or(|id| id == topic))
+}

@@ -1,0 +1,35 @@
+//! Withdraws replicas that cannot append because the process or the machine has no file descriptor left.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use crate::Replicas;
+use crate::reports::directory_assignments::LeadershipBlock;
+use crate::reports::withdrawals::{Review, Writes};
+use crate::runtime::context::Context;
+
+/// How long appends must have succeeded before the replicas can lead again.
+const RECOVERY_TIME: Duration = Duration::from_secs(10);
+
+impl Replicas {
+    /// Withdraws the replicas whose appends lack a file descriptor, and restores the recovered ones.
+    pub fn review_file_descriptors(&self, cx: &mut Context<'_>) {
+        let mut rejecting = self.partitions.all();
+        rejecting.retain(|hosted| hosted.disk_flags.take_lacked_descriptor());
+        let exhausted = &self.without_descriptors;
+        let directories = rejecting.iter().map(|hosted| hosted.directory).collect();
+        let transitions = exhausted.update(cx.now.instant, &directories, RECOVERY_TIME);
+        let rejecting: BTreeSet<_> = rejecting.iter().map(|hosted| hosted.serial).collect();
+        for hosted in exhausted.affected_replicas(self, &transitions) {
+            let problem = (exhausted, LeadershipBlock::NoFileDescriptors);
+            let writes = Writes::stopped_if(rejecting.contains(&hosted.serial));
+            if self.review_withdrawal(&hosted, problem, |_| writes) == Review::HandsOver {
+                tracing::warn!(
+                    name: "a leader without file descriptors transfers leadership", partition = %hosted.name,
+                    "transferring leadership to another in-sync replica, because this broker cannot open more files. Raise its \
+                     limit of open files (ulimit -n)"
+                );
+            }
+        }
+    }
+}

@@ -1,0 +1,118 @@
+//! Detects log directories whose volume is full or whose quota is exceeded, and withdraws their
+//! replicas.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use metrics::{Exposition, metric};
+
+use crate::Replicas;
+use crate::partitions::PartitionState;
+use crate::reports::directory_assignments::LeadershipBlock;
+use crate::reports::withdrawals::{Review, Transitions, Writes};
+use crate::runtime::context::{Context, Effects};
+
+/// How long a directory must have had space before its replicas can lead again.
+const RECOVERY_TIME: Duration = Duration::from_secs(10);
+
+impl Replicas {
+    /// Withdraws the replicas that block writes for lack of space, and restores the recovered ones.
+    pub fn review_space(&self, cx: &mut Context<'_>) {
+        let mut rejecting = self.partitions.all();
+        rejecting.retain(|hosted| hosted.disk_flags.take_lacked_space());
+        let directories = rejecting.iter().map(|hosted| hosted.directory).collect();
+        let full = self.find_full_directories(&directories, &mut cx.effects);
+        let transitions = self.full_disks.update(cx.now.instant, &full, RECOVERY_TIME);
+        self.log_space_transitions(&transitions);
+        let rejecting: BTreeSet<_> = rejecting.iter().map(|hosted| hosted.serial).collect();
+        for hosted in self.full_disks.affected_replicas(self, &transitions) {
+            let effect = |state: &PartitionState| {
+                let offsets = state.replica.offsets();
+                Writes::stopped_if(match state.replica.leader() {
+                    // Records acknowledged with acks=1 must reach the successor first.
+                    Some(_) => offsets.high_watermark == offsets.log_end,
+                    // A follower that has all records stays in the ISR.
+                    None => rejecting.contains(&hosted.serial),
+                })
+            };
+            let problem = (&self.full_disks, LeadershipBlock::FullDisk);
+            if self.review_withdrawal(&hosted, problem, effect) == Review::HandsOver {
+                tracing::warn!(
+                    name: "a leader on a full volume transfers leadership", partition = %hosted.name,
+                    "transferring leadership to another in-sync replica, because the volume of this one is full"
+                );
+            }
+        }
+    }
+
+    /// Returns the full directories, given those that have rejected an append since the last review.
+    fn find_full_directories(
+        &self,
+        rejecting: &BTreeSet<usize>,
+        effects: &mut Effects,
+    ) -> BTreeSet<usize> {
+        let low = self.directories_low_on_space();
+        // The free space of a volume does not reflect quotas or a lack of inodes.
+        let unexplained = rejecting - &low;
+        let full = &low | &unexplained;
+        if full.iter().all(|index| self.full_disks.contains(*index)) {
+            return full;
+        }
+        // Space that is only reserved must not cause rejections.
+        self.release_reserved_in(&full, effects);
+        &self.directories_low_on_space() | &unexplained
+    }
+
+    fn directories_low_on_space(&self) -> BTreeSet<usize> {
+        let online = self.online_directories().into_iter();
+        let low = online.filter(|(_, directory)| directory.is_full());
+        low.map(|(index, _)| index).collect()
+    }
+
+    fn release_reserved_in(&self, places: &BTreeSet<usize>, effects: &mut Effects) {
+        for hosted in self.partitions.all() {
+            if !places.contains(&hosted.directory) {
+                continue;
+            }
+            if let Some(mut state) = hosted.lock_unless_stalled()
+                && let Err(error) = state.log.release_reserved()
+            {
+                effects.note_disk_failure(&hosted, &error);
+            }
+        }
+    }
+
+    fn log_space_transitions(&self, transitions: &Transitions) {
+        let online = |index: &usize| self.online_directory(*index);
+        for directory in transitions.impaired.iter().filter_map(online) {
+            let usage = directory.usage().unwrap_or_default();
+            tracing::error!(
+                name: "a volume is full", path = %directory.path().display(), total_bytes = usage.total, free_bytes = usage.available,
+                "the volume of a log directory is full: its partitions reject records until space is free. Delete topics or records, \
+                 lower their retention, or enlarge the volume or its quota"
+            );
+        }
+        for directory in transitions.recovered.iter().filter_map(online) {
+            tracing::info!(
+                name: "a volume has space again", path = %directory.path().display(),
+                "the volume of a log directory has free space again: its partitions accept records"
+            );
+        }
+    }
+
+    /// Writes the free space of each log directory, and whether it is full.
+    pub(crate) fn expose_space(&self, text: &mut Exposition) {
+        let online = self.online_directories();
+        for (index, directory) in &online {
+            if let Some(bytes) = self.free_space.get(*index) {
+                let path = directory.path().display().to_string();
+                text.labelled(&metric::LOG_DIRECTORY_FREE_BYTES, &[&path], bytes);
+            }
+        }
+        for (index, directory) in &online {
+            let path = directory.path().display().to_string();
+            let is_full = self.full_disks.contains(*index);
+            text.labelled(&metric::LOG_DIRECTORY_FULL, &[&path], is_full);
+        }
+    }
+}

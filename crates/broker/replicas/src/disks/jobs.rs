@@ -1,0 +1,233 @@
+//! Jobs on disks: flushes, checks, repairs, compaction and checkpoints.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
+use std::io;
+use std::sync::Arc;
+use std::time::Duration;
+
+use environment::{File, JobId, Output};
+use partition_log::{Checkpoint, Cleaning, Repair, Scrub};
+use replica_core::Durability;
+use types::{Instant, Offset};
+
+use crate::Replicas;
+use crate::disks::checkpoints::on_checkpoint_error;
+use crate::locked;
+use crate::partitions::HostedPartition;
+use crate::runtime::context::Context;
+use crate::runtime::shared::ImageView;
+use crate::runtime::sync::Mutex;
+
+/// What is under way.
+pub enum DiskJob {
+    /// Everything below the offset is being flushed. With [`Durability::Flushed`],
+    /// acknowledgements wait for it.
+    Flush(Arc<HostedPartition>, Offset, Durability),
+    /// A slice is being read, perhaps because somebody met damage.
+    Scrub(Arc<HostedPartition>, Arc<Scrub>, bool),
+    /// Repaired batches are being flushed.
+    Repair(Arc<HostedPartition>, Repair),
+    /// A step of a compaction.
+    Clean(Arc<HostedPartition>, Arc<Cleaning>),
+    /// The checkpoint files of the log directory at this place are being written.
+    Checkpoint(usize),
+}
+
+impl DiskJob {
+    /// Returns whether handling `result` is background work. A flush releases acknowledgements, and
+    /// a failed one must take its directory offline before a later flush can succeed.
+    pub fn completes_in_background(&self, result: &io::Result<()>) -> bool {
+        match self {
+            Self::Flush(..) | Self::Checkpoint(..) => false,
+            Self::Repair(..) => result.is_ok(),
+            Self::Scrub(..) | Self::Clean(..) => true,
+        }
+    }
+
+    /// Returns whether acknowledgements wait for the job.
+    fn is_awaited(&self) -> bool {
+        matches!(self, Self::Flush(_, _, Durability::Flushed))
+    }
+
+    /// Returns the index of the log directory that the job works in.
+    fn directory(&self) -> usize {
+        match self {
+            Self::Flush(hosted, ..)
+            | Self::Scrub(hosted, ..)
+            | Self::Repair(hosted, _)
+            | Self::Clean(hosted, _) => hosted.directory,
+            Self::Checkpoint(index) => *index,
+        }
+    }
+}
+
+impl fmt::Debug for DiskJob {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let (what, hosted) = match self {
+            Self::Flush(hosted, ..) => ("Flush", hosted),
+            Self::Scrub(hosted, ..) => ("Scrub", hosted),
+            Self::Repair(hosted, _) => ("Repair", hosted),
+            Self::Clean(hosted, _) => ("Clean", hosted),
+            Self::Checkpoint(index) => return f.debug_tuple("Checkpoint").field(index).finish(),
+        };
+        f.debug_tuple(what).field(&hosted.name).finish()
+    }
+}
+
+/// All work that is under way. A leaf lock.
+#[derive(Debug, Default)]
+pub(crate) struct DiskJobs {
+    state: Mutex<State>,
+}
+
+#[derive(Debug, Default)]
+struct State {
+    next: u64,
+    /// With the moment at which it began.
+    under_way: BTreeMap<JobId, (Instant, DiskJob)>,
+    /// When a job last ended in each log directory.
+    last_completion: BTreeMap<usize, Instant>,
+    /// The duration of the last flush that acknowledgements waited for, in each log directory.
+    last_flush_time: BTreeMap<usize, Duration>,
+}
+
+impl DiskJobs {
+    /// Remembers what a job is for.
+    pub(crate) fn begin(&self, now: Instant, work: DiskJob) -> JobId {
+        let job = self.new_id();
+        locked(&self.state).under_way.insert(job, (now, work));
+        job
+    }
+
+    /// Returns an unused job id.
+    pub(crate) fn new_id(&self) -> JobId {
+        let mut state = locked(&self.state);
+        state.next += 1;
+        JobId(state.next)
+    }
+
+    /// The directories with a checkpoint in flight.
+    pub(crate) fn directories_checkpointing(&self) -> BTreeSet<usize> {
+        let state = locked(&self.state);
+        let places = state.under_way.values().filter_map(|(_, work)| match work {
+            DiskJob::Checkpoint(place) => Some(*place),
+            _ => None,
+        });
+        places.collect()
+    }
+
+    /// The directories in which acknowledgements have waited for a flush for `limit` or longer.
+    /// The previous flush counts too, because a record that arrives during a flush waits for two.
+    pub(crate) fn directories_flushing_for(
+        &self,
+        now: Instant,
+        limit: Duration,
+    ) -> BTreeSet<usize> {
+        let state = locked(&self.state);
+        let awaited = state.under_way.values().filter(|(_, job)| job.is_awaited());
+        let slow = awaited.filter(|(begun, job)| {
+            let previous = state.last_flush_time.get(&job.directory());
+            now.since(*begun) + previous.copied().unwrap_or_default() >= limit
+        });
+        slow.map(|(_, job)| job.directory()).collect()
+    }
+
+    /// The directories in which acknowledgements have waited for a single flush for `age` or longer.
+    pub(crate) fn directories_with_flush_older_than(
+        &self,
+        now: Instant,
+        age: Duration,
+    ) -> BTreeSet<usize> {
+        let state = locked(&self.state);
+        let awaited = state.older_than(now, age).filter(|job| job.is_awaited());
+        awaited.map(DiskJob::directory).collect()
+    }
+
+    /// The directories that have had jobs in flight for `limit` without completing any.
+    pub(crate) fn directories_without_progress(
+        &self,
+        now: Instant,
+        limit: Duration,
+    ) -> BTreeSet<usize> {
+        let state = locked(&self.state);
+        let is_stuck = |index: &usize| {
+            let last = state.last_completion.get(index);
+            last.is_none_or(|last| *last + limit <= now)
+        };
+        let waiting = state.older_than(now, limit).map(DiskJob::directory);
+        waiting.filter(is_stuck).collect()
+    }
+}
+
+impl State {
+    fn older_than(&self, now: Instant, age: Duration) -> impl Iterator<Item = &DiskJob> {
+        let jobs = self.under_way.values();
+        jobs.filter_map(move |(begun, job)| (*begun + age <= now).then_some(job))
+    }
+}
+
+impl Replicas {
+    /// Has files flushed, and remembers what for.
+    pub fn begin_disk_job(&self, cx: &mut Context<'_>, work: DiskJob, files: Vec<Arc<dyn File>>) {
+        let job = self.disk_jobs.begin(cx.now.instant, work);
+        cx.out.push(Output::Flush(job, files));
+    }
+
+    /// Removes a finished job from the jobs in flight and returns its purpose.
+    pub fn take_disk_job(&self, now: Instant, job: JobId) -> Option<DiskJob> {
+        let mut state = locked(&self.disk_jobs.state);
+        let (begun, work) = state.under_way.remove(&job)?;
+        if work.is_awaited() {
+            state
+                .last_flush_time
+                .insert(work.directory(), now.since(begun));
+        }
+        state.last_completion.insert(work.directory(), now);
+        Some(work)
+    }
+
+    /// A job is done, or its disk failed.
+    pub fn on_ran(&self, cx: &mut Context<'_>, work: DiskJob, result: io::Result<()>) {
+        if let Err(error) = result {
+            let hosted = match &work {
+                DiskJob::Flush(hosted, ..)
+                | DiskJob::Scrub(hosted, ..)
+                | DiskJob::Repair(hosted, _)
+                | DiskJob::Clean(hosted, _) => hosted,
+                DiskJob::Checkpoint(place) => {
+                    let error = Checkpoint::log_error(error);
+                    return on_checkpoint_error(&mut cx.effects, *place, &error);
+                }
+            };
+            if matches!(work, DiskJob::Clean(..)) {
+                self.end_cleaning(hosted);
+            }
+            if error.kind() == io::ErrorKind::NotFound && hosted.is_retired() {
+                // The partition was deleted or moved meanwhile, and its files have other names.
+                return;
+            }
+            let what = match &work {
+                DiskJob::Scrub(..) => "reading",
+                DiskJob::Clean(..) => "compacting",
+                _ => "flushing",
+            };
+            let why = format!("{what} {} failed: {error}", hosted.name);
+            cx.effects.failed_directories.push((hosted.directory, why));
+            return;
+        }
+        match work {
+            DiskJob::Flush(hosted, up_to, _) => {
+                let image = self.shared.image.load();
+                hosted.on_flushed(cx.now, up_to, &ImageView(&image), &mut cx.effects);
+                self.follow_flushed(cx, &hosted);
+            }
+            DiskJob::Scrub(hosted, scrub, is_suspect) => {
+                self.on_scrubbed(cx, hosted, (&scrub, is_suspect))
+            }
+            DiskJob::Repair(hosted, repair) => self.on_repaired(cx, &hosted, &repair),
+            DiskJob::Clean(hosted, cleaning) => self.on_cleaned(cx, (hosted, cleaning)),
+            DiskJob::Checkpoint(_) => {}
+        }
+    }
+}

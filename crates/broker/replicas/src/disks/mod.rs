@@ -1,0 +1,15 @@
+//! Log directories, the maintenance jobs that run on them, and the detection of full, slow and hung
+//! disks.
+
+pub(crate) mod checkpoints;
+pub mod compaction;
+pub mod directories;
+pub(crate) mod file_descriptors;
+pub(crate) mod free_space;
+pub mod full_disks;
+pub(crate) mod hung_disks;
+pub mod jobs;
+pub mod repair;
+pub mod scrubbing;
+pub(crate) mod slow_appends;
+pub mod slow_disks;

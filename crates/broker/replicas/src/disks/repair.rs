@@ -1,0 +1,418 @@
+//! Damaged records and what is done about them: a leader lets an intact replica lead first, then the records are fetched from
+//! another replica and written again.
+//!
+//! A record that the controller has of the directory `LOST` takes the replica out of the in-sync set and its leadership to
+//! another, as for a disk that failed (KIP-858); this broker reports the real directory when everything is repaired.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use codec::Records;
+use environment::CallError;
+use metadata::{Image, PartitionRegistration};
+use partition_log::{LogError, Repair};
+use protocol::ErrorCode;
+use protocol::messages::fetch::{
+    FetchPartition, FetchRequest, FetchResponse, FetchTopic, ReplicaState,
+};
+use records::Batch;
+use replica_core::Role;
+use types::{BrokerId, Offset, PartitionIndex, TopicId};
+
+use crate::Replicas;
+use crate::disks::jobs::DiskJob;
+use crate::locked;
+use crate::partitions::{Completeness, Difference, HostedPartition};
+use crate::reports::directory_assignments::LeadershipBlock;
+use crate::runtime::calls::{LANE_REPAIR, Target, describe};
+use crate::runtime::context::Context;
+use crate::runtime::deadlines::{Due, Task};
+use crate::runtime::sync::Mutex;
+
+/// Before the first try, which may have to wait for another leader.
+const PAUSE_MIN: Duration = Duration::from_millis(100);
+/// The longest backoff. It also delays the handover and the repair after other replicas have returned.
+const PAUSE_MAX: Duration = Duration::from_secs(10);
+/// A copy is checked as often as a repair that has failed this many times.
+const COPY_CHECK_TRIES: u32 = 1;
+/// Failed attempts after which a compacted log is copied again. The pause lets a corrupt leader
+/// repair itself from this replica first.
+const TRIES_BEFORE_COPY: u32 = 3;
+/// Bytes that are fetched at once; one batch may be larger.
+const FETCH_BYTES: i32 = 1 << 20;
+const PATIENCE: Duration = Duration::from_secs(30);
+
+type Key = (TopicId, PartitionIndex);
+
+/// Names a request for records that replace damaged ones.
+#[derive(Clone, Copy, Debug)]
+struct Wanted {
+    key: Key,
+    serial: u64,
+    from: Offset,
+    asked: BrokerId,
+    /// Whether the log is copied again if the records do not fit.
+    may_copy: bool,
+}
+
+/// Replicas with damage. A leaf lock.
+#[derive(Debug, Default)]
+pub(crate) struct Repairs {
+    state: Mutex<BTreeMap<Key, Case>>,
+}
+
+#[derive(Debug)]
+struct Case {
+    hosted: Arc<HostedPartition>,
+    /// Tries in a row that came to nothing.
+    tries: u32,
+    under_way: bool,
+}
+
+impl HostedPartition {
+    /// Whether the log has corrupt records or must be copied again.
+    pub(crate) fn needs_repair(&self) -> bool {
+        let state = self.lock();
+        state.needs_copy() || !state.log.damaged().is_empty()
+    }
+}
+
+impl Replicas {
+    /// A replica has damage, or a reader took something for it.
+    pub fn on_damaged(&self, cx: &mut Context<'_>, hosted: &Arc<HostedPartition>) {
+        if !hosted.needs_repair() {
+            return self.scrub_at_once(cx, hosted);
+        }
+        let key = (hosted.topic_id, hosted.name.partition);
+        let case = Case {
+            hosted: Arc::clone(hosted),
+            tries: 0,
+            under_way: false,
+        };
+        {
+            let mut cases = locked(&self.repairs.state);
+            if cases
+                .get(&key)
+                .is_some_and(|known| known.hosted.serial == hosted.serial)
+            {
+                return;
+            }
+            cases.insert(key, case);
+        }
+        self.shared
+            .deadlines
+            .enter(cx.now.instant + PAUSE_MIN, Due::Task(Task::Repair), cx.out);
+    }
+
+    /// Tries to repair whatever nothing is under way for.
+    pub fn repair_due(&self, cx: &mut Context<'_>) {
+        let idle: Vec<_> = {
+            let cases = locked(&self.repairs.state);
+            let idle = cases.iter().filter(|(_, case)| !case.under_way);
+            idle.map(|(key, case)| (*key, Arc::clone(&case.hosted), case.tries))
+                .collect()
+        };
+        let mut fewest_tries = None;
+        for (key, hosted, tries) in idle {
+            let is_hosted = self
+                .partitions
+                .get(key.0, key.1)
+                .is_some_and(|known| known.serial == hosted.serial);
+            if !is_hosted {
+                locked(&self.repairs.state).remove(&key);
+                continue;
+            }
+            if self.try_repair(cx, key, &hosted, tries) {
+                fewest_tries = Some(fewest_tries.map_or(tries, |fewest: u32| fewest.min(tries)));
+            }
+        }
+        self.send_directory_assignments(cx);
+        if let Some(tries) = fewest_tries {
+            let pause = (PAUSE_MIN * (1 << tries.min(10))).min(PAUSE_MAX);
+            self.shared
+                .deadlines
+                .enter(cx.now.instant + pause, Due::Task(Task::Repair), cx.out);
+        }
+    }
+
+    /// Whether to come back later.
+    fn try_repair(
+        &self,
+        cx: &mut Context<'_>,
+        key: Key,
+        hosted: &Arc<HostedPartition>,
+        tries: u32,
+    ) -> bool {
+        let image = self.shared.image.load();
+        let Some(registration) = image.partition(key.0, key.1) else {
+            return true;
+        };
+        if self.advance_copy(cx, hosted, registration) {
+            if let Some(case) = locked(&self.repairs.state).get_mut(&key) {
+                case.tries = COPY_CHECK_TRIES;
+            }
+            return true;
+        }
+        let (first, leads) = {
+            let hosted = hosted.lock();
+            let first = hosted.log.damaged().first().cloned();
+            (first, matches!(hosted.replica.role(), Role::Leader(_)))
+        };
+        let Some(first) = first else {
+            // Retention or a truncation may have taken it too.
+            self.end_repair(key, hosted);
+            return false;
+        };
+        if let Some(case) = locked(&self.repairs.state).get_mut(&key) {
+            case.tries = case.tries.saturating_add(1);
+        }
+        if self.hand_over_leadership(hosted, (&image, registration), leads) {
+            return true;
+        }
+        let sources = self.sources(&image, registration);
+        let Some(&source) = sources.get(tries as usize % sources.len().max(1)) else {
+            return true;
+        };
+        let Some(endpoint) = self.shared.replication_endpoint(&image, source) else {
+            return true;
+        };
+        let wanted = Wanted {
+            key,
+            serial: hosted.serial,
+            from: first.start,
+            asked: source,
+            may_copy: source == registration.leader && tries >= TRIES_BEFORE_COPY,
+        };
+        if let Some(case) = locked(&self.repairs.state).get_mut(&key) {
+            case.under_way = true;
+        }
+        let to = Target {
+            node: source,
+            endpoint,
+            role: environment::Role::Broker,
+            lane: LANE_REPAIR,
+            patience: PATIENCE,
+        };
+        let request = request(&wanted);
+        self.calls
+            .ask(cx, to, request, move |replicas, cx, answer| {
+                replicas.on_repair_fetched(cx, wanted, answer);
+            });
+        false
+    }
+
+    /// Lets an intact replica lead instead of a corrupt one. Returns whether the repair waits for that.
+    fn hand_over_leadership(
+        &self,
+        hosted: &HostedPartition,
+        (image, registration): (&Image, &PartitionRegistration),
+        leads: bool,
+    ) -> bool {
+        // The successors may have failed since, and they serve no repair until there is a leader.
+        if !registration.has_leader() {
+            self.unblock_leadership(hosted, LeadershipBlock::Damaged);
+        }
+        if leads && self.can_transfer_leadership(image, registration) {
+            if self.block_leadership(hosted, LeadershipBlock::Damaged) {
+                tracing::warn!(
+                    name: "a damaged leader transfers leadership", partition = %hosted.name,
+                    "transferring leadership to a replica that is not damaged"
+                );
+            }
+            return true;
+        }
+        false
+    }
+
+    /// Whether another member of the in-sync set can lead.
+    pub(crate) fn can_transfer_leadership(
+        &self,
+        image: &Image,
+        registration: &PartitionRegistration,
+    ) -> bool {
+        self.count_successors(image, registration) > 0
+    }
+
+    /// Returns the number of other ISR members that can lead.
+    pub(crate) fn count_successors(
+        &self,
+        image: &Image,
+        registration: &PartitionRegistration,
+    ) -> usize {
+        let can_lead = |id: &BrokerId| {
+            let broker = image.broker(*id).filter(|broker| broker.is_active());
+            let directory = registration.directory(*id);
+            let has = |broker: &metadata::BrokerRegistration| {
+                directory.is_none_or(|directory| broker.has_online_directory(directory))
+            };
+            *id != self.shared.id && broker.is_some_and(|broker| has(broker))
+        };
+        registration
+            .in_sync
+            .iter()
+            .filter(|id| can_lead(id))
+            .count()
+    }
+
+    /// Who may have what is missing here: the leader first, then who is in sync, then the others.
+    fn sources(&self, image: &Image, registration: &PartitionRegistration) -> Vec<BrokerId> {
+        let is_there = |id: &BrokerId| {
+            *id != self.shared.id && image.broker(*id).is_some_and(|broker| !broker.fenced)
+        };
+        let mut sources: Vec<BrokerId> = Vec::new();
+        let leader = registration.has_leader().then_some(registration.leader);
+        let in_order = leader
+            .into_iter()
+            .chain(registration.in_sync.iter().copied())
+            .chain(registration.replicas.iter().copied());
+        for id in in_order.filter(is_there) {
+            if !sources.contains(&id) {
+                sources.push(id);
+            }
+        }
+        sources
+    }
+
+    fn on_repair_fetched(
+        &self,
+        cx: &mut Context<'_>,
+        wanted: Wanted,
+        answer: Result<FetchResponse, CallError>,
+    ) {
+        let known = self.partitions.get(wanted.key.0, wanted.key.1);
+        let Some(hosted) = known.filter(|known| known.serial == wanted.serial) else {
+            locked(&self.repairs.state).remove(&wanted.key);
+            return;
+        };
+        let repaired = batches(answer).map(|batches| {
+            let mut hosted = hosted.lock();
+            let repair = hosted.log.repair(wanted.from, &batches);
+            // Each replica compacts on its own, so the leader's batches may never fit.
+            let does_not_fit = matches!(repair, Err(LogError::InvalidBatch(_)));
+            if does_not_fit && wanted.may_copy && hosted.log.may_have_holes() {
+                hosted.completeness = Completeness::Differs(Difference::Unrepairable);
+            }
+            repair
+        });
+        let why = match repaired {
+            Ok(Ok(repair)) => {
+                let files = vec![repair.file()];
+                let work = DiskJob::Repair(hosted, repair);
+                return self.begin_disk_job(cx, work, files);
+            }
+            Ok(Err(error)) if cx.effects.note_disk_failure(&hosted, &error) => return,
+            Ok(Err(LogError::InvalidBatch(why))) | Err(why) => why,
+            Ok(Err(error)) => error.to_string(),
+        };
+        tracing::warn!(
+            name: "damage cannot be repaired yet", partition = %hosted.name, from = %wanted.from, asked = %wanted.asked,
+            "cannot repair damaged records yet: {why}. Trying again"
+        );
+        self.come_back(cx, wanted.key);
+    }
+
+    fn come_back(&self, cx: &mut Context<'_>, key: Key) {
+        let tries = {
+            let mut cases = locked(&self.repairs.state);
+            let Some(case) = cases.get_mut(&key) else {
+                return;
+            };
+            case.under_way = false;
+            case.tries
+        };
+        let pause = (PAUSE_MIN * (1 << tries.min(10))).min(PAUSE_MAX);
+        self.shared
+            .deadlines
+            .enter(cx.now.instant + pause, Due::Task(Task::Repair), cx.out);
+    }
+
+    /// The repaired records are flushed.
+    pub(crate) fn on_repaired(
+        &self,
+        cx: &mut Context<'_>,
+        hosted: &Arc<HostedPartition>,
+        repair: &Repair,
+    ) {
+        let finished = hosted.lock().log.finish_repair(repair);
+        match finished {
+            Ok(true) => {
+                let offsets = repair.offsets();
+                tracing::info!(
+                    name: "damage is repaired", partition = %hosted.name, from = %offsets.start, up_to = %offsets.end,
+                    "repaired damaged records with those of another replica"
+                );
+            }
+            Ok(false) => {}
+            Err(error) if cx.effects.note_disk_failure(hosted, &error) => return,
+            // It is whole; that it was damaged stays written down until there is space, and a start looks at it again.
+            Err(error) => {
+                tracing::warn!(
+                    partition = %hosted.name, %error,
+                    "cannot update the list of damaged records: the next start checks the repaired ones again"
+                );
+            }
+        }
+        let key = (hosted.topic_id, hosted.name.partition);
+        if let Some(case) = locked(&self.repairs.state).get_mut(&key) {
+            case.under_way = false;
+            case.tries = 0;
+        }
+        self.repair_due(cx);
+    }
+
+    fn end_repair(&self, key: Key, hosted: &HostedPartition) {
+        locked(&self.repairs.state).remove(&key);
+        tracing::info!(partition = %hosted.name, "the log of a partition has no damaged records any more");
+        self.unblock_leadership(hosted, LeadershipBlock::Damaged);
+    }
+}
+
+/// Builds a fetch that is served like a consumer's, because a follower's would move the position
+/// that the leader tracks.
+fn request(wanted: &Wanted) -> FetchRequest {
+    let partition = FetchPartition {
+        partition: wanted.key.1.0,
+        current_leader_epoch: -1,
+        fetch_offset: wanted.from.0,
+        last_fetched_epoch: -1,
+        log_start_offset: -1,
+        partition_max_bytes: FETCH_BYTES,
+        ..FetchPartition::default()
+    };
+    FetchRequest {
+        replica_state: ReplicaState {
+            replica_id: BrokerId::DEBUGGING.0,
+            replica_epoch: -1,
+        },
+        max_wait_ms: 0,
+        min_bytes: 0,
+        max_bytes: FETCH_BYTES,
+        session_epoch: -1,
+        topics: vec![FetchTopic {
+            topic_id: wanted.key.0,
+            partitions: vec![partition],
+            ..FetchTopic::default()
+        }],
+        ..FetchRequest::default()
+    }
+}
+
+fn batches(answer: Result<FetchResponse, CallError>) -> Result<Vec<Batch>, String> {
+    let response = answer
+        .map_err(|error| format!("the other replica does not answer: {}", describe(&error)))?;
+    let topics = response.responses.into_iter();
+    let partition = topics.flat_map(|topic| topic.partitions).next();
+    let code = partition
+        .as_ref()
+        .map_or(response.error_code, |data| data.error_code);
+    let Some(data) = partition.filter(|_| code == ErrorCode::None.code()) else {
+        let code = ErrorCode::from_code(code).map_or("an unknown error", ErrorCode::name);
+        return Err(format!("the other replica answered {code}"));
+    };
+    let bytes = data.records.map(Records::into_bytes);
+    let bytes = bytes.and_then(Result::ok).unwrap_or_default();
+    Batch::split_stored(bytes)
+        .collect::<Result<_, _>>()
+        .map_err(|error| error.to_string())
+}

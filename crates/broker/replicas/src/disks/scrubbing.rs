@@ -1,0 +1,236 @@
+//! Reading everything that was flushed again and again, a slice at a time, to find damage while other replicas are whole.
+//!
+//! A pass over all logs takes half of `highwater.scrub.interval.ms`, so that whatever was written is read within all of it;
+//! it takes longer only where `highwater.scrub.bytes.per.second` holds it back. One slice is under way at a time.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::sync::Arc;
+use std::time::Duration;
+
+use environment::Output;
+use partition_log::{Scrub, ScrubPlace};
+use types::Instant;
+
+use crate::Replicas;
+use crate::disks::jobs::DiskJob;
+use crate::locked;
+use crate::partitions::HostedPartition;
+use crate::runtime::context::Context;
+use crate::runtime::deadlines::{Due, Task};
+use crate::runtime::sync::Mutex;
+
+/// Bytes of one slice.
+const SLICE_BYTES: u64 = 1 << 20;
+/// A pass is looked at again after this time at the latest.
+const PAUSE_MAX: Duration = Duration::from_secs(3600);
+/// A log is read at a reader's word once in this time.
+const SUSPECTED_AGAIN_AFTER: Duration = Duration::from_secs(600);
+/// Logs with nothing to read that are skipped at a time.
+const PASSED_OVER_MAX: usize = 1000;
+
+/// Where the present pass stands. A leaf lock.
+#[derive(Debug, Default)]
+pub(crate) struct Scrubbing {
+    state: Mutex<State>,
+}
+
+#[derive(Debug, Default)]
+struct State {
+    /// What this pass has yet to read, and from where.
+    queue: VecDeque<(Arc<HostedPartition>, Option<ScrubPlace>)>,
+    /// Slices that are left, as far as known when the pass began.
+    slices_left: u64,
+    pass_ends: Instant,
+    /// Logs in which a reader met damage; they are read first.
+    suspects: VecDeque<(Arc<HostedPartition>, Option<ScrubPlace>)>,
+    /// When logs were last suspected, by serial: who meets damage that is not found asks again and again.
+    suspected: BTreeMap<u64, Instant>,
+    under_way: bool,
+    /// Where the slice in flight begins.
+    place: Option<ScrubPlace>,
+}
+
+impl State {
+    fn begin_pass(
+        &mut self,
+        ends: Instant,
+        all: Vec<Arc<HostedPartition>>,
+        slices: u64,
+        first: u64,
+    ) {
+        self.pass_ends = ends;
+        self.slices_left = slices;
+        self.queue = all.into_iter().map(|hosted| (hosted, None)).collect();
+        // A broker that restarts often must not read the same logs every time and never the others.
+        let count = self.queue.len().max(1) as u64;
+        let first = usize::try_from(first % count).unwrap_or(0);
+        self.queue.rotate_left(first);
+    }
+
+    /// Gives up the slice in flight because its partition is stalled. A suspect is read after the
+    /// next report. Any other log is tried again last, unless that would delay the next pass.
+    fn postpone(&mut self, now: Instant, hosted: Arc<HostedPartition>, is_suspect: bool) {
+        self.under_way = false;
+        if is_suspect {
+            self.suspected.remove(&hosted.serial);
+        } else if now < self.pass_ends {
+            self.slices_left += 1;
+            self.queue.push_back((hosted, self.place));
+        }
+    }
+
+    fn pause(&self, now: Instant, rate: u64) -> Duration {
+        let left = self.pass_ends.since(now);
+        let slices = u32::try_from(self.slices_left.max(1)).unwrap_or(u32::MAX);
+        let fastest = Duration::from_millis(SLICE_BYTES * 1000 / rate.max(1)).min(PAUSE_MAX);
+        (left / slices).clamp(fastest, PAUSE_MAX)
+    }
+}
+
+impl Replicas {
+    /// Begins the first pass, unless there shall be none.
+    pub(crate) fn begin_scrubbing(&self, cx: &mut Context<'_>) {
+        if let Some(interval) = self.shared.config.log.scrub_interval {
+            let at = cx.now.instant + (interval / 2).min(PAUSE_MAX);
+            self.shared
+                .deadlines
+                .enter(at, Due::Task(Task::Scrub), cx.out);
+        }
+    }
+
+    /// Reads a log before all others: somebody met damage in it.
+    pub(crate) fn scrub_at_once(&self, cx: &mut Context<'_>, hosted: &Arc<HostedPartition>) {
+        {
+            let mut state = locked(&self.scrubbing.state);
+            state
+                .suspected
+                .retain(|_, at| cx.now.instant.since(*at) < SUSPECTED_AGAIN_AFTER);
+            if state
+                .suspected
+                .insert(hosted.serial, cx.now.instant)
+                .is_some()
+            {
+                return;
+            }
+            state.suspects.push_back((Arc::clone(hosted), None));
+        }
+        self.scrub_next(cx);
+    }
+
+    /// Reads the next slice, and sees to it that there is one after it.
+    pub fn scrub_due(&self, cx: &mut Context<'_>) {
+        let Some(interval) = self.shared.config.log.scrub_interval else {
+            return;
+        };
+        let is_over = {
+            let state = locked(&self.scrubbing.state);
+            state.queue.is_empty() && !state.under_way && cx.now.instant >= state.pass_ends
+        };
+        if is_over {
+            let all = self.partitions.all();
+            let sizes = all
+                .iter()
+                .filter_map(|hosted| Some(hosted.lock_unless_stalled()?.log.size_bytes()));
+            let slices = sizes.map(|size| size.div_ceil(SLICE_BYTES).max(1)).sum();
+            let mut random = [0; 8];
+            self.shared.entropy.fill(&mut random);
+            let (ends, first) = (cx.now.instant + interval / 2, u64::from_be_bytes(random));
+            locked(&self.scrubbing.state).begin_pass(ends, all, slices, first);
+        }
+        self.scrub_next(cx);
+        let rate = self.shared.config.log.scrub_bytes_per_second;
+        let pause = locked(&self.scrubbing.state).pause(cx.now.instant, rate);
+        self.shared
+            .deadlines
+            .enter(cx.now.instant + pause, Due::Task(Task::Scrub), cx.out);
+    }
+
+    fn scrub_next(&self, cx: &mut Context<'_>) {
+        for _ in 0..PASSED_OVER_MAX {
+            let next = {
+                let mut state = locked(&self.scrubbing.state);
+                if state.under_way {
+                    return;
+                }
+                let suspect = state.suspects.pop_front();
+                let is_suspect = suspect.is_some();
+                let Some((hosted, place)) = suspect.or_else(|| {
+                    state.slices_left = state.slices_left.saturating_sub(1);
+                    state.queue.pop_front()
+                }) else {
+                    return;
+                };
+                state.under_way = true;
+                state.place = place;
+                (hosted, place, is_suspect)
+            };
+            let (hosted, place, is_suspect) = next;
+            // In a statement of its own: the partition's lock is let go before another is taken.
+            let begun = hosted
+                .lock_unless_stalled()
+                .map(|mut state| state.log.begin_scrub(place, SLICE_BYTES));
+            let Some(begun) = begun else {
+                return locked(&self.scrubbing.state).postpone(cx.now.instant, hosted, is_suspect);
+            };
+            match begun {
+                Ok(Some(scrub)) => {
+                    let scrub = Arc::new(scrub);
+                    let work = DiskJob::Scrub(hosted, Arc::clone(&scrub), is_suspect);
+                    let job = self.disk_jobs.begin(cx.now.instant, work);
+                    cx.out.push(Output::Run(job, scrub));
+                    return;
+                }
+                Ok(None) => {}
+                // The next use of the log meets the same error, and handles it.
+                Err(error) => {
+                    tracing::warn!(partition = %hosted.name, %error, at = cx.now.wall.0, "cannot check the log of a partition for damage");
+                }
+            }
+            locked(&self.scrubbing.state).under_way = false;
+        }
+    }
+
+    /// A slice was read.
+    pub(crate) fn on_scrubbed(
+        &self,
+        cx: &mut Context<'_>,
+        hosted: Arc<HostedPartition>,
+        (scrub, is_suspect): (&Scrub, bool),
+    ) {
+        let finished = hosted
+            .lock_unless_stalled()
+            .map(|mut state| state.log.finish_scrub(scrub));
+        let Some(finished) = finished else {
+            return locked(&self.scrubbing.state).postpone(cx.now.instant, hosted, is_suspect);
+        };
+        let next = match finished {
+            Ok(scrubbed) => {
+                if let Some(found) = scrubbed.found {
+                    tracing::error!(
+                        name: "scrubbing finds damage", partition = %hosted.name, from = %found.start, up_to = %found.end,
+                        "records are corrupt on disk: this broker does not return them, and fetches them from another replica"
+                    );
+                    cx.effects.damaged.push(Arc::clone(&hosted));
+                }
+                scrubbed.next
+            }
+            Err(error) => {
+                cx.effects.note_disk_failure(&hosted, &error);
+                None
+            }
+        };
+        let has_suspects = {
+            let mut state = locked(&self.scrubbing.state);
+            state.under_way = false;
+            match next {
+                Some(_) if is_suspect => state.suspects.push_front((hosted, next)),
+                Some(_) => state.queue.push_front((hosted, next)),
+                None => {}
+            }
+            !state.suspects.is_empty()
+        };
+        if has_suspects {
+            self.scrub_next(cx);
+        }
+    }
+}

@@ -1,0 +1,104 @@
+//! Detects log directories in which appends are slow, by sampling them once a second.
+//!
+//! A node reads no clock during a call, so it cannot time an append. The number of appends in
+//! progress, divided by the rate at which they complete, is their mean duration (Little's law).
+
+use std::collections::{BTreeMap, BTreeSet};
+// The counters are only hints, so the scheduler tests need not reorder their accesses.
+use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
+use std::time::Duration;
+
+use types::Instant;
+
+use crate::locked;
+use crate::runtime::sync::Mutex;
+
+/// The mean duration from which appends are slow.
+const SLOW_APPEND: Duration = Duration::from_millis(100);
+/// The number of consecutive slow samples after which a directory is slow.
+const SAMPLES: u32 = 4;
+
+/// The appends of one replica. Its lock is held during each of them.
+#[derive(Debug, Default)]
+pub(crate) struct AppendCounter {
+    is_in_progress: AtomicBool,
+    completed: AtomicU32,
+}
+
+impl AppendCounter {
+    pub(crate) fn count<T>(&self, append: impl FnOnce() -> T) -> T {
+        self.is_in_progress.store(true, Ordering::Relaxed);
+        let result = append();
+        self.is_in_progress.store(false, Ordering::Relaxed);
+        self.completed.fetch_add(1, Ordering::Relaxed);
+        result
+    }
+}
+
+/// The recent samples of all log directories. A leaf lock.
+#[derive(Debug, Default)]
+pub(crate) struct SlowAppends(Mutex<State>);
+
+#[derive(Debug, Default)]
+struct State {
+    sampled_at: Instant,
+    /// The number of consecutive slow samples, by directory.
+    slow_samples: BTreeMap<usize, u32>,
+}
+
+impl SlowAppends {
+    /// Samples the replicas, given with their directories, and returns the slow directories.
+    pub(crate) fn sample<'a>(
+        &self,
+        now: Instant,
+        replicas: impl Iterator<Item = (usize, &'a AppendCounter)>,
+    ) -> BTreeSet<usize> {
+        let mut sums = BTreeMap::<usize, (u32, u32)>::new();
+        for (directory, counter) in replicas {
+            let (in_progress, completed) = sums.entry(directory).or_default();
+            *in_progress += u32::from(counter.is_in_progress.load(Ordering::Relaxed));
+            *completed += counter.completed.swap(0, Ordering::Relaxed);
+        }
+        let mut state = locked(&self.0);
+        let elapsed = now.since(std::mem::replace(&mut state.sampled_at, now));
+        // Delayed samples can follow each other at once. Each must cover one slow append at least.
+        let slow = sums.into_iter().filter(|(_, (in_progress, completed))| {
+            elapsed * *in_progress >= SLOW_APPEND * (*completed).max(1)
+        });
+        let count = |index| (index, state.slow_samples.get(&index).map_or(1, |n| n + 1));
+        state.slow_samples = slow.map(|(index, _)| count(index)).collect();
+        let lasting = state.slow_samples.iter().filter(|(_, n)| **n >= SAMPLES);
+        lasting.map(|(index, _)| *index).collect()
+    }
+}
+
+#[cfg(all(test, not(feature = "schedules")))]
+mod tests {
+    use super::*;
+
+    /// Returns whether the directory is slow after samples of (elapsed ms, in progress, completed).
+    fn is_slow_after(samples: &[(u64, bool, u32)]) -> bool {
+        let (appends, counter) = (SlowAppends::default(), AppendCounter::default());
+        let (mut now, mut slow) = (Instant(0), BTreeSet::new());
+        for &(elapsed_ms, is_in_progress, completed) in samples {
+            now = now + Duration::from_millis(elapsed_ms);
+            (0..completed).for_each(|_| counter.count(|| ()));
+            let mut sample = || slow = appends.sample(now, [(0, &counter)].into_iter());
+            match is_in_progress {
+                true => counter.count(sample),
+                false => sample(),
+            }
+        }
+        slow.contains(&0)
+    }
+
+    #[test]
+    fn directory_is_slow_only_if_few_appends_keep_it_busy_for_seconds() {
+        let (slow, busy, idle) = ((1000, true, 3), (1000, true, 50), (1000, false, 3));
+        assert!(is_slow_after(&[slow; 4]));
+        assert!(!is_slow_after(&[slow; 3]));
+        assert!(!is_slow_after(&[busy; 10]));
+        assert!(!is_slow_after(&[slow, slow, slow, idle, slow]));
+        assert!(!is_slow_after(&[(1, true, 0); 10]));
+    }
+}

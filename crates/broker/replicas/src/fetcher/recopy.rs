@@ -1,0 +1,153 @@
+//! Replaces the log of a follower with a new copy of the leader's.
+//!
+//! The log is emptied only after the controller has recorded that this replica must not lead, and
+//! while another replica leads. The replica stays blocked, also across restarts, until it has
+//! reached the leader's high watermark. Its old segments are kept meanwhile, so that a corrupt
+//! leader can repair itself from them.
+
+use std::sync::Arc;
+
+use metadata::{Image, LOST_DIRECTORY, PartitionRegistration};
+use partition_log::LogError;
+use replica_core::Consequences;
+use types::Offset;
+
+use crate::Replicas;
+use crate::partitions::{Completeness, Difference, HostedPartition};
+use crate::reports::directory_assignments::{INCOMPLETE_DIRECTORY, LeadershipBlock};
+use crate::runtime::context::Context;
+
+impl Replicas {
+    /// Takes the next step of a copy. Returns false if the log does not need one.
+    pub(crate) fn advance_copy(
+        &self,
+        cx: &mut Context<'_>,
+        hosted: &Arc<HostedPartition>,
+        registration: &PartitionRegistration,
+    ) -> bool {
+        let id = self.shared.id;
+        let is_blocked = registration.directory(id) == Some(INCOMPLETE_DIRECTORY);
+        let can_block = self.can_block(&self.shared.image.load(), registration);
+        let has_source = registration.has_leader() && registration.leader != id;
+        let intact_copies = self.count_successors(&self.shared.image.load(), registration);
+        let mut state = hosted.lock();
+        // A corrupt leader can repair itself from the other one, and the copy may need the space.
+        if intact_copies >= 2
+            && state.log.is_incomplete()
+            && self
+                .losses
+                .last_unclean_election(hosted.topic_id, hosted.name.partition)
+                <= state.copy_epoch
+            && let Err(error) = state.log.drop_previous_below(Offset::MAX, cx.now)
+        {
+            cx.effects.note_disk_failure(hosted, &error);
+        }
+        let is_incomplete = state.is_incomplete();
+        let copies = registration.in_sync.iter().filter(|it| **it != id).count();
+        let is_new_copy = state.log.is_incomplete() || registration.adding_replicas.contains(&id);
+        match state.completeness {
+            // This log may have the only intact copy of a record that is corrupt on the leader.
+            Completeness::Differs(
+                difference @ (Difference::MissedDeletions | Difference::Unrepairable),
+            ) if has_source && copies < 2 && !is_new_copy => {
+                state.completeness = Completeness::Complete;
+                warn_not_copied(hosted, difference);
+            }
+            Completeness::Differs(difference) if can_block && has_source => {
+                drop(state);
+                let is_new = self.block_leadership(hosted, LeadershipBlock::Incomplete);
+                if is_blocked && !is_new && self.is_directory_reported(hosted) {
+                    self.begin_copy(cx, hosted, difference);
+                }
+                return true;
+            }
+            Completeness::Differs(difference) if !can_block => {
+                // A marker that stays is examined again after the next start.
+                let _ = state.log.forget_lost_files();
+                state.completeness = Completeness::Complete;
+                warn_not_copied(hosted, difference);
+            }
+            // Without another leader this may be the best copy. The next leader is checked anew.
+            Completeness::Differs(_) => state.completeness = Completeness::Unchecked,
+            _ => {}
+        }
+        drop(state);
+        if !is_incomplete {
+            self.unblock_leadership(hosted, LeadershipBlock::Incomplete);
+        } else if registration.in_sync.contains(&id) || registration.eligible_leaders.contains(&id)
+        {
+            // The leader added the replica again before it saw the empty log.
+            self.report_blocked_again(hosted);
+        }
+        is_incomplete
+    }
+
+    /// Returns whether a replica that lost files must reject its election: its followers would
+    /// delete what it lacks. Once the controller has removed it from the ISR and the ELR, it is
+    /// available for an unclean election while the partition has no leader.
+    pub(crate) fn must_yield(
+        &self,
+        hosted: &HostedPartition,
+        image: &Image,
+        registration: &PartitionRegistration,
+    ) -> Result<bool, LogError> {
+        let id = self.shared.id;
+        let mut state = hosted.lock();
+        if !state.log.has_lost_files() {
+            return Ok(false);
+        }
+        let leads = registration.leader == id;
+        // Without the ELR feature the last member cannot leave the ISR.
+        let is_only_candidate = registration.replicas == [id]
+            || (registration.in_sync == [id] && !image.eligible_leader_replicas_enabled());
+        if is_only_candidate
+            || (leads && state.is_last_resort)
+            || (leads && !self.can_block(image, registration))
+        {
+            return state.log.forget_lost_files().map(|()| false);
+        }
+        let is_removed = registration.directory(id) == Some(INCOMPLETE_DIRECTORY);
+        state.is_last_resort = !registration.has_leader() && (state.is_last_resort || is_removed);
+        Ok(leads)
+    }
+
+    /// With an old `metadata.version` the controller does not track directories.
+    fn can_block(&self, image: &Image, registration: &PartitionRegistration) -> bool {
+        let directory = registration.directory(self.shared.id);
+        let broker = image.broker(self.shared.id);
+        directory.is_some_and(|it| it == LOST_DIRECTORY || !it.is_reserved())
+            && broker.is_some_and(|it| !it.has_online_directory(INCOMPLETE_DIRECTORY))
+    }
+
+    fn begin_copy(&self, cx: &mut Context<'_>, hosted: &Arc<HostedPartition>, why: Difference) {
+        let begun = hosted.change(cx.now, &mut cx.effects, |state| {
+            let begun = state.replica.follower().is_some().then(|| {
+                state.copy_epoch = state.replica.leader_epoch();
+                let emptied = state.log.begin_copy(cx.now);
+                let (start, end) = (state.log.log_start_offset(), state.log.log_end_offset());
+                state.replica.on_truncated(start, end);
+                emptied.map(|()| state.completeness = Completeness::Complete)
+            });
+            (begun, Consequences::default())
+        });
+        match begun {
+            None => return,
+            Some(Ok(())) => tracing::warn!(
+                name: "a replica is copied again", partition = %hosted.name,
+                "copying this replica from its leader again, because {}", why.reason()
+            ),
+            Some(Err(error)) if cx.effects.note_disk_failure(hosted, &error) => return,
+            Some(Err(error)) => {
+                tracing::warn!(partition = %hosted.name, %error, "cannot empty a replica: trying again");
+            }
+        }
+        self.resume_following(cx, hosted);
+    }
+}
+
+fn warn_not_copied(hosted: &HostedPartition, difference: Difference) {
+    tracing::warn!(
+        partition = %hosted.name,
+        "this replica may differ from its leader, because {}. To replace it, reassign the partition", difference.reason()
+    );
+}

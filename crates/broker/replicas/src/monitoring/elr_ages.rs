@@ -1,0 +1,57 @@
+//! Tracks for how long the partitions of this broker have had members in the ELR.
+//!
+//! Such a partition commits nothing, but its leader still accepts `acks=1` records that the ELR
+//! lacks. The controller replaces a live leader with a member of the ELR only while these are few.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use metadata::PartitionChange;
+use types::{BrokerId, Instant, PartitionIndex, TopicId};
+
+use crate::locked;
+use crate::runtime::sync::Mutex;
+
+/// The longest period of `acks=1` records that a live leader gives up.
+const AGE_MAX: Duration = Duration::from_secs(30);
+
+type Key = (TopicId, PartitionIndex);
+
+/// The hosted partitions whose ELR is not empty. A leaf lock.
+#[derive(Debug, Default)]
+pub struct ElrAges(Mutex<BTreeMap<Key, Entry>>);
+
+#[derive(Clone, Copy, Debug)]
+struct Entry {
+    /// `None` if the partition had an ELR when this process first saw it.
+    since: Option<Instant>,
+    is_leader: bool,
+}
+
+impl ElrAges {
+    pub(crate) fn update(&self, now: Instant, own: BrokerId, key: Key, change: &PartitionChange) {
+        if change.after.eligible_leaders.is_empty() {
+            return self.remove(key);
+        }
+        let before = change.before.as_ref();
+        let is_new = before.is_some_and(|it| it.eligible_leaders.is_empty() && it.has_leader());
+        let mut entries = locked(&self.0);
+        let since = entries.get(&key).map(|entry| entry.since);
+        let entry = Entry {
+            since: since.unwrap_or(is_new.then_some(now)),
+            is_leader: change.after.leader == own,
+        };
+        entries.insert(key, entry);
+    }
+
+    pub(crate) fn remove(&self, key: Key) {
+        locked(&self.0).remove(&key);
+    }
+
+    /// Returns whether no partition that this broker leads has had an ELR for long.
+    pub fn are_all_recent(&self, now: Instant) -> bool {
+        let is_recent = |entry: &Entry| entry.since.is_some_and(|at| now.since(at) <= AGE_MAX);
+        let entries = locked(&self.0);
+        entries.values().filter(|it| it.is_leader).all(is_recent)
+    }
+}

@@ -1,0 +1,7 @@
+//! Metrics and diagnostic views of the replicas on this broker.
+
+pub mod counters;
+pub mod elr_ages;
+pub mod losses;
+pub mod problems;
+pub mod replica_views;

@@ -1,0 +1,239 @@
+//! What a change of the metadata does to the replicas on this broker.
+
+use std::cell::LazyCell;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use metadata::{Delta, Image, PartitionChange, Removal, TopicChange};
+use replica_core::{Assignment, LeaderRecovery};
+use types::{Now, PartitionIndex, TopicId, TopicPartition};
+
+use crate::Replicas;
+use crate::partitions::PartitionSettings;
+use crate::runtime::context::Context;
+use crate::runtime::deadlines::Due;
+use crate::runtime::shared::ImageView;
+
+impl Replicas {
+    /// Opens, changes and closes replicas as the metadata say now.
+    pub fn apply(&self, cx: &mut Context<'_>, image: &Image, delta: &Delta) {
+        self.apply_configs(cx, image, delta);
+        for (id, removal) in &delta.removed_topics {
+            for (&index, _) in removal.last.partitions.iter() {
+                self.stop_hosting(cx, *id, index, removal.removal);
+            }
+            self.requested_directories.forget(*id);
+            if removal.removal == Removal::ByRecord {
+                self.note_strays_removed(cx.now, *id, None);
+            }
+        }
+        for (id, change) in &delta.topics {
+            // The partitions of a topic share their settings.
+            let settings =
+                LazyCell::new(|| self.shared.partition_settings(image, change.name.as_str()));
+            for (index, partition) in &change.partitions {
+                self.apply_partition(
+                    cx,
+                    image,
+                    (*id, change),
+                    || settings.clone(),
+                    *index,
+                    partition,
+                );
+            }
+            for &index in change.absent_partitions.keys() {
+                self.stop_hosting(cx, *id, index, Removal::AbsentFromSnapshot);
+            }
+        }
+        if !delta.brokers.is_empty() {
+            self.let_followers_join(cx);
+        }
+        self.send_fetches(cx, delta);
+    }
+
+    /// Deletes what is on the disk of a topic that was removed while this broker was away.
+    pub fn remove_leftovers(&self, cx: &mut Context<'_>, image: &Image, topic: &metadata::Topic) {
+        self.note_strays_removed(cx.now, topic.id, None);
+        let settings = self.shared.partition_settings(image, topic.name.as_str());
+        for (&index, registration) in topic.partitions.iter() {
+            let name = TopicPartition {
+                topic: topic.name.clone(),
+                partition: index,
+            };
+            let there = self.directories.lock().iter().flatten().any(
+                |directory| matches!(directory.topic_id_of(&name), Ok(Some(id)) if id == topic.id),
+            );
+            if there
+                && self
+                    .host(cx.now, settings.clone(), topic.id, name, registration)
+                    .is_ok()
+            {
+                self.stop_hosting(cx, topic.id, index, Removal::ByRecord);
+            }
+        }
+    }
+
+    fn apply_partition(
+        &self,
+        cx: &mut Context<'_>,
+        image: &Image,
+        (topic_id, topic): (TopicId, &TopicChange),
+        settings: impl FnOnce() -> PartitionSettings,
+        index: PartitionIndex,
+        change: &PartitionChange,
+    ) {
+        let after = &change.after;
+        if after.leader == self.shared.id
+            && let Some(before) = &change.before
+        {
+            self.shared.counters.in_sync_changed(before, after);
+        }
+        if !after.replicas.contains(&self.shared.id) {
+            self.stop_hosting(cx, topic_id, index, Removal::ByRecord);
+            self.note_strays_removed(cx.now, topic_id, Some(index));
+            return;
+        }
+        let name = TopicPartition {
+            topic: topic.name.clone(),
+            partition: index,
+        };
+        let hosted = match self.partitions.get(topic_id, index) {
+            Some(hosted) => hosted,
+            None => match self.host(cx.now, settings(), topic_id, name.clone(), after) {
+                Ok(hosted) => hosted,
+                Err(why) => return self.note_not_hosted(topic_id, &name, why, &mut cx.effects),
+            },
+        };
+        let must_yield = self.must_yield(&hosted, image, after);
+        let must_yield = must_yield.unwrap_or_else(|error| {
+            cx.effects.note_disk_failure(&hosted, &error);
+            false
+        });
+        self.check_directory(&hosted, after);
+        if hosted.needs_repair() {
+            cx.effects.damaged.push(Arc::clone(&hosted));
+        }
+        let assignment = assignment_of(after, must_yield);
+        let applied =
+            hosted.apply_assignment(cx.now, &assignment, &ImageView(image), &mut cx.effects);
+        if let Err(error) = applied {
+            cx.effects
+                .failed_directories
+                .push((hosted.directory, error.to_string()));
+        }
+        self.log_reports.update(&hosted, after);
+        let (now, own) = (cx.now.instant, self.shared.id);
+        self.elr_ages.update(now, own, (topic_id, index), change);
+        self.fetcher
+            .update_isr((topic_id, index), self.shared.id, after);
+        self.follow(&hosted, &mut cx.effects);
+    }
+
+    /// Stops hosting a partition. Only a record deletes its log; one that a snapshot lacks moves to a `-stray` directory.
+    fn stop_hosting(
+        &self,
+        cx: &mut Context<'_>,
+        topic: TopicId,
+        index: PartitionIndex,
+        removal: Removal,
+    ) {
+        self.offline.forget(topic, index);
+        self.log_reports.remove((topic, index));
+        self.elr_ages.remove((topic, index));
+        let Some(hosted) = self.partitions.remove(topic, index) else {
+            return;
+        };
+        self.fetcher.forget((topic, index));
+        self.directory_assignments.forget((topic, index));
+        if removal == Removal::AbsentFromSnapshot {
+            tracing::warn!(
+                partition = %hosted.name,
+                "the cluster's metadata does not contain this replica: moving its log to a -stray directory"
+            );
+        }
+        let failed = hosted.retire(cx.now, &mut cx.effects, |log| match removal {
+            Removal::ByRecord => log.delete(cx.now.instant),
+            Removal::AbsentFromSnapshot => log.mark_stray(cx.now.wall),
+        });
+        if let Err(error) = failed {
+            tracing::error!(partition = %hosted.name, %error, "cannot delete the log of a partition");
+        }
+        let at = cx.now.instant + hosted.lock().log.config().file_delete_delay_ms;
+        self.shared.deadlines.enter(at, Due::DeletedLogs, cx.out);
+    }
+
+    /// A record deletes a partition whose log is in a `-stray` directory: that may be deleted once it was kept long enough.
+    fn note_strays_removed(&self, now: Now, topic: TopicId, partition: Option<PartitionIndex>) {
+        for directory in self.directories.lock().iter().flatten() {
+            if let Err(error) = directory.note_removed(topic, partition, now.wall) {
+                tracing::warn!(%error, "cannot mark a -stray directory for deletion");
+            }
+        }
+    }
+
+    /// All replicas of this broker whose settings a changed config touches.
+    fn apply_configs(&self, cx: &mut Context<'_>, image: &Image, delta: &Delta) {
+        let topics: Vec<&str> = delta
+            .configs
+            .keys()
+            .filter(|resource| resource.resource_type == metadata::ConfigResourceType::TOPIC)
+            .map(|resource| &*resource.name)
+            .collect();
+        let brokers = delta
+            .configs
+            .keys()
+            .any(|resource| resource.resource_type == metadata::ConfigResourceType::BROKER);
+        if topics.is_empty() && !brokers {
+            return;
+        }
+        log_corrected_values(image, delta);
+        let mut by_topic = BTreeMap::new();
+        for hosted in self.partitions.all() {
+            if brokers || topics.contains(&hosted.name.topic.as_str()) {
+                let settings = by_topic
+                    .entry(hosted.topic_id)
+                    .or_insert_with(|| {
+                        self.shared
+                            .partition_settings(image, hosted.name.topic.as_str())
+                    })
+                    .clone();
+                hosted.apply_settings(cx.now, settings, &ImageView(image), &mut cx.effects);
+                self.follow(&hosted, &mut cx.effects);
+            }
+        }
+    }
+}
+
+/// Logs which new settings of topics are out of range, as those of an older Kafka may be.
+fn log_corrected_values(image: &Image, delta: &Delta) {
+    for (resource, keys) in &delta.configs {
+        let config = image.config(resource);
+        let is_topic = resource.resource_type == metadata::ConfigResourceType::TOPIC;
+        for key in keys.iter().filter(|_| is_topic) {
+            let value = config.and_then(|config| config.get(key));
+            let corrected = value.and_then(|value| settings::corrected_topic_value(key, value));
+            if let (Some(value), Some(corrected)) = (value, corrected) {
+                tracing::warn!(topic = %resource.name, "{key}={value} is out of range: using {corrected}");
+            }
+        }
+    }
+}
+
+/// Converts a registration. A replica that must yield is told that there is no leader.
+fn assignment_of(partition: &metadata::PartitionRegistration, must_yield: bool) -> Assignment {
+    let replicas = partition.replicas.iter().copied();
+    let is_withdrawn = |id: &_| partition.directory(*id) == Some(metadata::LOST_DIRECTORY);
+    Assignment {
+        replicas: partition.replicas.clone(),
+        adding: partition.adding_replicas.clone(),
+        withdrawn: replicas.filter(is_withdrawn).collect(),
+        in_sync: partition.in_sync.clone(),
+        leader: (partition.has_leader() && !must_yield).then_some(partition.leader),
+        leader_epoch: partition.leader_epoch,
+        partition_epoch: partition.partition_epoch,
+        recovery: match partition.leader_recovery_state {
+            metadata::LeaderRecoveryState::Recovered => LeaderRecovery::Recovered,
+            metadata::LeaderRecoveryState::Recovering => LeaderRecovery::Recovering,
+        },
+    }
+}

@@ -1,0 +1,127 @@
+//! Stops serving as the leader when neither a controller nor a follower is heard.
+//!
+//! The controller has probably elected another leader by then, and records acknowledged here would
+//! be truncated later. A broker that only lacks controllers continues: a follower that still
+//! fetches from it knows of no other leader.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use metadata::{Image, PartitionRegistration};
+use replica_core::Consequences;
+use types::{BrokerId, Instant};
+
+use crate::Replicas;
+use crate::locked;
+use crate::runtime::context::Context;
+use crate::runtime::sync::{AtomicBool, Mutex, Ordering};
+
+/// When this broker last heard a controller and each follower. A leaf lock.
+#[derive(Debug, Default)]
+pub struct LeaderIsolation {
+    /// Whether the controllers were silent at the last review.
+    lacks_controller: AtomicBool,
+    /// Whether a replica may still be marked as cut off.
+    has_cut_off_replicas: AtomicBool,
+    state: Mutex<State>,
+}
+
+#[derive(Debug, Default)]
+struct State {
+    /// `None` before the first heartbeat.
+    last_heartbeat: Option<Instant>,
+    /// Reviews remove the followers that have gone silent.
+    last_fetch: BTreeMap<BrokerId, Instant>,
+    /// Number of partitions that this broker had stopped leading at the last review.
+    suspended: usize,
+}
+
+impl LeaderIsolation {
+    /// Records that a controller has confirmed that this broker is not fenced.
+    pub fn note_heartbeat(&self, now: Instant) {
+        locked(&self.state).last_heartbeat = Some(now);
+    }
+
+    /// Forgets silent followers, and returns whether the controllers are silent.
+    fn review(&self, now: Instant, timeout: Duration) -> bool {
+        let mut state = locked(&self.state);
+        state.last_fetch.retain(|_, at| now.since(*at) < timeout);
+        let is_silent = state
+            .last_heartbeat
+            .is_some_and(|at| now.since(at) >= timeout);
+        self.lacks_controller.store(is_silent, Ordering::Release);
+        is_silent
+    }
+
+    fn log_change(&self, suspended: usize) {
+        let before = std::mem::replace(&mut locked(&self.state).suspended, suspended);
+        if suspended > before {
+            tracing::warn!(
+                name: "a leader is isolated", partitions = suspended,
+                "this broker hears neither a controller nor the followers of these partitions: rejecting writes, because other \
+                 brokers may lead them by now. Check the network, or start the other nodes"
+            );
+        } else if suspended == 0 && before > 0 {
+            tracing::info!("this broker hears a controller or its followers again");
+        }
+    }
+}
+
+impl Replicas {
+    /// Counts a fetch request of a follower, and records that the follower was heard.
+    pub fn note_follower_fetch(&self, follower: BrokerId, now: Instant) {
+        self.shared.counters.requests_of_followers.one();
+        locked(&self.leader_isolation.state)
+            .last_fetch
+            .insert(follower, now);
+    }
+
+    /// Whether `image` names this broker as the leader of a partition that may have another one by now.
+    pub fn is_isolated_leader(&self, image: &Image, partition: &PartitionRegistration) -> bool {
+        let (isolation, own) = (&self.leader_isolation, self.shared.id);
+        if partition.leader != own || !isolation.lacks_controller.load(Ordering::Acquire) {
+            return false;
+        }
+        let electable = partition.in_sync.iter().chain(&partition.eligible_leaders);
+        let mut successors = electable
+            .filter(|id| **id != own && image.is_active(**id))
+            .peekable();
+        let state = locked(&isolation.state);
+        successors.peek().is_some() && successors.all(|id| !state.last_fetch.contains_key(id))
+    }
+
+    /// Marks the replicas that have lost contact with their peers, and unmarks the others.
+    /// Must be called periodically.
+    pub fn review_contact(&self, cx: &mut Context<'_>) {
+        self.probe_silent_leaders(cx);
+        let (isolation, config) = (&self.leader_isolation, &self.shared.config);
+        let timeout = config.session_timeout + config.replica.fetch_wait_max;
+        let lacks_controller = isolation.review(cx.now.instant, timeout);
+        let unreachable = self.leader_probes.unreachable();
+        let had_marks = isolation.has_cut_off_replicas.load(Ordering::Acquire);
+        if !lacks_controller && unreachable.is_empty() && !had_marks {
+            return;
+        }
+        let image = self.shared.image.load();
+        let (mut has_marks, mut suspended) = (false, 0);
+        for hosted in self.partitions.all() {
+            let Some(partition) = image.partition(hosted.topic_id, hosted.name.partition) else {
+                continue;
+            };
+            let is_isolated = self.is_isolated_leader(&image, partition);
+            let is_cut_off = is_isolated || unreachable.contains(&partition.leader);
+            let updated = hosted.change_unless_stalled(cx.now, &mut cx.effects, |hosted| {
+                // A metadata update may be in progress.
+                let is_current = hosted.replica.leader_epoch() == partition.leader_epoch;
+                hosted.replica.set_cut_off(is_cut_off && is_current);
+                ((), Consequences::default())
+            });
+            has_marks |= is_cut_off || updated.is_none();
+            suspended += usize::from(is_isolated);
+        }
+        isolation
+            .has_cut_off_replicas
+            .store(has_marks, Ordering::Release);
+        isolation.log_change(suspended);
+    }
+}

@@ -1,0 +1,247 @@
+//! Withdraws replicas on full or slow disks from leadership and from the ISR.
+//!
+//! A withdrawn replica is reported in the `LOST` directory. The controller then removes it from the
+//! ISR and does not elect it, but keeps it in the ELR as usual. It keeps its log and keeps
+//! fetching, and rejoins the ISR when it has recovered or the partition needs it. A leader withdraws
+//! only if it has a successor, and a follower only if the others can commit without it. Both return as soon as the partition has no leader.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+// The flags are only hints, so the scheduler tests need not reorder their accesses.
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+
+use metadata::{Image, PartitionRegistration};
+use partition_log::LogError;
+use types::Instant;
+
+use crate::Replicas;
+use crate::disks::slow_appends::AppendCounter;
+use crate::locked;
+use crate::partitions::{HostedPartition, PartitionState};
+use crate::reports::directory_assignments::LeadershipBlock;
+use crate::runtime::sync::Mutex;
+
+/// The state of a replica's disk, accessible without the partition lock.
+#[derive(Debug, Default)]
+pub(crate) struct DiskFlags {
+    pub(crate) appends: AppendCounter,
+    lacked_space: AtomicBool,
+    lacked_descriptor: AtomicBool,
+    defers_truncation: AtomicBool,
+}
+
+impl DiskFlags {
+    /// Records that an append has failed.
+    pub(crate) fn note_append_error(&self, error: &LogError) {
+        let flag = match error {
+            LogError::DiskFull { .. } => &self.lacked_space,
+            LogError::TooManyOpenFiles { .. } => &self.lacked_descriptor,
+            _ => return,
+        };
+        flag.store(true, Ordering::Relaxed);
+    }
+
+    /// Returns whether an append has lacked a file descriptor since the previous call.
+    pub(crate) fn take_lacked_descriptor(&self) -> bool {
+        self.lacked_descriptor.swap(false, Ordering::Relaxed)
+    }
+
+    /// Returns whether an append has lacked space since the previous call.
+    pub(crate) fn take_lacked_space(&self) -> bool {
+        self.lacked_space.swap(false, Ordering::Relaxed)
+    }
+
+    /// Returns whether a truncation should wait, because its flush would block a request thread.
+    pub(crate) fn defers_truncation(&self) -> bool {
+        self.defers_truncation.load(Ordering::Relaxed)
+    }
+
+    pub(crate) fn set_defers_truncation(&self, defers: bool) {
+        self.defers_truncation.store(defers, Ordering::Relaxed);
+    }
+}
+
+/// The log directories that have one kind of problem, by their indexes in `log.dirs`. A leaf lock.
+#[derive(Debug, Default)]
+pub struct ImpairedDirectories {
+    state: Mutex<State>,
+}
+
+#[derive(Debug, Default)]
+struct State {
+    /// The directories that had the problem at the last update.
+    current: BTreeSet<usize>,
+    /// When each directory that has not yet recovered last had it.
+    last_seen: BTreeMap<usize, Instant>,
+}
+
+/// The result of [`ImpairedDirectories::update`].
+#[derive(PartialEq, Eq, Debug, Default)]
+pub(crate) struct Transitions {
+    pub(crate) impaired: Vec<usize>,
+    pub(crate) recovered: Vec<usize>,
+}
+
+impl ImpairedDirectories {
+    /// Returns whether the directory had the problem at the last update.
+    pub fn contains(&self, index: usize) -> bool {
+        locked(&self.state).current.contains(&index)
+    }
+
+    /// Returns whether the directory has the problem, or has not yet recovered from it.
+    pub(crate) fn is_impaired(&self, index: usize) -> bool {
+        locked(&self.state).last_seen.contains_key(&index)
+    }
+
+    /// Records the directories that have the problem now. Any other one recovers once it has been
+    /// free of the problem for `recovery_time`.
+    pub(crate) fn update(
+        &self,
+        now: Instant,
+        current: &BTreeSet<usize>,
+        recovery_time: Duration,
+    ) -> Transitions {
+        let mut state = locked(&self.state);
+        state.current.clone_from(current);
+        let last_seen = &mut state.last_seen;
+        let recovered = last_seen.extract_if(.., |index, seen| {
+            !current.contains(index) && *seen + recovery_time <= now
+        });
+        let recovered = recovered.map(|(index, _)| index).collect();
+        let is_new = |index: &usize| last_seen.insert(*index, now).is_none();
+        Transitions {
+            impaired: current.iter().copied().filter(is_new).collect(),
+            recovered,
+        }
+    }
+
+    /// Returns the replicas in impaired directories and in those that have just recovered.
+    pub(crate) fn affected_replicas(
+        &self,
+        replicas: &Replicas,
+        transitions: &Transitions,
+    ) -> Vec<Arc<HostedPartition>> {
+        let mut directories: BTreeSet<_> = locked(&self.state).last_seen.keys().copied().collect();
+        directories.extend(&transitions.recovered);
+        if directories.is_empty() {
+            return Vec::new();
+        }
+        let mut affected = replicas.partitions.all();
+        affected.retain(|hosted| directories.contains(&hosted.directory));
+        affected
+    }
+}
+
+/// What a replica's problem does to the writes of its partition.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Writes {
+    Unaffected,
+    Delayed,
+    Stopped,
+}
+
+impl Writes {
+    pub(crate) fn stopped_if(condition: bool) -> Self {
+        if condition {
+            Self::Stopped
+        } else {
+            Self::Unaffected
+        }
+    }
+}
+
+/// The result of [`Replicas::review_withdrawal`].
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Review {
+    /// The replica has recovered, or its partition may need it.
+    Needed,
+    /// The other replicas can continue without this one.
+    Dispensable,
+    /// The replica leads, and has just been withdrawn.
+    HandsOver,
+}
+
+impl Replicas {
+    /// Withdraws a replica if its directory has the problem now, it affects writes, and it is
+    /// dispensable. Ends the withdrawal when the directory has recovered or there is no leader.
+    pub(crate) fn review_withdrawal(
+        &self,
+        hosted: &HostedPartition,
+        (directories, reason): (&ImpairedDirectories, LeadershipBlock),
+        effect: impl FnOnce(&PartitionState) -> Writes,
+    ) -> Review {
+        let image = self.shared.image.load();
+        let registration = image.partition(hosted.topic_id, hosted.name.partition);
+        let is_impaired = directories.is_impaired(hosted.directory);
+        let Some(registration) = registration.filter(|it| is_impaired && it.has_leader()) else {
+            self.unblock_leadership(hosted, reason);
+            return Review::Needed;
+        };
+        let Some(state) = hosted.lock_unless_stalled() else {
+            return Review::Needed;
+        };
+        let min_in_sync = state.replica.settings().min_in_sync;
+        let writes = effect(&state);
+        drop(state);
+        if !self.is_dispensable(&image, registration, min_in_sync, writes) {
+            return Review::Needed;
+        }
+        if writes == Writes::Unaffected || !directories.contains(hosted.directory) {
+            return Review::Dispensable;
+        }
+        let id = self.shared.id;
+        let is_new = self.block_leadership(hosted, reason);
+        if registration.in_sync.contains(&id) && self.is_directory_reported(hosted) {
+            // It has rejoined the ISR while there was nothing to write.
+            self.report_blocked_again(hosted);
+        }
+        match is_new && registration.leader == id {
+            true => Review::HandsOver,
+            false => Review::Dispensable,
+        }
+    }
+
+    /// Returns whether enough other ISR members could lead, and therefore also write.
+    ///
+    /// A leader needs only one if enough replicas are active, because those that cannot reach it may
+    /// catch up with its successor. So does a leader that acknowledges nothing anyway.
+    fn is_dispensable(
+        &self,
+        image: &Image,
+        registration: &PartitionRegistration,
+        min_in_sync: usize,
+        writes: Writes,
+    ) -> bool {
+        let own = self.shared.id;
+        let min_in_sync = min_in_sync.min(registration.replicas.len()).max(1);
+        let others = registration.replicas.iter().filter(|id| **id != own);
+        let active = others.filter(|id| image.is_active(**id)).count();
+        let needs_only_successor =
+            registration.leader == own && (active >= min_in_sync || writes == Writes::Stopped);
+        let needed = if needs_only_successor { 1 } else { min_in_sync };
+        self.count_successors(image, registration) >= needed
+    }
+}
+
+#[cfg(all(test, not(feature = "schedules")))]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn directory_recovers_after_the_recovery_time_without_the_problem() {
+        let directories = ImpairedDirectories::default();
+        let update = |seconds, current: &[usize]| {
+            let now = Instant(0) + Duration::from_secs(seconds);
+            let current = current.iter().copied().collect();
+            let transitions = directories.update(now, &current, Duration::from_secs(10));
+            (transitions.impaired, transitions.recovered)
+        };
+        assert_eq!(update(10, &[1]), (vec![1], vec![]));
+        assert_eq!(update(25, &[1]), (vec![], vec![]));
+        assert_eq!(update(34, &[]), (vec![], vec![]));
+        assert!(directories.is_impaired(1) && !directories.contains(1));
+        assert_eq!(update(35, &[]), (vec![], vec![1]));
+        assert_eq!(update(36, &[1]), (vec![1], vec![]));
+    }
+}

@@ -1,0 +1,135 @@
+//! Requests that this broker makes, each with what is done when its answer comes.
+
+use std::collections::BTreeMap;
+use std::fmt;
+use std::sync::Arc;
+use std::time::Duration;
+
+use environment::{Call, CallError, CallId, Endpoint, Lane, Output, Response, Role};
+use protocol::Request;
+use types::BrokerId;
+
+use crate::locked;
+use crate::runtime::context::Context;
+use crate::runtime::shared::Shared;
+use crate::runtime::sync::{AtomicU64, Mutex, Ordering};
+
+/// Shorthand for [`Lane::Control`].
+pub const LANE_CONTROL: Lane = Lane::Control;
+/// Shorthand for [`Lane::Metadata`].
+pub const LANE_METADATA: Lane = Lane::Metadata;
+/// Shorthand for [`Lane::Forward`].
+pub const LANE_FORWARD: Lane = Lane::Forward;
+/// Shorthand for [`Lane::Repair`].
+pub(crate) const LANE_REPAIR: Lane = Lane::Repair;
+/// Shorthand for [`Lane::Markers`].
+pub const LANE_MARKERS: Lane = Lane::Markers;
+/// Shorthand for [`Lane::Transactions`].
+pub const LANE_TRANSACTIONS: Lane = Lane::Transactions;
+
+/// Where a request goes, and how long it may take.
+#[derive(Clone, Debug)]
+pub struct Target {
+    /// Who is asked.
+    pub node: BrokerId,
+    /// Where it listens.
+    pub endpoint: Endpoint,
+    /// As what it is asked.
+    pub role: Role,
+    /// Calls of one lane share a connection.
+    pub lane: Lane,
+    /// How long the answer may take.
+    pub patience: Duration,
+}
+
+/// Numbers the calls of a broker, whichever part makes them.
+#[derive(Clone, Debug, Default)]
+pub struct CallNumbers(Arc<AtomicU64>);
+
+impl CallNumbers {
+    fn next(&self) -> u64 {
+        self.0.fetch_add(1, Ordering::Relaxed) + 1
+    }
+}
+
+type Continuation<T> =
+    Box<dyn FnOnce(&T, &mut Context<'_>, Result<Response, CallError>) + Send + 'static>;
+
+/// The calls of one part `T` of the broker that are under way. A leaf lock.
+pub struct Calls<T> {
+    numbers: CallNumbers,
+    shared: Arc<Shared>,
+    under_way: Mutex<BTreeMap<CallId, (Lane, Continuation<T>)>>,
+}
+
+impl<T> fmt::Debug for Calls<T> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Calls")
+            .field("under_way", &locked(&self.under_way).keys())
+            .finish_non_exhaustive()
+    }
+}
+
+impl<T> Calls<T> {
+    /// None are under way.
+    pub fn new(numbers: CallNumbers, shared: Arc<Shared>) -> Self {
+        Self {
+            numbers,
+            shared,
+            under_way: Mutex::default(),
+        }
+    }
+
+    /// Makes a request, in the highest version that the other node has. `then` is called once, with the answer or why there is
+    /// none.
+    pub fn ask<R>(
+        &self,
+        cx: &mut Context<'_>,
+        to: Target,
+        request: R,
+        then: impl FnOnce(&T, &mut Context<'_>, Result<R::Response, CallError>) + Send + 'static,
+    ) where
+        R: Request + fmt::Debug + Send + Sync + 'static,
+    {
+        let id = CallId(self.numbers.next());
+        let level = self.shared.image.load().finalized_level();
+        let then: Continuation<T> =
+            Box::new(move |asker, cx, answer| then(asker, cx, decoded::<R>(answer)));
+        locked(&self.under_way).insert(id, (to.lane, then));
+        cx.out.push(Output::Call(Call {
+            id,
+            peer: to.node,
+            endpoint: to.endpoint,
+            role: to.role,
+            lane: to.lane,
+            question: peers::question(request, "highwater", level),
+            deadline: cx.now.instant + to.patience,
+        }));
+    }
+
+    /// Ends a call. Returns its lane and its response handler, or `None` if another part made it.
+    pub fn take(&self, id: CallId) -> Option<(Lane, Continuation<T>)> {
+        locked(&self.under_way).remove(&id)
+    }
+}
+
+/// Why a call had no answer, for people.
+pub(crate) fn describe(error: &CallError) -> &'static str {
+    match error {
+        CallError::Refused => "connection refused",
+        CallError::Disconnected => "the connection ended",
+        CallError::TimedOut => "no response in time",
+        CallError::Unsupported => "it has no version of the request that this release has",
+    }
+}
+
+/// Decodes an answer; one that cannot be decoded counts as a broken connection.
+fn decoded<R: Request>(answer: Result<Response, CallError>) -> Result<R::Response, CallError> {
+    match peers::read_answer::<R>(answer?) {
+        Ok(response) => Ok(response),
+        Err(error) => {
+            tracing::warn!(api = R::KEY.name(), %error, "cannot decode the response of another node: treating the connection as broken");
+            Err(CallError::Disconnected)
+        }
+    }
+}

@@ -1,0 +1,14 @@
+//! The runtime that all parts of a broker share: the event context, timers, outgoing requests,
+//! the active controller, dynamic settings and locks.
+
+pub mod calls;
+pub mod context;
+pub mod controllers;
+pub mod deadlines;
+pub(crate) mod offload;
+pub(crate) mod quorum_voters;
+pub mod return_address;
+pub mod shared;
+pub mod sync;
+pub mod topic_settings;
+pub(crate) mod watched_lock;

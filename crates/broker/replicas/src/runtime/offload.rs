@@ -1,0 +1,62 @@
+//! Moves work that may flush, such as a truncation, off the request and control threads.
+//!
+//! Unlike background work, offloaded tasks run in parallel and do not delay metadata updates.
+
+use std::collections::BTreeMap;
+use std::fmt;
+use std::io;
+use std::sync::Arc;
+
+use environment::{File, Job, JobId, Output};
+
+use crate::Replicas;
+use crate::locked;
+use crate::runtime::context::Context;
+use crate::runtime::sync::Mutex;
+
+type Task = Box<dyn FnOnce(&Replicas, &mut Context<'_>) + Send>;
+
+/// The tasks that wait for a thread. A leaf lock.
+#[derive(Default)]
+pub(crate) struct Offloaded(Mutex<BTreeMap<JobId, Task>>);
+
+impl fmt::Debug for Offloaded {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_list().entries(locked(&self.0).keys()).finish()
+    }
+}
+
+/// An empty job. The task runs when the job completes, on the job's thread.
+#[derive(Debug)]
+struct ThreadSwitch;
+
+impl Job for ThreadSwitch {
+    fn file(&self) -> Option<&Arc<dyn File>> {
+        None
+    }
+
+    fn run(&self) -> io::Result<()> {
+        Ok(())
+    }
+}
+
+impl Replicas {
+    /// Runs `task` on a thread that may wait for a disk.
+    pub(crate) fn offload(
+        &self,
+        cx: &mut Context<'_>,
+        task: impl FnOnce(&Self, &mut Context<'_>) + Send + 'static,
+    ) {
+        let job = self.disk_jobs.new_id();
+        locked(&self.offloaded.0).insert(job, Box::new(task));
+        cx.out.push(Output::Run(job, Arc::new(ThreadSwitch)));
+    }
+
+    /// Runs the offloaded task of a completed job, if it has one.
+    pub fn run_offloaded(&self, cx: &mut Context<'_>, job: JobId) {
+        let task = locked(&self.offloaded.0).remove(&job);
+        if let Some(task) = task {
+            task(self, cx);
+        }
+    }
+}

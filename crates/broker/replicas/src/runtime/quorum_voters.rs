@@ -1,0 +1,63 @@
+//! What the metadata log and its fetches say of the controllers: a broker finds them also after they were replaced.
+
+use codec::{Message as _, Reader};
+use environment::Endpoint;
+use protocol::messages::fetch::response::NodeEndpoint;
+use protocol::records::control::VotersRecord;
+use records::{Batch, ControlRecordType};
+use types::BrokerId;
+
+use crate::runtime::controllers::Voter;
+use crate::runtime::shared::Shared;
+
+impl Shared {
+    /// A controller has named the leader of the quorum. In a cluster that is kept in ZooKeeper this node's own controller knows it.
+    pub fn learn_leader(&self, endpoints: &[NodeEndpoint]) {
+        if self.config.zookeeper.is_some() {
+            return;
+        }
+        for leader in endpoints {
+            if let Ok(port) = u16::try_from(leader.port) {
+                self.controllers.learn(Voter {
+                    id: BrokerId(leader.node_id),
+                    endpoint: Endpoint {
+                        host: leader.host.as_str().to_owned(),
+                        port,
+                    },
+                });
+            }
+        }
+    }
+
+    /// Takes in the voters of a control batch, if it has them.
+    pub fn learn_voters(&self, batch: &Batch) {
+        let listener = self.config.controller_listener_names.first();
+        // A control batch is never compressed.
+        for record in batch.records(0).into_iter().flatten().flatten() {
+            let kind = record.key.as_deref().and_then(ControlRecordType::from_key);
+            let Some(value) = record
+                .value
+                .filter(|_| kind == Some(ControlRecordType::KRaftVoters))
+            else {
+                continue;
+            };
+            let Ok(recorded) = VotersRecord::decode(&mut Reader::trusting(value), 0) else {
+                continue;
+            };
+            let voters = recorded.voters.iter().filter_map(|voter| {
+                let mut endpoints = voter.endpoints.iter();
+                let named =
+                    endpoints.find(|it| Some(it.name.as_str()) == listener.map(String::as_str));
+                let endpoint = named.or(voter.endpoints.first())?;
+                Some(Voter {
+                    id: BrokerId(voter.voter_id),
+                    endpoint: Endpoint {
+                        host: endpoint.host.as_str().to_owned(),
+                        port: endpoint.port,
+                    },
+                })
+            });
+            self.controllers.set_voters(voters.collect());
+        }
+    }
+}

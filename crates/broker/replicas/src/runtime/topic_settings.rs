@@ -1,0 +1,147 @@
+//! Settings that change while the broker runs: its own before those of all brokers, before the file's. Those of a topic's
+//! partitions are the topic's own where it has some.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use environment::{ConnectionRates, Output};
+use metadata::{ConfigResource, ConfigResourceType, Delta, Image};
+use partition_log::LogConfig;
+use quota_core::AddressLimits;
+use replica_core::{Durability, ReplicaSettings};
+use settings::{BrokerConfig, TopicConfig};
+
+use crate::partitions::PartitionSettings;
+use crate::runtime::shared::Shared;
+
+impl Shared {
+    /// What is set for a key while the broker runs.
+    pub fn dynamic_settings<'a>(
+        &self,
+        image: &'a Image,
+    ) -> impl Fn(&str) -> Option<&'a str> + use<'a> {
+        let this = image.config(&ConfigResource::broker(self.id));
+        let all = image.config(&ConfigResource::all_brokers());
+        move |key| {
+            let value = this.and_then(|config| config.get(key));
+            value
+                .or_else(|| all.and_then(|config| config.get(key)))
+                .map(|value| &**value)
+        }
+    }
+
+    /// The settings of this broker as they hold in `image`.
+    pub fn live_config(&self, image: &Image) -> BrokerConfig {
+        self.config.with_dynamic(self.dynamic_settings(image))
+    }
+
+    /// Has the driver follow the limits of connections, when this broker has registered and when they may have changed.
+    pub fn apply_connection_limits(&self, delta: &Delta, out: &mut Vec<Output>) {
+        let is_of_brokers =
+            |resource: &ConfigResource| resource.resource_type == ConfigResourceType::BROKER;
+        if !delta.brokers.contains_key(&self.id) && !delta.configs.keys().any(is_of_brokers) {
+            return;
+        }
+        let image = self.image.load();
+        let network = self.live_config(&image).network;
+        let overrides = self.dynamic_settings(&image)("max.connections.per.ip.overrides");
+        let overrides = self.config.connections_per_ip_overrides(overrides);
+        let overrides = overrides.into_iter();
+        out.push(Output::LimitConnections {
+            total: network.connections_max as usize,
+            per_ip: network.connections_per_ip_max as usize,
+            per_ip_overrides: overrides
+                .map(|(host, limit)| (host, limit as usize))
+                .collect(),
+        });
+    }
+
+    /// Has the driver follow the rates at which connections are accepted, when this broker has registered and when they may have
+    /// changed.
+    pub fn apply_connection_rates(&self, image: &Image, delta: &Delta, out: &mut Vec<Output>) {
+        let mut changed = delta.configs.values().flatten();
+        let is_changed = changed.any(|key| key.ends_with("max.connection.creation.rate"));
+        let registers = delta.brokers.contains_key(&self.id);
+        if !is_changed && !registers && !delta.security_or_quotas {
+            return;
+        }
+        let config = self.live_config(image);
+        let limit = |rate: u32| (rate < i32::MAX.unsigned_abs()).then_some(f64::from(rate));
+        let own = config.listener_connection_rates(self.dynamic_settings(image));
+        let own = own.into_iter();
+        let addresses = AddressLimits::of(image.security_and_quotas());
+        out.push(Output::LimitConnectionRates(ConnectionRates {
+            window_count: config.quotas.clients.count,
+            window: config.quotas.clients.span,
+            all: limit(config.network.connection_rate_max),
+            by_listener: own
+                .filter_map(|(name, rate)| Some((name, limit(rate)?)))
+                .collect(),
+            by_address: addresses.addresses,
+            per_address: addresses.default,
+        }));
+    }
+
+    /// The topic's settings as they hold in `image`.
+    pub(crate) fn topic_config(&self, image: &Image, topic: &str) -> TopicConfig {
+        let own = image.topic_config(topic);
+        TopicConfig::resolve(
+            |key| own.and_then(|config| config.get(key)).map(|value| &**value),
+            self.dynamic_settings(image),
+            &self.config,
+        )
+    }
+
+    /// The settings of a hosted partition as they hold in `image`.
+    pub(crate) fn partition_settings(&self, image: &Image, topic: &str) -> PartitionSettings {
+        let topic = Arc::new(self.topic_config(image, topic));
+        let flushed = topic.flush_messages == 1;
+        let policy = topic.cleanup_policy;
+        let log = LogConfig {
+            segment_bytes: topic.segment_bytes.into(),
+            segment_ms: milliseconds(match policy.compact {
+                // The segment that is appended to is never cleaned.
+                true => topic.segment_ms.min(topic.max_compaction_lag_ms),
+                false => topic.segment_ms,
+            }),
+            segment_jitter_ms: milliseconds(topic.segment_jitter_ms),
+            segment_index_bytes: topic.segment_index_bytes.into(),
+            index_interval_bytes: topic.index_interval_bytes.into(),
+            compacted: policy.compact,
+            min_compaction_lag_ms: milliseconds(topic.min_compaction_lag_ms),
+            max_compaction_lag_ms: (topic.max_compaction_lag_ms != i64::MAX)
+                .then(|| milliseconds(topic.max_compaction_lag_ms)),
+            delete_retention_ms: milliseconds(topic.delete_retention_ms),
+            retention_ms: topic
+                .retention_ms
+                .filter(|_| policy.delete)
+                .map(milliseconds),
+            retention_bytes: topic.retention_bytes.filter(|_| policy.delete),
+            file_delete_delay_ms: milliseconds(topic.file_delete_delay_ms),
+            preallocate: topic.preallocate,
+            flush_messages: u64::try_from(topic.flush_messages)
+                .ok()
+                .filter(|_| topic.flush_messages != i64::MAX),
+            flush_ms: (topic.flush_ms != i64::MAX).then(|| milliseconds(topic.flush_ms)),
+        };
+        let replica = ReplicaSettings {
+            min_in_sync: topic.min_insync_replicas as usize,
+            lag_max: self.config.replica.lag_time_max,
+            commit_delay_max: self.config.replica.commit_delay_max,
+            durability: if flushed {
+                Durability::Flushed
+            } else {
+                Durability::PageCache
+            },
+        };
+        PartitionSettings {
+            topic,
+            log: Arc::new(log),
+            replica,
+        }
+    }
+}
+
+fn milliseconds(value: i64) -> Duration {
+    Duration::from_millis(u64::try_from(value).unwrap_or(0))
+}

@@ -1,0 +1,118 @@
+//! A lock that is held during disk I/O, and that detects a stalled holder.
+//!
+//! A few operations, such as a truncation, flush under a partition's lock, and any I/O can block on
+//! a hung disk. Work that serves all partitions must not wait for that. It polls the lock for a
+//! bounded time, which is long enough to get through on a partition that is merely busy.
+
+// The counters are only hints, so the scheduler tests need not reorder their accesses.
+use std::sync::TryLockError;
+use std::sync::atomic::{AtomicU32, Ordering};
+use std::time::Duration;
+
+use crate::locked;
+use crate::runtime::sync::{Mutex, MutexGuard, pause};
+
+/// The number of retries after which the holder of a lock counts as stalled.
+const STALL_RETRIES: u32 = 200;
+/// The number of retries after which the holder of a lock counts as hung.
+const HANG_RETRIES: u32 = 5000;
+const RETRY_INTERVAL: Duration = Duration::from_micros(100);
+
+/// A mutex that detects a stalled holder.
+#[derive(Debug)]
+pub struct WatchedLock<T> {
+    mutex: Mutex<T>,
+    /// The retries of the longest poll that has timed out since the lock was last acquired.
+    failed_retries: AtomicU32,
+    /// The number of checks that have found the lock held since it was last acquired.
+    failed_checks: AtomicU32,
+}
+
+impl<T> WatchedLock<T> {
+    pub(crate) fn new(value: T) -> Self {
+        Self {
+            mutex: Mutex::new(value),
+            failed_retries: AtomicU32::new(0),
+            failed_checks: AtomicU32::new(0),
+        }
+    }
+
+    /// Acquires the lock, however long that takes.
+    pub fn lock(&self) -> MutexGuard<'_, T> {
+        self.acquired(locked(&self.mutex))
+    }
+
+    /// Returns `None` after about 20 ms. Only the first call during a stall waits.
+    pub(crate) fn lock_unless_stalled(&self) -> Option<MutexGuard<'_, T>> {
+        self.poll(STALL_RETRIES, || pause(RETRY_INTERVAL))
+    }
+
+    /// Returns `None` after about 500 ms. Only the first call during a hang waits.
+    pub(crate) fn lock_unless_hung(&self) -> Option<MutexGuard<'_, T>> {
+        self.poll(HANG_RETRIES, || pause(RETRY_INTERVAL))
+    }
+
+    /// Returns how many calls in a row, including this one, have found the same holder. Never waits.
+    pub(crate) fn check_holder(&self) -> u32 {
+        match self.try_lock() {
+            Some(_) => 0,
+            None => self.failed_checks.fetch_add(1, Ordering::Relaxed) + 1,
+        }
+    }
+
+    fn poll(&self, retries: u32, mut pause: impl FnMut()) -> Option<MutexGuard<'_, T>> {
+        for _ in 0..retries {
+            let guard = self.try_lock();
+            if guard.is_some() || self.failed_retries.load(Ordering::Relaxed) >= retries {
+                return guard;
+            }
+            pause();
+        }
+        self.failed_retries.fetch_max(retries, Ordering::Relaxed);
+        None
+    }
+
+    fn try_lock(&self) -> Option<MutexGuard<'_, T>> {
+        match self.mutex.try_lock() {
+            Ok(guard) => Some(self.acquired(guard)),
+            Err(TryLockError::Poisoned(poisoned)) => Some(self.acquired(poisoned.into_inner())),
+            Err(TryLockError::WouldBlock) => None,
+        }
+    }
+
+    fn acquired<'a>(&self, guard: MutexGuard<'a, T>) -> MutexGuard<'a, T> {
+        self.failed_retries.store(0, Ordering::Relaxed);
+        self.failed_checks.store(0, Ordering::Relaxed);
+        guard
+    }
+}
+
+#[cfg(all(test, not(feature = "schedules")))]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_stall_is_waited_for_once_and_ends_with_the_next_holder() {
+        let (lock, mut pauses) = (WatchedLock::new(()), 0);
+        let stalled = lock.lock();
+        for retries in [10, 10, 100, 100, 10] {
+            assert!(lock.poll(retries, || pauses += 1).is_none());
+        }
+        assert_eq!(pauses, 110);
+        drop(stalled);
+        let mut busy = Some(lock.lock());
+        assert!(lock.poll(10, || drop(busy.take())).is_some());
+    }
+
+    #[test]
+    fn checks_count_only_while_the_holder_stays_the_same() {
+        let lock = WatchedLock::new(());
+        let first = lock.lock();
+        assert_eq!([lock.check_holder(), lock.check_holder()], [1, 2]);
+        drop(first);
+        let second = lock.lock();
+        assert_eq!(lock.check_holder(), 1);
+        drop(second);
+        assert_eq!(lock.check_holder(), 0);
+    }
+}
