@@ -56,13 +56,13 @@ type Continuation<T> =
     Box<dyn FnOnce(&T, &mut Context<'_>, Result<Response, CallError>) + Send + 'static>;
 
 /// The calls of one part `T` of the broker that are under way. A leaf lock.
-pub struct Calls<T> {
+pub struct Calls<T: ?Sized> {
     numbers: CallNumbers,
     shared: Arc<Shared>,
     under_way: Mutex<BTreeMap<CallId, (Lane, Continuation<T>)>>,
 }
 
-impl<T> fmt::Debug for Calls<T> {
+impl<T: ?Sized> fmt::Debug for Calls<T> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Calls")
             .field("under_way", &locked(&self.under_way).keys())
@@ -70,7 +70,7 @@ impl<T> fmt::Debug for Calls<T> {
     }
 }
 
-impl<T> Calls<T> {
+impl<T: ?Sized> Calls<T> {
     /// None are under way.
     pub fn new(numbers: CallNumbers, shared: Arc<Shared>) -> Self {
         Self {

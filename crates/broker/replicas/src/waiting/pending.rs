@@ -11,7 +11,7 @@ use crate::runtime::return_address::ReturnAddress;
 use crate::runtime::sync::Mutex;
 
 /// The place of one partition in a response.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct Slot {
     /// Place of the topic.
     pub topic: usize,
