@@ -22,6 +22,7 @@ use types::Principal;
 
 use super::{Incoming, read};
 use crate::reply::ReplyTo;
+use crate::settings::ControllerStore;
 use crate::state::State;
 
 impl State {
@@ -69,11 +70,15 @@ pub(super) fn check<'a>(state: &mut State, incoming: Incoming<'a>) -> Result<Inc
         return Ok(incoming);
     };
     let requester = state.requester(&incoming);
-    if state
-        .access(&requester)
-        .check(operation, Resource::CLUSTER)
-        .is_ok()
-    {
+    let access = state.access(&requester);
+    // With ZooKeeper only the active controller has the current ACLs. A standby cannot tell whether
+    // the sender is allowed, so it sends it on to the controller that can.
+    let is_zookeeper_standby =
+        matches!(state.store, ControllerStore::Zookeeper(_)) && !state.is_active();
+    if is_zookeeper_standby && !access.may(operation, Resource::CLUSTER) {
+        return Err(refuse(incoming.to, ErrorCode::NotController));
+    }
+    if access.check(operation, Resource::CLUSTER).is_ok() {
         return Ok(incoming);
     }
     let client = incoming.from;
@@ -84,11 +89,11 @@ pub(super) fn check<'a>(state: &mut State, incoming: Incoming<'a>) -> Result<Inc
             "rejected a request: {operation} on the cluster is not allowed. If another node sent it, add its principal to super.users"
         );
     }
-    Err(refuse(incoming.to))
+    Err(refuse(incoming.to, ErrorCode::ClusterAuthorizationFailed))
 }
 
-fn refuse(to: ReplyTo) -> Reply {
-    let error_code = ErrorCode::ClusterAuthorizationFailed.code();
+fn refuse(to: ReplyTo, error: ErrorCode) -> Reply {
+    let error_code = error.code();
     macro_rules! answer {
         ($response:ident) => {
             to.reply(&$response {

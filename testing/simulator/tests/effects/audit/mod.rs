@@ -3,6 +3,7 @@
 mod changes;
 mod lines;
 mod requests;
+mod standby;
 
 use std::collections::BTreeSet;
 use std::fmt::Debug;

@@ -1,0 +1,56 @@
+//! In a ZooKeeper cluster only the active controller has the metadata, and with it the ACLs.
+
+use protocol::ErrorCode;
+use protocol::messages::broker_heartbeat::BrokerHeartbeatRequest;
+use protocol::messages::envelope::EnvelopeRequest;
+use protocol::messages::fetch::FetchRequest;
+use protocol::messages::fetch::request::{FetchPartition, FetchTopic};
+use protocol::messages::fetch_snapshot::FetchSnapshotRequest;
+
+use super::{Store, lines, open_cluster};
+use crate::asking::ask;
+use crate::permissions::close;
+use crate::stage::Stage;
+
+/// Sends the requests that a broker sends to a controller, and returns their error codes.
+fn send_broker_requests(stage: &mut Stage, node: usize) -> [i16; 4] {
+    let fetch = FetchRequest {
+        topics: vec![FetchTopic {
+            topic_id: metadata::internal_topics::CLUSTER_METADATA_ID,
+            partitions: vec![FetchPartition::default()],
+            ..FetchTopic::default()
+        }],
+        ..FetchRequest::default()
+    };
+    let cluster = &mut stage.cluster;
+    [
+        ask(cluster, node, 15, &fetch).error_code,
+        ask(cluster, node, 0, &FetchSnapshotRequest::default()).error_code,
+        ask(cluster, node, 0, &BrokerHeartbeatRequest::default()).error_code,
+        ask(cluster, node, 0, &EnvelopeRequest::default()).error_code,
+    ]
+}
+
+#[test]
+fn zookeeper_standby_redirects_instead_of_denying() {
+    let mut stage = open_cluster(Store::Zookeeper, 2);
+    let standby = 1 - stage.active().expect("an active controller");
+    lines::take();
+    let not_controller = ErrorCode::NotController.code();
+    assert_eq!(
+        send_broker_requests(&mut stage, standby),
+        [not_controller; 4]
+    );
+    let audit = lines::take().audit;
+    assert!(audit.is_empty(), "{audit:?}");
+}
+
+#[test]
+fn active_zookeeper_controller_denies_clients_without_cluster_action() {
+    let mut stage = open_cluster(Store::Zookeeper, 1);
+    close(&mut stage);
+    lines::take();
+    let denied = ErrorCode::ClusterAuthorizationFailed.code();
+    assert_eq!(send_broker_requests(&mut stage, 0), [denied; 4]);
+    assert_eq!(lines::take().audit.len(), 4);
+}
