@@ -1,4 +1,4 @@
-//! What differs between two images: the part of the metadata log that somebody acts on.
+//! The changes between two metadata images.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -10,28 +10,28 @@ use crate::image::brokers::BrokerRegistration;
 use crate::image::configs::ConfigResource;
 use crate::image::topics::{PartitionRegistration, Topic};
 
-/// Why something is no longer there.
+/// The reason why a topic is missing from the new image.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+// RENAME Removal RemovalCause
 pub enum Removal {
-    /// A record removed it. Only this may delete what a broker keeps of it.
+    /// A record deleted the topic. Only in this case may a broker delete its data.
     ByRecord,
-    /// A snapshot does not have it. A snapshot may be too old, or damaged: nothing is deleted for
-    /// that.
+    /// A snapshot lacks the topic. The snapshot could be stale or corrupt, so no data is deleted.
     AbsentFromSnapshot,
 }
 
-/// One partition that is new or differs.
+/// A new or changed partition.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct PartitionChange {
-    /// What it was; `None` for a new partition.
+    /// `None` for a new partition.
     pub before: Option<Arc<PartitionRegistration>>,
-    /// What it is.
     pub after: Arc<PartitionRegistration>,
 }
 
 impl PartitionChange {
-    /// Whether the leadership changed hands or was renewed.
+    /// Returns whether the partition is new or its leader epoch has changed.
     #[must_use]
+    // RENAME is_new_leadership has_new_leader_epoch
     pub fn is_new_leadership(&self) -> bool {
         self.before
             .as_ref()
@@ -39,70 +39,70 @@ impl PartitionChange {
     }
 }
 
-/// One topic that is new or has partitions that differ.
+/// A topic that is new or has changed partitions.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct TopicChange {
-    /// Its name.
     pub name: TopicName,
-    /// Whether it did not exist before.
+    /// Whether the topic is new.
     pub created: bool,
-    /// Its new and changed partitions.
+    /// New and changed partitions.
     pub partitions: BTreeMap<PartitionIndex, PartitionChange>,
-    /// Partitions that a snapshot does not have although the image before had them; no record can
-    /// remove a partition.
+    /// Partitions of the old image that a snapshot lacks. No record can remove a single partition.
     pub absent_partitions: BTreeMap<PartitionIndex, Arc<PartitionRegistration>>,
 }
 
-/// One topic that is gone.
+/// A topic that no longer exists.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct TopicRemoval {
-    /// Why.
+    // RENAME removal cause
     pub removal: Removal,
-    /// The topic as it was last.
+    /// The topic's state before its removal.
+    // RENAME last last_state
     pub last: Arc<Topic>,
 }
 
-/// One broker whose registration differs.
+/// A change to a broker's registration.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct BrokerChange {
-    /// `None` for a broker that was not registered.
+    /// `None` if the broker was not registered.
     pub before: Option<Arc<BrokerRegistration>>,
-    /// `None` for a broker that is no longer registered.
+    /// `None` if the broker is no longer registered.
     pub after: Option<Arc<BrokerRegistration>>,
 }
 
-/// Everything that differs between an image and its successor.
+/// All changes between an image and its successor.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Delta {
-    /// New and changed topics, by id.
+    /// New and changed topics.
     pub topics: BTreeMap<TopicId, TopicChange>,
-    /// Topics that are gone, by id: also those that were created and removed within the same delta.
+    /// Removed topics, including any that were created and removed within this delta.
     pub removed_topics: BTreeMap<TopicId, TopicRemoval>,
-    /// Brokers whose registration differs.
+    /// Brokers whose registration has changed.
     pub brokers: BTreeMap<BrokerId, BrokerChange>,
-    /// Controllers whose registration differs.
+    /// Controllers whose registration has changed.
     pub controllers: BTreeSet<BrokerId>,
-    /// The keys that differ, per resource. Also keys of a broker that were set to what they were:
-    /// the broker then reads files again that the value names.
+    /// Changed configuration keys per resource. Includes broker keys that were set to their
+    /// previous value, which makes the broker reload the files that they name.
     pub configs: BTreeMap<ConfigResource, BTreeSet<Arc<str>>>,
-    /// Features with another finalized level.
+    /// Features whose finalized level has changed.
     pub features: BTreeSet<Arc<str>>,
-    /// Whether the next producer id moved.
+    /// Whether the next producer ID has changed.
     pub producer_ids: bool,
-    /// Whether access control, credentials, tokens or quotas changed.
+    /// Whether any ACL, credential, delegation token or quota has changed.
     pub security_or_quotas: bool,
 }
 
 impl Delta {
-    /// Whether nothing differs. The position in the log may still have moved.
+    /// Returns whether nothing has changed. The log position may still have advanced.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         *self == Self::default()
     }
 
-    /// What leads from `old` to `new` when nobody saw the records between: `new` was loaded from a
-    /// snapshot. Everything that only `old` has counts as [`Removal::AbsentFromSnapshot`]. Costs
-    /// what changed where the two images share memory, else a comparison of everything.
+    /// Computes the delta by comparing two images, for when `new` was loaded from a snapshot.
+    /// Topics that exist only in `old` are reported as [`RemovalCause::AbsentFromSnapshot`].
+    ///
+    /// Parts that the images share in memory are skipped; everything else is compared.
     #[must_use]
     pub fn between(old: &Image, new: &Image) -> Self {
         let mut delta = Self::default();

@@ -1,4 +1,4 @@
-//! Features: what this software supports.
+//! The feature levels that this release supports.
 
 use types::BrokerId;
 
@@ -7,12 +7,13 @@ use crate::image::brokers::FeatureRange;
 use crate::image::{ELIGIBLE_LEADER_REPLICAS_VERSION, METADATA_VERSION};
 use crate::level::Level;
 
-/// The feature that says how transactions are recorded, and whether their producers' epochs rise.
+/// The feature that selects the transaction record format, and whether each transaction bumps the
+/// producer epoch.
 pub const TRANSACTION_VERSION: &str = "transaction.version";
 
-/// Every feature by name, with the levels that a broker of this software works at: what it
-/// registers and tells clients. A feature that is supported at zero only is known and off: clients
-/// do not try what it would bring.
+/// Returns each feature's name and supported levels, which a broker registers and advertises to
+/// clients. A feature that supports only level 0 is known but disabled, so clients do not try to
+/// use it.
 pub fn supported_features() -> impl Iterator<Item = (&'static str, FeatureRange)> {
     [
         (ELIGIBLE_LEADER_REPLICAS_VERSION, 0, 1),
@@ -28,10 +29,10 @@ pub fn supported_features() -> impl Iterator<Item = (&'static str, FeatureRange)
 }
 
 impl Image {
-    /// The finalized level of `transaction.version`, with which transactions work at zero, too.
+    /// Returns the finalized level of `transaction.version`. Transactions also work at level 0.
     ///
-    /// # Errors
-    /// The first registered broker that has no transactions: it could neither coordinate one nor end it in its partitions.
+    /// Fails with the ID of the first registered broker that does not support transactions, because
+    /// that broker could neither coordinate one nor write its markers.
     pub fn transaction_version(&self) -> Result<i16, BrokerId> {
         let mut brokers = self.brokers().values();
         let has_none = brokers.find(|broker| {

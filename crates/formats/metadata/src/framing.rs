@@ -1,4 +1,4 @@
-//! In which version a record is written into the metadata log.
+//! Selects the version in which a record is written to the metadata log.
 
 use bytes::Bytes;
 use codec::EncodeError;
@@ -6,11 +6,11 @@ use codec::EncodeError;
 use crate::records::Record;
 
 impl Record {
-    /// The record as it lies in the metadata log, in the lowest version that can carry it: a node that reads the records of the
-    /// cluster's level can read this one. [`crate::Level::restrict`] removes what that level does not allow.
+    /// Encodes the record in the lowest version that can represent it, so that every node that
+    /// supports the cluster's `metadata.version` can read it. Use
+    /// [`crate::MetadataVersion::restrict`] first to remove newer fields.
     ///
-    /// # Errors
-    /// When a string is longer than the format allows.
+    /// Fails if a string is too long for the format.
     pub fn encode(&self) -> Result<Bytes, EncodeError> {
         self.encode_at(self.lowest_version())
     }
@@ -51,7 +51,7 @@ mod tests {
     use crate::records::FeatureLevelRecord;
 
     #[test]
-    fn a_record_is_framed_as_in_kafka_s_metadata_log() {
+    fn record_framing_matches_kafka() {
         let record: Record = FeatureLevelRecord {
             name: "metadata.version".into(),
             feature_level: 30,

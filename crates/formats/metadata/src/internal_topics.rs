@@ -2,15 +2,15 @@
 
 use types::Uuid;
 
-/// The metadata log of a cluster.
+/// Name of the metadata log's topic.
 pub const CLUSTER_METADATA: &str = "__cluster_metadata";
-/// The id of the metadata log, the same in every cluster.
+/// Topic ID of the metadata log, which is the same in every cluster.
 pub const CLUSTER_METADATA_ID: Uuid = Uuid::from_u128(1);
-/// Where group coordinators keep groups and their offsets.
+/// Topic in which group coordinators store group metadata and committed offsets.
 pub const CONSUMER_OFFSETS: &str = "__consumer_offsets";
-/// Where transaction coordinators keep transactions.
+/// Topic in which transaction coordinators store transaction state.
 pub const TRANSACTION_STATE: &str = "__transaction_state";
 
-/// Topics of the cluster that only brokers write.
+/// Internal topics that only brokers may write to.
 pub const WRITTEN_BY_BROKERS: [&str; 3] =
     [CONSUMER_OFFSETS, TRANSACTION_STATE, "__share_group_state"];

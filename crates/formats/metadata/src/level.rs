@@ -1,16 +1,19 @@
-//! Levels of `metadata.version`: which records and fields each of them allows.
+//! The levels of `metadata.version`, and the records and fields that each allows.
 
 use std::fmt;
 
 use crate::image::{Image, METADATA_VERSION};
 use crate::records::{BrokerRegistrationChangeRecord, PartitionChangeRecord, Record};
 
-/// A level of `metadata.version`: every node of the cluster can read the records that it allows.
+/// A level of `metadata.version`. Every node of the cluster can read the records that the finalized
+/// level allows.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+// RENAME Level MetadataVersion
 pub struct Level(pub i16);
 
 /// Levels that added records or fields, as in Kafka's `MetadataVersion`. A downgrade below one of
-/// them would lose what they hold.
+/// them would lose metadata.
+// RENAME CHANGES_OF_METADATA FORMAT_CHANGES
 const CHANGES_OF_METADATA: [Level; 10] = [
     ZOOKEEPER_MIGRATION,
     Level::SCRAM,
@@ -20,7 +23,7 @@ const CHANGES_OF_METADATA: [Level; 10] = [
     DIRECTORIES,
     Level::ELIGIBLE_LEADERS,
     CORDONED_DIRECTORIES,
-    // ACLs for ranges of addresses.
+    // ACLs with CIDR host ranges.
     Level(32),
     Level::CONTROLLER_REMOVAL,
 ];
@@ -30,29 +33,31 @@ const DIRECTORIES: Level = Level(17);
 const CORDONED_DIRECTORIES: Level = Level(30);
 
 impl Level {
-    /// The oldest level whose records are read: Kafka's 3.3-IV3.
+    /// Oldest supported level: Kafka's 3.3-IV3.
     pub const OLDEST: Self = Self(7);
-    /// The newest level whose records are written: Kafka's 4.4-IV2.
+    /// Latest supported level: Kafka's 4.4-IV2.
     pub const LATEST: Self = Self(33);
-    /// The first level at which credentials for SCRAM can be recorded (KIP-900).
+    /// First level that supports SCRAM credentials (KIP-900).
     pub const SCRAM: Self = Self(11);
-    /// The first level at which the metadata log may hold transactions (KIP-868).
+    /// First level that supports transactions in the metadata log (KIP-868).
     pub const TRANSACTIONS: Self = Self(13);
-    /// The first level at which delegation tokens can be recorded (KIP-900).
+    /// First level that supports delegation tokens (KIP-900).
     pub const DELEGATION_TOKENS: Self = Self(14);
-    /// The first level at which eligible leader replicas can be recorded (KIP-966).
+    /// First level that supports eligible leader replicas (KIP-966).
     pub const ELIGIBLE_LEADERS: Self = Self(23);
-    /// The first level at which controllers can be unregistered (KIP-1312).
+    /// First level that supports unregistering controllers (KIP-1312).
     pub const CONTROLLER_REMOVAL: Self = Self(33);
 
-    /// Whether a downgrade to `lower` would lose metadata that this level allows.
+    /// Returns whether a downgrade from this level to `lower` could lose metadata.
     #[must_use]
+    // RENAME loses_metadata_at is_lossy_downgrade_to
     pub fn loses_metadata_at(self, lower: Self) -> bool {
         let mut changes = CHANGES_OF_METADATA.iter();
         changes.any(|change| lower < *change && *change <= self)
     }
 
-    /// The level that introduced the kind of a record.
+    /// Returns the level that introduced the record's type.
+    // RENAME introduced required_for
     fn introduced(record: &Record) -> Self {
         match record {
             Record::ZkMigrationState(_) => ZOOKEEPER_MIGRATION,
@@ -70,7 +75,8 @@ impl Level {
         }
     }
 
-    /// The record without the fields that later levels introduced; none where nothing is left of it.
+    /// Removes the fields that this level does not support. Returns `None` if the record type is
+    /// unsupported or the record no longer changes anything.
     #[must_use]
     pub fn restrict(self, mut record: Record) -> Option<Record> {
         if self >= CORDONED_DIRECTORIES {
@@ -129,7 +135,8 @@ impl Level {
         (self >= Self::introduced(&record)).then_some(record)
     }
 
-    /// [`Level::restrict`] for records that follow each other: a new level counts from its own record on.
+    /// Applies [`MetadataVersion::restrict`] to a sequence of records. A record that sets
+    /// `metadata.version` changes the level for itself and all later records.
     #[must_use]
     pub fn restrict_all(mut self, records: Vec<Record>) -> Vec<Record> {
         let restricted = records.into_iter().filter_map(|record| {
@@ -151,13 +158,14 @@ impl fmt::Display for Level {
 }
 
 impl Image {
-    /// The finalized level of `metadata.version`; none in an image without content.
+    /// Returns the finalized `metadata.version`, or `None` for an empty image.
     #[must_use]
     pub fn finalized_level(&self) -> Option<Level> {
         self.features.get(METADATA_VERSION).copied().map(Level)
     }
 
-    /// The level at which records are written.
+    /// Returns the level at which records are written: the finalized level, or the latest if there
+    /// is none yet.
     #[must_use]
     pub fn level(&self) -> Level {
         self.finalized_level().unwrap_or(Level::LATEST)

@@ -1,11 +1,12 @@
-//! KRaft metadata records, and the image and delta that replaying them makes.
+//! KRaft metadata records, and the metadata image that results from replaying them.
 //!
-//! [`Image`] is the cluster after some record, immutable and cheap to clone; [`replay`] makes the
-//! next one and a [`Delta`] that says what differs; [`Image::records`] and [`Image::from_snapshot`]
-//! turn an image into a snapshot and back. The code that decides anything about the cluster makes records
-//! ([`Record`]); nothing else changes an image.
+//! An [`Image`] is the state of the cluster at one offset of the metadata log. It is immutable and
+//! cheap to clone. [`replay`] applies [`Record`]s to an image, and returns the next image and a
+//! [`Delta`] that describes the changes. Replay is the only way to change metadata, so all nodes
+//! that replay the same log reach the same state. [`Image::records`] and [`Image::from_snapshot`]
+//! convert an image to a snapshot and back.
 //!
-//! Pure and deterministic: no clock, no randomness, no IO; every order is sorted.
+//! The crate is deterministic: it uses no clock, randomness or I/O, and iterates in sorted order.
 
 mod delta;
 mod features;

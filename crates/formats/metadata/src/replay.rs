@@ -1,9 +1,8 @@
-//! From one image to the next by what the metadata log says. Brokers, standby controllers and the
-//! active one use nothing else.
+//! Applies metadata records to an image. Brokers, standby controllers and the active controller all
+//! use this code.
 
 mod apply;
 
-use std::fmt;
 use std::sync::Arc;
 
 use types::{BrokerEpoch, BrokerId, ControllerEpoch, Offset, PartitionIndex, TopicId};
@@ -13,111 +12,72 @@ use crate::image::{Image, OpenTransaction, Position};
 use crate::records::Record;
 use apply::Successor;
 
-/// A record that contradicts the image it is replayed on: the log or the image is not what it
-/// should be, and the replay must end.
-#[derive(Clone, PartialEq, Eq, Debug)]
+/// A record contradicts the image that it is applied to. The log or the image is corrupt, so replay
+/// must stop.
+#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
+#[error("the metadata record at offset {offset} cannot be replayed: {problem}")]
 pub struct ReplayError {
-    /// Where the record is.
+    /// Offset of the record.
     pub offset: Offset,
-    /// What is wrong with it.
     pub problem: ReplayProblem,
 }
 
-/// What is wrong with a record.
-#[derive(Clone, PartialEq, Eq, Debug)]
+/// The reason why a record cannot be replayed.
+#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
+// RENAME ReplayProblem ReplayErrorKind
 pub enum ReplayProblem {
-    /// It was replayed before.
+    /// The image already includes the record's offset.
+    #[error("offset {} was already replayed", .0.offset)]
+    // RENAME Behind AlreadyReplayed
     Behind(Position),
-    /// It names a topic that does not exist.
+    /// No topic has this ID.
+    #[error("no topic has the id {0}")]
     UnknownTopic(TopicId),
-    /// It names a topic that does not exist.
+    /// No topic has this name.
+    #[error("no topic is called {0}")]
     UnknownTopicName(String),
-    /// It creates a topic whose name or id is taken.
+    /// The name or ID of a new topic is already in use.
+    #[error("topic {0} or its id exists already")]
     TopicExists(String),
-    /// It changes a partition that does not exist.
+    /// The record changes a partition that does not exist.
+    #[error("topic {0} has no partition {1}")]
     UnknownPartition(TopicId, PartitionIndex),
-    /// It says another number of directories than of replicas.
+    /// The numbers of directories and replicas differ.
+    #[error("partition {1} of topic {0} has a different number of directories and replicas")]
     DirectoriesDoNotMatchReplicas(TopicId, PartitionIndex),
-    /// A field has a number that stands for nothing.
-    UnknownValue {
-        /// The field.
-        field: &'static str,
-        /// What it holds.
-        value: i64,
-    },
-    /// It names a broker that is not registered.
+    /// A field contains an undefined value.
+    #[error("{value} is not a valid value of {field}")]
+    UnknownValue { field: &'static str, value: i64 },
+    /// The broker is not registered.
+    #[error("broker {0} is not registered")]
     UnknownBroker(BrokerId),
-    /// It is about another registration of the broker.
+    /// The record refers to a different registration of the broker.
+    #[error(
+        "it has epoch {record} of broker {broker}, which is registered with epoch {registered}"
+    )]
+    // RENAME OtherBrokerEpoch BrokerEpochMismatch
     OtherBrokerEpoch {
-        /// The broker.
         broker: BrokerId,
-        /// The registration that the record names.
+        /// Broker epoch in the record.
         record: BrokerEpoch,
-        /// The registration that stands.
+        /// Epoch of the current registration.
         registered: BrokerEpoch,
     },
-    /// A transaction begins within another.
+    /// A transaction begins while the one that started at this offset is still open.
+    #[error("it begins a transaction within the one that began at offset {0}")]
     NestedTransaction(Offset),
-    /// A transaction ends that never began.
+    /// The record ends a transaction, but none is open.
+    #[error("it ends a transaction, but none is open")]
     NoTransaction,
 }
 
-impl fmt::Display for ReplayError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(
-            f,
-            "the metadata record at offset {} cannot be replayed: ",
-            self.offset
-        )?;
-        match &self.problem {
-            ReplayProblem::Behind(position) => {
-                write!(f, "offset {} was already replayed", position.offset)
-            }
-            ReplayProblem::UnknownTopic(id) => write!(f, "no topic has the id {id}"),
-            ReplayProblem::UnknownTopicName(name) => write!(f, "no topic is called {name}"),
-            ReplayProblem::TopicExists(name) => write!(f, "topic {name} or its id exists already"),
-            ReplayProblem::UnknownPartition(id, index) => {
-                write!(f, "topic {id} has no partition {index}")
-            }
-            ReplayProblem::DirectoriesDoNotMatchReplicas(id, index) => {
-                write!(
-                    f,
-                    "partition {index} of topic {id} has a different number of directories and replicas"
-                )
-            }
-            ReplayProblem::UnknownValue { field, value } => {
-                write!(f, "{value} is not a valid value of {field}")
-            }
-            ReplayProblem::UnknownBroker(id) => write!(f, "broker {id} is not registered"),
-            ReplayProblem::OtherBrokerEpoch {
-                broker,
-                record,
-                registered,
-            } => write!(
-                f,
-                "it has epoch {record} of broker {broker}, which is registered with epoch {registered}"
-            ),
-            ReplayProblem::NestedTransaction(began) => {
-                write!(
-                    f,
-                    "it begins a transaction within the one that began at offset {began}"
-                )
-            }
-            ReplayProblem::NoTransaction => write!(f, "it ends a transaction, but none is open"),
-        }
-    }
-}
-
-impl std::error::Error for ReplayError {}
-
-/// The image after `records`, the first of which is at `offset`, and what differs. `image` stays as
-/// it is.
+/// Applies `records`, starting at `offset`, and returns the new image and the delta. `image` is not
+/// modified.
 ///
-/// Records of a transaction (KIP-868) show only once its end is replayed, all at once and in that
-/// delta; an abort drops them.
+/// The records of a transaction (KIP-868) become visible together, in the delta that contains its
+/// end marker. An abort discards them.
 ///
-/// # Errors
-/// When a record contradicts the image. Nothing of the batch counts then.
+/// Fails without applying any of the records if one contradicts the image.
 pub fn replay(
     image: &Image,
     offset: Offset,
@@ -186,10 +146,8 @@ pub fn replay(
 }
 
 impl Image {
-    /// The image that a snapshot holds which ends with the record at `position`.
-    ///
-    /// # Errors
-    /// When its records contradict each other.
+    /// Builds an image from the records of a snapshot that ends at `position`. Fails if the records
+    /// contradict each other.
     pub fn from_snapshot(
         position: Position,
         records: impl IntoIterator<Item = Record>,

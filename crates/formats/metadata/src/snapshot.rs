@@ -1,4 +1,4 @@
-//! From an image to the records of a snapshot.
+//! Converts an image into the records of a snapshot.
 
 use codec::Text;
 use types::{BrokerId, PartitionIndex, ProducerId, TopicId};
@@ -15,10 +15,10 @@ use crate::records::{
 };
 
 impl Image {
-    /// Everything the image shows, as records that make it from nothing: the content of a snapshot.
-    /// The level of
-    /// `metadata.version` comes first, since it may say how to read the rest, and no record has what that level does not
-    /// allow; the order of kinds is Kafka's.
+    /// Returns the records that rebuild this image from an empty one.
+    ///
+    /// `metadata.version` comes first because it determines how to read the rest, and all records
+    /// are restricted to that level. Record types appear in the same order as in Kafka's snapshots.
     pub fn records(&self) -> impl Iterator<Item = Record> {
         let first = self.features.get_key_value(METADATA_VERSION);
         let others = self
@@ -60,7 +60,7 @@ impl Image {
             .filter_map(move |record| level.restrict(record))
     }
 
-    /// [`Image::records`] in one list.
+    /// Collects [`Image::records`] into a vector.
     #[must_use]
     pub fn to_records(&self) -> Vec<Record> {
         self.records().collect()
@@ -125,16 +125,16 @@ impl Image {
     }
 
     fn security_records(&self) -> impl Iterator<Item = Record> {
-        let kept = &self.security_and_quotas;
-        let entries = kept
+        let security = &self.security_and_quotas;
+        let entries = security
             .access_control_entries
             .values()
             .map(|entry| (**entry).clone().into());
-        let credentials = kept
+        let credentials = security
             .scram_credentials
             .values()
             .map(|credential| (**credential).clone().into());
-        let tokens = kept
+        let tokens = security
             .delegation_tokens
             .values()
             .map(|token| (**token).clone().into());
@@ -143,7 +143,7 @@ impl Image {
 }
 
 impl BrokerRegistration {
-    /// The record that makes this registration.
+    /// Returns the record that creates this registration.
     #[must_use]
     pub fn to_record(&self) -> RegisterBrokerRecord {
         let end_points = self.endpoints.iter().map(|endpoint| BrokerEndpoint {
@@ -174,7 +174,7 @@ impl BrokerRegistration {
 }
 
 impl ControllerRegistration {
-    /// The record that makes this registration.
+    /// Returns the record that creates this registration.
     #[must_use]
     pub fn to_record(&self) -> RegisterControllerRecord {
         let end_points = self.endpoints.iter().map(|endpoint| ControllerEndpoint {
@@ -199,7 +199,7 @@ impl ControllerRegistration {
 }
 
 impl PartitionRegistration {
-    /// The record that makes this partition.
+    /// Returns the record that creates this partition.
     #[must_use]
     pub fn to_record(&self, topic: TopicId, partition: PartitionIndex) -> PartitionRecord {
         let unless_empty = |ids: &[BrokerId]| (!ids.is_empty()).then(|| numbers(ids));
@@ -222,7 +222,7 @@ impl PartitionRegistration {
 }
 
 impl LeaderRecoveryState {
-    /// Kafka's number for it.
+    /// Returns the value that represents this state in records.
     #[must_use]
     pub fn number(self) -> i8 {
         match self {
@@ -236,6 +236,7 @@ fn text(text: &str) -> Text {
     Text::from(text)
 }
 
+// RENAME numbers raw_ids
 fn numbers(ids: &[BrokerId]) -> Vec<i32> {
     ids.iter().map(|id| id.0).collect()
 }

@@ -1,26 +1,26 @@
-//! A sorted map that shares what it did not change with the map it was cloned from.
+//! A copy-on-write sorted map whose clones share unchanged entries.
 //!
-//! A clone costs one reference count. A change to a clone copies a list of chunk pointers (one per
-//! [`CHUNK_ENTRIES_MAX`] entries or fewer) and the one chunk that holds the entry, never the rest;
-//! further changes to the same clone then happen in place. [`SortedMap::differences`] skips every
-//! chunk that two maps share, so that the difference between an image and its successor costs what
-//! changed.
+//! Entries are stored in chunks of at most [`CHUNK_ENTRIES_MAX`]. Cloning increments one reference
+//! count. The first change to a clone copies the list of chunk pointers and the affected chunk;
+//! later changes to that chunk happen in place. [`SortedMap::differences`] skips shared chunks, so
+//! comparing an image with its successor visits only the changed ones.
 
 use std::borrow::Borrow;
 use std::fmt;
 use std::sync::Arc;
 
-/// The most entries in one chunk; a chunk that outgrows it is split in two.
+/// Maximum number of entries per chunk. A larger chunk is split in two.
 const CHUNK_ENTRIES_MAX: usize = 64;
-/// A chunk joins its neighbour when both together hold no more than this.
+/// Adjacent chunks are merged if they hold at most this many entries together.
+// RENAME CHUNK_ENTRIES_JOINED CHUNK_MERGE_THRESHOLD
 const CHUNK_ENTRIES_JOINED: usize = CHUNK_ENTRIES_MAX / 2;
 
 type Chunk<K, V> = Arc<Vec<(K, V)>>;
 
-/// A sorted map for images: cheap to clone, cheap to change after a clone. Values are cloned with
-/// their chunk, so a value that owns much belongs behind an `Arc`.
+/// A sorted map that is cheap to clone and to modify after cloning. Values are cloned with their
+/// chunk, so large values should be wrapped in an `Arc`.
 pub struct SortedMap<K, V> {
-    /// Each chunk is sorted and not empty; the last key of one is below the first key of the next.
+    /// Non-empty sorted chunks, in ascending key order and without overlap.
     chunks: Arc<Vec<Chunk<K, V>>>,
     len: usize,
 }
@@ -44,19 +44,17 @@ impl<K, V> Default for SortedMap<K, V> {
 }
 
 impl<K, V> SortedMap<K, V> {
-    /// How many entries it holds.
     #[must_use]
     pub fn len(&self) -> usize {
         self.len
     }
 
-    /// Whether it holds none.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.len == 0
     }
 
-    /// All entries by rising key.
+    /// Iterates over the entries in key order.
     pub fn iter(&self) -> impl Iterator<Item = (&K, &V)> + Clone {
         self.chunks
             .iter()
@@ -64,38 +62,37 @@ impl<K, V> SortedMap<K, V> {
             .map(|(key, value)| (key, value))
     }
 
-    /// All keys, rising.
+    /// Iterates over the keys in ascending order.
     pub fn keys(&self) -> impl Iterator<Item = &K> + Clone {
         self.iter().map(|(key, _)| key)
     }
 
-    /// All values by rising key.
+    /// Iterates over the values in key order.
     pub fn values(&self) -> impl Iterator<Item = &V> + Clone {
         self.iter().map(|(_, value)| value)
     }
 
-    /// Whether the two are the same map, not only equal ones. `false` says nothing.
+    /// Returns whether both maps share the same storage. Maps that do not may still be equal.
     #[must_use]
+    // RENAME is_same ptr_eq
     pub fn is_same(&self, other: &Self) -> bool {
         Arc::ptr_eq(&self.chunks, &other.chunks)
     }
 }
 
 impl<K: Ord + Clone, V: Clone> SortedMap<K, V> {
-    /// The value of `key`.
     #[must_use]
     pub fn get<Q: Ord + ?Sized>(&self, key: &Q) -> Option<&V>
     where
         K: Borrow<Q>,
     {
         let chunk = self.chunks.get(self.chunk_of(key))?;
-        let place = chunk
+        let index = chunk
             .binary_search_by(|(known, _)| known.borrow().cmp(key))
             .ok()?;
-        chunk.get(place).map(|(_, value)| value)
+        chunk.get(index).map(|(_, value)| value)
     }
 
-    /// Whether there is a value for `key`.
     #[must_use]
     pub fn contains_key<Q: Ord + ?Sized>(&self, key: &Q) -> bool
     where
@@ -104,27 +101,27 @@ impl<K: Ord + Clone, V: Clone> SortedMap<K, V> {
         self.get(key).is_some()
     }
 
-    /// The value of `key`, to change it in this map only.
+    /// Returns a mutable reference to the value for `key`. Clones of the map are not affected.
     pub fn get_mut<Q: Ord + ?Sized>(&mut self, key: &Q) -> Option<&mut V>
     where
         K: Borrow<Q>,
     {
         let at = self.chunk_of(key);
-        let place = self
+        let index = self
             .chunks
             .get(at)?
             .binary_search_by(|(known, _)| known.borrow().cmp(key))
             .ok()?;
         let chunk = Arc::make_mut(Arc::make_mut(&mut self.chunks).get_mut(at)?);
-        chunk.get_mut(place).map(|(_, value)| value)
+        chunk.get_mut(index).map(|(_, value)| value)
     }
 
-    /// Puts `value` under `key`; the value that was there before.
+    /// Inserts an entry and returns the previous value for `key`, if any.
     pub fn insert(&mut self, key: K, value: V) -> Option<V> {
         let at = self.chunk_of(&key);
         let chunks = Arc::make_mut(&mut self.chunks);
         let Some(chunk) = chunks.get_mut(at) else {
-            // Above every key: the last chunk takes it while there is space.
+            // The key is greater than all others. Append it to the last chunk if there is room.
             self.len += 1;
             match chunks.last_mut() {
                 Some(last) if last.len() < CHUNK_ENTRIES_MAX => {
@@ -136,11 +133,11 @@ impl<K: Ord + Clone, V: Clone> SortedMap<K, V> {
         };
         let chunk = Arc::make_mut(chunk);
         match chunk.binary_search_by(|(known, _)| known.cmp(&key)) {
-            Ok(place) => chunk
-                .get_mut(place)
+            Ok(index) => chunk
+                .get_mut(index)
                 .map(|(_, old)| std::mem::replace(old, value)),
-            Err(place) => {
-                chunk.insert(place, (key, value));
+            Err(index) => {
+                chunk.insert(index, (key, value));
                 if chunk.len() > CHUNK_ENTRIES_MAX {
                     let upper = chunk.split_off(chunk.len() / 2);
                     chunks.insert(at + 1, Arc::new(upper));
@@ -151,20 +148,20 @@ impl<K: Ord + Clone, V: Clone> SortedMap<K, V> {
         }
     }
 
-    /// Takes `key` out; the value that was there.
+    /// Removes `key` and returns its value, if any.
     pub fn remove<Q: Ord + ?Sized>(&mut self, key: &Q) -> Option<V>
     where
         K: Borrow<Q>,
     {
         let at = self.chunk_of(key);
-        let place = self
+        let index = self
             .chunks
             .get(at)?
             .binary_search_by(|(known, _)| known.borrow().cmp(key))
             .ok()?;
         let chunks = Arc::make_mut(&mut self.chunks);
         let chunk = Arc::make_mut(chunks.get_mut(at)?);
-        let (_, value) = chunk.remove(place);
+        let (_, value) = chunk.remove(index);
         let left = chunk.len();
         self.len -= 1;
         if left == 0 {
@@ -180,8 +177,9 @@ impl<K: Ord + Clone, V: Clone> SortedMap<K, V> {
         Some(value)
     }
 
-    /// The entry with the greatest key that is not above `key`.
+    /// Returns the entry with the greatest key less than or equal to `key`.
     #[must_use]
+    // RENAME last_to floor_entry
     pub fn last_to<Q: Ord + ?Sized>(&self, key: &Q) -> Option<(&K, &V)>
     where
         K: Borrow<Q>,
@@ -189,14 +187,14 @@ impl<K: Ord + Clone, V: Clone> SortedMap<K, V> {
         let at = self.chunk_of(key);
         let below = |chunk: &Chunk<K, V>| chunk.partition_point(|(known, _)| known.borrow() <= key);
         let within = self.chunks.get(at).and_then(|chunk| {
-            let place = below(chunk).checked_sub(1)?;
-            chunk.get(place)
+            let index = below(chunk).checked_sub(1)?;
+            chunk.get(index)
         });
         let found = within.or_else(|| self.chunks.get(at.checked_sub(1)?)?.last());
         found.map(|(key, value)| (key, value))
     }
 
-    /// The entries with a key of at least `key`, by rising key.
+    /// Iterates in key order over the entries with keys greater than or equal to `key`.
     pub fn iter_from<'a, Q: Ord + ?Sized>(
         &'a self,
         key: &Q,
@@ -216,9 +214,9 @@ impl<K: Ord + Clone, V: Clone> SortedMap<K, V> {
             .map(|(key, value)| (key, value))
     }
 
-    /// What changed from `before` to `self`, by rising key: the value before and the value now, at
-    /// least one of which is there. Chunks that both maps share are not looked into; entries of
-    /// others are compared with `equal`.
+    /// Returns the changes from `before` to `self` as `(key, old value, new value)`, in key order.
+    /// At least one of the values is present. Shared chunks are skipped, and other entries are
+    /// compared with `equal`.
     pub fn differences<'a>(
         &'a self,
         before: &'a Self,
@@ -248,7 +246,8 @@ impl<K: Ord + Clone, V: Clone> SortedMap<K, V> {
         }
     }
 
-    /// The first chunk that may hold `key`: the first whose last key is not below it.
+    /// Returns the index of the first chunk whose last key is greater than or equal to `key`.
+    // RENAME chunk_of chunk_index
     fn chunk_of<Q: Ord + ?Sized>(&self, key: &Q) -> usize
     where
         K: Borrow<Q>,
@@ -258,7 +257,8 @@ impl<K: Ord + Clone, V: Clone> SortedMap<K, V> {
     }
 }
 
-/// The entries of `map` in chunks that `other` does not have too.
+/// Returns the entries of `map` in chunks that it does not share with `other`.
+// RENAME unshared unshared_entries
 fn unshared<'a, K: Ord, V>(
     map: &'a SortedMap<K, V>,
     other: &SortedMap<K, V>,
@@ -303,7 +303,7 @@ mod tests {
 
     use super::*;
 
-    /// A small linear congruential generator: the tests need variety, not quality.
+    /// A linear congruential generator, which is random enough for these tests.
     fn next(seed: &mut u64) -> u64 {
         *seed = seed
             .wrapping_mul(6_364_136_223_846_793_005)
@@ -312,7 +312,7 @@ mod tests {
     }
 
     #[test]
-    fn it_agrees_with_a_plain_map_and_old_clones_never_change() {
+    fn matches_btree_map_and_clones_stay_unchanged() {
         let mut seed = 7;
         let mut map = SortedMap::<u64, u64>::default();
         let mut model = BTreeMap::new();
@@ -339,7 +339,7 @@ mod tests {
     }
 
     #[test]
-    fn differences_are_what_a_comparison_of_every_entry_finds() {
+    fn differences_match_full_comparison() {
         let mut seed = 11;
         let mut map: SortedMap<u64, u64> = (0..2_000).map(|key| (key * 2, key)).collect();
         for _ in 0..200 {
@@ -366,7 +366,7 @@ mod tests {
     }
 
     #[test]
-    fn a_change_to_a_clone_copies_one_chunk_only() {
+    fn modifying_clone_copies_only_one_chunk() {
         let map: SortedMap<u32, u32> = (0..10_000).map(|key| (key, key)).collect();
         let mut changed = map.clone();
         changed.insert(5_000, 1);

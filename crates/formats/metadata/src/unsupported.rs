@@ -1,4 +1,5 @@
-//! Finalized feature levels that a node cannot work at, and the command that changes them.
+//! Detects finalized feature levels that a node does not support, and suggests the command that
+//! changes them.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -8,20 +9,22 @@ use crate::FeatureRange;
 use crate::image::{Image, METADATA_VERSION};
 
 #[derive(Clone, PartialEq, Eq, Debug)]
+// RENAME Level FeatureMismatch
 struct Level {
     feature: Arc<str>,
     finalized: i16,
     supported: FeatureRange,
 }
 
-/// The finalized levels that keep a node out of the cluster; at least one.
+/// A non-empty list of finalized feature levels that prevent a node from joining the cluster.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct UnsupportedLevels(Vec<Level>);
 
 impl UnsupportedLevels {
-    /// Compares the cluster's levels with those of a node. A feature that the node does not name is one that it supports only
-    /// switched off.
+    /// Compares the cluster's finalized levels with the ranges that a node supports. A feature that
+    /// the node does not list is supported only when disabled.
     #[must_use]
+    // RENAME between find
     pub fn between(image: &Image, node: &BTreeMap<Arc<str>, FeatureRange>) -> Option<Self> {
         let finalized = image.features();
         let features: BTreeSet<_> = finalized.keys().chain(node.keys()).collect();
@@ -110,7 +113,7 @@ mod tests {
     }
 
     #[test]
-    fn one_command_changes_all_levels_that_can_be_changed() {
+    fn message_suggests_one_command_for_all_unsupported_levels() {
         let cluster = [
             (METADATA_VERSION, 33),
             ("group.version", 1),
@@ -135,7 +138,7 @@ mod tests {
     }
 
     #[test]
-    fn a_newer_metadata_version_needs_a_newer_broker() {
+    fn newer_metadata_version_requires_newer_broker() {
         let cluster = [(METADATA_VERSION, 33)];
         let says = message(&cluster, &[(METADATA_VERSION, 7, 30)]).expect("30 is too low");
         assert!(

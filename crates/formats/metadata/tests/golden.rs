@@ -1,4 +1,4 @@
-//! Metadata records written by Kafka's own serializers: read and written again, they are the same.
+//! Tests that records serialized by Kafka can be decoded and re-encoded byte for byte.
 
 use bytes::Bytes;
 use codec::{Reader, Writer};
@@ -6,12 +6,14 @@ use metadata::Record;
 
 const GOLDEN: &str = include_str!("golden.txt");
 
+// RENAME bytes_of decode_hex
 fn bytes_of(hex: &str) -> Vec<u8> {
     let digit = |place: usize| u8::from_str_radix(&hex[place..place + 2], 16).expect("hex");
     (0..hex.len()).step_by(2).map(digit).collect()
 }
 
-/// The record type of a name, found by reading an all-zero body of each type.
+/// Finds the type code for a record name by decoding a dummy body as each type.
+// RENAME kind_of record_type_of
 fn kind_of(name: &str) -> i16 {
     let named = |&kind: &i16| {
         let mut zeros = Reader::trusting(Bytes::from_static(&[0; 256]));
@@ -28,7 +30,7 @@ fn kind_of(name: &str) -> i16 {
 }
 
 #[test]
-fn records_that_kafka_writes_are_read_and_written_the_same() {
+fn kafka_records_round_trip_byte_for_byte() {
     for line in GOLDEN.lines() {
         let mut words = line.split(' ');
         let (name, version) = (words.next().expect("name"), words.next().expect("version"));
@@ -50,19 +52,19 @@ fn records_that_kafka_writes_are_read_and_written_the_same() {
 }
 
 #[test]
-fn damaged_frames_are_refused() {
+fn corrupt_frames_are_rejected() {
     let framed = Record::NoOp(Default::default())
         .encode()
         .expect("encodes")
         .to_vec();
     assert_eq!(framed, [1, 20, 0, 0]);
     for (damaged, what) in [
-        (vec![], "nothing"),
+        (vec![], "empty"),
         (vec![2, 20, 0, 0], "frame version"),
         (vec![1, 99, 0, 0], "type"),
         (vec![1, 20, 9, 0], "version"),
-        (vec![1, 20, 0, 0, 0], "left over"),
-        (vec![1, 20], "cut"),
+        (vec![1, 20, 0, 0, 0], "trailing bytes"),
+        (vec![1, 20], "truncated"),
         (vec![1, 0xff, 0xff, 0xff, 0xff, 0x7f, 0, 0], "varint"),
     ] {
         assert!(Record::decode(damaged.into()).is_err(), "{what}");

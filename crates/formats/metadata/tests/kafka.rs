@@ -1,4 +1,4 @@
-//! A metadata log and a snapshot that Kafka wrote, against ours.
+//! Replays a metadata log written by Kafka, and compares the result with Kafka's snapshot.
 
 use bytes::Bytes;
 use metadata::{Image, Position, Record, replay};
@@ -6,10 +6,10 @@ use types::{BrokerId, ControllerEpoch, Offset};
 
 const WRITTEN_BY_KAFKA: &str = include_str!("kafka/metadata-log-4.3.1.txt");
 const EPOCH: ControllerEpoch = ControllerEpoch(1);
-/// The snapshot holds what is below this offset.
+/// Exclusive end offset of Kafka's snapshot.
 const SNAPSHOT_END: Offset = Offset(48);
 
-/// The lines of one kind: offset and value.
+/// Returns the offset and value of each fixture line that starts with `kind`.
 fn lines(kind: &str) -> impl Iterator<Item = (Offset, Bytes)> {
     let byte = |digits: &[u8]| {
         let digits = std::str::from_utf8(digits).expect("ASCII");
@@ -28,14 +28,14 @@ fn replayed_until(end: Offset) -> Image {
         |image, (offset, value)| {
             let record = Record::decode(value).expect("a record");
             replay(&image, offset, EPOCH, &[record])
-                .expect("it can follow")
+                .expect("replay succeeds")
                 .0
         },
     )
 }
 
 #[test]
-fn a_log_written_by_kafka_says_what_kafka_was_reported() {
+fn replaying_kafka_log_yields_expected_image() {
     let image = replayed_until(Offset::MAX);
     let topics: Vec<_> = image
         .topics()
@@ -46,12 +46,12 @@ fn a_log_written_by_kafka_says_what_kafka_was_reported() {
     assert!(named("foo", 1) && named("bar", 2), "{topics:?}");
     let broker = image.broker(BrokerId(1)).expect("registered");
     assert_eq!(broker.rack.as_deref(), Some("r1"));
-    // It was in service, and was stopped at the end.
+    // The broker was active at the snapshot, and shut down at the end of the log.
     assert!(replayed_until(SNAPSHOT_END).is_active(BrokerId(1)) && broker.fenced);
     assert_eq!(image.feature_level("metadata.version"), 30);
     assert!(image.eligible_leader_replicas_enabled());
     assert_eq!(image.next_producer_id().0, 1_000);
-    // The first topic of that name was deleted, and its configuration with it.
+    // The first topic named `foo` was deleted together with its configuration.
     assert!(image.topic_config("foo").is_none());
     let kept = image.security_and_quotas();
     assert_eq!(
@@ -62,7 +62,7 @@ fn a_log_written_by_kafka_says_what_kafka_was_reported() {
 }
 
 #[test]
-fn our_snapshot_of_it_is_kafka_s_record_for_record() {
+fn snapshot_has_same_records_as_kafka_snapshot() {
     let image = replayed_until(SNAPSHOT_END);
     let encoded = |record: &Record| record.encode().expect("short");
     let ours: Vec<_> = image.records().map(|record| encoded(&record)).collect();
@@ -76,7 +76,7 @@ fn our_snapshot_of_it_is_kafka_s_record_for_record() {
         values
     };
     assert_eq!(sorted(&ours), sorted(&theirs));
-    // Kafka's topics and features follow its hash maps; the kinds come in one order.
+    // Kafka orders topics and features by hash, so only the order of record types is compared.
     let kinds = |values: &[Bytes]| {
         let mut kinds: Vec<_> = values.iter().map(|value| kind(value.clone())).collect();
         kinds.dedup();
@@ -92,7 +92,7 @@ fn our_snapshot_of_it_is_kafka_s_record_for_record() {
     };
     assert_eq!(topics_as_one(kinds(&ours)), topics_as_one(kinds(&theirs)));
     assert_eq!(ours.first(), theirs.first());
-    // And back.
+    // Loading Kafka's snapshot yields the same image.
     let position = Position {
         epoch: EPOCH,
         offset: Offset(SNAPSHOT_END.0 - 1),
@@ -100,11 +100,11 @@ fn our_snapshot_of_it_is_kafka_s_record_for_record() {
     let records = theirs
         .into_iter()
         .map(|value| Record::decode(value).expect("a record"));
-    let loaded = Image::from_snapshot(position, records).expect("it agrees with itself");
+    let loaded = Image::from_snapshot(position, records).expect("snapshot is consistent");
     assert_eq!(loaded.to_records(), image.to_records());
 }
 
-/// Kafka's order of a node's features follows its hash maps.
+/// Sorts a node's features, which Kafka writes in hash order.
 fn with_sorted_features(mut record: Record) -> Record {
     match &mut record {
         Record::RegisterBroker(broker) => broker

@@ -1,11 +1,11 @@
-//! What is written at each level of `metadata.version`, beside the versions that Kafka writes there.
+//! Compares the record versions written at each `metadata.version` with the ones that Kafka writes.
 
 use codec::Reader;
 use metadata::{Level, Record};
 
 const GOLDEN: &str = include_str!("golden.txt");
 
-/// All records of the golden file.
+/// Returns all records in the golden file.
 fn records() -> impl Iterator<Item = Record> {
     GOLDEN.lines().filter_map(|line| {
         let mut words = line.split(' ');
@@ -22,7 +22,9 @@ fn records() -> impl Iterator<Item = Record> {
     })
 }
 
-/// The version in which Kafka writes a record at a level, as in its `MetadataVersion`; none where it writes none.
+/// Returns the version in which Kafka's `MetadataVersion` writes a record at `level`, or `None` if
+/// the level does not support it.
+// RENAME kafka_writes kafka_record_version
 fn kafka_writes(record: &Record, level: i16) -> Option<i16> {
     let since = |versions: &[(i16, i16)]| {
         let known = versions.iter().rev();
@@ -47,7 +49,7 @@ fn kafka_writes(record: &Record, level: i16) -> Option<i16> {
 }
 
 #[test]
-fn no_record_is_newer_than_its_level_allows() {
+fn record_version_never_exceeds_what_level_allows() {
     let mut written = 0;
     for record in records() {
         for level in Level::OLDEST.0..=Level::LATEST.0 {
@@ -66,14 +68,14 @@ fn no_record_is_newer_than_its_level_allows() {
 }
 
 #[test]
-fn the_latest_level_allows_everything() {
+fn latest_level_allows_all_records() {
     for record in records() {
         assert_eq!(Level::LATEST.restrict(record.clone()), Some(record));
     }
 }
 
 #[test]
-fn a_downgrade_past_a_change_of_the_records_loses_metadata() {
+fn downgrade_across_format_change_is_lossy() {
     for (from, to, loses) in [
         (33, 32, true),
         (32, 31, true),

@@ -1,4 +1,4 @@
-//! Replay, snapshots and differences of images, on logs from a seed.
+//! Tests replay, snapshots and deltas with randomly generated logs.
 
 use std::collections::BTreeSet;
 
@@ -17,6 +17,7 @@ use types::{BrokerId, ControllerEpoch, Offset, PartitionIndex, Uuid};
 
 const EPOCH: ControllerEpoch = ControllerEpoch(3);
 
+// RENAME Dice Rng
 struct Dice(u64);
 
 impl Dice {
@@ -37,27 +38,28 @@ impl Dice {
     }
 }
 
-/// One batch that can follow `image`.
-fn batch(dice: &mut Dice, image: &Image) -> Vec<Record> {
+/// Generates a random batch that is valid after `image`.
+// RENAME batch random_batch
+fn batch(rng: &mut Dice, image: &Image) -> Vec<Record> {
     if image.open_transaction().is_some() {
-        return match dice.below(4) {
+        return match rng.below(4) {
             0 => vec![AbortTransactionRecord::default().into()],
             1 => vec![
                 EndTransactionRecord::default().into(),
                 NoOpRecord::default().into(),
             ],
-            _ => vec![config(dice), config(dice)],
+            _ => vec![config(rng), config(rng)],
         };
     }
-    match dice.below(14) {
-        0 | 1 => vec![register(dice)],
-        2 => change_broker(dice, image),
-        3 | 4 => new_topic(dice, image),
-        5..8 => change_partition(dice, image),
+    match rng.below(14) {
+        0 | 1 => vec![register(rng)],
+        2 => change_broker(rng, image),
+        3 | 4 => new_topic(rng, image),
+        5..8 => change_partition(rng, image),
         8 => {
             let topics: Vec<_> = image.topics().iter().map(|topic| topic.id).collect();
             let doomed = if topics.len() > 4 {
-                topics.get(dice.below(5) as usize)
+                topics.get(rng.below(5) as usize)
             } else {
                 None
             };
@@ -66,8 +68,8 @@ fn batch(dice: &mut Dice, image: &Image) -> Vec<Record> {
                 .into_iter()
                 .collect()
         }
-        9 => vec![config(dice)],
-        10 => vec![BeginTransactionRecord::default().into(), config(dice)],
+        9 => vec![config(rng)],
+        10 => vec![BeginTransactionRecord::default().into(), config(rng)],
         11 => {
             let next_producer_id = image.next_producer_id().0 + 1_000;
             vec![
@@ -79,9 +81,9 @@ fn batch(dice: &mut Dice, image: &Image) -> Vec<Record> {
             ]
         }
         12 => {
-            let id = Uuid::from_u128(u128::from(dice.below(4)) + 700);
+            let id = Uuid::from_u128(u128::from(rng.below(4)) + 700);
             let name = "user".into();
-            vec![match dice.below(3) {
+            vec![match rng.below(3) {
                 0 => RemoveAccessControlEntryRecord { id }.into(),
                 _ => AccessControlEntryRecord {
                     id,
@@ -92,8 +94,8 @@ fn batch(dice: &mut Dice, image: &Image) -> Vec<Record> {
             }]
         }
         _ => {
-            let feature_level = i16::try_from(dice.below(3)).expect("small");
-            let (name, feature_level) = if dice.below(2) == 0 {
+            let feature_level = i16::try_from(rng.below(3)).expect("small");
+            let (name, feature_level) = if rng.below(2) == 0 {
                 ("group.version", feature_level)
             } else {
                 (METADATA_VERSION, Level::LATEST.0 + feature_level)
@@ -110,24 +112,24 @@ fn batch(dice: &mut Dice, image: &Image) -> Vec<Record> {
     }
 }
 
-fn register(dice: &mut Dice) -> Record {
+fn register(rng: &mut Dice) -> Record {
     RegisterBrokerRecord {
-        broker_id: dice.broker(),
-        broker_epoch: i64::try_from(dice.below(1_000)).expect("small"),
-        incarnation_id: Uuid::from_u128(u128::from(dice.below(9))),
-        rack: (dice.below(2) == 0).then(|| "rack".into()),
+        broker_id: rng.broker(),
+        broker_epoch: i64::try_from(rng.below(1_000)).expect("small"),
+        incarnation_id: Uuid::from_u128(u128::from(rng.below(9))),
+        rack: (rng.below(2) == 0).then(|| "rack".into()),
         log_dirs: vec![Uuid::from_u128(200)],
         ..Default::default()
     }
     .into()
 }
 
-fn change_broker(dice: &mut Dice, image: &Image) -> Vec<Record> {
-    let Some(broker) = image.broker(BrokerId(dice.broker())) else {
+fn change_broker(rng: &mut Dice, image: &Image) -> Vec<Record> {
+    let Some(broker) = image.broker(BrokerId(rng.broker())) else {
         return Vec::new();
     };
     let (broker_id, broker_epoch) = (broker.id.0, broker.epoch.0);
-    vec![match dice.below(3) {
+    vec![match rng.below(3) {
         0 => UnregisterBrokerRecord {
             broker_id,
             broker_epoch,
@@ -150,12 +152,12 @@ fn change_broker(dice: &mut Dice, image: &Image) -> Vec<Record> {
     }]
 }
 
-fn new_topic(dice: &mut Dice, image: &Image) -> Vec<Record> {
-    let name = format!("t{}", dice.below(40));
+fn new_topic(rng: &mut Dice, image: &Image) -> Vec<Record> {
+    let name = format!("t{}", rng.below(40));
     if image.topic(&name).is_some() {
         return Vec::new();
     }
-    let topic_id = Uuid::from_u128(u128::from(dice.below(u64::MAX)) << 64 | 0x1_0000);
+    let topic_id = Uuid::from_u128(u128::from(rng.below(u64::MAX)) << 64 | 0x1_0000);
     let mut records = vec![
         TopicRecord {
             name: name.as_str().into(),
@@ -163,8 +165,8 @@ fn new_topic(dice: &mut Dice, image: &Image) -> Vec<Record> {
         }
         .into(),
     ];
-    for partition_id in 0..=i32::try_from(dice.below(3)).expect("small") {
-        let replicas = dice.brokers();
+    for partition_id in 0..=i32::try_from(rng.below(3)).expect("small") {
+        let replicas = rng.brokers();
         let directories = replicas.iter().map(|_| Uuid::from_u128(200)).collect();
         let isr = replicas.clone();
         let leader = isr.first().copied().unwrap_or(-1);
@@ -185,30 +187,30 @@ fn new_topic(dice: &mut Dice, image: &Image) -> Vec<Record> {
     records
 }
 
-fn change_partition(dice: &mut Dice, image: &Image) -> Vec<Record> {
+fn change_partition(rng: &mut Dice, image: &Image) -> Vec<Record> {
     let topics: Vec<_> = image.topics().iter().collect();
     if topics.is_empty() {
         return Vec::new();
     }
-    let topic = topics[dice.below(topics.len() as u64) as usize];
-    let partition_id = i32::try_from(dice.below(topic.partition_count() as u64)).expect("small");
+    let topic = topics[rng.below(topics.len() as u64) as usize];
+    let partition_id = i32::try_from(rng.below(topic.partition_count() as u64)).expect("small");
     let mut change = PartitionChangeRecord {
         topic_id: topic.id,
         partition_id,
         ..Default::default()
     };
-    match dice.below(5) {
-        0 => change.isr = Some(dice.brokers()),
-        1 => change.leader = dice.broker(),
-        2 => change.eligible_leader_replicas = Some(dice.brokers()),
+    match rng.below(5) {
+        0 => change.isr = Some(rng.brokers()),
+        1 => change.leader = rng.broker(),
+        2 => change.eligible_leader_replicas = Some(rng.brokers()),
         3 => {
-            let replicas = dice.brokers();
+            let replicas = rng.brokers();
             change.directories = Some(replicas.iter().map(|_| Uuid::from_u128(300)).collect());
             change.replicas = Some(replicas);
-            change.adding_replicas = Some(dice.brokers());
+            change.adding_replicas = Some(rng.brokers());
         }
         _ => {
-            let name = if dice.below(2) == 0 {
+            let name = if rng.below(2) == 0 {
                 topic.name.as_str()
             } else {
                 ""
@@ -224,28 +226,29 @@ fn change_partition(dice: &mut Dice, image: &Image) -> Vec<Record> {
     vec![change.into()]
 }
 
-fn config(dice: &mut Dice) -> Record {
+fn config(rng: &mut Dice) -> Record {
     ConfigRecord {
         resource_type: 4,
-        resource_name: dice.broker().to_string().into(),
-        name: format!("key{}", dice.below(3)).into(),
-        value: (dice.below(3) > 0).then(|| dice.below(9).to_string().into()),
+        resource_name: rng.broker().to_string().into(),
+        name: format!("key{}", rng.below(3)).into(),
+        value: (rng.below(3) > 0).then(|| rng.below(9).to_string().into()),
     }
     .into()
 }
 
-/// A log: its batches, and the image after each.
+/// Generates a random log. Returns each batch with its base offset and the resulting image.
+// RENAME log random_log
 fn log(seed: u64, batches: usize) -> Vec<(Offset, Vec<Record>, Image)> {
-    let mut dice = Dice(seed);
+    let mut rng = Dice(seed);
     let mut log: Vec<(Offset, Vec<Record>, Image)> = Vec::new();
     let (mut image, mut offset) = (Image::empty(), Offset(0));
     while log.len() < batches {
-        let records = batch(&mut dice, &image);
+        let records = batch(&mut rng, &image);
         if records.is_empty() {
             continue;
         }
         image = replay(&image, offset, EPOCH, &records)
-            .expect("it can follow")
+            .expect("replay succeeds")
             .0;
         let count = i64::try_from(records.len()).expect("small");
         log.push((offset, records, image.clone()));
@@ -254,8 +257,8 @@ fn log(seed: u64, batches: usize) -> Vec<(Offset, Vec<Record>, Image)> {
     log
 }
 
-/// Images that say the same have the same records. When an image was made from a snapshot it does
-/// not know at which record a broker registered, so images themselves may differ.
+/// Compares images by their records. The images themselves may differ, because a snapshot does not
+/// preserve the offsets at which brokers registered.
 fn assert_same(left: &Image, right: &Image, what: &str) {
     assert_eq!(left.to_records(), right.to_records(), "{what}");
     assert_eq!(left.position(), right.position(), "{what}");
@@ -263,14 +266,13 @@ fn assert_same(left: &Image, right: &Image, what: &str) {
 }
 
 #[test]
-fn a_snapshot_and_what_follows_it_is_the_whole_log_at_every_offset() {
+fn snapshot_plus_remaining_log_equals_full_replay() {
     for seed in 0..12 {
         let log = log(seed, 120);
         for (place, (_, _, image)) in log.iter().enumerate().step_by(7) {
-            // A snapshot is taken of what shows: an open transaction is read again from its
-            // beginning.
+            // A snapshot excludes an open transaction, which is replayed again from its start.
             let mut restored = Image::from_snapshot(image.position(), image.to_records())
-                .expect("it agrees with itself");
+                .expect("snapshot is consistent");
             assert_eq!(restored.to_records(), image.to_records());
             let behind = |offset: Offset| offset <= image.position().offset;
             for (offset, records, expected) in &log {
@@ -284,7 +286,7 @@ fn a_snapshot_and_what_follows_it_is_the_whole_log_at_every_offset() {
                 }
                 let offset = offset.0 + i64::try_from(records.len() - unseen.len()).expect("small");
                 restored = replay(&restored, Offset(offset), EPOCH, &unseen)
-                    .expect("it can follow")
+                    .expect("replay succeeds")
                     .0;
                 assert_same(
                     &restored,
@@ -297,16 +299,16 @@ fn a_snapshot_and_what_follows_it_is_the_whole_log_at_every_offset() {
 }
 
 #[test]
-fn a_delta_names_exactly_what_differs() {
+fn delta_contains_all_changes() {
     for seed in 20..32 {
         let mut before = Image::empty();
         for (offset, records, after) in log(seed, 120) {
             let delta = replay(&before, offset, EPOCH, &records)
-                .expect("it can follow")
+                .expect("replay succeeds")
                 .1;
             check_delta(&delta, &before, &after);
-            // A comparison that sees only the two images finds the same, but cannot know that a
-            // record removed something, and not what was set to what it was.
+            // Comparing the two images finds the same changes, but cannot detect that a record
+            // caused a removal, or that a value was set to itself.
             let compared = Delta::between(&before, &after);
             check_delta(&compared, &before, &after);
             assert!(
@@ -329,7 +331,7 @@ fn a_delta_names_exactly_what_differs() {
     }
 }
 
-/// Everything that differs is named, with what was and what is.
+/// Asserts that `delta` contains every change, with the correct old and new values.
 fn check_delta(delta: &Delta, before: &Image, after: &Image) {
     let ids: BTreeSet<_> = before
         .topics()
@@ -388,11 +390,11 @@ fn check_delta(delta: &Delta, before: &Image, after: &Image) {
 }
 
 #[test]
-fn a_snapshot_loaded_over_an_older_image_is_a_difference_and_removes_nothing_by_record() {
+fn snapshot_delta_never_reports_removal_by_record() {
     let log = log(50, 300);
     let (old, new) = (&log[80].2, &log[299].2);
     let loaded =
-        Image::from_snapshot(new.position(), new.to_records()).expect("it agrees with itself");
+        Image::from_snapshot(new.position(), new.to_records()).expect("snapshot is consistent");
     let delta = Delta::between(old, &loaded);
     check_delta(&delta, old, &loaded);
     assert!(!delta.removed_topics.is_empty());
@@ -402,15 +404,15 @@ fn a_snapshot_loaded_over_an_older_image_is_a_difference_and_removes_nothing_by_
             .values()
             .all(|gone| gone.removal == Removal::AbsentFromSnapshot)
     );
-    // What is the same is no difference, although nothing is shared.
+    // Equal images have an empty delta even if they share no memory.
     let again = Image::from_snapshot(loaded.position(), loaded.to_records())
-        .expect("it agrees with itself");
+        .expect("snapshot is consistent");
     assert!(Delta::between(&loaded, &again).is_empty());
     assert!(Delta::between(&loaded, &loaded.clone()).is_empty());
 }
 
 #[test]
-fn a_transaction_shows_when_it_ends_and_never_when_it_is_aborted() {
+fn transaction_is_visible_after_end_and_discarded_on_abort() {
     let set = |value: &str| -> Record {
         ConfigRecord {
             resource_type: 4,
@@ -433,29 +435,29 @@ fn a_transaction_shows_when_it_ends_and_never_when_it_is_aborted() {
         replay(image, Offset(offset), EPOCH, records)
     };
     let image = step(&Image::empty(), 0, &[set("a"), begin.clone(), set("b")])
-        .expect("it can follow")
+        .expect("replay succeeds")
         .0;
     assert_eq!(
         (value(&image).as_deref(), image.position().offset),
         (Some("a"), Offset(0))
     );
     assert_eq!(image.open_transaction(), Some(Offset(1)));
-    let (image, delta) = step(&image, 3, &[set("c")]).expect("it can follow");
+    let (image, delta) = step(&image, 3, &[set("c")]).expect("replay succeeds");
     assert!(value(&image).as_deref() == Some("a") && delta.is_empty());
-    let (aborted, delta) = step(&image, 4, &[abort.clone(), set("d")]).expect("it can follow");
+    let (aborted, delta) = step(&image, 4, &[abort.clone(), set("d")]).expect("replay succeeds");
     assert_eq!(
         (value(&aborted).as_deref(), aborted.position().offset),
         (Some("d"), Offset(5))
     );
     assert_eq!(delta.configs.len(), 1);
-    let (ended, delta) = step(&image, 4, std::slice::from_ref(&end)).expect("it can follow");
+    let (ended, delta) = step(&image, 4, std::slice::from_ref(&end)).expect("replay succeeds");
     assert_eq!(
         (value(&ended).as_deref(), ended.position().offset),
         (Some("c"), Offset(4))
     );
     assert_eq!((delta.configs.len(), ended.open_transaction()), (1, None));
     let problem = |image: &Image, records: &[Record]| {
-        step(image, 9, records).expect_err("it cannot be").problem
+        step(image, 9, records).expect_err("replay fails").problem
     };
     assert_eq!(
         problem(&image, &[begin]),
@@ -466,7 +468,7 @@ fn a_transaction_shows_when_it_ends_and_never_when_it_is_aborted() {
 }
 
 #[test]
-fn a_record_that_contradicts_the_image_is_an_error_and_changes_nothing() {
+fn contradictory_record_fails_and_changes_nothing() {
     let topic_id = Uuid::from_u128(1_000);
     let topic: Record = TopicRecord {
         name: "t".into(),
@@ -479,7 +481,7 @@ fn a_record_that_contradicts_the_image_is_an_error_and_changes_nothing() {
         EPOCH,
         std::slice::from_ref(&topic),
     )
-    .expect("it can follow")
+    .expect("replay succeeds")
     .0;
     let other = Uuid::from_u128(2_000);
     let bad: Vec<Record> = vec![
@@ -536,7 +538,7 @@ fn a_record_that_contradicts_the_image_is_an_error_and_changes_nothing() {
     ];
     for record in bad {
         let error = replay(&image, Offset(1), EPOCH, std::slice::from_ref(&record))
-            .expect_err("it cannot be");
+            .expect_err("replay fails");
         assert_eq!(error.offset, Offset(1), "{record:?}");
         assert!(
             error.to_string().contains("offset 1 cannot be replayed"),
@@ -556,7 +558,7 @@ fn a_record_that_contradicts_the_image_is_an_error_and_changes_nothing() {
 }
 
 #[test]
-fn every_record_of_a_snapshot_survives_the_log_s_encoding() {
+fn snapshot_records_survive_encoding_round_trip() {
     for seed in 60..64 {
         for record in log(seed, 200).pop().expect("a log").2.records() {
             assert_eq!(Record::decode(record.encode().expect("short")), Ok(record));

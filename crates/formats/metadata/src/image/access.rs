@@ -1,5 +1,7 @@
-//! Access control entries by what they are about: a decision looks at those of its resource and its client only, however
-//! many others there are.
+//! An index of ACLs by resource pattern and principal.
+//!
+//! An authorization check visits only the entries for its resource and principal, regardless of how
+//! many other ACLs exist.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -10,42 +12,46 @@ use super::hosts::Hosts;
 use crate::records::AccessControlEntryRecord;
 use crate::sorted_map::SortedMap;
 
-/// Kafka's number of the patterns that are one name.
+/// Kafka's code for the `LITERAL` pattern type.
 const LITERAL: i8 = 3;
-/// Kafka's number of the patterns that are the beginning of names.
+/// Kafka's code for the `PREFIXED` pattern type.
 const PREFIXED: i8 = 4;
-/// As a literal pattern: every name.
+/// The literal pattern that matches every resource name.
+// RENAME EVERY_NAME WILDCARD
 const EVERY_NAME: &str = "*";
 
-/// One access control entry, read for decisions.
+/// An ACL record with its host already parsed.
 #[derive(Clone, PartialEq, Debug)]
 pub struct AccessControlEntry {
-    /// What was recorded.
     pub record: Arc<AccessControlEntryRecord>,
-    /// From where it holds.
+    /// Client hosts to which the entry applies.
     pub hosts: Hosts,
 }
 
-/// The entries of one pattern by the principal that they name.
+/// The entries of one resource pattern, keyed by principal.
+// RENAME EntriesOfPattern EntriesByPrincipal
 pub type EntriesOfPattern = SortedMap<Principal, Arc<[AccessControlEntry]>>;
 
 type Patterns = SortedMap<Arc<str>, EntriesOfPattern>;
 
-/// The patterns of one type of resources.
+/// The literal and prefixed patterns of one resource type.
 #[derive(Clone, PartialEq, Debug, Default)]
+// RENAME PatternsOfType PatternIndex
 struct PatternsOfType {
     literal: Patterns,
     prefixed: Patterns,
 }
 
-/// All access control entries, by type of resource and pattern.
+/// All ACLs, indexed by resource type and pattern.
 #[derive(Clone, PartialEq, Debug, Default)]
 pub struct AccessControl {
     by_type: BTreeMap<i8, PatternsOfType>,
 }
 
 impl AccessControl {
-    /// The entries that are about a resource: those of its name, of all names, and of every beginning of its name.
+    /// Returns the entries of all patterns that match a resource: its literal name, the wildcard,
+    /// and each prefix of its name.
+    // RENAME of_resource matching_resource
     pub fn of_resource<'a, 'n>(
         &'a self,
         resource_type: i8,
@@ -63,7 +69,8 @@ impl AccessControl {
         })
     }
 
-    /// All patterns of a type of resources with their entries: whether a pattern is the beginning of names, and its text.
+    /// Returns all patterns of a resource type as `(is_prefixed, name, entries)`.
+    // RENAME of_type patterns_for_type
     pub fn of_type(
         &self,
         resource_type: i8,
@@ -77,8 +84,9 @@ impl AccessControl {
         })
     }
 
-    /// The entries of exactly this pattern.
+    /// Returns the entries of exactly this pattern.
     #[must_use]
+    // RENAME of_pattern entries_for_pattern
     pub fn of_pattern(
         &self,
         resource_type: i8,
@@ -89,8 +97,9 @@ impl AccessControl {
         patterns.of(pattern_type)?.get(name)
     }
 
-    /// The entries of exactly this pattern and principal.
+    /// Returns the entries with the same pattern and principal as `record`.
     #[must_use]
+    // RENAME alike with_same_pattern_and_principal
     pub fn alike(&self, record: &AccessControlEntryRecord) -> &[AccessControlEntry] {
         let found = || {
             let name = record.resource_name.as_str();
@@ -100,7 +109,8 @@ impl AccessControl {
         found().map_or(&[], |entries| entries)
     }
 
-    /// Takes an entry in. One of an unknown kind of pattern, or without a principal, is about nothing.
+    /// Adds an entry. Entries with an unknown pattern type or an invalid principal match nothing
+    /// and are ignored.
     pub(crate) fn insert(&mut self, record: &Arc<AccessControlEntryRecord>) {
         let Some(principal) = principal(record) else {
             return;
@@ -119,14 +129,13 @@ impl AccessControl {
             record: Arc::clone(record),
             hosts: Hosts::of(&record.host),
         };
-        // In the order of a snapshot, so that the same entries always make the same index.
+        // Sort by ID, as snapshots do, so that the same entries always produce the same index.
         let mut all: Vec<_> = known.iter().cloned().chain([added]).collect();
         all.sort_by_key(|entry| entry.record.id);
         entries.insert(principal, all.into());
         patterns.insert(name.into(), entries);
     }
 
-    /// Forgets an entry.
     pub(crate) fn remove(&mut self, record: &AccessControlEntryRecord) {
         let Some(principal) = principal(record) else {
             return;
@@ -161,6 +170,7 @@ impl AccessControl {
 }
 
 impl PatternsOfType {
+    // RENAME of get
     fn of(&self, pattern_type: i8) -> Option<&Patterns> {
         match pattern_type {
             LITERAL => Some(&self.literal),
@@ -169,6 +179,7 @@ impl PatternsOfType {
         }
     }
 
+    // RENAME of_mut get_mut
     fn of_mut(&mut self, pattern_type: i8) -> Option<&mut Patterns> {
         match pattern_type {
             LITERAL => Some(&mut self.literal),
@@ -182,11 +193,15 @@ fn principal(record: &AccessControlEntryRecord) -> Option<Principal> {
     record.principal.as_str().parse().ok()
 }
 
-/// The patterns that a name begins with, longest first. Each step is one search: a pattern in the order before the name that is
-/// none of its beginnings shows how long the next one can be.
+/// Iterates over the patterns that are prefixes of a name, longest first.
+///
+/// Each step looks up the greatest pattern that does not sort after the name. If that pattern is
+/// not a prefix, the bytes that it has in common with the name limit the length of the next
+/// candidate.
+// RENAME Beginnings MatchingPrefixes
 struct Beginnings<'a, 'n> {
     patterns: &'a Patterns,
-    /// What is left of the name.
+    /// The longest prefix of the name that can still match.
     name: &'n str,
 }
 
@@ -199,7 +214,7 @@ impl<'a> Iterator for Beginnings<'a, '_> {
             let pairs = pattern.bytes().zip(self.name.bytes());
             let same = pairs.take_while(|(one, other)| one == other).count();
             let is_beginning = same == pattern.len();
-            // The patterns that are left are shorter than the one that was found.
+            // Any remaining match is shorter than the pattern just found.
             let longest = if is_beginning { same - 1 } else { same };
             self.name = &self.name[..self.name.floor_char_boundary(longest)];
             if is_beginning {
@@ -232,6 +247,7 @@ mod tests {
         })
     }
 
+    // RENAME found matching_patterns
     fn found(access: &AccessControl, name: &str) -> Vec<String> {
         let entries = access.of_resource(2, name).flat_map(|it| it.values());
         let entries = entries.flat_map(|it| it.iter());
@@ -243,7 +259,7 @@ mod tests {
     }
 
     #[test]
-    fn a_name_finds_its_own_entries_those_of_all_names_and_those_of_its_beginnings() {
+    fn lookup_finds_literal_wildcard_and_prefixed_entries() {
         let mut access = AccessControl::default();
         let prefixes = ["a", "ab", "abb", "abc", "abcd", "b", "é", "éa", "*"];
         for (id, name) in prefixes.iter().enumerate() {
@@ -261,7 +277,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_removed_leaves_nothing_behind() {
+    fn removing_all_entries_leaves_index_empty() {
         let mut access = AccessControl::default();
         let entries = [
             entry(1, LITERAL, "t", "User:a"),

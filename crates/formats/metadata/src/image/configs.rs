@@ -1,21 +1,19 @@
-//! Dynamic configuration: what was set at run time, per resource.
+//! Dynamic configuration, set at runtime per resource.
 
 use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::Arc;
 
-/// What a configuration belongs to, by Kafka's number for it.
+/// The type of a configurable resource, as Kafka's numeric ID.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct ConfigResourceType(pub i8);
 
 impl ConfigResourceType {
-    /// A topic.
     pub const TOPIC: Self = Self(2);
-    /// A broker by its id in decimal, or all brokers under the empty name.
+    /// Named by the broker ID in decimal. The empty name denotes the cluster-wide default.
     pub const BROKER: Self = Self(4);
-    /// The metrics that clients push (KIP-714).
+    /// A client metrics subscription (KIP-714).
     pub const CLIENT_METRICS: Self = Self(16);
-    /// A group.
     pub const GROUP: Self = Self(32);
 }
 
@@ -31,17 +29,15 @@ impl fmt::Display for ConfigResourceType {
     }
 }
 
-/// One thing that has a configuration.
+/// A resource that can be configured, such as a topic or broker.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct ConfigResource {
-    /// Its kind.
     pub resource_type: ConfigResourceType,
-    /// Its name; empty for the default of its kind.
+    /// Empty for the default of the resource type.
     pub name: Arc<str>,
 }
 
 impl ConfigResource {
-    /// The resource of that kind and name.
     #[must_use]
     pub fn new(resource_type: ConfigResourceType, name: &str) -> Self {
         Self {
@@ -50,19 +46,17 @@ impl ConfigResource {
         }
     }
 
-    /// A topic.
     #[must_use]
     pub fn topic(name: &str) -> Self {
         Self::new(ConfigResourceType::TOPIC, name)
     }
 
-    /// One broker.
     #[must_use]
     pub fn broker(id: types::BrokerId) -> Self {
         Self::new(ConfigResourceType::BROKER, &id.to_string())
     }
 
-    /// What all brokers have in common: the cluster's default.
+    /// Returns the resource for the cluster-wide broker defaults.
     #[must_use]
     pub fn all_brokers() -> Self {
         Self::new(ConfigResourceType::BROKER, "")
@@ -75,5 +69,5 @@ impl fmt::Display for ConfigResource {
     }
 }
 
-/// The keys that are set on one resource, sorted.
+/// The configuration keys and values set on one resource.
 pub type Config = BTreeMap<Arc<str>, Arc<str>>;

@@ -1,54 +1,46 @@
-//! Hosts of access control entries: an address, a range of addresses in CIDR notation, or `*`.
+//! The host field of an ACL: an IP address, a CIDR range or `*`.
 
 use core::net::{IpAddr, Ipv4Addr, Ipv6Addr};
-use std::fmt;
 use std::sync::Arc;
 
-/// From where an access control entry holds.
+/// The client hosts to which an ACL applies.
 #[derive(Clone, PartialEq, Eq, Debug)]
+// RENAME Hosts HostPattern
 pub enum Hosts {
-    /// From everywhere.
+    /// The wildcard `*`.
     All,
-    /// From one address.
     Address(IpAddr),
-    /// From a range of addresses.
     Range(AddressRange),
-    /// From a client that has this text for an address.
+    /// Any other string, which is compared literally with the client's host.
     Text(Arc<str>),
 }
 
-/// Addresses that begin with the same bits.
+/// A range of IP addresses in CIDR notation.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct AddressRange {
     address: IpAddr,
+    // RENAME bits prefix_len
     bits: u8,
 }
 
-/// Why a text is no range of addresses.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+/// The error returned when a CIDR range cannot be parsed.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
+// RENAME NotARange ParseRangeError
 pub enum NotARange {
-    /// What is before the slash is no address.
+    /// The part before the slash is not an IP address.
+    #[error("expected an address before the slash, such as 10.1.0.0/16")]
+    // RENAME Address InvalidAddress
     Address,
-    /// What is behind the slash is no number of bits, or more than the address has.
+    /// The prefix length is missing, not a number or too large.
+    #[error("expected a number of bits after the slash: up to 32 for IPv4, up to 128 for IPv6")]
+    // RENAME Bits InvalidPrefixLength
     Bits,
 }
 
-impl fmt::Display for NotARange {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match self {
-            Self::Address => "expected an address before the slash, such as 10.1.0.0/16",
-            Self::Bits => {
-                "expected a number of bits behind the slash: up to 32 for IPv4, up to 128 for IPv6"
-            }
-        })
-    }
-}
-
-impl std::error::Error for NotARange {}
-
 impl Hosts {
-    /// What the host of an entry means. A range that is none means no host.
+    /// Parses the host of an ACL. A malformed range matches no IP address.
     #[must_use]
+    // RENAME of parse
     pub fn of(text: &str) -> Self {
         if text == "*" {
             return Self::All;
@@ -62,7 +54,7 @@ impl Hosts {
         }
     }
 
-    /// Whether the entry holds for a client.
+    /// Returns whether the pattern matches a client's host.
     #[must_use]
     pub fn contains(&self, host: &str) -> bool {
         let address = || host.parse::<IpAddr>().ok().map(|it| it.to_canonical());
@@ -76,7 +68,7 @@ impl Hosts {
 }
 
 impl AddressRange {
-    /// Whether an address is one of the range. As in Kafka, 0.0.0.0 is in none.
+    /// Returns whether the range contains `address`. As in Kafka, no range contains 0.0.0.0.
     #[must_use]
     pub fn contains(self, address: IpAddr) -> bool {
         match (self.address, address) {
@@ -115,7 +107,9 @@ impl std::str::FromStr for AddressRange {
     }
 }
 
-/// Kafka reads numbers with leading zeros, which the standard library refuses, as decimal.
+/// Parses an IPv4 address. Like Kafka, and unlike the standard library, this accepts leading zeros
+/// and reads them as decimal.
+// RENAME v4 parse_ipv4
 fn v4(text: &str) -> Option<Ipv4Addr> {
     let mut octets = [0; 4];
     let mut parts = text.split('.');
@@ -127,7 +121,8 @@ fn v4(text: &str) -> Option<Ipv4Addr> {
     parts.next().is_none().then_some(octets.into())
 }
 
-/// An address of version 4 in the form of version 6 is none of version 6.
+/// Parses an IPv6 address, rejecting IPv4-mapped addresses.
+// RENAME v6 parse_ipv6
 fn v6(text: &str) -> Option<Ipv6Addr> {
     let address: Ipv6Addr = text.parse().ok()?;
     address.to_ipv4_mapped().is_none().then_some(address)
@@ -137,9 +132,9 @@ fn v6(text: &str) -> Option<Ipv6Addr> {
 mod tests {
     use super::*;
 
-    /// What Kafka 4.4.0 answered for each.
+    /// The expected results come from Kafka 4.4.0.
     #[test]
-    fn ranges_are_read_as_kafka_reads_them() {
+    fn cidr_ranges_are_parsed_like_kafka() {
         let cases = [
             ("10.0.0.0/8", true, true, false),
             ("10.1.2.3/8", true, true, false),
@@ -171,7 +166,7 @@ mod tests {
     }
 
     #[test]
-    fn an_address_is_the_same_however_it_is_written() {
+    fn equivalent_address_notations_match() {
         assert!(Hosts::of("::1").contains("0:0:0:0:0:0:0:1"));
         assert!(Hosts::of("127.0.0.1").contains("::ffff:127.0.0.1"));
         assert!(!Hosts::of("127.0.0.1").contains("127.0.0.2"));

@@ -1,4 +1,4 @@
-//! The picture of the cluster after some record of the metadata log.
+//! The metadata image: the state of the cluster at one position in the metadata log.
 
 pub(crate) mod access;
 pub(crate) mod brokers;
@@ -19,12 +19,12 @@ use configs::{Config, ConfigResource};
 use security::SecurityAndQuotas;
 use topics::{PartitionRegistration, Topic, Topics};
 
-/// How far into the metadata log something reaches.
+/// A position in the metadata log.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct Position {
-    /// The epoch of the controller that wrote the last record.
+    /// Epoch of the controller that wrote the last record.
     pub epoch: ControllerEpoch,
-    /// The offset of the last record contained; −1 when there is none.
+    /// Offset of the last included record, or -1 if there is none.
     pub offset: Offset,
 }
 
@@ -37,13 +37,13 @@ impl Default for Position {
     }
 }
 
-/// The feature whose level says which records the log may hold.
+/// The feature that determines which records the metadata log may contain.
 pub const METADATA_VERSION: &str = "metadata.version";
-/// The feature that turns eligible leader replicas on (KIP-966).
+/// The feature that enables eligible leader replicas (KIP-966).
 pub const ELIGIBLE_LEADER_REPLICAS_VERSION: &str = "eligible.leader.replicas.version";
 
-/// The cluster, immutable. A clone costs a few reference counts; [`crate::replay`] makes the next
-/// one and shares with it whatever did not change.
+/// An immutable view of the cluster's metadata. Cloning only increments a few reference counts, and
+/// [`crate::replay`] shares unchanged parts between an image and its successor.
 #[derive(Clone, Debug, Default)]
 pub struct Image {
     pub(crate) position: Position,
@@ -54,36 +54,35 @@ pub struct Image {
     pub(crate) configs: SortedMap<ConfigResource, Arc<Config>>,
     pub(crate) next_producer_id: ProducerId,
     pub(crate) security_and_quotas: Arc<SecurityAndQuotas>,
-    /// Kafka's state of a migration from ZooKeeper; kept so that a snapshot says what the log said.
+    /// Kafka's ZooKeeper migration state. Tracked only so that snapshots preserve it.
     pub(crate) zk_migration_state: i8,
     pub(crate) transaction: Option<Arc<OpenTransaction>>,
 }
 
-/// Records that count only once the transaction they are in ends (KIP-868).
+/// Records that take effect only when their transaction ends (KIP-868).
 #[derive(Clone, Debug)]
 pub(crate) struct OpenTransaction {
-    /// Where it began.
+    /// Offset of the `BeginTransaction` record.
     pub(crate) started_at: Offset,
-    /// What it holds so far.
     pub(crate) records: Vec<(Offset, Record)>,
 }
 
 impl Image {
-    /// Before the first record.
+    /// Returns the image before the first record.
     #[must_use]
     pub fn empty() -> Self {
         Self::default()
     }
 
-    /// The last record that this image shows. Records of a transaction that is still open are above
+    /// Returns the position of the last applied record. Records of an open transaction are beyond
     /// it.
     #[must_use]
     pub fn position(&self) -> Position {
         self.position
     }
 
-    /// Where the transaction began that is still open; a controller that takes over must abort it
-    /// before it writes.
+    /// Returns the start offset of the open transaction, if any. A new controller must abort it
+    /// before writing.
     #[must_use]
     pub fn open_transaction(&self) -> Option<Offset> {
         self.transaction
@@ -91,9 +90,10 @@ impl Image {
             .map(|transaction| transaction.started_at)
     }
 
-    /// The same image, said to reach `position`: records that replay does not see, such as a leader
-    /// change, are behind it. While a transaction is open the position does not move.
+    /// Returns a copy advanced to `position`, to skip records that are not replayed, such as leader
+    /// changes. The position does not advance while a transaction is open.
     #[must_use]
+    // RENAME passed advanced_to
     pub fn passed(&self, position: Position) -> Self {
         let position = if self.transaction.is_some() {
             self.position
@@ -106,37 +106,35 @@ impl Image {
         }
     }
 
-    /// The finalized level of every feature that has one above zero.
+    /// Returns the finalized level of every enabled feature.
     #[must_use]
     pub fn features(&self) -> &BTreeMap<Arc<str>, i16> {
         &self.features
     }
 
-    /// The finalized level of `feature`; zero (off) when it has none.
+    /// Returns the finalized level of `feature`, or 0 if it is disabled.
     #[must_use]
     pub fn feature_level(&self, feature: &str) -> i16 {
         self.features.get(feature).copied().unwrap_or(0)
     }
 
-    /// Whether eligible leader replicas are kept (KIP-966).
+    /// Returns whether eligible leader replicas are enabled (KIP-966).
     #[must_use]
     pub fn eligible_leader_replicas_enabled(&self) -> bool {
         self.feature_level(ELIGIBLE_LEADER_REPLICAS_VERSION) > 0
     }
 
-    /// All registered brokers.
     #[must_use]
     pub fn brokers(&self) -> &BTreeMap<BrokerId, Arc<BrokerRegistration>> {
         &self.brokers
     }
 
-    /// One registered broker.
     #[must_use]
     pub fn broker(&self, id: BrokerId) -> Option<&Arc<BrokerRegistration>> {
         self.brokers.get(&id)
     }
 
-    /// Whether the broker is registered, unfenced and not about to stop.
+    /// Returns whether the broker is registered, unfenced and not in controlled shutdown.
     #[must_use]
     pub fn is_active(&self, id: BrokerId) -> bool {
         self.brokers
@@ -144,32 +142,28 @@ impl Image {
             .is_some_and(|broker| broker.is_active())
     }
 
-    /// Whether some broker uses the listener `name` between brokers.
+    /// Returns whether any broker uses `name` as its inter-broker listener.
     #[must_use]
     pub fn is_inter_broker_listener(&self, name: &str) -> bool {
         let mut brokers = self.brokers().values();
         brokers.any(|broker| broker.inter_broker_listener() == Some(name))
     }
 
-    /// All registered controllers.
     #[must_use]
     pub fn controllers(&self) -> &BTreeMap<BrokerId, Arc<ControllerRegistration>> {
         &self.controllers
     }
 
-    /// All topics.
     #[must_use]
     pub fn topics(&self) -> &Topics {
         &self.topics
     }
 
-    /// One topic by its name.
     #[must_use]
     pub fn topic(&self, name: &str) -> Option<&Arc<Topic>> {
         self.topics.by_name(name)
     }
 
-    /// One partition by its topic's id.
     #[must_use]
     pub fn partition(
         &self,
@@ -179,31 +173,31 @@ impl Image {
         self.topics.by_id(topic)?.partition(partition)
     }
 
-    /// Every resource that has a configuration, sorted by kind and name.
+    /// Returns all dynamic configurations, sorted by resource type and name.
     #[must_use]
     pub fn configs(&self) -> &SortedMap<ConfigResource, Arc<Config>> {
         &self.configs
     }
 
-    /// What is set on one resource; `None` when nothing is.
+    /// Returns the dynamic configuration of a resource, or `None` if no key is set.
     #[must_use]
     pub fn config(&self, resource: &ConfigResource) -> Option<&Config> {
         self.configs.get(resource).map(|config| &**config)
     }
 
-    /// What is set on a topic; `None` when nothing is.
+    /// Returns a topic's configuration overrides, or `None` if it has none.
     #[must_use]
     pub fn topic_config(&self, topic: &str) -> Option<&Config> {
         self.config(&ConfigResource::topic(topic))
     }
 
-    /// The next producer id that was not handed out yet.
+    /// Returns the first producer ID that has not been allocated.
     #[must_use]
     pub fn next_producer_id(&self) -> ProducerId {
         self.next_producer_id
     }
 
-    /// Access control, credentials, tokens and quotas, as recorded.
+    /// Returns the ACLs, SCRAM credentials, delegation tokens and client quotas.
     #[must_use]
     pub fn security_and_quotas(&self) -> &SecurityAndQuotas {
         &self.security_and_quotas

@@ -1,4 +1,4 @@
-//! Access control, credentials, tokens and quotas, as they were recorded.
+//! ACLs, SCRAM credentials, delegation tokens and client quotas.
 
 use std::sync::Arc;
 
@@ -8,20 +8,20 @@ use super::access::AccessControl;
 use crate::records::{AccessControlEntryRecord, DelegationTokenRecord, UserScramCredentialRecord};
 use crate::sorted_map::SortedMap;
 
-/// Whom a quota is for: kinds of entity (`user`, `client-id`, `ip`) and their names, sorted by
-/// kind; no name stands for the default of the kind.
+/// The entity that a quota applies to: pairs of entity type (`user`, `client-id` or `ip`) and name,
+/// sorted by type. A name of `None` denotes the type's default.
 pub type QuotaEntity = Vec<(Arc<str>, Option<Arc<str>>)>;
 
-/// What is kept of each, by what a later record names it by.
+/// Security and quota metadata, keyed by the fields that later records use to update or remove it.
 #[derive(Clone, PartialEq, Debug, Default)]
 pub struct SecurityAndQuotas {
-    /// Access control entries by their id.
+    /// ACLs by ID.
     pub access_control_entries: SortedMap<Uuid, Arc<AccessControlEntryRecord>>,
-    /// The same entries by what they are about.
+    /// The same ACLs, indexed for authorization.
     pub access_control: AccessControl,
-    /// SCRAM credentials by user and number of the mechanism.
+    /// SCRAM credentials by user name and mechanism code.
     pub scram_credentials: SortedMap<(Arc<str>, i8), Arc<UserScramCredentialRecord>>,
-    /// Delegation tokens by their id.
+    /// Delegation tokens by token ID.
     pub delegation_tokens: SortedMap<Arc<str>, Arc<DelegationTokenRecord>>,
     /// Client quotas by entity and key.
     pub client_quotas: SortedMap<(QuotaEntity, Arc<str>), f64>,

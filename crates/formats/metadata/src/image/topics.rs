@@ -12,107 +12,99 @@ use crate::sorted_map::SortedMap;
 /// Whether the leader of a partition may have lost committed records (KIP-704).
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub enum LeaderRecoveryState {
-    /// The leader came from the in-sync or eligible replicas, or has recovered since.
+    /// The leader was elected from the ISR or ELR, or has since recovered.
     #[default]
     Recovered,
-    /// The leader was elected uncleanly and has not said yet that it recovered.
+    /// The leader was elected uncleanly and has not yet reported its recovery.
     Recovering,
 }
 
-/// One partition: who keeps it, who is in sync, who leads, and the epochs that fence older answers
-/// to those.
+/// A partition's replicas, ISR and leader, and the epochs that fence stale views of them.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct PartitionRegistration {
-    /// The brokers that keep a copy, preferred leader first. During a reassignment also those being
-    /// added and removed.
+    /// Assigned replicas, preferred leader first. During a reassignment, includes the replicas
+    /// being added and removed.
     pub replicas: Vec<BrokerId>,
-    /// The directory of each replica, in the order of `replicas`.
+    /// Log directory of each replica, in the order of `replicas`.
     pub directories: Vec<DirectoryId>,
-    /// The in-sync replicas: each holds every committed record.
+    /// The ISR. Each member has all committed records.
     pub in_sync: Vec<BrokerId>,
-    /// Former members of the in-sync set that still hold every committed record (KIP-966). Disjoint
-    /// from `in_sync`.
+    /// The ELR: former ISR members that still have all committed records (KIP-966). Disjoint from
+    /// the ISR.
     pub eligible_leaders: Vec<BrokerId>,
-    /// Who led last, while nobody leads and neither set above has a member that could (KIP-966).
+    /// The last known leader, recorded while there is no leader and neither the ISR nor the ELR has
+    /// a candidate (KIP-966).
     pub last_known_eligible_leaders: Vec<BrokerId>,
-    /// Replicas that a reassignment in progress adds.
+    /// Replicas being added by an ongoing reassignment.
     pub adding_replicas: Vec<BrokerId>,
-    /// Replicas that a reassignment in progress removes.
+    /// Replicas being removed by an ongoing reassignment.
     pub removing_replicas: Vec<BrokerId>,
-    /// Who leads; [`BrokerId::NONE`] when nobody may.
+    /// [`BrokerId::NONE`] if the partition has no leader.
     pub leader: BrokerId,
-    /// Rises with every leadership.
+    /// Incremented whenever a leader is set, even the same one.
     pub leader_epoch: LeaderEpoch,
-    /// Whether the leader was elected uncleanly and has not recovered yet.
     pub leader_recovery_state: LeaderRecoveryState,
-    /// Rises with every change of any of this.
+    /// Incremented on every change to the partition.
     pub partition_epoch: PartitionEpoch,
 }
 
 impl PartitionRegistration {
-    /// Whether anybody leads.
     #[must_use]
     pub fn has_leader(&self) -> bool {
         self.leader != BrokerId::NONE
     }
 
-    /// Whether there is no leader, and no replica is known to have all committed records.
+    /// Returns whether there is no leader and no replica is known to have all committed records.
     #[must_use]
     pub fn has_no_complete_replica(&self) -> bool {
         !self.has_leader() && self.in_sync.is_empty() && self.eligible_leaders.is_empty()
     }
 
-    /// The replica that should lead when it can: the first. [`BrokerId::NONE`] if there are no
-    /// replicas.
+    /// Returns the first replica, or [`BrokerId::NONE`] if there are none.
     #[must_use]
     pub fn preferred_leader(&self) -> BrokerId {
         self.replicas.first().copied().unwrap_or(BrokerId::NONE)
     }
 
-    /// Whether a reassignment is going on.
     #[must_use]
     pub fn is_reassigning(&self) -> bool {
         !self.adding_replicas.is_empty() || !self.removing_replicas.is_empty()
     }
 
-    /// The directory recorded for `replica`; `None` when it is not a replica.
+    /// Returns the log directory of `replica`, or `None` if that broker is not a replica.
     #[must_use]
     pub fn directory(&self, replica: BrokerId) -> Option<DirectoryId> {
-        let place = self.replicas.iter().position(|&known| known == replica)?;
+        let index = self.replicas.iter().position(|&known| known == replica)?;
         Some(
             self.directories
-                .get(place)
+                .get(index)
                 .copied()
                 .unwrap_or(MIGRATING_DIRECTORY),
         )
     }
 }
 
-/// One topic. Partitions are behind their own `Arc`: a changed topic copies pointers only.
+/// A topic. Each partition has its own `Arc`, so changing a topic copies only pointers.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Topic {
-    /// Its name.
     pub name: TopicName,
-    /// Its id, which no other topic of that name ever has again.
+    /// Never reused, even if the topic is recreated with the same name.
     pub id: TopicId,
-    /// Its partitions.
     pub partitions: SortedMap<PartitionIndex, Arc<PartitionRegistration>>,
 }
 
 impl Topic {
-    /// The registration of one partition.
     #[must_use]
     pub fn partition(&self, partition: PartitionIndex) -> Option<&Arc<PartitionRegistration>> {
         self.partitions.get(&partition)
     }
 
-    /// How many partitions it has.
     #[must_use]
     pub fn partition_count(&self) -> usize {
         self.partitions.len()
     }
 
-    /// How many replicas its first partition has; zero for a topic without partitions.
+    /// Returns the number of replicas of the first partition, or 0 if there are no partitions.
     #[must_use]
     pub fn replication_factor(&self) -> usize {
         self.partitions
@@ -122,7 +114,7 @@ impl Topic {
     }
 }
 
-/// All topics, by id and by name. A clone is cheap, and a change to a clone copies what changed.
+/// All topics, indexed by ID and by name. Clones are cheap and share unchanged topics.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Topics {
     by_id: SortedMap<TopicId, Arc<Topic>>,
@@ -130,43 +122,39 @@ pub struct Topics {
 }
 
 impl Topics {
-    /// The topic of that id.
     #[must_use]
     pub fn by_id(&self, id: TopicId) -> Option<&Arc<Topic>> {
         self.by_id.get(&id)
     }
 
-    /// The topic of that name. Any text may be asked for.
+    /// Looks up a topic. `name` does not have to be a valid topic name.
     #[must_use]
     pub fn by_name(&self, name: &str) -> Option<&Arc<Topic>> {
         self.by_id.get(self.by_name.get(name)?)
     }
 
-    /// The id of the topic of that name.
     #[must_use]
     pub fn id_of(&self, name: &str) -> Option<TopicId> {
         self.by_name.get(name).copied()
     }
 
-    /// All topics by rising name.
+    /// Iterates over the topics in name order.
     pub fn iter(&self) -> impl Iterator<Item = &Arc<Topic>> {
         self.by_name.values().filter_map(|id| self.by_id.get(id))
     }
 
-    /// The topics with a name of at least `name`, by rising name.
+    /// Iterates in name order over the topics whose name is greater than or equal to `name`.
     pub fn iter_from<'a>(&'a self, name: &str) -> impl Iterator<Item = &'a Arc<Topic>> {
         self.by_name
             .iter_from(name)
             .filter_map(|(_, id)| self.by_id.get(id))
     }
 
-    /// How many topics there are.
     #[must_use]
     pub fn len(&self) -> usize {
         self.by_id.len()
     }
 
-    /// Whether there are none.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.by_id.is_empty()
@@ -176,7 +164,7 @@ impl Topics {
         &self.by_id
     }
 
-    /// Adds a topic without partitions; `false` when its name or id is taken.
+    /// Adds a topic without partitions. Returns `false` if its name or ID is in use.
     pub(crate) fn add(&mut self, name: TopicName, id: TopicId) -> bool {
         if self.by_name.contains_key(name.as_str()) || self.by_id.contains_key(&id) {
             return false;
@@ -199,7 +187,8 @@ impl Topics {
         Some(topic)
     }
 
-    /// Puts a partition's registration; the one before it. `Err` when there is no such topic.
+    /// Sets a partition's registration and returns the previous one. Fails if the topic does not
+    /// exist.
     pub(crate) fn put_partition(
         &mut self,
         id: TopicId,

@@ -1,4 +1,4 @@
-//! What each record changes.
+//! Applies each record type to an image and tracks the changes in a delta.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -26,7 +26,8 @@ use crate::records::{
 
 type Result<T> = std::result::Result<T, ReplayProblem>;
 
-/// The image to be, and how it differs from the one before.
+/// The next image under construction, and its delta from the previous one.
+// RENAME Successor ImageBuilder
 pub(super) struct Successor {
     pub(super) image: Image,
     pub(super) delta: Delta,
@@ -77,7 +78,7 @@ impl Successor {
                 self.image.zk_migration_state = record.zk_migration_state
             }
             Record::NoOp(_) => {}
-            // Transactions are replay's business, and a snapshot holds none.
+            // `replay` handles transaction markers, and snapshots never contain them.
             Record::BeginTransaction(_)
             | Record::EndTransaction(_)
             | Record::AbortTransaction(_) => return Err(ReplayProblem::NoTransaction),
@@ -117,7 +118,8 @@ impl Successor {
         self.put_broker(id, Some(registration));
     }
 
-    /// The registration that a record is about.
+    /// Returns a broker's registration. Fails if there is none or its epoch differs.
+    // RENAME registered checked_registration
     fn registered(&self, id: i32, epoch: i64) -> Result<&Arc<BrokerRegistration>> {
         let (broker, record) = (BrokerId(id), BrokerEpoch(epoch));
         let registration = self
@@ -135,6 +137,7 @@ impl Successor {
         Ok(registration)
     }
 
+    // RENAME fence set_fenced
     fn fence(&mut self, id: i32, epoch: i64, fenced: bool) -> Result<()> {
         let mut registration = BrokerRegistration::clone(self.registered(id, epoch)?);
         registration.fenced = fenced;
@@ -386,50 +389,54 @@ impl Successor {
         self.delta.features.insert(name);
     }
 
-    /// Keeps what has no meaning here yet.
+    /// Applies an ACL, SCRAM credential, delegation token or quota record.
+    // RENAME keep apply_security_or_quota
     fn keep(&mut self, record: &Record) {
-        let kept = Arc::make_mut(&mut self.image.security_and_quotas);
+        let security = Arc::make_mut(&mut self.image.security_and_quotas);
         match record {
             Record::AccessControlEntry(record) => {
                 let entry = Arc::new(record.clone());
-                let before = kept
+                let before = security
                     .access_control_entries
                     .insert(record.id, Arc::clone(&entry));
                 if let Some(before) = before {
-                    kept.access_control.remove(&before);
+                    security.access_control.remove(&before);
                 }
-                kept.access_control.insert(&entry);
+                security.access_control.insert(&entry);
             }
             Record::RemoveAccessControlEntry(record) => {
-                if let Some(entry) = kept.access_control_entries.remove(&record.id) {
-                    kept.access_control.remove(&entry);
+                if let Some(entry) = security.access_control_entries.remove(&record.id) {
+                    security.access_control.remove(&entry);
                 }
             }
             Record::UserScramCredential(record) => {
-                kept.scram_credentials.insert(
+                security.scram_credentials.insert(
                     (shared(&record.name), record.mechanism),
                     Arc::new(record.clone()),
                 );
             }
             Record::RemoveUserScramCredential(record) => {
-                kept.scram_credentials
+                security
+                    .scram_credentials
                     .remove(&(shared(&record.name), record.mechanism));
             }
             Record::DelegationToken(record) => {
-                kept.delegation_tokens
+                security
+                    .delegation_tokens
                     .insert(shared(&record.token_id), Arc::new(record.clone()));
             }
             Record::RemoveDelegationToken(record) => {
-                kept.delegation_tokens.remove(&*record.token_id);
+                security.delegation_tokens.remove(&*record.token_id);
             }
-            Record::ClientQuota(record) => keep_quota(kept, record),
+            Record::ClientQuota(record) => keep_quota(security, record),
             _ => return,
         }
         self.delta.security_or_quotas = true;
     }
 }
 
-fn keep_quota(kept: &mut SecurityAndQuotas, record: &ClientQuotaRecord) {
+// RENAME keep_quota apply_quota
+fn keep_quota(security: &mut SecurityAndQuotas, record: &ClientQuotaRecord) {
     let entities = record.entity.iter();
     let mut entity: Vec<_> = entities
         .map(|part| {
@@ -442,19 +449,19 @@ fn keep_quota(kept: &mut SecurityAndQuotas, record: &ClientQuotaRecord) {
     entity.sort();
     let key = (entity, shared(&record.key));
     if record.remove {
-        kept.client_quotas.remove(&key);
+        security.client_quotas.remove(&key);
     } else {
-        kept.client_quotas.insert(key, record.value);
+        security.client_quotas.insert(key, record.value);
     }
 }
 
 impl PartitionRegistration {
-    /// The registration after `record`: the partition epoch rises by one, and the leader epoch when
-    /// the record names a leader, also when it is the same.
+    /// Returns the registration after applying `record`. The partition epoch always increases by
+    /// one. The leader epoch increases if the record sets a leader, even the same one.
     ///
-    /// # Errors
-    /// When the record has a state of recovery that stands for nothing, or not as many directories
-    /// as replicas.
+    /// Fails if the leader recovery state is invalid, or the numbers of directories and replicas
+    /// differ.
+    // RENAME changed with_change
     pub fn changed(&self, record: &PartitionChangeRecord) -> Result<Self> {
         let keep_or = |now: &Option<Vec<i32>>, before: &[BrokerId]| match now {
             Some(now) => brokers(now),
@@ -505,7 +512,7 @@ impl PartitionRegistration {
     }
 }
 
-/// What a change record says of the leader when it says nothing.
+/// Value of `PartitionChangeRecord::leader` that leaves the leader unchanged.
 const LEADER_UNCHANGED: i32 = -2;
 
 fn recovery_state(state: i8) -> Result<LeaderRecoveryState> {
@@ -519,11 +526,13 @@ fn recovery_state(state: i8) -> Result<LeaderRecoveryState> {
     }
 }
 
+// RENAME brokers broker_ids
 fn brokers(ids: &[i32]) -> Vec<BrokerId> {
     ids.iter().copied().map(BrokerId).collect()
 }
 
-/// A text of the log as the image keeps it: it must not hold on to the batch it came in.
+/// Copies a string, so that the image does not keep the record's batch alive.
+// RENAME shared copy_text
 fn shared(text: &Text) -> Arc<str> {
     text.as_str().into()
 }
