@@ -1,4 +1,4 @@
-//! Metadata records as a batch of the log, and back.
+//! Encodes metadata records as log batches, and decodes them.
 
 use std::fmt;
 
@@ -9,25 +9,20 @@ use types::{ControllerEpoch, LeaderEpoch, Offset, Timestamp};
 
 use crate::CommittedBatch;
 
-/// Batches of the metadata log are not compressed by us; those of another writer inflate to at most this.
+/// Maximum decompressed size of a batch. Highwater does not compress metadata batches, but other
+/// writers may.
+// RENAME INFLATED_BYTES_MAX DECOMPRESSED_BYTES_MAX
 const INFLATED_BYTES_MAX: u64 = 64 << 20;
 
-/// A batch of the metadata log that cannot be read.
-#[derive(Clone, PartialEq, Eq, Debug)]
+/// The error returned when a metadata batch cannot be decoded.
+#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
+#[error("{0}")]
 pub struct BatchDecodeError(String);
 
-impl fmt::Display for BatchDecodeError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.0)
-    }
-}
-
-impl std::error::Error for BatchDecodeError {}
-
-/// One batch with these records, the first at `base_offset`.
+/// Encodes `records` as one batch that starts at `base_offset`.
 ///
 /// # Panics
-/// When there are no records, or one that its highest version cannot carry.
+/// Panics if `records` is empty or a record cannot be encoded.
 #[must_use]
 pub fn encode_batch(
     base_offset: Offset,
@@ -47,10 +42,9 @@ pub fn encode_batch(
     builder.build()
 }
 
-/// The records of a batch; none for a control batch.
+/// Decodes the records of a batch. A control batch yields no records.
 ///
-/// # Errors
-/// A damaged batch, or a record that this version does not know.
+/// Fails if the batch is corrupt or contains a record that this release does not support.
 pub fn decode_batch(batch: &Batch) -> Result<CommittedBatch, BatchDecodeError> {
     let header = *batch.header();
     let base_offset = header.base_offset;

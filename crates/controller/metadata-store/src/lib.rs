@@ -1,13 +1,18 @@
-//! The controller's store: an asynchronous port and its implementations.
+//! The controller's metadata store: an asynchronous interface and its implementations.
 //!
-//! A store commits batches of records under an epoch, and says who may. It decides nothing about the cluster: that is the
-//! controller's part, which reads what is committed and writes what follows from it. [`Memory`] is the reference, and the
-//! contract that all stores keep is a test suite that runs against each; [`Embedded`] is a KRaft quorum whose log is
-//! `__cluster_metadata-0`; [`Zookeeper`] keeps the cluster in the znodes of a ZooKeeper ensemble.
+//! A [`Store`] elects the active controller and commits batches of metadata records under that
+//! controller's epoch. It makes no decisions about the cluster. The controller replays the
+//! committed records and decides which records to write next.
+//!
+//! There are three implementations, and one contract test suite runs against each of them:
+//! - [`Memory`] is the reference implementation, with fault injection for tests.
+//! - [`Embedded`] is a KRaft quorum whose log is `__cluster_metadata-0`.
+//! - [`Zookeeper`] stores the metadata in znodes.
 
 mod batch;
 mod embedded;
 mod memory;
+// RENAME port store
 mod port;
 mod zookeeper;
 

@@ -1,4 +1,7 @@
-//! The reference store, in memory: every event of the port, early, late, cut and unknown, by seed.
+//! The in-memory reference store.
+//!
+//! All members share one log. A seeded generator can delay events, commit only part of a batch, or
+//! hide the outcome of a commit, so tests can exercise every [`StoreEvent`].
 
 use std::collections::{BTreeMap, VecDeque};
 use std::io;
@@ -14,46 +17,57 @@ use crate::{
     CommittedBatch, Effects, FetchedLog, LogFetch, Store, StoreEvent, Ticket, encode_batch,
 };
 
-/// How often a member looks whether others changed something.
+/// Interval at which a member polls for changes made by other members.
+// RENAME LOOK_EVERY POLL_INTERVAL
 const LOOK_EVERY: Duration = Duration::from_millis(20);
 
-/// What goes wrong, and how often. The default is that nothing does.
+/// Fault injection settings. The default injects no faults.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct MemoryFaults {
-    /// Events arrive up to this late.
+    /// Maximum delay before an event is delivered.
     pub delay_max: Duration,
-    /// One commit in so many keeps only its first records; zero is never.
+    /// On average, one in this many commits stores only a prefix of its records. Zero disables the
+    /// fault.
+    // RENAME cut_one_in partial_one_in
     pub cut_one_in: u64,
-    /// One commit in so many ends as unknown, committed or not; zero is never.
+    /// On average, one in this many commits has an unknown outcome, whether or not it succeeded.
+    /// Zero disables the fault.
     pub unknown_one_in: u64,
 }
 
-/// What all members share.
+/// State shared by all members.
 #[derive(Debug)]
+// RENAME Shared SharedState
 struct Shared {
     faults: MemoryFaults,
     random: u64,
     log: Vec<CommittedBatch>,
     end: Offset,
     epoch: ControllerEpoch,
+    // RENAME holder leader
     holder: Option<BrokerId>,
+    // RENAME contenders candidates
     contenders: VecDeque<BrokerId>,
     members: BTreeMap<BrokerId, Member>,
 }
 
 #[derive(Debug, Default)]
 struct Member {
-    /// Events on their way, in order, and when they arrive.
+    /// Undelivered events with their delivery times, in order.
     events: VecDeque<(Instant, StoreEvent)>,
-    /// Batches of the log that were sent to the member.
+    /// Number of log batches already queued for this member.
+    // RENAME reported batches_sent
     reported: usize,
-    /// When it looked last.
+    /// Time of the last poll.
+    // RENAME looked polled_at
     looked: Instant,
-    /// The end of what has arrived of the log: nobody learns more from this member than it knows itself.
+    /// End offset of the batches delivered so far. The member serves fetches only up to this
+    /// offset.
     end: Offset,
 }
 
 impl Shared {
+    // RENAME next next_random
     fn next(&mut self) -> u64 {
         self.random = self
             .random
@@ -66,6 +80,7 @@ impl Shared {
         count > 0 && self.next().is_multiple_of(count)
     }
 
+    // RENAME tell queue_event
     fn tell(&mut self, now: Instant, to: BrokerId, event: StoreEvent) {
         let limit = u64::try_from(self.faults.delay_max.as_nanos()).unwrap_or(u64::MAX);
         let delay = if limit == 0 { 0 } else { self.next() % limit };
@@ -73,7 +88,7 @@ impl Shared {
             return;
         };
         let earliest = member.events.back().map_or(now, |(at, _)| *at);
-        // Late, but in order.
+        // Events may be delayed, but are never reordered.
         let at = earliest.max(now + Duration::from_nanos(delay));
         member.events.push_back((at, event));
     }
@@ -141,7 +156,7 @@ impl Shared {
     }
 }
 
-/// One member's instance of a store that several controllers share.
+/// One controller's handle to an in-memory store that several controllers share.
 #[derive(Clone, Debug)]
 pub struct Memory {
     shared: Arc<Mutex<Shared>>,
@@ -149,7 +164,7 @@ pub struct Memory {
 }
 
 impl Memory {
-    /// A store for these members; one instance for each, in their order.
+    /// Creates a store and returns one handle per member, in the order of `members`.
     #[must_use]
     pub fn cluster(members: &[BrokerId], faults: MemoryFaults, seed: u64) -> Vec<Self> {
         let shared = Shared {
@@ -177,13 +192,14 @@ impl Memory {
         self.shared.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Ends the controllership that is held, as the loss of a session does: the holder hears of it when it does.
+    /// Deposes the active controller, as a session expiry would. The controller may be notified
+    /// late.
     pub fn depose(&self, now: Instant) {
         self.lock().depose(now);
     }
 
-    /// The member's process has ended: it is out of the contest, what it held is over, and its next process gets everything
-    /// from the start.
+    /// Simulates the exit of this member's process. The member loses its candidacy and leadership,
+    /// and its next process receives the log from the beginning.
     pub fn leave(&self, now: Instant) {
         let mut shared = self.lock();
         let gone = self.member;
@@ -195,7 +211,8 @@ impl Memory {
         }
     }
 
-    /// Says that the store's session of a broker began or ended.
+    /// Notifies all members that a broker's session has started or ended.
+    // RENAME session set_session_alive
     pub fn session(&self, now: Instant, broker: BrokerId, up: bool) {
         let mut shared = self.lock();
         let everyone: Vec<_> = shared.members.keys().copied().collect();
@@ -207,7 +224,7 @@ impl Memory {
     fn deliver(&self, now: Instant, effects: &mut Effects) {
         let mut shared = self.lock();
         shared.report_log(now, self.member);
-        // Nobody knows of a commit before the one who asked for it, as in a quorum.
+        // As in a quorum, followers never learn of a commit before the leader does.
         let holder = shared.holder.filter(|holder| *holder != self.member);
         let known = holder.and_then(|holder| Some(shared.members.get(&holder)?.end));
         let is_early = |event: &StoreEvent| match event {
@@ -251,17 +268,17 @@ impl Store for Memory {
         effects: &mut Effects,
     ) {
         let mut shared = self.lock();
-        let asked = records.len();
+        let requested = records.len();
         let held = shared.holder == Some(self.member) && shared.epoch == epoch;
         let unknown = shared.faults.unknown_one_in;
         let unknown = shared.one_in(unknown);
-        let mut kept = if held { asked } else { 0 };
+        let mut kept = if held { requested } else { 0 };
         if held && unknown && shared.one_in(2) {
             kept = 0;
-        } else if held && !unknown && asked > 1 {
+        } else if held && !unknown && requested > 1 {
             let cut = shared.faults.cut_one_in;
             if shared.one_in(cut) {
-                kept = usize::try_from(shared.next()).unwrap_or(0) % asked;
+                kept = usize::try_from(shared.next()).unwrap_or(0) % requested;
             }
         }
         records.truncate(kept);
@@ -273,7 +290,7 @@ impl Store for Memory {
         shared.report_log(now.instant, self.member);
         let event = if held && unknown {
             StoreEvent::Unknown { ticket }
-        } else if kept == asked {
+        } else if kept == requested {
             StoreEvent::Committed {
                 ticket,
                 last_offset,
@@ -309,10 +326,10 @@ impl Store for Memory {
         let position = fetch.request.log_end;
         let member = shared.members.get(&self.member);
         let end = member.map_or(Offset::ZERO, |member| member.end);
-        let asked = ControllerEpoch(fetch.request.leader_epoch.0);
-        let answer = if asked < shared.epoch {
+        let fetch_epoch = ControllerEpoch(fetch.request.leader_epoch.0);
+        let answer = if fetch_epoch < shared.epoch {
             FetchAnswer::Refused(EpochRefusal::Fenced)
-        } else if asked > shared.epoch {
+        } else if fetch_epoch > shared.epoch {
             FetchAnswer::Refused(EpochRefusal::Unknown)
         } else if shared.holder != Some(self.member) {
             FetchAnswer::Refused(EpochRefusal::NotLeader)
@@ -363,7 +380,7 @@ impl Store for Memory {
         _records: &mut dyn Iterator<Item = Record>,
         _effects: &mut Effects,
     ) -> io::Result<()> {
-        // All of the log stays.
+        // The whole log is retained.
         Ok(())
     }
 
@@ -380,7 +397,7 @@ impl Store for Memory {
         let Some(member) = shared.members.get(&self.member) else {
             return Instant::NEVER;
         };
-        // Nobody says when another member has changed something, or has come to know of it.
+        // Changes made by other members trigger no wakeup, so they must be polled for.
         let look = member.looked + LOOK_EVERY;
         let next = member.events.front().map(|(at, _)| *at);
         next.filter(|at| *at > member.looked)

@@ -1,4 +1,4 @@
-//! The port: what a controller asks of its store, and what the store tells it.
+//! The [`Store`] trait, and the events that a store reports to the controller.
 
 use std::fmt::Debug;
 use std::io;
@@ -9,151 +9,151 @@ use metadata::Record;
 use quorum_core::{FetchAnswer, LogPosition};
 use types::{BrokerEpoch, BrokerId, ControllerEpoch, Instant, Now, Offset, Timestamp};
 
-/// Names one commit, chosen by the controller.
+/// Identifies a commit. The controller chooses the value.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct Ticket(pub u64);
 
-/// A batch of the metadata log, committed as a whole.
+/// An atomically committed batch of the metadata log.
 #[derive(Clone, PartialEq, Debug)]
 pub struct CommittedBatch {
-    /// Offset of the first record; those of the others follow without a gap.
+    /// Offset of the first record. Offsets within a batch are contiguous.
     pub base_offset: Offset,
-    /// Offset of the last record.
     pub last_offset: Offset,
-    /// The epoch of the controller that wrote it.
+    /// Epoch of the controller that wrote the batch.
     pub epoch: ControllerEpoch,
-    /// When it was written, by that controller's clock.
+    /// Wall-clock time at which that controller wrote the batch.
     pub written_at: Timestamp,
-    /// The records; none in a batch that only the store itself needs, which still takes its offsets.
+    /// Empty for a control batch, which still occupies offsets.
     pub records: Vec<Record>,
 }
 
-/// What a store tells, in the order in which it happened. Anything may come late, and `Lost` may come very late:
-/// correctness rests on the epoch under which a commit is asked for, never on having heard of its end.
+/// An event reported by a store.
+///
+/// Events arrive in order but may be delayed, and `LeadershipLost` can arrive long after the fact.
+/// Correctness therefore relies on the epoch that fences each commit, never on timely notification.
 #[derive(Clone, PartialEq, Debug)]
 pub enum StoreEvent {
-    /// The contest is won. Everything that was committed before has been reported.
+    /// This node is now the active controller. All previously committed records have been reported.
+    // RENAME Won Elected
     Won {
-        /// Above every epoch before.
+        /// Greater than all earlier epochs.
         epoch: ControllerEpoch,
     },
-    /// The controllership of this epoch has ended.
-    Lost {
-        /// The epoch.
-        epoch: ControllerEpoch,
-    },
-    /// All records of a commit are committed, and were reported as [`StoreEvent::Batch`].
+    /// This node is no longer the active controller of `epoch`.
+    // RENAME Lost LeadershipLost
+    Lost { epoch: ControllerEpoch },
+    /// All records of a commit are committed and have been reported as [`StoreEvent::Batch`].
     Committed {
-        /// The commit.
         ticket: Ticket,
-        /// Offset of its last record.
+        /// Offset of the commit's last record.
         last_offset: Offset,
     },
-    /// Only the first records of a commit are committed, and were reported; the rest never will be.
+    /// Only a prefix of the records, possibly empty, is committed and has been reported. The rest
+    /// will never be committed.
+    // RENAME Cut PartiallyCommitted
     Cut {
-        /// The commit.
         ticket: Ticket,
-        /// How many.
+        /// Number of committed records.
         records: usize,
     },
-    /// Whether a commit is, or will be, committed cannot be known here: what is reported as [`StoreEvent::Batch`] counts.
-    Unknown {
-        /// The commit.
-        ticket: Ticket,
-    },
-    /// The store's own session of a broker began or ended. Only a store that keeps sessions says so.
+    /// The outcome of a commit cannot be determined. Its records count only if they are reported as
+    /// [`StoreEvent::Batch`].
+    // RENAME Unknown OutcomeUnknown
+    Unknown { ticket: Ticket },
+    /// A broker's session with the store has started or ended. Only stores that track sessions
+    /// report this.
     Session {
-        /// The broker.
         broker: BrokerId,
-        /// Whether it lives.
+        /// Whether the session is alive.
         up: bool,
     },
-    /// The state begins again with this: all that is committed up to an offset.
+    /// Replaces the controller's state with a snapshot of everything committed up to `last_offset`.
     Snapshot {
-        /// The last offset contained.
+        /// Offset of the last record that the snapshot covers.
         last_offset: Offset,
-        /// The epoch of that record.
+        /// Epoch of the record at `last_offset`.
         epoch: ControllerEpoch,
-        /// The records.
         records: Vec<Record>,
     },
-    /// More is committed.
+    /// A newly committed batch.
     Batch(CommittedBatch),
-    /// Who is the active controller of an epoch, where known.
+    /// The epoch or its active controller has changed. `leader` is `None` if unknown.
     LeaderChanged {
-        /// The epoch.
         epoch: ControllerEpoch,
-        /// The node.
         leader: Option<BrokerId>,
     },
 }
 
-/// Where the epoch of a broker's next registration comes from.
+/// Source of the epoch for a broker's next registration.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum SessionEpoch {
-    /// The store keeps no sessions: the offset of the registration is its epoch.
+    /// The store does not track sessions, so the epoch is the offset of the registration record.
     Offset,
-    /// The broker's session with the store gives it.
+    /// The epoch comes from the broker's session with the store.
     Session(BrokerEpoch),
-    /// The broker has no session with the store, and may not be registered without one.
+    /// The broker has no session with the store and cannot register without one.
     None,
 }
 
-/// What follows from a call to a store.
+/// Events and outputs produced by a call to a store.
 #[derive(Debug, Default)]
 pub struct Effects {
-    /// For the controller, in order.
+    /// Events for the controller, in order.
     pub events: Vec<StoreEvent>,
-    /// For the driver of the node.
+    /// I/O requests for the node's driver.
     pub outputs: Vec<Output>,
 }
 
-/// A request for records of the metadata log.
+/// A request to read the metadata log.
 #[derive(Clone, Debug)]
 pub struct LogFetch {
-    /// The request, as the quorum understands it.
     pub request: quorum_core::FetchRequest,
-    /// Most bytes to return; the first batch is returned whole.
+    /// Maximum number of bytes to return. The first batch is returned even if it is larger.
     pub bytes_max: u64,
 }
 
-/// The answer to a [`LogFetch`].
+/// The response to a [`LogFetch`].
 #[derive(Clone, Debug)]
 pub struct FetchedLog {
-    /// What the quorum makes of it.
+    /// Whether the fetcher can read, must truncate, needs a snapshot or is rejected.
+    // RENAME answer outcome
     pub answer: FetchAnswer,
-    /// The epoch of the answering node.
+    /// Epoch of the responding node.
     pub epoch: ControllerEpoch,
-    /// The active controller of that epoch, where known.
+    /// Active controller of that epoch, if known.
     pub leader: Option<BrokerId>,
-    /// Records below are committed.
+    /// Records below this offset are committed.
     pub high_watermark: Option<Offset>,
-    /// The first offset that is kept.
     pub log_start_offset: Offset,
-    /// Whole batches; empty when there is nothing (yet).
+    /// Complete batches. Empty if no records are available yet.
     pub records: Records,
 }
 
-/// Somebody who reads the metadata log.
+/// Replication progress of a node that fetches the metadata log.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct TrackedReplica {
-    /// Who.
     pub replica: BrokerId,
-    /// Where its log ends, as far as known.
+    /// The replica's log end offset, if known.
     pub log_end_offset: Option<Offset>,
-    /// Time since its last fetch.
+    /// Time of the replica's last fetch.
     pub last_fetch: Option<Instant>,
-    /// When it last had everything.
+    /// Time at which the replica was last fully caught up.
     pub last_caught_up: Option<Instant>,
 }
 
-/// A store. Calls return at once; what comes of them is in the effects of this or a later call.
+/// Elects the active controller and commits metadata records.
+///
+/// Methods return without waiting for a commit or an election. Results appear in the [`Effects`] of
+/// the same call or a later one.
 pub trait Store: Send + Debug {
-    /// Enters the contest for controllership, and stays in it until [`Store::resign`].
+    /// Makes this node a candidate for active controller until [`Store::resign`] is called.
+    // RENAME contest campaign
     fn contest(&mut self, now: Now, effects: &mut Effects);
 
-    /// Asks to commit records under an epoch that was won. Ends with exactly one of `Committed`, `Cut` or `Unknown`; an epoch
-    /// that has ended commits nothing.
+    /// Commits records under an epoch in which this node was elected.
+    ///
+    /// Exactly one of `Committed`, `PartiallyCommitted` or `OutcomeUnknown` reports the result.
+    /// Nothing is committed under a stale epoch.
     fn commit(
         &mut self,
         now: Now,
@@ -163,24 +163,26 @@ pub trait Store: Send + Debug {
         effects: &mut Effects,
     );
 
-    /// Gives up the controllership of an epoch, if it is still held.
+    /// Resigns as the active controller, if this node still leads `epoch`.
     fn resign(&mut self, now: Now, epoch: ControllerEpoch, effects: &mut Effects);
 
-    /// The offset that the first record of the next commit would get.
+    /// Returns the offset that the first record of the next commit would get.
     fn next_offset(&self) -> Offset;
 
     /// Reads the metadata log for a broker or controller.
     fn fetch(&mut self, now: Now, fetch: &LogFetch, effects: &mut Effects) -> FetchedLog;
 
-    /// What has become of a fetch that was answered without records and waits: as [`Store::fetch`], but nobody is taken for
-    /// alive because of it.
+    /// Re-evaluates a delayed fetch. Unlike [`Store::fetch`], this does not count as a sign that
+    /// the fetcher is alive.
+    // RENAME fetch_again retry_fetch
     fn fetch_again(&mut self, now: Now, fetch: &LogFetch, effects: &mut Effects) -> FetchedLog;
 
-    /// Keeps a snapshot of all that is committed up to an offset (inclusive), and lets go of the log below where it can.
-    /// A store on a disk does that when a job has flushed the snapshot, and ignores further calls until then.
+    /// Saves a snapshot of all committed records up to and including `last`, and deletes the log
+    /// that it covers where possible.
     ///
-    /// # Errors
-    /// As the disk reports; nothing is lost then.
+    /// A disk-based store deletes the log only after a job has flushed the snapshot, and ignores
+    /// further calls until then. An I/O error loses no data.
+    // RENAME keep_snapshot save_snapshot
     fn keep_snapshot(
         &mut self,
         now: Now,
@@ -190,15 +192,19 @@ pub trait Store: Send + Debug {
         effects: &mut Effects,
     ) -> io::Result<()>;
 
-    /// Bytes of log above the newest snapshot.
+    /// Returns the size in bytes of the log after the latest snapshot.
     fn bytes_since_snapshot(&self) -> u64;
 
-    /// Whether a snapshot is due however short the log is: some of what is on the disk is damaged, and must not be read again.
+    /// Returns whether a snapshot is needed regardless of the log size, to replace corrupt data on
+    /// disk.
+    // RENAME wants_snapshot needs_snapshot
     fn wants_snapshot(&self) -> bool {
         false
     }
 
-    /// A flush or another job that was asked for in [`Effects::outputs`] ended. Whether it was this store's.
+    /// Handles the completion of a flush or another job requested in [`Effects::outputs`]. Returns
+    /// whether the job belongs to this store.
+    // RENAME on_ran on_job_completed
     fn on_ran(
         &mut self,
         _now: Now,
@@ -209,7 +215,9 @@ pub trait Store: Send + Debug {
         false
     }
 
-    /// A call that was asked for ended. Whether it was this store's.
+    /// Handles the completion of a call to another node. Returns whether the call belongs to this
+    /// store.
+    // RENAME on_called on_call_completed
     fn on_called(
         &mut self,
         _now: Now,
@@ -220,23 +228,25 @@ pub trait Store: Send + Debug {
         false
     }
 
-    /// The ensemble says something. Only a store that is kept in one asks it anything.
+    /// Handles an event from the ZooKeeper client. Only the ZooKeeper store receives these.
+    // RENAME on_ensemble on_zookeeper_event
     fn on_ensemble(&mut self, _now: Now, _event: EnsembleEvent, _effects: &mut Effects) {}
 
-    /// Why this store cannot keep records, where it is known before they are committed: ACLs, users and quotas have to fit into the
-    /// znodes of Kafka 3.
+    /// Returns the reason why `records` cannot be stored, if that is known before the commit. For
+    /// example, ACLs, users and quotas must fit Kafka 3's znode layout.
+    // RENAME cannot_store rejection_reason
     fn cannot_store(&self, _records: &[Record]) -> Option<String> {
         None
     }
 
-    /// What a registration of this broker would rest on now.
+    /// Returns the source of the epoch that `broker` would get if it registered now.
     fn session_epoch(&self, _broker: BrokerId) -> SessionEpoch {
         SessionEpoch::Offset
     }
 
-    /// Does what is due.
+    /// Runs the timers that have expired.
     fn tick(&mut self, now: Now, effects: &mut Effects);
 
-    /// When [`Store::tick`] is to be called at the latest.
+    /// Returns the latest time at which [`Store::tick`] must be called.
     fn next_deadline(&self) -> Instant;
 }

@@ -1,4 +1,5 @@
-//! Snapshot files: `%020d-%010d.checkpoint`, batches between a header and a footer, as Kafka writes them.
+//! Snapshot files in Kafka's format: `%020d-%010d.checkpoint` contains record batches between a
+//! header and a footer.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -19,15 +20,17 @@ use super::voter_records::VoterRecords;
 use crate::{decode_batch, encode_batch};
 
 const SUFFIX: &str = ".checkpoint";
+// RENAME PART PART_SUFFIX
 const PART: &str = ".part";
-/// A batch of a snapshot is closed when this many records are in it.
+/// Maximum number of records per snapshot batch.
 const RECORDS_PER_BATCH: usize = 1_000;
 
-/// The snapshots of one directory.
+/// The snapshots in a metadata log directory.
 #[derive(Clone, Debug)]
 pub(crate) struct Checkpoints {
     directory: PathBuf,
-    /// Ascending by offset.
+    /// Sorted by ascending offset.
+    // RENAME found snapshots
     found: Vec<LogPosition>,
 }
 
@@ -48,7 +51,8 @@ impl Job for SnapshotCommit {
 
     fn run(&self) -> io::Result<()> {
         self.file.sync_data()?;
-        // A job that is repeated for lack of file descriptors may have renamed the file already.
+        // A job that is retried after running out of file descriptors may already have renamed the
+        // file.
         if self.disk.exists(&self.part) || !self.disk.exists(&self.path) {
             self.disk.rename(&self.part, &self.path)?;
         }
@@ -56,10 +60,12 @@ impl Job for SnapshotCommit {
     }
 }
 
+// RENAME name file_name
 fn name(snapshot: LogPosition) -> String {
     format!("{:020}-{:010}{SUFFIX}", snapshot.offset.0, snapshot.epoch.0)
 }
 
+// RENAME parse parse_file_name
 fn parse(name: &str) -> Option<LogPosition> {
     let (offset, epoch) = name.strip_suffix(SUFFIX)?.split_once('-')?;
     if offset.len() != 20 || epoch.len() != 10 {
@@ -71,6 +77,7 @@ fn parse(name: &str) -> Option<LogPosition> {
     })
 }
 
+// RENAME control control_batch
 fn control(
     at: Offset,
     epoch: LeaderEpoch,
@@ -83,7 +90,8 @@ fn control(
     builder.build()
 }
 
-/// The content of a snapshot, batch by batch. `voters` are [`VoterRecords`] that belong to it.
+/// Encodes a snapshot and passes each batch to `append`. `voters` are the [`VoterRecords`] to
+/// include.
 pub(crate) fn snapshot_batches(
     epoch: LeaderEpoch,
     written_at: Timestamp,
@@ -123,7 +131,7 @@ pub(crate) fn snapshot_batches(
 }
 
 impl Checkpoints {
-    /// Finds the snapshots of a directory; what was never finished is removed.
+    /// Lists the snapshots in a directory and deletes unfinished ones.
     pub(crate) fn find(disk: &dyn Disk, directory: &Path) -> io::Result<Self> {
         let entries = match disk.list(directory) {
             Ok(entries) => entries,
@@ -145,13 +153,14 @@ impl Checkpoints {
         })
     }
 
-    /// The newest snapshot. The file for offset 0, which `kafka-storage.sh format` writes, is none: see [`formatted`].
+    /// Returns the latest snapshot. The file for offset 0, written by `kafka-storage.sh format`,
+    /// does not count; see [`read_bootstrap_metadata`].
     pub(crate) fn latest(&self) -> Option<LogPosition> {
         let latest = self.found.last().copied();
         latest.filter(|latest| latest.offset > Offset::ZERO)
     }
 
-    /// The records of the quorum in the newest file, also where that is what `kafka-storage.sh format` has written.
+    /// Reads the voter records from the newest file, even if `kafka-storage.sh format` wrote it.
     pub(crate) fn voter_records(&self, disk: &dyn Disk) -> io::Result<VoterRecords> {
         let mut voters = VoterRecords::default();
         if let Some(newest) = self.found.last() {
@@ -166,11 +175,12 @@ impl Checkpoints {
         self.directory.join(name(snapshot))
     }
 
+    // RENAME part part_path
     fn part(&self, snapshot: LogPosition) -> PathBuf {
         self.directory.join(format!("{}{PART}", name(snapshot)))
     }
 
-    /// The file of a snapshot that is here.
+    /// Opens a snapshot, or returns `None` if it does not exist.
     pub(crate) fn open(
         &self,
         disk: &dyn Disk,
@@ -182,7 +192,6 @@ impl Checkpoints {
         disk.open(&self.path(snapshot), OpenMode::Read).map(Some)
     }
 
-    /// The records of a snapshot.
     pub(crate) fn read(&self, disk: &dyn Disk, snapshot: LogPosition) -> io::Result<Vec<Record>> {
         records_at(disk, &self.path(snapshot))
     }
@@ -206,7 +215,7 @@ impl Checkpoints {
         Ok(self.commit(disk, snapshot, file))
     }
 
-    /// Keeps a part of a snapshot that is being fetched.
+    /// Writes one chunk of a snapshot that is being fetched.
     pub(crate) fn write_part(
         &self,
         disk: &dyn Disk,
@@ -223,7 +232,7 @@ impl Checkpoints {
             .write_all_at(&[bytes], position)
     }
 
-    /// All parts of a fetched snapshot are there.
+    /// Makes a fully fetched snapshot durable and registers it.
     pub(crate) fn finish_parts(
         &mut self,
         disk: &Arc<dyn Disk>,
@@ -235,6 +244,7 @@ impl Checkpoints {
         Ok(())
     }
 
+    // RENAME commit commit_job
     fn commit(
         &self,
         disk: &Arc<dyn Disk>,
@@ -267,12 +277,14 @@ impl Checkpoints {
     }
 }
 
-fn invalid(path: &Path, why: &dyn std::fmt::Display) -> io::Error {
-    let message = format!("{}: {why}", path.display());
+// RENAME invalid invalid_data
+fn invalid(path: &Path, reason: &dyn std::fmt::Display) -> io::Error {
+    let message = format!("{}: {reason}", path.display());
     io::Error::new(io::ErrorKind::InvalidData, message)
 }
 
-/// The batches of a file, each with a correct checksum.
+/// Reads the batches of a file and verifies their checksums.
+// RENAME batches read_batches
 fn batches(disk: &dyn Disk, path: &Path) -> io::Result<Vec<Batch>> {
     let batches = Batch::split(Bytes::from(disk.read(path)?));
     let checked = batches.map(|batch| {
@@ -283,6 +295,7 @@ fn batches(disk: &dyn Disk, path: &Path) -> io::Result<Vec<Batch>> {
     checked.collect()
 }
 
+// RENAME records_at read_records
 fn records_at(disk: &dyn Disk, path: &Path) -> io::Result<Vec<Record>> {
     let mut records = Vec::new();
     for batch in batches(disk, path)? {
@@ -292,17 +305,20 @@ fn records_at(disk: &dyn Disk, path: &Path) -> io::Result<Vec<Record>> {
     Ok(records)
 }
 
-/// What `kafka-storage.sh format` has chosen for a new cluster; nothing where it was not used.
+/// Initial metadata that `kafka-storage.sh format` wrote for a new cluster. Empty if the tool was
+/// not used.
 #[derive(Clone, PartialEq, Debug, Default)]
+// RENAME Formatted BootstrapMetadata
 pub struct Formatted {
-    /// The levels of features.
+    /// Initial feature levels, by name.
     pub features: BTreeMap<String, i16>,
-    /// Who can log in from the beginning: `--add-scram`.
+    /// Initial SCRAM credentials, from `--add-scram`.
     pub scram_users: Vec<UserScramCredentialRecord>,
 }
 
-/// What `kafka-storage.sh format` has written into the directory of a metadata log: up to Kafka 4.3 in
-/// `bootstrap.checkpoint` beside it, since then in the file for offset 0 in it.
+/// Reads the output of `kafka-storage.sh format`. Up to Kafka 4.3 it is in `bootstrap.checkpoint`
+/// next to the log directory; later releases write it to the snapshot file for offset 0.
+// RENAME formatted read_bootstrap_metadata
 pub(crate) fn formatted(disk: &dyn Disk, directory: &Path) -> io::Result<Formatted> {
     let first = LogPosition {
         offset: Offset::ZERO,
@@ -341,7 +357,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn names_are_kafka_s() {
+    fn file_names_match_kafka_format() {
         let snapshot = LogPosition {
             offset: Offset(1234),
             epoch: LeaderEpoch(7),
@@ -359,7 +375,8 @@ mod tests {
         .into()
     }
 
-    /// The content of a file with these records of the quorum and of the cluster.
+    /// Encodes a snapshot file with the given voter records and metadata records.
+    // RENAME content encode_snapshot
     fn content(voters: &[(ControlRecordType, Bytes)], records: &[Record]) -> Vec<u8> {
         let mut content = Vec::new();
         let mut records = records.iter().cloned();
@@ -373,7 +390,7 @@ mod tests {
     }
 
     #[test]
-    fn snapshots_keep_the_voters_that_kafka_has_formatted() {
+    fn snapshots_retain_voters_formatted_by_kafka() {
         let (disk, directory) = (environment_sim::SimDisk::new(), Path::new("/log"));
         disk.create_dir_all(directory).expect("a directory");
         let voters = [
@@ -404,7 +421,7 @@ mod tests {
     }
 
     #[test]
-    fn what_a_directory_was_formatted_with_is_found_in_both_places() {
+    fn bootstrap_metadata_is_read_from_either_location() {
         let alice = UserScramCredentialRecord {
             name: "alice".into(),
             mechanism: 1,

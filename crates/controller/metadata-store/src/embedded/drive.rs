@@ -1,4 +1,5 @@
-//! Carrying out what the quorum wants: storing, appending, flushing, sending, and telling the controller.
+//! Executes the quorum's actions: persists state, appends, flushes, sends requests and notifies the
+//! controller.
 
 use std::collections::VecDeque;
 use std::fmt::Display;
@@ -15,7 +16,9 @@ use super::{Asked, Embedded, EmbeddedError, snapshot_event, wire};
 use crate::{Effects, StoreEvent};
 
 impl Embedded {
-    /// Carries out actions in order, and reports back to the quorum what they changed.
+    /// Executes `actions` in order, notifies the quorum of the resulting log changes, and repeats
+    /// with any new actions.
+    // RENAME carry_out execute_actions
     pub(crate) fn carry_out(&mut self, now: Now, actions: Vec<Action>, effects: &mut Effects) {
         let mut queue: VecDeque<Action> = actions.into();
         loop {
@@ -51,6 +54,7 @@ impl Embedded {
         }
     }
 
+    // RENAME carry_out_one execute_action
     fn carry_out_one(
         &mut self,
         now: Now,
@@ -71,22 +75,23 @@ impl Embedded {
                 self.storing.unsaved.membership = Some(membership);
             }
             Action::Send { tag, to, request } => {
-                self.send_when_stored(now, (tag, to, request), effects);
+                self.send_when_stored(now, tag, to, request, effects);
             }
             Action::AppendLeaderChange {
                 epoch,
                 voters,
                 granting,
             } => {
-                // The vote was durable before it was requested from others. Changes remain only
-                // for a sole voter, and for the first leader of a cluster, which chooses its id.
+                // The vote was made durable before votes were requested. Only a sole voter, or the
+                // first leader of a cluster (which chooses the cluster ID), has unsaved changes
+                // here.
                 self.store_blocking()?;
                 let leader = self.settings.node;
                 self.log
                     .append_leader_change(epoch, leader, &voters, &granting, now)?;
                 return Ok(Changed::Appended);
             }
-            // A fetch is sent only when the epoch and the cluster id that it depends on are durable.
+            // A fetch is sent only after the epoch and cluster ID that it depends on are durable.
             Action::AppendFetched => return self.append_fetched(now),
             Action::Truncate(to) => {
                 self.log.truncate(to, now)?;
@@ -111,7 +116,7 @@ impl Embedded {
                 effects.events.push(StoreEvent::Won { epoch });
             }
             Action::Lost(_) => self.report_lost(effects),
-            Action::Fail(why) => return Err(EmbeddedError::Damaged(why)),
+            Action::Fail(reason) => return Err(EmbeddedError::Damaged(reason)),
         }
         Ok(Changed::Nothing)
     }
@@ -120,8 +125,8 @@ impl Embedded {
         let payload = self.payload.take().unwrap_or_default();
         match self.log.append_fetched(payload, now) {
             Ok(()) => Ok(Changed::Appended),
-            // Nothing was appended, and the next fetch asks for the same again. While there is no space the others commit without
-            // this voter.
+            // Nothing was appended, so the next fetch requests the same records. While this disk is
+            // full, the other voters commit without it.
             Err(
                 error @ (EmbeddedError::BadRecords(_)
                 | EmbeddedError::Log(
@@ -138,6 +143,7 @@ impl Embedded {
         }
     }
 
+    // RENAME keep_chunk write_snapshot_chunk
     fn keep_chunk(
         &mut self,
         now: Now,
@@ -165,19 +171,22 @@ impl Embedded {
         Ok(Changed::Truncated)
     }
 
-    /// What is cut from under a flush is not flushed by it, and what comes in its place is neither.
+    /// Lowers the end offset of the in-flight flush after a truncation, because the flush does not
+    /// cover records that replace the truncated ones.
     fn limit_flush(&mut self, to: Offset) {
         if let Some((_, up_to)) = &mut self.flush {
             *up_to = to.min(*up_to);
         }
     }
 
+    // RENAME new_job next_job_id
     pub(crate) fn new_job(&mut self) -> JobId {
         let job = JobId(self.next_job);
         self.next_job += 1;
         job
     }
 
+    // RENAME flush_when_needed maybe_flush
     fn flush_when_needed(&mut self, now: Now, effects: &mut Effects) -> Result<(), EmbeddedError> {
         if self.flush.is_some() || self.failed {
             return Ok(());
@@ -209,7 +218,8 @@ impl Embedded {
         }
     }
 
-    /// Follows the level of the cluster in committed records.
+    /// Updates the tracked `metadata.version` from committed records.
+    // RENAME note_level update_metadata_version
     pub(super) fn note_level(&mut self, records: &[Record]) {
         let levels = records.iter().filter_map(|record| match record {
             Record::FeatureLevel(feature) if feature.name.as_str() == METADATA_VERSION => {
@@ -220,6 +230,7 @@ impl Embedded {
         self.level = levels.last().or(self.level);
     }
 
+    // RENAME report_lost report_leadership_lost
     fn report_lost(&mut self, effects: &mut Effects) {
         for (ticket, _) in self.pending.drain(..) {
             effects.events.push(StoreEvent::Unknown { ticket });
@@ -229,7 +240,8 @@ impl Embedded {
         }
     }
 
-    /// The member cannot go on. What it has not reported stays unknown, and the process ends.
+    /// Stops the member after a fatal error and asks the process to exit. Pending commits are
+    /// reported with an unknown outcome.
     pub(crate) fn fail(&mut self, error: &dyn Display, effects: &mut Effects) {
         if !self.failed {
             self.failed = true;
@@ -274,10 +286,11 @@ impl Embedded {
         }));
     }
 
+    // RENAME take_answer handle_response
     pub(crate) fn take_answer(
         &mut self,
         now: Now,
-        asked: Asked,
+        pending: Asked,
         result: &Result<Response, CallError>,
         effects: &mut Effects,
     ) {
@@ -285,7 +298,7 @@ impl Embedded {
             return;
         }
         let answer = match result {
-            Ok(answer) => wire::decode(asked.what, answer.clone()).map_err(|error| {
+            Ok(answer) => wire::decode(pending.what, answer.clone()).map_err(|error| {
                 tracing::warn!(
                     "cannot decode the response of another controller: {error}. Check that all controllers run a supported release"
                 );
@@ -301,11 +314,11 @@ impl Embedded {
             Ok((response, payload)) => {
                 self.payload = payload;
                 let quorum = &mut self.quorum;
-                quorum.on_response(now.instant, asked.tag, &response, &self.log, &mut actions);
+                quorum.on_response(now.instant, pending.tag, &response, &self.log, &mut actions);
             }
             Err(failure) => {
                 self.quorum
-                    .on_failure(now.instant, asked.tag, failure, &self.log, &mut actions);
+                    .on_failure(now.instant, pending.tag, failure, &self.log, &mut actions);
             }
         }
         self.carry_out(now, actions, effects);
@@ -313,6 +326,7 @@ impl Embedded {
     }
 }
 
+// RENAME Changed LogChange
 enum Changed {
     Nothing,
     Appended,

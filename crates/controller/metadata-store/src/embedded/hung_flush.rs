@@ -1,4 +1,4 @@
-//! A leader whose own flush takes longer than the fetch timeout.
+//! Handles a leader whose own flush takes longer than the fetch timeout.
 
 use quorum_core::{Action, LogFacts, QuorumDescription};
 use types::{Now, Offset};
@@ -6,14 +6,14 @@ use types::{Now, Offset};
 use super::Embedded;
 
 impl Embedded {
-    /// Returns the offset up to which an overdue flush reaches.
+    /// Returns the end offset of the in-flight flush if it is overdue.
     fn overdue_flush(&self, now: Now) -> Option<Offset> {
         let is_overdue = now.instant.since(self.flush_began_at) >= self.settings.fetch_timeout;
         self.flush.filter(|_| is_overdue).map(|(_, up_to)| up_to)
     }
 
-    /// Resigns if a commit waits for an overdue flush although another voter has flushed its
-    /// records. A successor may reach a voter that this member does not.
+    /// Resigns if a commit is waiting for an overdue flush although another voter has flushed its
+    /// records. A new leader may be able to reach a voter that this one cannot.
     pub(super) fn resign_if_flush_hangs(&mut self, now: Now, actions: &mut Vec<Action>) {
         let is_uncommitted = |up_to: &Offset| self.quorum.high_watermark() < Some(*up_to);
         let Some(up_to) = self.overdue_flush(now).filter(is_uncommitted) else {
@@ -30,7 +30,8 @@ impl Embedded {
         }
     }
 
-    /// Shows this member as lagging while its flush is overdue, because it then counts for no commit.
+    /// Reports this member as lagging while its flush is overdue, because it does not count toward
+    /// a majority then.
     pub(super) fn show_overdue_flush(&self, now: Now, description: &mut QuorumDescription) {
         let mut voters = description.voters.iter_mut();
         let own = voters.find(|it| it.replica == self.settings.node);

@@ -1,4 +1,4 @@
-//! The metadata log as the quorum sees it: segments, snapshots and epochs, and the records that are not committed yet.
+//! The metadata log of a quorum member: segments, snapshots, leader epochs and uncommitted batches.
 
 use std::collections::VecDeque;
 use std::fmt;
@@ -24,10 +24,11 @@ use super::checkpoint::{Checkpoints, SnapshotCommit};
 use super::voter_records::VoterRecords;
 use crate::{CommittedBatch, decode_batch, encode_batch};
 
-/// How much of the log is read at once at a start.
+/// Maximum number of bytes per read while the log is loaded at startup.
+// RENAME LOAD_BYTES LOAD_BYTES_MAX
 const LOAD_BYTES: u64 = 1 << 20;
 
-/// Where a snapshot ends, and what is in it.
+/// The end position and records of a snapshot.
 pub(crate) type Snapshot = (LogPosition, Vec<Record>);
 
 #[derive(Debug)]
@@ -35,16 +36,16 @@ pub(crate) struct MetadataLog {
     pub(crate) disk: Arc<dyn Disk>,
     log: PartitionLog,
     pub(crate) checkpoints: Checkpoints,
-    /// Each epoch that wrote, with its first offset.
+    /// Each leader epoch in the log, with its start offset.
     epochs: Vec<(LeaderEpoch, Offset)>,
     end: Offset,
-    /// Batches above what was reported as committed, oldest first.
+    /// Batches not yet reported as committed, oldest first.
     uncommitted: VecDeque<CommittedBatch>,
     voters: VoterRecords,
     pub(crate) bytes_since_snapshot: u64,
-    /// Whether the newest snapshot was seen to be damaged.
+    // RENAME snapshot_is_damaged snapshot_is_corrupt
     snapshot_is_damaged: bool,
-    /// When the next files of dropped segments are to be removed.
+    /// Time at which the next files of deleted segments are due for removal.
     pub(crate) removal_due: Instant,
 }
 
@@ -84,7 +85,7 @@ impl LogFacts for MetadataLog {
 }
 
 impl MetadataLog {
-    /// Loads what a directory holds: the newest snapshot, and everything above it.
+    /// Loads the latest snapshot and the log that follows it.
     pub(crate) fn load(
         disk: Arc<dyn Disk>,
         mut log: PartitionLog,
@@ -101,7 +102,8 @@ impl MetadataLog {
         };
         let covered = snapshot.as_ref().map_or(Offset::ZERO, |(at, _)| at.offset);
         if log.log_end_offset() < covered {
-            // The snapshot came from the leader, and the process ended before the log began again behind it.
+            // The process stopped after fetching a snapshot from the leader but before resetting
+            // the log.
             log.truncate_fully_and_start_at(covered, now)?;
         }
         if log.log_start_offset() > covered {
@@ -111,7 +113,8 @@ impl MetadataLog {
                 snapshot_end: covered,
             });
         }
-        // The process may have ended between the snapshot and this.
+        // The process may have stopped after writing the snapshot but before advancing the log
+        // start offset.
         log.advance_log_start(covered, now)?;
         let end = log.log_end_offset();
         let voters = checkpoints.voter_records(&*disk)?;
@@ -175,18 +178,20 @@ impl MetadataLog {
         Ok(())
     }
 
+    // RENAME note_epoch track_epoch
     fn note_epoch(&mut self, epoch: LeaderEpoch, start: Offset) {
         if self.epochs.last().is_none_or(|(last, _)| *last < epoch) {
             self.epochs.push((epoch, start));
         }
     }
 
-    /// The directory belongs to this cluster from now on.
+    /// Permanently assigns the log directory to a cluster.
     pub(crate) fn set_cluster_id(&self, cluster_id: &str) -> Result<(), LogError> {
         self.log.set_cluster_id(cluster_id)
     }
 
-    /// Makes the directory of the log, which the log itself does with its first record only.
+    /// Creates the log's directory, which would otherwise not exist until the first append.
+    // RENAME make_directory create_directory
     pub(crate) fn make_directory(&self, directory: &Path) -> io::Result<()> {
         self.disk.create_dir_all(directory)?;
         directory
@@ -194,11 +199,12 @@ impl MetadataLog {
             .map_or(Ok(()), |parent| self.disk.sync_dir(parent))
     }
 
-    /// Whether neither a record nor a snapshot is here.
+    /// Returns whether there are no records and no snapshot.
     pub(crate) fn is_blank(&self) -> bool {
         self.end == Offset::ZERO && self.checkpoints.latest().is_none()
     }
 
+    // RENAME appended track_appended_batch
     fn appended(&mut self, batch: &Batch, decoded: CommittedBatch) {
         self.note_epoch(batch.header().leader_epoch, batch.header().base_offset);
         self.voters.read(batch, batch.header().base_offset);
@@ -207,6 +213,7 @@ impl MetadataLog {
         self.uncommitted.push_back(decoded);
     }
 
+    // RENAME append_own append_as_leader
     fn append_own(
         &mut self,
         bytes: &Bytes,
@@ -231,7 +238,7 @@ impl MetadataLog {
         Ok(header.last_offset())
     }
 
-    /// Appends records of the leader's own as one batch; the offset of the last.
+    /// Appends `records` as one batch on the leader, and returns the last offset.
     pub(crate) fn append(
         &mut self,
         epoch: LeaderEpoch,
@@ -242,7 +249,7 @@ impl MetadataLog {
         self.append_own(&batch, epoch, records, now)
     }
 
-    /// Opens an epoch.
+    /// Appends the `LeaderChange` control record that starts an epoch.
     pub(crate) fn append_leader_change(
         &mut self,
         epoch: LeaderEpoch,
@@ -275,9 +282,10 @@ impl MetadataLog {
         Ok(())
     }
 
-    /// Appends what the leader sent. What does not continue the log is refused, and nothing of it is appended.
+    /// Appends batches fetched from the leader. Appends nothing if any batch is corrupt or does not
+    /// continue the log.
     pub(crate) fn append_fetched(&mut self, bytes: Bytes, now: Now) -> Result<(), EmbeddedError> {
-        let damaged = |why: String| EmbeddedError::BadRecords(why);
+        let damaged = |reason: String| EmbeddedError::BadRecords(reason);
         let mut batches = Vec::new();
         let mut next = self.end;
         for batch in Batch::split_lenient(bytes) {
@@ -307,7 +315,7 @@ impl MetadataLog {
         Ok(())
     }
 
-    /// Cuts off everything from `to` on.
+    /// Removes all records at or above `to`.
     pub(crate) fn truncate(&mut self, to: Offset, now: Now) -> Result<(), EmbeddedError> {
         self.log.truncate_to(to, now)?;
         self.removal_due = now.instant;
@@ -321,7 +329,9 @@ impl MetadataLog {
         Ok(())
     }
 
-    /// Begins again behind a snapshot that is complete on the disk; its records.
+    /// Installs a fully fetched snapshot, restarts the log at its end offset, and returns its
+    /// records.
+    // RENAME begin_behind install_snapshot
     pub(crate) fn begin_behind(
         &mut self,
         snapshot: LogPosition,
@@ -342,7 +352,7 @@ impl MetadataLog {
         Ok(records)
     }
 
-    /// Takes the batches below the high watermark that were not reported yet.
+    /// Removes and returns the unreported batches below the high watermark.
     pub(crate) fn take_committed(&mut self, high_watermark: Offset) -> Vec<CommittedBatch> {
         let committed = self
             .uncommitted
@@ -365,12 +375,14 @@ impl MetadataLog {
         Ok(self.log.read(&request)?.records)
     }
 
-    /// Whether some of it, or of its snapshot, cannot be read.
+    /// Returns whether corruption has been found in the log or its snapshot.
+    // RENAME is_damaged is_corrupt
     pub(crate) fn is_damaged(&self) -> bool {
         self.snapshot_is_damaged || !self.log.damaged().is_empty()
     }
 
-    /// Reads the newest snapshot; what is wrong with it.
+    /// Verifies the latest snapshot, and returns a description of the problem if it is corrupt or
+    /// missing.
     pub(crate) fn check_snapshot(&mut self) -> io::Result<Option<String>> {
         let Some(latest) = self.checkpoints.latest() else {
             return Ok(None);
@@ -387,7 +399,7 @@ impl MetadataLog {
         }
     }
 
-    /// The next slice to look for damage in.
+    /// Returns the job that scrubs the next slice of the log.
     pub(crate) fn begin_scrub(
         &mut self,
         from: Option<ScrubPlace>,
@@ -396,7 +408,8 @@ impl MetadataLog {
         self.log.begin_scrub(from, bytes_max)
     }
 
-    /// What came of a slice. What is appended next begins a segment, so that the next snapshot can drop the damaged one.
+    /// Applies the result of a scrub job. After corruption the log is rolled, so that the next
+    /// snapshot can delete the corrupt segment.
     pub(crate) fn finish_scrub(&mut self, scrub: &Scrub) -> Result<Scrubbed, LogError> {
         let scrubbed = self.log.finish_scrub(scrub)?;
         if scrubbed.found.is_some() {
@@ -417,7 +430,7 @@ impl MetadataLog {
     }
 
     /// Writes a snapshot without flushing it, and returns the job that makes it durable. Returns
-    /// `None` if an intact snapshot covers as much.
+    /// `None` if an intact snapshot already covers the offset.
     pub(crate) fn write_snapshot(
         &self,
         snapshot: LogPosition,
@@ -435,7 +448,7 @@ impl MetadataLog {
             .map(Some)
     }
 
-    /// Starts using a durable snapshot, and drops the `bytes` of log below it.
+    /// Switches to a durable snapshot and deletes the log below it, whose size is `bytes`.
     pub(crate) fn adopt_snapshot(
         &mut self,
         snapshot: LogPosition,
@@ -461,7 +474,8 @@ impl MetadataLog {
         self.checkpoints.remove_older(&*disk)
     }
 
-    /// Removes the files of dropped segments whose time has come.
+    /// Removes the files of deleted segments once their delay has expired.
+    // RENAME remove_dropped remove_deleted_segments
     pub(crate) fn remove_dropped(&mut self, now: Instant) -> Result<(), LogError> {
         if self.removal_due <= now {
             self.removal_due = self.log.take_removal(now).run()?.unwrap_or(Instant::NEVER);
@@ -474,7 +488,9 @@ impl MetadataLog {
     }
 }
 
-/// Damage that a start meets, when nothing is in memory yet.
+/// Builds the error for corruption found at startup, when there is no in-memory state to repair it
+/// from.
+// RENAME beyond_repair unrecoverable_corruption
 fn beyond_repair(directory: &Path, error: &dyn fmt::Display) -> EmbeddedError {
     EmbeddedError::Damaged(format!(
         "{}: {error}. Move the directory away: this controller then copies the metadata log from the others. If there are no others, \

@@ -1,4 +1,4 @@
-//! Names the voters in the log that do not answer while the quorum has no leader.
+//! Builds the warning that lists unresponsive voters while the quorum has no leader.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -6,12 +6,21 @@ use std::time::Duration;
 use environment::{CallError, Endpoint};
 use types::{BrokerId, Instant};
 
-/// An election takes less, also where nodes are started one after the other.
+/// Delay before the first warning. A normal election is faster, even if nodes start one after
+/// another.
+// RENAME ELECTION_TAKES WARNING_DELAY
 const ELECTION_TAKES: Duration = Duration::from_secs(3);
-/// The same is logged again after this time.
+/// Interval between repeated warnings.
+// RENAME LOGGED_AGAIN_AFTER WARNING_INTERVAL
 const LOGGED_AGAIN_AFTER: Duration = Duration::from_secs(30);
 
-/// Which voters did not answer last, and since when nobody leads.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct QuorumStatus {
+    pub(super) has_leader: bool,
+    pub(super) is_log_empty: bool,
+}
+
+/// Tracks the voters whose last request failed, and when the next warning is due.
 #[derive(Debug, Default)]
 pub(super) struct MissingVoters {
     failures: BTreeMap<BrokerId, CallError>,
@@ -19,7 +28,8 @@ pub(super) struct MissingVoters {
 }
 
 impl MissingVoters {
-    /// A call to a voter has ended.
+    /// Records the result of a request to `voter`.
+    // RENAME called record_result
     pub(super) fn called(&mut self, voter: BrokerId, failure: Option<&CallError>) {
         match failure {
             Some(failure) => self.failures.insert(voter, failure.clone()),
@@ -27,15 +37,15 @@ impl MissingVoters {
         };
     }
 
-    /// Looks at the quorum; what is to be logged now. `is_new` says that the log is empty.
+    /// Returns the warning to log, if one is due.
+    // RENAME look poll_warning
     pub(super) fn look(
         &mut self,
         now: Instant,
-        has_leader: bool,
-        is_new: bool,
+        status: QuorumStatus,
         voters: &BTreeMap<BrokerId, Endpoint>,
     ) -> Option<String> {
-        if has_leader {
+        if status.has_leader {
             self.log_at = None;
             return None;
         }
@@ -49,16 +59,18 @@ impl MissingVoters {
             .iter()
             .filter_map(|(voter, failure)| {
                 let endpoint = voters.get(voter)?;
-                let why = match failure {
+                let reason = match failure {
                     CallError::Refused => "refuses connections",
                     CallError::Disconnected => "cannot be reached",
-                    CallError::TimedOut => "does not answer in time",
-                    CallError::Unsupported => "has no version of a request in common with this one",
+                    CallError::TimedOut => "does not respond in time",
+                    CallError::Unsupported => {
+                        "has no request version in common with this controller"
+                    }
                 };
-                Some(format!("controller {voter} at {endpoint} {why}"))
+                Some(format!("controller {voter} at {endpoint} {reason}"))
             })
             .collect();
-        let needed = match is_new {
+        let needed = match status.is_log_empty {
             true => {
                 "The first election of a new cluster needs all controllers of controller.quorum.voters"
             }
@@ -83,7 +95,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn voters_that_do_not_answer_are_named_until_somebody_leads() {
+    fn unresponsive_voters_are_logged_until_leader_is_elected() {
         let voters: BTreeMap<_, _> = (1..=3)
             .map(|id| {
                 let host = if id == 2 {
@@ -96,13 +108,21 @@ mod tests {
             .collect();
         let mut missing = MissingVoters::default();
         let begin = Instant(0);
+        let leaderless = QuorumStatus {
+            has_leader: false,
+            is_log_empty: true,
+        };
+        let elected = QuorumStatus {
+            has_leader: true,
+            ..leaderless
+        };
         missing.called(BrokerId(1), Some(&CallError::Refused));
         missing.called(BrokerId(2), Some(&CallError::TimedOut));
         missing.called(BrokerId(1), None);
         let mut logged = Vec::new();
         for after in 0..40 {
             let now = begin + Duration::from_secs(after);
-            if let Some(line) = missing.look(now, false, true, &voters) {
+            if let Some(line) = missing.look(now, leaderless, &voters) {
                 assert!(line.contains("controller 2 at [::1]:9093"), "{line}");
                 assert!(
                     !line.contains("host-1") && !line.contains("host-3"),
@@ -113,7 +133,7 @@ mod tests {
         }
         assert_eq!(logged, [3, 33]);
         let later = begin + Duration::from_secs(100);
-        assert_eq!(missing.look(later, true, true, &voters), None);
-        assert_eq!(missing.look(later, false, true, &voters), None);
+        assert_eq!(missing.look(later, elected, &voters), None);
+        assert_eq!(missing.look(later, leaderless, &voters), None);
     }
 }

@@ -1,24 +1,28 @@
-//! The store that needs nothing installed: a KRaft quorum of the controllers, over Kafka's own RPCs, whose log is
-//! `__cluster_metadata-0`.
+//! The embedded store: a KRaft quorum of the controllers that uses Kafka's RPCs and stores its log
+//! in `__cluster_metadata-0`.
 //!
-//! One batch of records is one atomic append. A batch is committed when a majority has flushed it; a controller has
-//! won when the first batch of its epoch is.
+//! [`Quorum`] implements the Raft protocol without I/O. This module connects it to the log, the
+//! state files and the network. Each commit is appended as one atomic batch, and is committed once
+//! a majority of the voters has flushed it. A leader becomes the active controller when the first
+//! batch of its epoch is committed.
 
 mod checkpoint;
+// RENAME drive actions
 mod drive;
 mod hung_flush;
 mod log;
+// RENAME missing missing_voters
 mod missing;
 mod scrubbing;
 mod serve;
 mod snapshotting;
 mod state;
+// RENAME storing state_writer
 mod storing;
 mod voter_records;
 pub mod wire;
 
 use std::collections::{BTreeMap, VecDeque};
-use std::fmt;
 use std::io;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -38,7 +42,7 @@ use crate::{Effects, FetchedLog, LogFetch, Store, StoreEvent, Ticket};
 pub use checkpoint::Formatted;
 pub(crate) use checkpoint::snapshot_batches;
 use log::MetadataLog;
-use missing::MissingVoters;
+use missing::{MissingVoters, QuorumStatus};
 use scrubbing::Scrubbing;
 pub use serve::SnapshotPart;
 use snapshotting::PendingSnapshot;
@@ -46,16 +50,15 @@ use state::StateFiles;
 use storing::Storing;
 pub use voter_records::stored_voters;
 
-/// What a member of the quorum needs to start.
+/// Configuration of a quorum member.
 #[derive(Clone, Debug)]
 pub struct EmbeddedSettings {
-    /// This node.
     pub node: BrokerId,
-    /// All voters and where they listen.
+    /// All voters and their endpoints.
     pub voters: BTreeMap<BrokerId, Endpoint>,
-    /// The cluster that this node is known to belong to.
+    /// ID of the cluster that this node belongs to, if known.
     pub cluster_id: Option<String>,
-    /// The id to give a fresh cluster, should this node be its first leader.
+    /// ID to assign to a new cluster if this node becomes its first leader.
     pub proposed_cluster_id: String,
     /// `controller.quorum.election.timeout.ms`.
     pub election_timeout: Duration,
@@ -67,100 +70,82 @@ pub struct EmbeddedSettings {
     pub fetch_bytes_max: i32,
     /// `controller.quorum.fetch.snapshot.max.bytes`.
     pub fetch_snapshot_bytes_max: i32,
-    /// `controller.quorum.retry.backoff.ms`; not zero.
+    /// `controller.quorum.retry.backoff.ms`. Must not be zero.
     pub retry_backoff: Duration,
-    /// The directory of the log, where its state is kept too.
+    /// Directory of the metadata log and the quorum state files.
     pub directory: PathBuf,
-    /// The directory of a partition of this node, if it holds any: then the cluster is not new, and a metadata log that is
-    /// empty was lost.
+    /// Directory of any topic partition on this node. If one exists, the cluster is not new, so an
+    /// empty metadata log indicates data loss.
+    // RENAME partition existing_partition_dir
     pub partition: Option<PathBuf>,
-    /// `highwater.scrub.interval.ms`: within which all of the log is read again; none where it is not.
+    /// `highwater.scrub.interval.ms`: the period within which the whole log is verified. `None`
+    /// disables scrubbing.
     pub scrub_interval: Option<Duration>,
-    /// Spreads elections.
+    /// Seed for randomized election timeouts.
     pub seed: u64,
 }
 
-/// Why a member of the quorum cannot start or go on.
-#[derive(Debug)]
+/// An error from the embedded store.
+#[derive(Debug, thiserror::Error)]
 pub enum EmbeddedError {
-    /// The log failed.
+    /// An operation on the log failed.
+    #[error("the metadata log: {0}")]
     Log(LogError),
-    /// A file beside the log failed.
+    /// I/O on a snapshot or state file failed.
+    #[error("the metadata log: {0}")]
     Io(io::Error),
-    /// The log holds something that cannot be read.
+    /// The log contains unreadable data.
+    #[error("the metadata log: {0}")]
+    // RENAME Damaged Corrupt
     Damaged(String),
-    /// The log begins above what the newest snapshot holds.
+    /// There is a gap between the latest snapshot and the log start offset.
+    #[error(
+        "{} lacks a snapshot: its log begins at offset {log_start}, but its newest snapshot ends \
+         before offset {snapshot_end}. Restore the missing .checkpoint file, or move the directory \
+         away, so that this controller copies the metadata from the others",
+        directory.display()
+    )]
+    // RENAME Incomplete MissingSnapshot
     Incomplete {
-        /// Where.
         directory: PathBuf,
-        /// The first offset that is kept.
         log_start: Offset,
-        /// Where the newest snapshot ends.
+        /// End offset of the latest snapshot.
         snapshot_end: Offset,
     },
-    /// There is no metadata log, though the cluster had one, and nobody else to have it from.
+    /// The metadata log of an existing cluster is missing, and there is no other voter to copy it
+    /// from.
+    #[error(
+        "{} has no metadata log, but log.dirs has partitions, such as {}: the metadata of this \
+         cluster is lost. Nothing was changed. Restore the directory from a backup. To start a new \
+         cluster instead, move the directories of all partitions out of log.dirs first",
+        directory.display(),
+        partition.display()
+    )]
+    // RENAME Lost LogLost
     Lost {
-        /// Where it is missing.
         directory: PathBuf,
-        /// What tells that there was a cluster.
+        /// A partition directory, which shows that the cluster is not new.
         partition: PathBuf,
     },
     /// The directory belongs to another cluster.
+    #[error(
+        "{} belongs to cluster {found}, but this node belongs to cluster {expected}. Correct \
+         metadata.log.dir (or log.dirs)",
+        directory.display()
+    )]
+    // RENAME OtherCluster ClusterIdMismatch
     OtherCluster {
-        /// Where.
         directory: PathBuf,
-        /// The id in it.
+        /// Cluster ID stored in the directory.
         found: String,
-        /// The id that was expected.
+        /// Cluster ID of this node.
         expected: String,
     },
-    /// A leader sent records that do not fit.
+    /// The leader sent records that are corrupt or do not continue the log.
+    #[error("the metadata log: {0}")]
+    // RENAME BadRecords InvalidRecords
     BadRecords(String),
 }
-
-impl fmt::Display for EmbeddedError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Log(error) => write!(f, "the metadata log: {error}"),
-            Self::Io(error) => write!(f, "the metadata log: {error}"),
-            Self::Damaged(why) | Self::BadRecords(why) => write!(f, "the metadata log: {why}"),
-            Self::Incomplete {
-                directory,
-                log_start,
-                snapshot_end,
-            } => write!(
-                f,
-                "{} lacks a snapshot: its log begins at offset {log_start}, but its newest snapshot ends before offset \
-                 {snapshot_end}. Restore the missing .checkpoint file, or move the directory away, so that this controller copies \
-                 the metadata from the others",
-                directory.display()
-            ),
-            Self::Lost {
-                directory,
-                partition,
-            } => write!(
-                f,
-                "{} has no metadata log, but log.dirs has partitions, such as {}: the metadata of this cluster is lost. Nothing \
-                 was changed. Restore the directory from a backup. To start a new cluster instead, move the directories of all \
-                 partitions out of log.dirs first",
-                directory.display(),
-                partition.display()
-            ),
-            Self::OtherCluster {
-                directory,
-                found,
-                expected,
-            } => write!(
-                f,
-                "{} belongs to cluster {found}, but this node belongs to cluster {expected}. Correct metadata.log.dir (or \
-                 log.dirs)",
-                directory.display()
-            ),
-        }
-    }
-}
-
-impl std::error::Error for EmbeddedError {}
 
 impl From<LogError> for EmbeddedError {
     fn from(error: LogError) -> Self {
@@ -174,30 +159,35 @@ impl From<io::Error> for EmbeddedError {
     }
 }
 
-/// What a call that is under way asked for.
+/// An in-flight request to another voter.
 #[derive(Clone, Copy, Debug)]
+// RENAME Asked PendingRequest
 pub(crate) struct Asked {
     pub(crate) tag: RequestTag,
+    // RENAME what api
     pub(crate) what: wire::Api,
 }
 
-/// One member of the quorum, and the store that it is.
+/// A [`Store`] backed by one member of a KRaft quorum.
 #[derive(Debug)]
 pub struct Embedded {
     pub(crate) settings: EmbeddedSettings,
     pub(crate) quorum: Quorum,
     pub(crate) log: MetadataLog,
+    // RENAME formatted bootstrap_metadata
     formatted: Formatted,
-    /// The level of `metadata.version`, as far as it is committed here.
+    /// Latest `metadata.version` that this member knows to be committed.
     pub(crate) level: Option<Level>,
     pub(crate) files: StateFiles,
-    /// Commits under way, with the offset of their last record.
+    /// In-flight commits, each with the offset of its last record.
     pub(crate) pending: VecDeque<(Ticket, Offset)>,
+    // RENAME storing state_writer
     storing: Storing,
     pending_snapshot: Option<PendingSnapshot>,
-    /// The earliest time for a snapshot after one has failed.
+    /// Earliest time at which a failed snapshot may be retried.
     snapshot_retry_at: Instant,
-    /// The flush under way, and how far it reaches; less when the log was cut meanwhile.
+    /// The in-flight flush and the offset up to which it covers the log. Truncation lowers the
+    /// offset.
     pub(crate) flush: Option<(JobId, Offset)>,
     flush_began_at: Instant,
     pub(crate) next_job: u64,
@@ -205,10 +195,12 @@ pub struct Embedded {
     missing: MissingVoters,
     pub(crate) calls: BTreeMap<CallId, Asked>,
     pub(crate) next_call: u64,
-    /// The payload of the response that is being handled.
+    /// Records or snapshot bytes of the response that is being handled.
     pub(crate) payload: Option<Bytes>,
-    /// The epoch that was reported as won.
+    /// Epoch reported in [`StoreEvent::Elected`], until leadership is lost.
+    // RENAME won elected_epoch
     pub(crate) won: Option<ControllerEpoch>,
+    // RENAME contesting campaigning
     contesting: bool,
     pub(crate) failed: bool,
 }
@@ -228,10 +220,9 @@ fn quorum_settings(settings: &EmbeddedSettings, may_found: bool) -> QuorumSettin
 }
 
 impl Embedded {
-    /// Opens a member with its log, and tells what its newest snapshot holds.
+    /// Opens a quorum member and reports its latest snapshot in `effects`.
     ///
-    /// # Errors
-    /// A directory that is damaged, incomplete or another cluster's.
+    /// Fails if the directory is corrupt, is incomplete or belongs to another cluster.
     pub fn open(
         settings: EmbeddedSettings,
         disk: Arc<dyn Disk>,
@@ -255,7 +246,8 @@ impl Embedded {
         let mut election = election.unwrap_or_default();
         let written = quorum_core::LogFacts::end(&log).epoch;
         if election.epoch < written {
-            // The log is newer than the file, which was lost: some node led that epoch, so it was elected.
+            // The log has a newer epoch than the state file, so the file was lost. That epoch has
+            // already had a leader.
             election = ElectionState {
                 epoch: written,
                 leader: None,
@@ -298,7 +290,8 @@ impl Embedded {
         Ok(member)
     }
 
-    /// The cluster's id, once something is known to be committed under it: no other will be accepted.
+    /// Returns the cluster ID once a record is known to be committed under it. From then on, other
+    /// IDs are rejected.
     #[must_use]
     pub fn cluster_id(&self) -> Option<&str> {
         let membership = self.quorum.membership();
@@ -306,7 +299,6 @@ impl Embedded {
         id.filter(|_| membership.settled)
     }
 
-    /// What the member is.
     #[must_use]
     pub fn state(&self) -> State {
         self.quorum.state()
@@ -320,7 +312,7 @@ impl Embedded {
         (ControllerEpoch(self.storing.durable_epoch.0), leader)
     }
 
-    /// The quorum as this member sees it, when it leads.
+    /// Returns the state of the quorum, or `None` if this member is not the leader.
     #[must_use]
     pub fn describe(&self, now: Now) -> Option<QuorumDescription> {
         let mut description = self.quorum.describe(now.instant, &self.log)?;
@@ -328,39 +320,41 @@ impl Embedded {
         Some(description)
     }
 
-    /// The voters and where they listen.
+    /// Returns the voters and their endpoints.
     #[must_use]
     pub fn voters(&self) -> &BTreeMap<BrokerId, Endpoint> {
         &self.settings.voters
     }
 
-    /// What the directory was formatted with: a new cluster begins with it.
+    /// Returns the metadata with which a new cluster is initialized.
     #[must_use]
+    // RENAME formatted bootstrap_metadata
     pub fn formatted(&self) -> &Formatted {
         &self.formatted
     }
 
-    /// Whether it has stepped down and the other voters may not all know yet.
+    /// Returns whether this member has resigned and is still notifying the other voters.
     #[must_use]
     pub fn is_handing_over(&self) -> bool {
         let mut calls = self.calls.values();
-        calls.any(|asked| asked.what == wire::Api::EndQuorumEpoch) || self.storing.holds_end_epoch()
+        calls.any(|pending| pending.what == wire::Api::EndQuorumEpoch)
+            || self.storing.holds_end_epoch()
     }
 
-    /// Says in the log why nobody leads.
+    /// Logs which voters are unreachable while the quorum has no leader.
+    // RENAME name_missing_voters log_missing_voters
     fn name_missing_voters(&mut self, now: Now) {
-        let has_leader = self.quorum.has_leader() || self.failed;
-        let is_new = quorum_core::LogFacts::end(&self.log).offset == Offset::ZERO;
+        let status = QuorumStatus {
+            has_leader: self.quorum.has_leader() || self.failed,
+            is_log_empty: quorum_core::LogFacts::end(&self.log).offset == Offset::ZERO,
+        };
         let voters = &self.settings.voters;
-        if let Some(line) = self.missing.look(now.instant, has_leader, is_new, voters) {
+        if let Some(line) = self.missing.look(now.instant, status, voters) {
             tracing::warn!("{line}");
         }
     }
 
-    /// Flushes and closes the log. The member takes part in nothing after.
-    ///
-    /// # Errors
-    /// As the disk reports.
+    /// Flushes and closes the log. The member no longer participates in the quorum.
     pub fn close(&mut self) -> Result<(), EmbeddedError> {
         if !std::mem::replace(&mut self.failed, true) {
             self.store_blocking()?;
@@ -369,8 +363,9 @@ impl Embedded {
     }
 }
 
-/// The metadata log is empty, and partitions tell that it was not always. The other voters may have it; where there are none,
-/// this node must not begin again.
+/// Handles an empty metadata log on a node that has partitions. Fails if there is no other voter to
+/// copy the log from, because starting would create a new cluster.
+// RENAME reported_of_loss handle_lost_log
 fn reported_of_loss(settings: &EmbeddedSettings) -> Result<(), EmbeddedError> {
     let directory = settings.directory.clone();
     let partition = settings.partition.clone().unwrap_or_default();
@@ -388,14 +383,16 @@ fn reported_of_loss(settings: &EmbeddedSettings) -> Result<(), EmbeddedError> {
     Ok(())
 }
 
-/// What a member knows of its past, from its file, its log and its node's settings.
+/// Recovers the membership from the state file, the log and the node's settings.
+// RENAME known_membership recover_membership
 fn known_membership(
     stored: Option<Membership>,
     settings: &EmbeddedSettings,
     election: &ElectionState,
     log: &MetadataLog,
 ) -> Result<Membership, EmbeddedError> {
-    // A directory that Kafka created lacks this file: its content shows whether the node still knows its votes.
+    // A directory created by Kafka has no `voter-state` file. Its contents show whether the node
+    // still remembers its votes.
     let full = !log.is_blank() || election.voted.is_some();
     let mut membership = stored.unwrap_or(Membership {
         full,
@@ -535,7 +532,8 @@ impl Store for Embedded {
         };
         self.flush = None;
         if let Err(error) = result {
-            // What the disk holds now is unknown; another flush that succeeds would say nothing about it.
+            // The state of the disk is now unknown, and a later successful flush would prove
+            // nothing.
             let error = io::Error::new(error.kind(), format!("flushing failed: {error}"));
             self.fail(&EmbeddedError::Io(error), effects);
             return true;
@@ -554,13 +552,13 @@ impl Store for Embedded {
         result: &Result<Response, CallError>,
         effects: &mut Effects,
     ) -> bool {
-        let Some(asked) = self.calls.remove(&call) else {
+        let Some(pending) = self.calls.remove(&call) else {
             return false;
         };
-        if let Some(voter) = self.quorum.asked_voter(asked.tag) {
+        if let Some(voter) = self.quorum.asked_voter(pending.tag) {
             self.missing.called(voter, result.as_ref().err());
         }
-        self.take_answer(now, asked, result, effects);
+        self.take_answer(now, pending, result, effects);
         self.name_missing_voters(now);
         true
     }

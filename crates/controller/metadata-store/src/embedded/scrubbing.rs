@@ -1,7 +1,8 @@
-//! Reading the metadata log again and again, to find what the disk has damaged while its records are still known.
+//! Periodically reads the metadata log to detect disk corruption while it can still be repaired.
 //!
-//! Every voter has in memory what all committed records amount to. So damage is answered with a snapshot at once, which takes
-//! the place of the log below it; nothing is cut, and no other voter is needed.
+//! Every voter holds the result of all committed records in memory. It repairs corruption by
+//! immediately writing a snapshot, which replaces the log below it. This needs no truncation and no
+//! help from other voters.
 
 use std::io;
 use std::sync::Arc;
@@ -14,28 +15,35 @@ use types::{Instant, Now};
 use super::{Embedded, EmbeddedError};
 use crate::Effects;
 
-/// Bytes of one slice.
+/// Number of bytes verified per job.
 const SLICE_BYTES: u64 = 1 << 20;
-/// Between two slices of a pass.
+/// Pause between two slices of a pass.
+// RENAME PAUSE SLICE_INTERVAL
 const PAUSE: Duration = Duration::from_secs(1);
-/// The first pass begins no later after a start.
+/// Maximum delay between startup and the first pass.
+// RENAME FIRST_MAX INITIAL_DELAY_MAX
 const FIRST_MAX: Duration = Duration::from_secs(3600);
 
-/// Where the present pass stands.
+/// Progress of the current scrub pass.
 #[derive(Debug)]
+// RENAME Scrubbing ScrubState
 pub(crate) struct Scrubbing {
-    /// Between two passes; none where nobody wants them.
+    /// Pause between passes, or `None` if periodic scrubbing is disabled.
+    // RENAME every pass_interval
     every: Option<Duration>,
-    /// When the next slice is due.
+    /// Time at which the next slice is due.
     pub(crate) due: Instant,
+    // RENAME place position
     place: Option<ScrubPlace>,
+    // RENAME under_way in_flight
     under_way: Option<(JobId, Arc<Scrub>)>,
-    /// Whether a reader has met damage since the last pass: who meets it again and again has the log read once.
+    /// Whether a read has hit corruption since the last pass. Repeated hits trigger only one pass.
+    // RENAME suspected corruption_suspected
     suspected: bool,
 }
 
 impl Scrubbing {
-    /// Passes take half of the interval in which everything is to be read.
+    /// Schedules passes at half of `interval`, so that all data is verified within the interval.
     pub(crate) fn new(interval: Option<Duration>, now: Instant) -> Self {
         let every = interval.map(|interval| interval / 2);
         Self {
@@ -47,7 +55,8 @@ impl Scrubbing {
         }
     }
 
-    /// A reader met damage: the log is read at once, unless that was done at its word already.
+    /// Schedules an immediate pass because a read hit corruption, unless one was already requested.
+    // RENAME suspect request_pass
     pub(crate) fn suspect(&mut self) {
         if !self.suspected {
             self.suspected = true;
@@ -57,7 +66,8 @@ impl Scrubbing {
 }
 
 impl Embedded {
-    /// Reads the next slice, when it is due.
+    /// Starts scrubbing the next slice if it is due.
+    // RENAME scrub_when_due maybe_scrub
     pub(crate) fn scrub_when_due(&mut self, now: Now, effects: &mut Effects) {
         if self.scrubbing.due > now.instant || self.scrubbing.under_way.is_some() {
             return;
@@ -74,14 +84,14 @@ impl Embedded {
         }
     }
 
-    /// The log is read; what it stands on is a small file.
+    /// Ends a pass by verifying the snapshot, which is small enough to read in one step.
     fn end_pass(&mut self, now: Now, effects: &mut Effects) {
         match self.log.check_snapshot() {
             Ok(None) => {}
-            Ok(Some(why)) => {
+            Ok(Some(reason)) => {
                 tracing::error!(
                     name: "scrubbing finds a damaged snapshot",
-                    "the snapshot of the metadata log is corrupt: {why}. Replacing it with a new one"
+                    "the snapshot of the metadata log is corrupt: {reason}. Replacing it with a new one"
                 );
             }
             Err(error) => self.fail(&EmbeddedError::Io(error), effects),
@@ -92,7 +102,7 @@ impl Embedded {
         self.scrubbing.suspected = false;
     }
 
-    /// A slice was read, if that is what the job was.
+    /// Handles the completion of a job, and returns whether it was a scrub job.
     pub(crate) fn on_scrubbed(
         &mut self,
         now: Now,

@@ -1,4 +1,5 @@
-//! Answering: records and snapshots to nodes that read the metadata log, votes and epochs to the other voters.
+//! Handles incoming requests: fetches of the metadata log and its snapshots, votes, and epoch
+//! changes.
 
 use codec::{FileRange, Piece, Records};
 use partition_log::LogError;
@@ -9,12 +10,12 @@ use types::{ControllerEpoch, Now};
 use super::{Embedded, wire};
 use crate::{Effects, FetchedLog, LogFetch};
 
-/// A part of a snapshot.
+/// One chunk of a snapshot.
 #[derive(Clone, Debug)]
 pub struct SnapshotPart {
-    /// Length of the whole snapshot in bytes.
+    /// Size of the whole snapshot in bytes.
     pub size: u64,
-    /// The bytes from the position that was asked for.
+    /// Data starting at the requested position.
     pub bytes: Records,
 }
 
@@ -26,6 +27,7 @@ impl Embedded {
         replayed.epoch == self.leader().0 && committed.is_some_and(|end| replayed.offset + 1 >= end)
     }
 
+    // RENAME answer_fetch handle_fetch
     pub(crate) fn answer_fetch(&mut self, fetch: &LogFetch, effects: &mut Effects) -> FetchedLog {
         if self.failed || !self.is_epoch_durable() {
             return self.nothing_fetched();
@@ -38,7 +40,7 @@ impl Embedded {
         {
             match self.log.read(from, until, fetch.bytes_max) {
                 Ok(read) => records = read,
-                // The answer has no records; later the snapshot that replaces them is sent.
+                // Respond without records. A later fetch gets the snapshot that replaces them.
                 Err(LogError::Damaged { .. }) => self.scrubbing.suspect(),
                 Err(error) => self.fail(&error, effects),
             }
@@ -53,7 +55,8 @@ impl Embedded {
         }
     }
 
-    /// The response of a member that has failed, or whose epoch is not durable yet.
+    /// Returns the fetch response of a member that has failed, or whose epoch is not durable yet.
+    // RENAME nothing_fetched not_leader_response
     fn nothing_fetched(&self) -> FetchedLog {
         FetchedLog {
             answer: FetchAnswer::Refused(EpochRefusal::NotLeader),
@@ -65,10 +68,8 @@ impl Embedded {
         }
     }
 
-    /// Reads a part of a snapshot.
-    ///
-    /// # Errors
-    /// Why not, for the answer.
+    /// Reads one chunk of a snapshot, or returns the error for the response.
+    // RENAME snapshot_part read_snapshot_chunk
     pub fn snapshot_part(
         &self,
         request: &SnapshotRequest,
@@ -125,17 +126,17 @@ impl Embedded {
         request: &vote::VoteRequest,
         effects: &mut Effects,
     ) -> vote::VoteResponse {
-        let Some(asked) = wire::read_vote(request, self.settings.node).filter(|_| !self.failed)
+        let Some(parsed) = wire::read_vote(request, self.settings.node).filter(|_| !self.failed)
         else {
             return wire::vote_invalid();
         };
         let mut actions = Vec::new();
         let answer = self
             .quorum
-            .on_vote(now.instant, &asked, &self.log, &mut actions);
+            .on_vote(now.instant, &parsed, &self.log, &mut actions);
         self.carry_out(now, actions, effects);
         if self.failed {
-            // What could not be stored is not promised.
+            // Never grant a vote that could not be persisted.
             return wire::vote_invalid();
         }
         wire::vote_response(&answer, &self.settings.voters)
@@ -148,12 +149,12 @@ impl Embedded {
         request: &begin_quorum_epoch::BeginQuorumEpochRequest,
         effects: &mut Effects,
     ) -> begin_quorum_epoch::BeginQuorumEpochResponse {
-        let Some(asked) = wire::read_begin(request).filter(|_| !self.failed) else {
+        let Some(parsed) = wire::read_begin(request).filter(|_| !self.failed) else {
             return wire::begin_invalid();
         };
         let mut actions = Vec::new();
         let quorum = &mut self.quorum;
-        let answer = quorum.on_begin_quorum_epoch(now.instant, &asked, &self.log, &mut actions);
+        let answer = quorum.on_begin_quorum_epoch(now.instant, &parsed, &self.log, &mut actions);
         self.carry_out(now, actions, effects);
         wire::begin_response(answer, &self.settings.voters)
     }
@@ -165,12 +166,12 @@ impl Embedded {
         request: &end_quorum_epoch::EndQuorumEpochRequest,
         effects: &mut Effects,
     ) -> end_quorum_epoch::EndQuorumEpochResponse {
-        let Some(asked) = wire::read_end(request).filter(|_| !self.failed) else {
+        let Some(parsed) = wire::read_end(request).filter(|_| !self.failed) else {
             return wire::end_invalid();
         };
         let mut actions = Vec::new();
         let quorum = &mut self.quorum;
-        let answer = quorum.on_end_quorum_epoch(now.instant, &asked, &self.log, &mut actions);
+        let answer = quorum.on_end_quorum_epoch(now.instant, &parsed, &self.log, &mut actions);
         self.carry_out(now, actions, effects);
         wire::end_response(answer, &self.settings.voters)
     }

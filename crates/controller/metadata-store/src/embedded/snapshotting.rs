@@ -13,15 +13,16 @@ use types::{Now, Timestamp};
 use super::Embedded;
 use crate::Effects;
 
-/// The pause after a failed flush. Without it, the completion would start the next attempt at once.
+/// Delay before a failed snapshot is retried. Without it, the failure would trigger the next
+/// attempt immediately.
 const RETRY_BACKOFF: Duration = Duration::from_secs(1);
 
-/// A snapshot that is written but not durable.
+/// A snapshot that has been written but is not durable yet.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct PendingSnapshot {
     job: JobId,
     snapshot: LogPosition,
-    /// The bytes of the log that it replaces.
+    /// Size of the log that the snapshot replaces.
     bytes: u64,
 }
 

@@ -1,4 +1,5 @@
-//! The two small files beside the metadata log: Kafka's `quorum-state`, and what a voter knows of its own past.
+//! Reads and writes a voter's two state files: Kafka's `quorum-state` (epoch, leader and vote) and
+//! Highwater's `voter-state` (membership).
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -11,15 +12,15 @@ use types::{BrokerId, LeaderEpoch};
 const QUORUM_STATE: &str = "quorum-state";
 const VOTER_STATE: &str = "voter-state";
 
-/// Where both files are.
 #[derive(Clone, Debug)]
 pub(crate) struct StateFiles {
     directory: PathBuf,
 }
 
-fn damaged(path: &Path, why: &str) -> io::Error {
+// RENAME damaged corrupt_file_error
+fn damaged(path: &Path, reason: &str) -> io::Error {
     let message = format!(
-        "{} is corrupt: {why}. A controller that votes twice could elect two leaders, so this one does not start. Restore the \
+        "{} is corrupt: {reason}. A controller that votes twice could elect two leaders, so this one does not start. Restore the \
          file, or move the whole directory away: this controller then copies the metadata log from the others",
         path.display()
     );
@@ -43,7 +44,7 @@ impl StateFiles {
         Ok(Some((path, value)))
     }
 
-    /// The vote, or none in a new directory.
+    /// Loads the election state, or returns `None` for a new directory.
     pub(crate) fn load_election(&self, disk: &dyn Disk) -> io::Result<Option<ElectionState>> {
         let Some((path, value)) = self.load(disk, QUORUM_STATE)? else {
             return Ok(None);
@@ -65,7 +66,7 @@ impl StateFiles {
         }))
     }
 
-    /// Writes the vote as Kafka does for a fixed set of voters; durable when it returns.
+    /// Durably writes the election state in Kafka's format for a static quorum.
     pub(crate) fn store_election(
         &self,
         disk: &dyn Disk,
@@ -87,7 +88,7 @@ impl StateFiles {
         disk.write_atomically(&self.directory.join(QUORUM_STATE), content.as_bytes())
     }
 
-    /// The membership, or none where no file says it.
+    /// Loads the membership, or returns `None` if the file does not exist.
     pub(crate) fn load_membership(&self, disk: &dyn Disk) -> io::Result<Option<Membership>> {
         let Some((path, value)) = self.load(disk, VOTER_STATE)? else {
             return Ok(None);
@@ -106,7 +107,7 @@ impl StateFiles {
         }))
     }
 
-    /// Writes the membership; durable when it returns.
+    /// Durably writes the membership.
     pub(crate) fn store_membership(
         &self,
         disk: &dyn Disk,

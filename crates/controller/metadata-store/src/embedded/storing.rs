@@ -15,18 +15,20 @@ use super::state::StateFiles;
 use super::{Embedded, EmbeddedError};
 use crate::Effects;
 
-/// The maximum number of messages that wait for one write. Only a hung disk reaches it.
+/// Maximum number of messages that can wait for one write. Only a hung disk reaches this limit.
 const HELD_MAX: usize = 1_000;
 
 /// A message that must not be sent before a write has completed.
 #[derive(Debug)]
+// RENAME Held HeldMessage
 enum Held {
     Request(RequestTag, BrokerId, Request),
     Response(RequestId, Reply),
 }
 
-/// Changes that are not durable.
+/// State changes that are not durable yet.
 #[derive(Debug, Default)]
+// RENAME Changes UnsavedState
 pub(super) struct Changes {
     pub(super) election: Option<ElectionState>,
     pub(super) membership: Option<Membership>,
@@ -38,7 +40,7 @@ impl Changes {
     }
 }
 
-/// Writes the state files, at most once.
+/// A job that writes the state files. Running it again after it has succeeded does nothing.
 #[derive(Debug)]
 struct StateWrite {
     disk: Arc<dyn Disk>,
@@ -68,6 +70,7 @@ impl Job for StateWrite {
 }
 
 #[derive(Debug)]
+// RENAME InFlight InFlightWrite
 struct InFlight {
     job: JobId,
     began_at: Instant,
@@ -76,14 +79,15 @@ struct InFlight {
     held: Vec<Held>,
 }
 
-/// The write in flight, and the next one.
+/// Tracks the in-flight write and the changes queued for the next one.
 #[derive(Debug)]
+// RENAME Storing StateWriter
 pub(super) struct Storing {
     /// The highest epoch that survives a restart.
     pub(super) durable_epoch: LeaderEpoch,
     in_flight: Option<InFlight>,
     pub(super) unsaved: Changes,
-    /// The messages that wait for `unsaved`.
+    /// Messages that wait until `unsaved` is durable.
     held: Vec<Held>,
 }
 
@@ -105,7 +109,7 @@ impl Storing {
             .any(|held| matches!(held, Held::Request(_, _, Request::EndQuorumEpoch(_))))
     }
 
-    /// Returns the list that a new message must join, or `None` if all changes are durable.
+    /// Returns the queue in which a new message must wait, or `None` if all changes are durable.
     fn waiting_list(&mut self) -> Option<&mut Vec<Held>> {
         if self.unsaved.is_empty() {
             self.in_flight.as_mut().map(|write| &mut write.held)
@@ -136,7 +140,9 @@ impl Embedded {
     pub(super) fn send_when_stored(
         &mut self,
         now: Now,
-        (tag, to, request): (RequestTag, BrokerId, Request),
+        tag: RequestTag,
+        to: BrokerId,
+        request: Request,
         effects: &mut Effects,
     ) {
         let is_leader = self.quorum.state() == State::Leader;
@@ -168,6 +174,7 @@ impl Embedded {
 
     /// Starts a write of the unsaved changes, unless one is in flight. If [`Self::store_blocking`]
     /// has left messages waiting, an empty write releases them.
+    // RENAME store_when_needed maybe_store
     pub(super) fn store_when_needed(&mut self, now: Now, effects: &mut Effects) {
         let is_needed = !self.storing.unsaved.is_empty() || !self.storing.held.is_empty();
         if !is_needed || self.storing.in_flight.is_some() {
@@ -220,7 +227,7 @@ impl Embedded {
                 Held::Response(request, reply) => {
                     effects.outputs.push(Output::Reply(request, reply));
                 }
-                // The member has changed its role since, and would ignore the response.
+                // The member's role has changed in the meantime, so it would ignore the response.
                 Held::Request(tag, ..) if self.quorum.asked_voter(tag).is_none() => {}
                 Held::Request(tag, to, request) => self.send(now, tag, to, &request, effects),
             }

@@ -1,5 +1,8 @@
-//! Records with which Kafka keeps a quorum whose voters can change (KIP-853). The voters of a node are those of its settings. Where
-//! these name none, and for a Kafka that is started on the directory, the records say who votes.
+//! The control records with which Kafka tracks a dynamic quorum (KIP-853).
+//!
+//! Highwater takes the voters from its settings, and falls back to these records if none are
+//! configured. Snapshots preserve the records because Kafka needs them if it is started on the same
+//! directory.
 
 use std::io;
 use std::path::Path;
@@ -11,12 +14,13 @@ use protocol::records::control::VotersRecord;
 use records::{Batch, ControlRecordType};
 use types::Offset;
 
-/// The records of a log and of the snapshot below it, by their offset.
+/// The `KRaftVersion` and `KRaftVoters` records of a log and its snapshot, with their offsets.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub(crate) struct VoterRecords(Vec<(Offset, ControlRecordType, Bytes)>);
 
 impl VoterRecords {
-    /// Takes in a batch, if it has such records. `at` is the offset that counts for it.
+    /// Collects the voter records of `batch`, if any, under the offset `at`.
+    // RENAME read collect_from
     pub(crate) fn read(&mut self, batch: &Batch, at: Offset) {
         if !batch.header().is_control() {
             return;
@@ -37,12 +41,14 @@ impl VoterRecords {
         }
     }
 
-    /// The log ends at `to` now.
+    /// Discards the records at or above `to`.
     pub(crate) fn truncate(&mut self, to: Offset) {
         self.0.retain(|(at, ..)| *at < to);
     }
 
-    /// What counts below an offset, and is therefore part of a snapshot that ends there: the version, then the voters.
+    /// Returns the records that a snapshot ending at `end` must contain: the latest version record,
+    /// then the latest voters record.
+    // RENAME below latest_before
     pub(crate) fn below(&self, end: Offset) -> Vec<(ControlRecordType, Bytes)> {
         let kinds = [
             ControlRecordType::KRaftVersion,
@@ -57,11 +63,10 @@ impl VoterRecords {
     }
 }
 
-/// The voters that `kafka-storage.sh format` or a running Kafka has stored in the directory of a metadata log; the default where
-/// there are none. Changes nothing.
+/// Reads the voters that Kafka or `kafka-storage.sh format` stored in a metadata log directory,
+/// without modifying it. Returns an empty record if there are none.
 ///
-/// # Errors
-/// A file cannot be read, or the newest record of voters is damaged.
+/// Fails if a file cannot be read or the latest voters record is corrupt.
 pub fn stored_voters(disk: &dyn Disk, directory: &Path) -> io::Result<VotersRecord> {
     let entries = match disk.list(directory) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(VotersRecord::default()),
@@ -74,7 +79,7 @@ pub fn stored_voters(disk: &dyn Disk, directory: &Path) -> io::Result<VotersReco
     let mut found = VoterRecords::default();
     for name in newest_snapshot.into_iter().chain(segments) {
         let content = Bytes::from(disk.read(&directory.join(name))?);
-        // The end of the log may be torn. Opening it decides what of that stays.
+        // The log may end with a torn write. Recovery handles that when the log is opened.
         let batches = Batch::split_lenient(content).map_while(Result::ok);
         for batch in batches.take_while(|batch| batch.verify_crc().is_ok()) {
             found.read(&batch, Offset::ZERO);
@@ -86,7 +91,10 @@ pub fn stored_voters(disk: &dyn Disk, directory: &Path) -> io::Result<VotersReco
         return Ok(VotersRecord::default());
     };
     VotersRecord::from_bytes(value, 0).map_err(|error| {
-        let message = format!("{}: the record of the voters: {error}", directory.display());
+        let message = format!(
+            "{}: cannot decode the voters record: {error}",
+            directory.display()
+        );
         io::Error::new(io::ErrorKind::InvalidData, message)
     })
 }

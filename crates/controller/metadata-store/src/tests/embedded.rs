@@ -1,5 +1,7 @@
-//! The contract, kept by a quorum of one and of three, over simulated disks and a network that only delays and cuts.
+//! Runs the contract tests on quorums of one and three voters, with simulated disks and a network
+//! that can delay messages and isolate nodes.
 
+// RENAME damage corruption
 mod damage;
 mod durability;
 mod slow;
@@ -37,43 +39,58 @@ use super::{
 use crate::wire::{self, AskedLog};
 use crate::{Effects, Embedded, EmbeddedSettings, Store, StoreEvent, Ticket};
 
+// RENAME WAY NETWORK_DELAY
 const WAY: Duration = Duration::from_micros(300);
+// RENAME FLUSH FLUSH_TIME
 const FLUSH: Duration = Duration::from_micros(900);
+// RENAME SCRUBBED_WITHIN SCRUB_INTERVAL
 const SCRUBBED_WITHIN: Duration = Duration::from_secs(20);
 
+// RENAME Happening SimEvent
 enum Happening {
     Flush(usize, JobId, Vec<Arc<dyn File>>),
     Run(usize, JobId, Arc<dyn Job>),
     Request(usize, usize, Call),
+    // RENAME Answer Response
     Answer(usize, CallId, Result<Response, CallError>),
 }
 
+// RENAME Parked DelayedFetch
 struct Parked {
     from: usize,
     call: CallId,
     header: RequestHeader,
+    // RENAME asked request
     asked: AskedLog,
     deadline: Instant,
+    // RENAME reported initial_high_watermark
     reported: Option<Offset>,
 }
 
 struct Member {
     store: Embedded,
+    // RENAME reported events
     reported: Vec<StoreEvent>,
+    // RENAME parked delayed_fetches
     parked: Vec<Parked>,
     disk: SimDisk,
     /// Holds the directory's lock.
     _directory: LogDirectory,
 }
 
+// RENAME Quorum TestQuorum
 struct Quorum {
     now: Now,
     members: Vec<Member>,
+    // RENAME happenings queue
     happenings: BTreeMap<(Instant, u64), Happening>,
+    // RENAME order sequence
     order: u64,
-    /// Cut off until then.
+    /// Members that are partitioned from the network, with the time at which each partition heals.
+    // RENAME cut isolated_until
     cut: BTreeMap<usize, Instant>,
-    /// The version of each response that waits for a vote to be stored.
+    /// API version of each response that has not been sent yet.
+    // RENAME held response_versions
     held: BTreeMap<RequestId, i16>,
 }
 
@@ -164,12 +181,13 @@ impl Quorum {
         }
     }
 
-    fn schedule(&mut self, after: Duration, happening: Happening) {
+    fn schedule(&mut self, after: Duration, event: Happening) {
         self.order += 1;
         self.happenings
-            .insert((self.now.instant + after, self.order), happening);
+            .insert((self.now.instant + after, self.order), event);
     }
 
+    // RENAME with with_store
     fn with<T>(
         &mut self,
         instance: usize,
@@ -182,6 +200,7 @@ impl Quorum {
         answer
     }
 
+    // RENAME take apply_effects
     fn take(&mut self, instance: usize, mut effects: Effects) {
         self.members[instance].reported.append(&mut effects.events);
         for output in effects.outputs {
@@ -195,17 +214,19 @@ impl Quorum {
                     self.schedule(WAY, Happening::Request(to, instance, call));
                 }
                 Output::Reply(request, reply) => self.send_reply(request, reply),
-                other => panic!("nobody expects {other:?}"),
+                other => panic!("unexpected output: {other:?}"),
             }
         }
     }
 
+    // RENAME is_cut is_isolated
     fn is_cut(&self, instance: usize) -> bool {
         self.cut
             .get(&instance)
             .is_some_and(|until| *until > self.now.instant)
     }
 
+    // RENAME ran complete_job
     fn ran(&mut self, instance: usize, id: JobId, result: &io::Result<()>) {
         let ours = self.with(instance, |store, now, effects| {
             store.on_ran(now, id, result, effects)
@@ -213,8 +234,9 @@ impl Quorum {
         assert!(ours);
     }
 
-    fn happen(&mut self, happening: Happening) {
-        match happening {
+    // RENAME happen dispatch
+    fn happen(&mut self, event: Happening) {
+        match event {
             Happening::Flush(instance, id, files) => {
                 self.ran(
                     instance,
@@ -294,7 +316,8 @@ impl Quorum {
         );
     }
 
-    /// Takes a snapshot, and waits until it is durable.
+    /// Takes a snapshot and waits until it is durable.
+    // RENAME keep_snapshot save_snapshot
     fn keep_snapshot(&mut self, instance: usize, last: LogPosition, content: &[Record]) {
         let kept = self.with(instance, |store, now, effects| {
             let mut records = content.iter().cloned();
@@ -362,10 +385,11 @@ impl Quorum {
                 self.members[instance].parked.push(parked);
                 self.serve_parked(instance);
             }
-            other => panic!("nobody asks for {other:?}"),
+            other => panic!("unexpected request: {other:?}"),
         }
     }
 
+    // RENAME serve_parked serve_delayed_fetches
     fn serve_parked(&mut self, instance: usize) {
         for mut parked in std::mem::take(&mut self.members[instance].parked) {
             let mut effects = Effects::default();
@@ -393,12 +417,13 @@ impl Quorum {
         }
     }
 
-    /// Ends the process of a member and starts it again: what was not flushed is kept, as by a kill.
+    /// Kills and restarts a member's process. Unflushed writes survive, as they do in the page
+    /// cache.
     fn restart(&mut self, instance: usize) {
         let member = self.members.remove(instance);
         let disk = member.disk.clone();
         drop(member);
-        self.happenings.retain(|_, happening| match happening {
+        self.happenings.retain(|_, event| match event {
             Happening::Flush(of, ..) | Happening::Run(of, ..) | Happening::Answer(of, ..) => {
                 *of != instance
             }
@@ -471,8 +496,8 @@ impl Cluster for Quorum {
             let passed = tick.0.min(next_at).since(self.now.instant);
             self.now.instant = self.now.instant + passed;
             if next_at <= tick.0 {
-                let happening = next.and_then(|key| self.happenings.remove(&key));
-                self.happen(happening.expect("it is there"));
+                let event = next.and_then(|key| self.happenings.remove(&key));
+                self.happen(event.expect("it is there"));
             } else {
                 self.with(tick.1, |store, now, effects| store.tick(now, effects));
             }
@@ -493,13 +518,13 @@ fn commits_are_reported_in_order() {
 }
 
 #[test]
-fn an_ended_epoch_commits_nothing() {
+fn stale_epoch_commits_nothing() {
     an_epoch_that_has_ended_commits_nothing(&mut Quorum::new(1, 3));
     an_epoch_that_has_ended_commits_nothing(&mut Quorum::new(3, 4));
 }
 
 #[test]
-fn ends_agree_with_the_log_while_leaders_are_cut_off() {
+fn commit_outcomes_match_log_when_leaders_are_isolated() {
     for seed in 0..6 {
         ends_agree_with_the_log(&mut Quorum::new(1, seed), seed, 20);
         ends_agree_with_the_log(&mut Quorum::new(3, seed), seed, 20);
@@ -507,7 +532,7 @@ fn ends_agree_with_the_log_while_leaders_are_cut_off() {
 }
 
 #[test]
-fn all_members_of_a_fresh_quorum_take_the_id_of_its_first_leader() {
+fn new_quorum_adopts_cluster_id_of_first_leader() {
     let mut quorum = Quorum::new(3, 7);
     contest_all(&mut quorum);
     winner(&mut quorum);
@@ -521,6 +546,6 @@ fn all_members_of_a_fresh_quorum_take_the_id_of_its_first_leader() {
     let id = ids.first().expect("one").as_deref().expect("known");
     for member in &quorum.members {
         let known = LogDirectory::cluster_id_at(&member.disk, Path::new("/data"));
-        assert_eq!(known.as_deref(), Some(id), "meta.properties says so");
+        assert_eq!(known.as_deref(), Some(id), "cluster ID in meta.properties");
     }
 }

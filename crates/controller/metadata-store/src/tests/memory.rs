@@ -1,4 +1,4 @@
-//! The contract, kept by the reference store.
+//! Runs the contract tests on the in-memory store.
 
 use std::time::Duration;
 
@@ -11,9 +11,11 @@ use super::{
 };
 use crate::{Effects, Memory, MemoryFaults, Store, StoreEvent, Ticket};
 
+// RENAME Instances MemoryCluster
 struct Instances {
     now: Now,
     instances: Vec<Memory>,
+    // RENAME reported events
     reported: Vec<Vec<StoreEvent>>,
 }
 
@@ -31,10 +33,11 @@ impl Instances {
         }
     }
 
+    // RENAME with with_store
     fn with(&mut self, instance: usize, call: impl FnOnce(&mut Memory, Now, &mut Effects)) {
         let mut effects = Effects::default();
         call(&mut self.instances[instance], self.now, &mut effects);
-        assert!(effects.outputs.is_empty(), "it needs nothing from outside");
+        assert!(effects.outputs.is_empty(), "the memory store does no I/O");
         self.reported[instance].append(&mut effects.events);
     }
 }
@@ -86,13 +89,13 @@ fn commits_are_reported_in_order() {
 }
 
 #[test]
-fn an_ended_epoch_commits_nothing() {
+fn stale_epoch_commits_nothing() {
     an_epoch_that_has_ended_commits_nothing(&mut Instances::new(3, MemoryFaults::default(), 2));
     an_epoch_that_has_ended_commits_nothing(&mut Instances::new(1, MemoryFaults::default(), 2));
 }
 
 #[test]
-fn ends_agree_with_the_log_when_events_are_late_and_commits_cut_and_unknown() {
+fn commit_outcomes_match_log_under_fault_injection() {
     for seed in 0..60 {
         let faults = MemoryFaults {
             delay_max: Duration::from_millis(seed % 30),
@@ -104,7 +107,7 @@ fn ends_agree_with_the_log_when_events_are_late_and_commits_cut_and_unknown() {
 }
 
 #[test]
-fn who_leaves_holds_nothing_and_is_informed_everything_when_it_comes_back() {
+fn restarted_member_loses_leadership_and_receives_whole_log() {
     let mut instances = Instances::new(2, MemoryFaults::default(), 3);
     for instance in 0..2 {
         instances.contest(instance);
@@ -123,7 +126,11 @@ fn who_leaves_holds_nothing_and_is_informed_everything_when_it_comes_back() {
         let batch = |event: &&StoreEvent| matches!(event, StoreEvent::Batch(_));
         events.iter().filter(batch).count()
     };
-    assert_eq!(batches(&reported), 2, "the first, once in each life");
+    assert_eq!(
+        batches(&reported),
+        2,
+        "first batch, before and after the restart"
+    );
     let won = |event: &StoreEvent| matches!(event, StoreEvent::Won { epoch } if epoch.0 == 2);
     assert!(instances.reported[1].iter().any(won));
 }

@@ -1,4 +1,4 @@
-//! The contract that every store keeps, shown by each store in turn.
+//! Contract tests that run against every store implementation.
 
 mod embedded;
 mod memory;
@@ -14,9 +14,12 @@ use types::{BrokerId, ControllerEpoch, Offset, Uuid};
 
 use crate::{CommittedBatch, StoreEvent, Ticket};
 
-/// Several instances to one store, and the events that each got so far.
+/// A test cluster with several instances of one store, which records the events that each receives.
+// RENAME Cluster TestCluster
 trait Cluster {
+    // RENAME instances instance_count
     fn instances(&self) -> usize;
+    // RENAME contest campaign
     fn contest(&mut self, instance: usize);
     fn commit(
         &mut self,
@@ -25,46 +28,57 @@ trait Cluster {
         ticket: Ticket,
         records: Vec<Record>,
     );
-    /// Takes the controllership from the node that has it, however the store does that.
+    /// Removes the active controller, in a way that depends on the store.
     fn depose(&mut self, instance: usize, epoch: ControllerEpoch);
-    /// Lets time pass; ends what [`Cluster::depose`] began.
+    /// Advances time, which also completes a pending [`TestCluster::depose`].
+    // RENAME pass advance
     fn pass(&mut self, time: Duration);
+    // RENAME reported events
     fn reported(&self, instance: usize) -> &[StoreEvent];
-    /// Has every instance hear what is committed, where only the winner hears what others have committed.
+    /// Ensures that every instance learns all committed records. Needed for stores in which only a
+    /// newly elected controller does.
+    // RENAME notify_all catch_up_all
     fn notify_all(&mut self) {}
 }
 
-/// All events that an instance got, and what must hold of them at any time.
+/// The state derived from one instance's events. Building it checks the store's invariants.
 #[derive(Default)]
+// RENAME Account InstanceView
 struct Account {
     log: Vec<(Offset, ControllerEpoch, String)>,
-    /// All that is there, from batches or from a snapshot.
+    /// Names of all topics received in batches or snapshots.
+    // RENAME content topics
     content: BTreeSet<String>,
+    // RENAME ends outcomes
     ends: BTreeMap<Ticket, StoreEvent>,
+    // RENAME won elected_epochs
     won: Vec<ControllerEpoch>,
+    // RENAME holds active_epoch
     holds: Option<ControllerEpoch>,
 }
 
+// RENAME name topic_name
 fn name(record: &Record) -> String {
     match record {
         Record::Topic(topic) => topic.name.to_string(),
-        other => panic!("nobody wrote a {}", other.name()),
+        other => panic!("unexpected {}", other.name()),
     }
 }
 
 impl Account {
+    // RENAME of from_events
     fn of(reported: &[StoreEvent]) -> Self {
         let mut account = Self::default();
         let mut next = Offset::ZERO;
         for event in reported {
             match event {
                 StoreEvent::Batch(batch) => {
-                    assert_eq!(batch.base_offset, next, "offsets leave no gap");
+                    assert_eq!(batch.base_offset, next, "offsets are contiguous");
                     next = batch.last_offset.next();
                     account.take(batch);
                 }
                 StoreEvent::Won { epoch } => {
-                    assert!(account.won.last() < Some(epoch), "epochs rise");
+                    assert!(account.won.last() < Some(epoch), "epochs increase");
                     account.won.push(*epoch);
                     account.holds = Some(*epoch);
                 }
@@ -72,7 +86,7 @@ impl Account {
                     assert_eq!(
                         account.holds.take(),
                         Some(*epoch),
-                        "only what is held is lost"
+                        "only the active epoch can be lost"
                     );
                 }
                 StoreEvent::Committed { ticket, .. }
@@ -81,7 +95,7 @@ impl Account {
                     let other = account.ends.insert(*ticket, event.clone());
                     assert!(
                         other.is_none(),
-                        "a commit ends once: {other:?} and {event:?}"
+                        "a commit has one outcome: {other:?} and {event:?}"
                     );
                     account.check_end(*ticket, event, next);
                 }
@@ -94,9 +108,9 @@ impl Account {
                     let content = records.iter().map(name).collect();
                     assert!(
                         account.content.is_subset(&content),
-                        "nothing that was reported is missing"
+                        "a snapshot contains all reported records"
                     );
-                    assert!(*last_offset >= Offset(next.0 - 1), "offsets rise");
+                    assert!(*last_offset >= Offset(next.0 - 1), "offsets increase");
                     account.content = content;
                     next = last_offset.next();
                 }
@@ -105,6 +119,7 @@ impl Account {
         account
     }
 
+    // RENAME take apply_batch
     fn take(&mut self, batch: &CommittedBatch) {
         for (at, record) in (batch.base_offset.0..).zip(&batch.records) {
             self.log.push((Offset(at), batch.epoch, name(record)));
@@ -126,7 +141,8 @@ impl Account {
         self.content.iter().filter(of_ticket).count()
     }
 
-    /// Whether both got the same.
+    /// Asserts that both instances received the same records.
+    // RENAME check_agrees assert_agrees_with
     fn check_agrees(&self, other: &Self) {
         assert_eq!(self.content, other.content);
         let theirs: BTreeMap<_, _> = other
@@ -142,11 +158,15 @@ impl Account {
         }
     }
 
-    /// What an end says is so when it is reported, not later.
+    /// Asserts that a commit's outcome is already true when it is reported.
+    // RENAME check_end check_outcome
     fn check_end(&self, ticket: Ticket, end: &StoreEvent, next: Offset) {
         match end {
             StoreEvent::Committed { last_offset, .. } => {
-                assert!(*last_offset < next, "reported before its end");
+                assert!(
+                    *last_offset < next,
+                    "records are reported before the outcome"
+                );
                 assert!(self.count(ticket) > 0, "{ticket:?} is not in the log");
             }
             StoreEvent::Cut { records, .. } => assert_eq!(self.count(ticket), *records),
@@ -167,17 +187,20 @@ fn records(ticket: Ticket, count: usize) -> Vec<Record> {
     (0..count).map(record).collect()
 }
 
+// RENAME account view_of
 fn account(cluster: &dyn Cluster, instance: usize) -> Account {
     Account::of(cluster.reported(instance))
 }
 
+// RENAME contest_all campaign_all
 fn contest_all(cluster: &mut dyn Cluster) {
     for instance in 0..cluster.instances() {
         cluster.contest(instance);
     }
 }
 
-/// Lets time pass until a look at the events finds something.
+/// Advances time until the closure returns a value. Gives up after 20 seconds.
+// RENAME look_until poll_until
 fn look_until<T>(
     cluster: &mut dyn Cluster,
     mut look: impl FnMut(&dyn Cluster) -> Option<T>,
@@ -198,36 +221,38 @@ fn look_until<T>(
     None
 }
 
-/// Lets time pass until somebody has won, and says who.
+/// Advances time until a controller is elected, and returns its instance and epoch.
+// RENAME winner wait_for_leader
 fn winner(cluster: &mut dyn Cluster) -> (usize, ControllerEpoch) {
     let found = look_until(cluster, |cluster| {
         let held = (0..cluster.instances())
             .filter_map(|instance| Some((account(cluster, instance).holds?, instance)));
-        // One that was deposed may not know it yet: the highest epoch is the one that counts.
+        // A deposed controller may not know it yet, so use the highest epoch.
         held.max()
     });
     match found {
         Some((epoch, instance)) => (instance, epoch),
-        None => panic!("nobody won"),
+        None => panic!("no controller was elected"),
     }
 }
 
 fn wait_for(cluster: &mut dyn Cluster, what: &str, done: impl Fn(&dyn Cluster) -> bool) {
     let found = look_until(cluster, |cluster| done(cluster).then_some(()));
-    assert!(found.is_some(), "never: {what}");
+    assert!(found.is_some(), "timed out waiting until {what}");
 }
 
+// RENAME commits_are_reported_in_order_and_to_everybody check_commit_order
 fn commits_are_reported_in_order_and_to_everybody(cluster: &mut dyn Cluster) {
     contest_all(cluster);
     let (instance, epoch) = winner(cluster);
     for ticket in 1..=5 {
         cluster.commit(instance, epoch, Ticket(ticket), records(Ticket(ticket), 3));
     }
-    wait_for(cluster, "all commits end", |cluster| {
+    wait_for(cluster, "all commits complete", |cluster| {
         account(cluster, instance).ends.len() == 5
     });
     cluster.notify_all();
-    wait_for(cluster, "everybody has them", |cluster| {
+    wait_for(cluster, "all instances have the records", |cluster| {
         (0..cluster.instances()).all(|instance| account(cluster, instance).content.len() == 15)
     });
     let reported = account(cluster, instance);
@@ -242,33 +267,36 @@ fn commits_are_reported_in_order_and_to_everybody(cluster: &mut dyn Cluster) {
     }
 }
 
+// RENAME an_epoch_that_has_ended_commits_nothing check_stale_epoch_is_fenced
 fn an_epoch_that_has_ended_commits_nothing(cluster: &mut dyn Cluster) {
     contest_all(cluster);
     let (instance, epoch) = winner(cluster);
     cluster.commit(instance, epoch, Ticket(1), records(Ticket(1), 1));
-    wait_for(cluster, "a commit", |cluster| {
+    wait_for(cluster, "the first commit completes", |cluster| {
         account(cluster, instance).ends.contains_key(&Ticket(1))
     });
     cluster.depose(instance, epoch);
-    wait_for(cluster, "another epoch", |cluster| {
+    wait_for(cluster, "a new controller is elected", |cluster| {
         (0..cluster.instances())
             .any(|instance| account(cluster, instance).won.last() > Some(&epoch))
     });
-    // The instance may not have heard that it is over; what it asks for counts for nothing all the same.
+    // The instance may not know that it was deposed. Its commit must fail anyway.
     cluster.commit(instance, epoch, Ticket(2), records(Ticket(2), 1));
-    wait_for(cluster, "the end of the late commit", |cluster| {
+    wait_for(cluster, "the stale commit completes", |cluster| {
         account(cluster, instance).ends.contains_key(&Ticket(2))
     });
     let (instance, newer) = winner(cluster);
     assert!(newer > epoch);
     cluster.commit(instance, newer, Ticket(3), records(Ticket(3), 1));
-    wait_for(cluster, "the commit of the new epoch ends", |cluster| {
-        account(cluster, instance).ends.contains_key(&Ticket(3))
-    });
+    wait_for(
+        cluster,
+        "the commit of the new epoch completes",
+        |cluster| account(cluster, instance).ends.contains_key(&Ticket(3)),
+    );
     cluster.notify_all();
     wait_for(
         cluster,
-        "everybody has the commit of the new epoch",
+        "all instances have the commit of the new epoch",
         |cluster| {
             (0..cluster.instances())
                 .all(|instance| account(cluster, instance).count(Ticket(3)) == 1)
@@ -280,7 +308,9 @@ fn an_epoch_that_has_ended_commits_nothing(cluster: &mut dyn Cluster) {
     }
 }
 
-/// A history in which controllers come and go: the ends of the commits agree with the events that everybody gets.
+/// Commits across random controller failovers, and checks that each outcome matches the records
+/// that all instances receive.
+// RENAME ends_agree_with_the_log check_outcomes_match_log
 fn ends_agree_with_the_log(cluster: &mut dyn Cluster, seed: u64, rounds: u64) {
     let mut random = seed;
     let mut below = |limit: u64| {
@@ -305,7 +335,7 @@ fn ends_agree_with_the_log(cluster: &mut dyn Cluster, seed: u64, rounds: u64) {
         }
         cluster.pass(Duration::from_millis(below(20)));
     }
-    wait_for(cluster, "every commit ends", |cluster| {
+    wait_for(cluster, "every commit completes", |cluster| {
         asked
             .iter()
             .all(|(instance, ticket, _)| account(cluster, *instance).ends.contains_key(ticket))
@@ -317,13 +347,13 @@ fn ends_agree_with_the_log(cluster: &mut dyn Cluster, seed: u64, rounds: u64) {
         Ticket(1_000_000),
         records(Ticket(1_000_000), 1),
     );
-    wait_for(cluster, "the last commit ends", |cluster| {
+    wait_for(cluster, "the last commit completes", |cluster| {
         account(cluster, instance)
             .ends
             .contains_key(&Ticket(1_000_000))
     });
     cluster.notify_all();
-    wait_for(cluster, "everybody has everything", |cluster| {
+    wait_for(cluster, "all instances have caught up", |cluster| {
         let counts =
             (0..cluster.instances()).map(|instance| account(cluster, instance).content.len());
         let most = counts.max();

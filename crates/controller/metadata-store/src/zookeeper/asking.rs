@@ -1,4 +1,4 @@
-//! Operations on their way to the ensemble, what each was for, and what its answer means.
+//! Sends ZooKeeper operations, remembers the purpose of each, and dispatches their results.
 
 use environment::{
     Answer, Change, EnsembleError, EnsembleRequest, Operation, OperationId, Output, SessionState,
@@ -6,56 +6,67 @@ use environment::{
 };
 use types::{BrokerId, Now};
 
+use super::electing::EpochRead;
 use super::znodes::shared::is_shared;
 use super::znodes::{content, paths};
 use super::{Role, Zookeeper};
 use crate::Effects;
 
-/// What an operation was asked for.
+/// The purpose of an in-flight operation, which selects the handler for its result.
 #[derive(Clone, PartialEq, Eq, Debug)]
+// RENAME Asked Purpose
 pub(super) enum Asked {
-    /// To make a znode that a cluster begins with.
+    /// Creates one of the znodes that every cluster starts with.
+    // RENAME Foundation CreateInitialZnode
     Foundation(String),
-    /// To see whether the znodes belong to a cluster of Highwater.
+    /// Checks whether the znodes belong to a Highwater cluster.
+    // RENAME Mark ReadMarker
     Mark,
-    /// To get changes, or no longer.
+    /// Adds or removes a watch, or syncs.
     Watch,
     ClusterId,
     Epoch,
-    /// The epoch, from a server that has seen all that was written before.
+    /// Reads the controller epoch after a sync, so that the value is up to date.
+    // RENAME NewestEpoch SyncedEpoch
     NewestEpoch,
     Controller,
     BrokerIds,
     Broker(BrokerId),
-    /// To make this node's own ephemeral znode.
+    /// Creates this node's ephemeral broker znode.
     Registration,
-    /// To see whose this node's own ephemeral znode is.
+    /// Checks which session owns this node's broker znode.
+    // RENAME OwnRegistration RegistrationOwner
     OwnRegistration,
     Data(String),
     Children(String),
     Election,
-    /// The deletion of a `/controller` that an earlier run of this node has left.
+    /// Deletes a `/controller` left by a previous process of this node.
+    // RENAME PassOn DeleteStaleController
     PassOn,
-    /// To learn the last commit after an election or a commit whose answer was lost.
+    /// Reads the last commit after the response to an election or commit was lost.
     LastCommit,
-    /// To have seen everything after an election.
+    /// Syncs after an election, so that all earlier writes are visible.
+    // RENAME Settled SyncAfterElection
     Settled,
     Commit(u64),
+    // RENAME Resigned Resignation
     Resigned,
-    /// To have a folder that may exist.
+    /// Creates a parent znode that may already exist.
+    // RENAME Folder CreateParent
     Folder(String),
-    /// To see what another program has made of a znode.
+    /// Reads a znode that an external tool may have changed.
     Shared(String),
     SharedChildren(String),
-    /// To see which notifications there are in a folder.
+    /// Lists the change notifications under a parent znode.
     Notifications(&'static str),
-    /// To delete a znode that may be gone.
+    /// Deletes a znode that may no longer exist.
     Deletion,
 }
 
 type Result = std::result::Result<Answer, EnsembleError>;
 
-/// Why a response is of no use, for people.
+/// Describes an unexpected result for an error message.
+// RENAME describe describe_failure
 pub(super) fn describe(result: &Result) -> String {
     match result {
         Ok(_) => "ZooKeeper sent an unexpected response".to_owned(),
@@ -64,28 +75,35 @@ pub(super) fn describe(result: &Result) -> String {
 }
 
 impl Zookeeper {
-    pub(super) fn ask(&mut self, asked: Asked, operation: Operation, effects: &mut Effects) {
+    // RENAME ask submit
+    pub(super) fn ask(&mut self, purpose: Asked, operation: Operation, effects: &mut Effects) {
         self.next_operation += 1;
         let id = OperationId(self.next_operation);
         let operation = match self.settings.chroot.is_empty() {
             true => operation,
             false => below(&self.settings.chroot, operation),
         };
-        self.asked.insert(id, asked);
+        self.asked.insert(id, purpose);
         let request = EnsembleRequest::Do(id, operation);
         effects.outputs.push(Output::Ensemble(request));
     }
 
-    pub(super) fn get(&mut self, asked: Asked, path: &str, effects: &mut Effects) {
-        self.ask(asked, Operation::Get(path.to_owned()), effects);
+    pub(super) fn get(&mut self, purpose: Asked, path: &str, effects: &mut Effects) {
+        self.ask(purpose, Operation::Get(path.to_owned()), effects);
     }
 
-    pub(super) fn watch(&mut self, path: &str, recursive: bool, effects: &mut Effects) {
-        let path = path.to_owned();
+    pub(super) fn watch_subtree(&mut self, path: &str, effects: &mut Effects) {
+        let (path, recursive) = (path.to_owned(), true);
         self.ask(Asked::Watch, Operation::Watch { path, recursive }, effects);
     }
 
-    /// Nothing that was asked on a connection that has ended is answered any more.
+    fn watch_znode(&mut self, path: &str, effects: &mut Effects) {
+        let (path, recursive) = (path.to_owned(), false);
+        self.ask(Asked::Watch, Operation::Watch { path, recursive }, effects);
+    }
+
+    /// Resets all per-connection state. Pending operations on a closed connection never complete.
+    // RENAME forget_connection reset_connection_state
     pub(super) fn forget_connection(&mut self) {
         self.connected = false;
         self.asked.clear();
@@ -111,7 +129,7 @@ impl Zookeeper {
             }
             SessionState::Disconnected { last_heard } => {
                 tracing::warn!(
-                    "lost the connection to ZooKeeper: connecting again within the session"
+                    "lost the connection to ZooKeeper: reconnecting with the same session"
                 );
                 self.forget_connection();
                 let timeout = self
@@ -129,11 +147,12 @@ impl Zookeeper {
                 self.lose(now, effects);
                 self.open_session(effects);
             }
-            SessionState::Failed(why) => self.fail(why, effects),
+            SessionState::Failed(reason) => self.fail(reason, effects),
         }
     }
 
-    /// A connection knows nothing of those before it: everything is watched first and then read.
+    /// Initializes a new connection. It inherits no watches, so everything is watched first and
+    /// then read.
     fn begin_connection(&mut self, effects: &mut Effects) {
         match self.cluster_id {
             Some(_) => self.take_part(effects),
@@ -141,6 +160,7 @@ impl Zookeeper {
         }
     }
 
+    // RENAME on_mark on_marker
     fn on_mark(&mut self, result: Result, effects: &mut Effects) {
         match result {
             Ok(_) => {
@@ -148,23 +168,24 @@ impl Zookeeper {
                 self.take_part(effects);
             }
             Err(EnsembleError::NoNode) => {
-                let why = "zookeeper.connect points at the znodes of a Kafka cluster. Nothing was changed: stop all of its brokers and \
+                let reason = "zookeeper.connect points at the znodes of a Kafka cluster. Nothing was changed: stop all of its brokers and \
                            run `highwater cluster import-zookeeper`, or correct zookeeper.connect (with its chroot)";
-                self.fail(why.to_owned(), effects);
+                self.fail(reason.to_owned(), effects);
             }
             Err(error) => {
-                let why = format!("the znode {} cannot be read: {error}", paths::COMMIT);
-                self.fail(why, effects);
+                let reason = format!("the znode {} cannot be read: {error}", paths::COMMIT);
+                self.fail(reason, effects);
             }
         }
     }
 
+    // RENAME take_part join_cluster
     fn take_part(&mut self, effects: &mut Effects) {
         if matches!(self.role, Role::Active(_)) {
             self.ask(Asked::Watch, Operation::Sync, effects);
         }
-        self.watch(paths::CONTROLLER, false, effects);
-        self.watch(paths::BROKER_IDS, true, effects);
+        self.watch_znode(paths::CONTROLLER, effects);
+        self.watch_subtree(paths::BROKER_IDS, effects);
         self.get(Asked::ClusterId, paths::CLUSTER_ID, effects);
         self.look_at_controller(effects);
         let ids = Operation::Children(paths::BROKER_IDS.to_owned());
@@ -182,8 +203,9 @@ impl Zookeeper {
         }
     }
 
-    /// Makes the tree ours if nobody has begun in it: one write makes what says so and what every cluster of Kafka's has, so it
-    /// fails in a tree of either.
+    /// Claims an empty tree for Highwater. One atomic write creates both the Highwater marker and
+    /// `/controller_epoch`, so it fails if a Highwater or Kafka cluster already exists.
+    // RENAME mark_tree claim_tree
     fn mark_tree(&mut self, effects: &mut Effects) {
         let mut at = 1;
         let chroot = std::mem::take(&mut self.settings.chroot);
@@ -213,45 +235,48 @@ impl Zookeeper {
             create(paths::OURS, bytes::Bytes::new()),
             create(paths::COMMIT, bytes::Bytes::new()),
         ];
-        let asked = Asked::Foundation(paths::COMMIT.to_owned());
-        self.ask(asked, Operation::Write(mark), effects);
+        let purpose = Asked::Foundation(paths::COMMIT.to_owned());
+        self.ask(purpose, Operation::Write(mark), effects);
         self.get(Asked::Mark, paths::COMMIT, effects);
     }
 
+    // RENAME lay_foundations create_initial_znodes
     fn lay_foundations(&mut self, effects: &mut Effects) {
         for path in paths::FOUNDATIONS {
             self.found(path, bytes::Bytes::new(), effects);
         }
         self.found(paths::NO_FEATURES, content::no_features(), effects);
-        // A node that belongs to a cluster already does not make another one of an empty tree.
+        // A node that already belongs to a cluster must not create a new one in an empty tree.
         if self.settings.cluster_id.is_none() {
             let data = content::cluster_id(&self.settings.proposed_cluster_id);
             self.found(paths::CLUSTER_ID, data, effects);
         }
     }
 
+    // RENAME found create_initial_znode
     fn found(&mut self, path: &str, data: bytes::Bytes, effects: &mut Effects) {
         let create = Write::Create {
             path: path.to_owned(),
             data,
             ephemeral: false,
         };
-        let asked = Asked::Foundation(path.to_owned());
-        self.ask(asked, Operation::Write(vec![create]), effects);
+        let purpose = Asked::Foundation(path.to_owned());
+        self.ask(purpose, Operation::Write(vec![create]), effects);
     }
 
+    // RENAME on_done on_operation_completed
     pub(super) fn on_done(
         &mut self,
         now: Now,
-        asked: Asked,
+        purpose: Asked,
         result: Result,
         effects: &mut Effects,
     ) {
         if result == Err(EnsembleError::Disconnected) || result == Err(EnsembleError::Expired) {
-            // The state of the session says the same, and what is to be done about it.
+            // The session event reports the same condition and handles it.
             return;
         }
-        match asked {
+        match purpose {
             Asked::Foundation(path) => self.founded(&path, result, effects),
             Asked::Mark => self.on_mark(result, effects),
             Asked::Watch => {
@@ -263,8 +288,8 @@ impl Zookeeper {
             }
             Asked::PassOn if result.is_ok() => self.look_at_controller(effects),
             Asked::ClusterId => self.on_cluster_id(now, result, effects),
-            Asked::Epoch => self.on_epoch(now, result, false, effects),
-            Asked::NewestEpoch => self.on_epoch(now, result, true, effects),
+            Asked::Epoch => self.on_epoch(now, result, EpochRead::MaybeStale, effects),
+            Asked::NewestEpoch => self.on_epoch(now, result, EpochRead::Synced, effects),
             Asked::Controller => self.on_controller(now, result, effects),
             Asked::BrokerIds => self.on_broker_ids(result, effects),
             Asked::Broker(broker) => self.on_broker(broker, result, effects),
@@ -293,6 +318,7 @@ impl Zookeeper {
         }
     }
 
+    // RENAME founded on_initial_znode_created
     fn founded(&mut self, path: &str, result: Result, effects: &mut Effects) {
         match result {
             Err(EnsembleError::Refused { error, .. }) if *error != EnsembleError::NodeExists => {
@@ -331,7 +357,8 @@ impl Zookeeper {
     }
 }
 
-/// The operation as it is below a chroot.
+/// Prefixes all paths of `operation` with `chroot`.
+// RENAME below with_chroot
 fn below(chroot: &str, operation: Operation) -> Operation {
     let under = |path: String| format!("{chroot}{path}");
     match operation {

@@ -1,4 +1,8 @@
-//! Who is the controller: the contest for `/controller`, and its end.
+//! Controller election and resignation.
+//!
+//! A candidate creates `/controller` and bumps `/controller_epoch` in one atomic write. The winner
+//! syncs, waits for its znode cache to be complete, builds a metadata image from it, and only then
+//! becomes active.
 
 use std::time::Duration;
 
@@ -12,23 +16,35 @@ use super::znodes::{content, paths, read_records};
 use super::{Role, Zookeeper};
 use crate::{Effects, SessionEpoch, Store as _, StoreEvent};
 
-/// After a tree that cannot be read, before the next try.
+/// Delay before retrying after the znodes could not be read.
+// RENAME TRY_AGAIN_AFTER RETRY_BACKOFF
 const TRY_AGAIN_AFTER: Duration = Duration::from_secs(5);
 
-/// The head start of the other nodes when this one may be unfit as the controller.
+/// Head start given to other nodes when this one may be unfit to be the controller.
 const HEAD_START: Duration = Duration::from_millis(500);
 
-/// Where in the write of an election `/highwater/commit` comes at the earliest.
+/// Lowest index at which `/highwater/commit` can appear in an election write.
+// RENAME COMMIT_AT_LEAST COMMIT_INDEX_MIN
 const COMMIT_AT_LEAST: usize = 2;
 
 type Result = std::result::Result<Answer, EnsembleError>;
 
+/// Whether a read of `/controller_epoch` followed a sync, and is therefore up to date.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum EpochRead {
+    MaybeStale,
+    Synced,
+}
+
 impl Zookeeper {
-    /// The epoch first: what is read of the controller after it is at least as new.
+    /// Reads the epoch and then the controller, so that the controller is at least as recent as the
+    /// epoch.
+    // RENAME look_at_controller refresh_controller
     pub(super) fn look_at_controller(&mut self, effects: &mut Effects) {
         self.look(Asked::Epoch, effects);
     }
 
+    // RENAME look read_controller_znodes
     fn look(&mut self, epoch: Asked, effects: &mut Effects) {
         self.holder = None;
         self.look_at = Instant::NEVER;
@@ -44,38 +60,42 @@ impl Zookeeper {
         };
         match (found, &self.settings.cluster_id) {
             (Ok(found), Some(expected)) if found != *expected => {
-                let why = format!(
+                let reason = format!(
                     "zookeeper.connect points at cluster {found}, but the log directories of this node belong to cluster {expected}. \
                      Nothing was changed: correct zookeeper.connect (with its chroot) or log.dirs"
                 );
-                self.fail(why, effects);
+                self.fail(reason, effects);
             }
             (Ok(found), _) => {
                 self.cluster_id = Some(found);
-                // Not sooner: in another cluster this node has no place, not even for the time of a session.
+                // Register only after this check, so that the node never appears in another
+                // cluster, even briefly.
                 self.register(now, effects);
             }
             // A running broker keeps serving. Restoring the ensemble ends this session, and the next one checks again.
-            (Err(why), _) if self.cluster_id.is_some() && !self.is_registered => tracing::error!(
-                "/cluster/id in ZooKeeper cannot be used: {why}. No controller can be elected. Restore ZooKeeper from a backup"
-            ),
-            (Err(why), expected) => {
+            (Err(reason), _) if self.cluster_id.is_some() && !self.is_registered => {
+                tracing::error!(
+                    "/cluster/id in ZooKeeper cannot be used: {reason}. No controller can be elected. Restore ZooKeeper from a backup"
+                )
+            }
+            (Err(reason), expected) => {
                 let belongs = expected.as_deref().unwrap_or("(none yet)");
-                let why = format!(
-                    "/cluster/id in ZooKeeper cannot be used: {why}. The log directories of this node belong to cluster \
+                let reason = format!(
+                    "/cluster/id in ZooKeeper cannot be used: {reason}. The log directories of this node belong to cluster \
                      {belongs}. Nothing was changed: restore ZooKeeper from a backup, or correct zookeeper.connect"
                 );
-                self.fail(why, effects);
+                self.fail(reason, effects);
             }
         }
     }
 
-    /// An epoch that cannot be used lets nobody lead. It is looked at again: nothing here tells when it is repaired.
+    /// Handles a read of `/controller_epoch`. An invalid epoch blocks elections, and is polled
+    /// because no watch reports its repair.
     pub(super) fn on_epoch(
         &mut self,
         now: Now,
         result: Result,
-        is_newest: bool,
+        freshness: EpochRead,
         effects: &mut Effects,
     ) {
         let read = match result {
@@ -86,7 +106,7 @@ impl Zookeeper {
             other => Err(describe(&other)),
         };
         let seen = self.epoch_seen;
-        let read = read.and_then(|found| match found.0 < seen && is_newest {
+        let read = read.and_then(|found| match found.0 < seen && freshness == EpochRead::Synced {
             false => Ok(found),
             true => Err(format!(
                 "it is {}, but this node has seen {seen}: ZooKeeper was restored from an older backup, without later changes of the \
@@ -95,7 +115,7 @@ impl Zookeeper {
             )),
         });
         match content::at(paths::CONTROLLER_EPOCH, read) {
-            // The server that was asked may lag behind the others.
+            // The server that responded may lag behind the rest of the ensemble.
             Ok((epoch, _)) if epoch < seen => {
                 self.epoch = None;
                 self.ask(Asked::Watch, Operation::Sync, effects);
@@ -117,10 +137,10 @@ impl Zookeeper {
         let holder = match result {
             Ok(Answer::Node(data, stat)) => match content::read_controller(&data) {
                 Ok(broker) => Some((broker, stat.owner)),
-                Err(why) => {
+                Err(reason) => {
                     let path = paths::CONTROLLER;
                     tracing::error!(
-                        "the znode {path} cannot be used: {why}. Nothing was changed, and no controller is elected while it exists: delete \
+                        "the znode {path} cannot be used: {reason}. Nothing was changed, and no controller is elected while it exists: delete \
                          it with ZooKeeper's shell if no controller created it"
                     );
                     return;
@@ -158,7 +178,8 @@ impl Zookeeper {
                 }
             }
             Role::Standby => {
-                // An election whose answer was lost: only its own write has made both the znode and this version.
+                // The election's response was lost. Only that write can have produced both this
+                // znode and this version.
                 if let Some(attempt) = self.attempt {
                     if is_own && attempt == (epoch, version) {
                         return self.get(Asked::LastCommit, paths::COMMIT, effects);
@@ -188,8 +209,11 @@ impl Zookeeper {
         }
     }
 
-    /// The controller is proved dead: its znode may be taken before its session ends, as long as the epoch is still its own.
-    /// `session` is the one in which it was alive: a later run of it is not meant.
+    /// Marks a controller as dead, so that this node can replace it before its session expires,
+    /// provided that the epoch has not changed.
+    ///
+    /// `session` identifies the dead process. A restarted process of the same node is not affected.
+    // RENAME usurp replace_dead_controller
     pub fn usurp(
         &mut self,
         now: Now,
@@ -211,8 +235,9 @@ impl Zookeeper {
         self.defers_until = until;
     }
 
-    /// Whether `/controller` is left from an earlier run of this node, and another node can take over.
-    /// A node that crashes after each start must not keep the controllership.
+    /// Returns whether `/controller` was left by a previous process of this node and another node
+    /// can take over. A node in a crash loop must not remain the controller.
+    // RENAME should_pass_on should_yield_election
     fn should_pass_on(&self) -> bool {
         let (own, session) = (self.settings.node, self.session.map(|(id, _)| id));
         let holder = self.holder.flatten();
@@ -225,8 +250,9 @@ impl Zookeeper {
             .is_some_and(|(epoch, _)| self.dead == Some((epoch, controller)))
     }
 
-    /// Whether `/controller` may be taken: nobody has it, or an earlier run of this node, whose id this session has now, or an
-    /// earlier controllership of this session, or somebody who is dead.
+    /// Returns whether this node is ready to run for election and may take `/controller`. It may if
+    /// the znode does not exist, names a dead controller, or names this node (from a previous
+    /// process or an earlier term).
     pub(super) fn is_waiting_to_elect(&self) -> bool {
         let free = match self.holder {
             Some(None) => true,
@@ -240,6 +266,7 @@ impl Zookeeper {
             && matches!(self.role, Role::Standby)
     }
 
+    // RENAME consider maybe_start_election
     pub(super) fn consider(&mut self, now: Now, effects: &mut Effects) {
         if !self.is_waiting_to_elect() || self.elect_at > now.instant {
             return;
@@ -294,7 +321,7 @@ impl Zookeeper {
                 };
                 self.elected(now, term, effects);
             }
-            // Of all znodes of this write nobody has looked at the last one.
+            // `/highwater/commit` is the only znode in this write that was not read beforehand.
             (Err(EnsembleError::Refused { index, error }), _)
                 if index >= COMMIT_AT_LEAST && *error == EnsembleError::NoNode =>
             {
@@ -305,7 +332,7 @@ impl Zookeeper {
                 self.elect_at = now.instant + TRY_AGAIN_AFTER;
                 self.look_at_controller(effects);
             }
-            // Somebody was faster, or has changed the epoch since it was read.
+            // Another node won, or the epoch has changed since it was read.
             (Err(EnsembleError::Refused { .. }), _) => self.look_at_controller(effects),
             (other, _) => {
                 tracing::error!("cannot become the active controller: {}", describe(&other));
@@ -315,6 +342,7 @@ impl Zookeeper {
         }
     }
 
+    // RENAME elected on_elected
     fn elected(&mut self, now: Now, term: Term, effects: &mut Effects) {
         tracing::info!(
             "this node won the election of controller epoch {}",
@@ -327,7 +355,8 @@ impl Zookeeper {
         self.take_over_when_complete(now, effects);
     }
 
-    /// The last commit, as the ensemble has it: after an election whose answer was lost, or commits whose answers were.
+    /// Handles a read of `/highwater/commit`, which follows a lost response to an election or a
+    /// commit.
     pub(super) fn on_last_commit(&mut self, now: Now, result: Result, effects: &mut Effects) {
         let Ok(Answer::Node(data, stat)) = result else {
             tracing::error!(
@@ -349,7 +378,9 @@ impl Zookeeper {
         self.resolve_doubt(now, content::read_commit(&data).ok().flatten(), effects);
     }
 
-    /// Makes an image of the picture, once that shows everything, and begins to lead with it.
+    /// Becomes the active controller once the cache is complete, starting from an image built from
+    /// it.
+    // RENAME take_over_when_complete maybe_become_active
     pub(super) fn take_over_when_complete(&mut self, now: Now, effects: &mut Effects) {
         if !self.is_complete() {
             return;
@@ -363,7 +394,7 @@ impl Zookeeper {
             offset: last_offset,
         };
         let read = match &self.unreadable {
-            Some(why) => Err(why.clone()),
+            Some(reason) => Err(reason.clone()),
             None => read_records(&self.picture, term.epoch).map_err(|error| error.to_string()),
         };
         let read = read.and_then(|records| {
@@ -374,7 +405,7 @@ impl Zookeeper {
         });
         let (image, records) = match read {
             Ok(read) => read,
-            Err(why) => return self.give_up(now, &term, &why, effects),
+            Err(reason) => return self.give_up(now, &term, &reason, effects),
         };
         let picture = std::mem::take(&mut self.picture);
         self.unfollow(effects);
@@ -392,7 +423,7 @@ impl Zookeeper {
         self.pump(now, effects);
     }
 
-    /// Which registered brokers have a session, for a controller that begins.
+    /// Reports to a newly active controller which registered brokers have a session.
     fn report_sessions(&mut self, effects: &mut Effects) {
         let Role::Active(lead) = &self.role else {
             return;
@@ -405,14 +436,16 @@ impl Zookeeper {
         effects.events.extend(events);
     }
 
-    /// Somebody else may be able to read the tree; this node tries again later.
-    fn give_up(&mut self, now: Now, term: &Term, why: &str, effects: &mut Effects) {
-        tracing::error!("cannot become the active controller: {why}");
+    /// Releases `/controller` and backs off, because another node may be able to read the znodes.
+    // RENAME give_up abandon_election
+    fn give_up(&mut self, now: Now, term: &Term, reason: &str, effects: &mut Effects) {
+        tracing::error!("cannot become the active controller: {reason}");
         self.elect_at = now.instant + TRY_AGAIN_AFTER;
         self.release(term, effects);
     }
 
-    /// Gives `/controller` back.
+    /// Deletes `/controller`, unless the epoch has changed.
+    // RENAME release release_controller_znode
     fn release(&mut self, term: &Term, effects: &mut Effects) {
         let check = Write::Check {
             path: paths::CONTROLLER_EPOCH.to_owned(),
@@ -429,14 +462,16 @@ impl Zookeeper {
         );
     }
 
-    /// Ends the controllership once it is known what became of every commit.
+    /// Steps down if this was requested and the outcome of every write is known.
+    // RENAME end_when_answered maybe_step_down
     pub(super) fn end_when_answered(&mut self, now: Now, effects: &mut Effects) {
         if matches!(&self.role, Role::Active(lead) if lead.ending && lead.flight.is_empty()) {
             self.lose(now, effects);
         }
     }
 
-    /// The controllership is over. What is not known to be committed is unknown.
+    /// Returns to standby. Commits that are still in flight are reported with an unknown outcome.
+    // RENAME lose step_down
     pub(super) fn lose(&mut self, _now: Now, effects: &mut Effects) {
         let role = std::mem::replace(&mut self.role, Role::Standby);
         let Role::Active(lead) = role else { return };

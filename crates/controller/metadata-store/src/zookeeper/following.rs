@@ -1,4 +1,4 @@
-//! A standby's picture of the tree: read once, and kept by watches.
+//! Maintains a standby's znode cache: reads the tree once, then follows changes through watches.
 
 use bytes::Bytes;
 use environment::{Answer, Change, EnsembleError, Operation, Stat};
@@ -9,7 +9,8 @@ use super::znodes::{Needed, needed, paths};
 use super::{Role, Zookeeper};
 use crate::Effects;
 
-/// Reads everything that is to be read of a tree: where to begin.
+/// Paths at which the recursive read of the tree starts.
+// RENAME READ ROOT_PATHS
 const READ: [&str; 11] = [
     paths::TOPICS,
     paths::TOPIC_CONFIGS,
@@ -25,10 +26,11 @@ const READ: [&str; 11] = [
 ];
 
 impl Zookeeper {
-    /// Watches the tree, then reads it, all without waiting in between.
+    /// Sets the watches and then reads the tree, without waiting in between.
+    // RENAME follow start_caching
     pub(super) fn follow(&mut self, effects: &mut Effects) {
         for path in paths::WATCHED {
-            self.watch(path, true, effects);
+            self.watch_subtree(path, effects);
         }
         self.watch_shared(effects);
         let read = READ.into_iter().chain(paths::SHARED);
@@ -37,7 +39,8 @@ impl Zookeeper {
         }
     }
 
-    /// Stops watching what only a controller changes.
+    /// Removes the watches on znodes that only the controller changes.
+    // RENAME unfollow stop_caching
     pub(super) fn unfollow(&mut self, effects: &mut Effects) {
         for path in paths::WATCHED {
             let path = path.to_owned();
@@ -50,6 +53,7 @@ impl Zookeeper {
         }
     }
 
+    // RENAME read load_into_cache
     fn read(&mut self, path: &str, effects: &mut Effects) {
         let needed = needed(path);
         if needed == Needed::Presence {
@@ -82,8 +86,8 @@ impl Zookeeper {
                 self.picture.remove(&path);
             }
             other => {
-                let why = describe(&other);
-                self.unreadable = Some(format!("the znode {path} cannot be read: {why}"));
+                let reason = describe(&other);
+                self.unreadable = Some(format!("the znode {path} cannot be read: {reason}"));
             }
         }
         self.take_over_when_complete(now, effects);
@@ -107,22 +111,23 @@ impl Zookeeper {
                     let child = format!("{path}/{name}");
                     self.read(&child, effects);
                     if needed(&child) == Needed::Presence {
-                        // A partition has nothing of its own but its state.
+                        // A partition's only child is its `state` znode.
                         self.read(&format!("{child}/state"), effects);
                     }
                 }
             }
             Err(EnsembleError::NoNode) => {}
             other => {
-                let why = describe(&other);
+                let reason = describe(&other);
                 self.unreadable = Some(format!(
-                    "the children of the znode {path} cannot be listed: {why}"
+                    "the children of the znode {path} cannot be listed: {reason}"
                 ));
             }
         }
         self.take_over_when_complete(now, effects);
     }
 
+    // RENAME on_watched on_cached_znode_changed
     pub(super) fn on_watched(&mut self, path: &str, change: Change, effects: &mut Effects) {
         match change {
             Change::Created => self.read(path, effects),
@@ -139,7 +144,8 @@ impl Zookeeper {
         }
     }
 
-    /// Whether the picture shows everything that was committed before the last election.
+    /// Returns whether the cache contains everything committed before the last election.
+    // RENAME is_complete is_cache_complete
     pub(super) fn is_complete(&self) -> bool {
         self.synced && self.reading == 0 && matches!(self.role, Role::Winning(_))
     }

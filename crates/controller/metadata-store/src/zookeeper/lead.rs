@@ -1,4 +1,8 @@
-//! What an active controller's store holds: the image after all that it has asked to commit, and what is under way.
+//! State of the ZooKeeper store on the active controller.
+//!
+//! Commits are queued and then split into writes that fit ZooKeeper's size limit. Each write is
+//! planned against an image that includes all writes sent before it, so several can be in flight at
+//! once.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -15,100 +19,125 @@ use super::znodes::{
 };
 use crate::{Effects, StoreEvent, Ticket};
 
-/// Most bytes of one write: half of what a ZooKeeper server takes by default (`jute.maxbuffer`).
+/// Maximum size of a write: half of ZooKeeper's default limit (`jute.maxbuffer`).
 const WRITE_BYTES_MAX: usize = 512 << 10;
-/// A single record beyond this cannot be written at all.
+/// Maximum size of a write that cannot be split further. Larger changes cannot be stored.
 const RECORD_BYTES_MAX: usize = 1_000_000;
-/// Most bytes of a topic's assignment, which is one znode: what else the write of one partition holds fits beside it.
+/// Maximum size of a topic's assignment znode. The limit leaves room for the rest of a write that
+/// changes one partition.
 pub const TOPIC_BYTES_MAX: usize = 990_000;
 const _: () = assert!(TOPIC_BYTES_MAX + 4_096 < RECORD_BYTES_MAX);
-/// What one change costs beside its path and content.
+/// Estimated size of one znode operation, excluding its path and data.
+// RENAME CHANGE_BYTES OPERATION_OVERHEAD_BYTES
 const CHANGE_BYTES: usize = 48;
-/// Most records of one write.
+/// Maximum number of records per write.
 const RECORDS_MAX: usize = 2_000;
-/// Changes of one write that clears away what is left of a removed topic.
+/// Maximum number of deletions per write when a deleted topic is cleaned up.
+// RENAME CLEANUP_CHANGES CLEANUP_DELETIONS_MAX
 const CLEANUP_CHANGES: usize = 1_000;
 
-/// Where the log of a controller begins.
+/// Returns the offset at which the log of the given epoch starts.
 pub(super) fn log_start(epoch: ControllerEpoch) -> Offset {
     Offset(i64::from(epoch.0) << 32)
 }
 
-/// One controllership.
+/// One controller epoch, with the znode versions that fence its writes.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) struct Term {
     pub(super) epoch: ControllerEpoch,
-    /// The version of `/controller_epoch` that every write checks.
+    /// Version of `/controller_epoch` that every write checks.
     pub(super) epoch_version: i32,
-    /// The version of the last commit's znode: each commit expects the one before it.
+    /// Version of `/highwater/commit` that the next write expects.
     pub(super) commit_version: i32,
 }
 
-/// Records that the controller asked to commit.
+/// A commit that has not completed yet.
 #[derive(Debug)]
+// RENAME Commit PendingCommit
 struct Commit {
     ticket: Ticket,
-    /// Not sent yet.
+    /// Records that have not been sent yet.
     records: VecDeque<Record>,
-    /// Committed and reported.
+    /// Number of records that are committed and reported.
     reported: usize,
-    /// Sent, and not answered.
+    /// Number of records in flight.
     sent: usize,
-    /// Some of it cannot be written.
+    /// Whether some records were dropped because they cannot be written.
+    // RENAME is_broken has_dropped_records
     is_broken: bool,
-    /// What is committed names partitions that are created later, by this controller or by the next one.
+    /// Whether the committed part assigns partitions that this controller or the next has yet to
+    /// create.
     is_unfinished: bool,
 }
 
-/// One write under way.
+/// The source of the change that a write records.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Origin {
+    Controller,
+    /// An external tool made the change, so the records belong to no commit.
+    External,
+}
+
+/// An atomic ZooKeeper write that has been sent but not acknowledged.
 #[derive(Clone, Debug)]
+// RENAME Flying InFlightWrite
 pub(super) struct Flying {
     pub(super) sequence: u64,
     pub(super) base_offset: Offset,
     pub(super) written_at: Timestamp,
-    /// None for a write that only clears away.
+    /// Empty for a cleanup write.
     pub(super) records: Vec<Record>,
-    /// Whether another program has made the change that the records tell: no commit waits for them.
-    pub(super) is_from_outside: bool,
-    /// Folders that are created before, unless they exist.
+    pub(super) origin: Origin,
+    /// Parent znodes to create first, if they do not exist.
+    // RENAME folders parents
     pub(super) folders: Vec<String>,
     pub(super) writes: Vec<Write>,
-    /// See [`Planned::assigned`].
+    /// See [`WritePlan::incomplete_topic`].
+    // RENAME assigned incomplete_topic
     pub(super) assigned: Option<TopicId>,
 }
 
 #[derive(Debug)]
+// RENAME Lead LeaderState
 pub(super) struct Lead {
     pub(super) term: Term,
     pub(super) log: ServedLog,
-    /// After everything that is sent.
+    /// The metadata image after all writes sent so far.
     pub(super) image: Image,
+    // RENAME known existing_paths
     known: Known,
-    /// ACLs, users and quotas as their znodes are after everything that is sent.
+    /// The ACL, user and quota znodes after all writes sent so far.
     pub(super) shared: Shared,
     acl_ids: AclIds,
-    /// Shared znodes that another program has changed; none for those that it has deleted.
+    /// Shared znodes changed by an external tool. `None` marks a deleted znode.
+    // RENAME outside external_changes
     outside: BTreeMap<String, Option<SharedNode>>,
     pub(super) old_notifications: OldNotifications,
     commits: VecDeque<Commit>,
-    /// Ends of commits of which nothing could be written.
+    /// Outcomes of commits that could not be written, waiting to be reported.
+    // RENAME broken failed_commit_events
     pub(super) broken: Vec<StoreEvent>,
-    /// Writes without records, which go before anything else: they delete what is left of removed topics, and create partitions
-    /// that an earlier controller has only assigned.
+    /// Writes without records, which are sent first. They remove the remains of deleted topics and
+    /// create partitions that a previous controller only assigned.
     cleanups: VecDeque<Planned>,
-    /// See [`Planned::assigned`].
+    /// See [`WritePlan::incomplete_topic`].
+    // RENAME assigned incomplete_topic
     assigned: Option<TopicId>,
+    // RENAME flight in_flight
     pub(super) flight: VecDeque<Flying>,
     next_sequence: u64,
-    /// Of the first record that is not sent.
+    /// Offset of the first unsent record.
+    // RENAME planned next_send_offset
     planned: Offset,
-    /// Of the first record that was not asked for.
+    /// Offset that the first record of the next commit gets.
     pub(super) next_offset: Offset,
-    /// Nothing more is sent: the controllership ends when everything is answered.
+    /// Whether sending has stopped. The node steps down once no write is in flight.
+    // RENAME ending is_stepping_down
     pub(super) ending: bool,
-    /// `/controller` is given back at the end.
+    /// Whether to delete `/controller` when stepping down.
+    // RENAME resigns is_resigning
     pub(super) resigns: bool,
-    /// The connection ended: what is in flight may have been committed or not.
+    /// Whether the connection was lost, leaving the outcome of the in-flight writes unknown.
     pub(super) is_in_doubt: bool,
 }
 
@@ -126,7 +155,7 @@ impl Lead {
             .keys()
             .filter(|path| !path.starts_with(&below_topics));
         let mut known: Known = found.cloned().collect();
-        // The picture shows the others, where nobody has removed them.
+        // The other initial znodes are in the cache, unless they have been deleted.
         let unread = paths::FOUNDATIONS
             .into_iter()
             .filter(|path| needed(path) == Needed::Nothing);
@@ -167,6 +196,7 @@ impl Lead {
         }
     }
 
+    // RENAME push queue_commit
     pub(super) fn push(&mut self, ticket: Ticket, records: Vec<Record>, effects: &mut Effects) {
         if records.is_empty() {
             let last_offset = Offset(self.next_offset.0 - 1);
@@ -187,16 +217,17 @@ impl Lead {
         });
     }
 
-    /// The next write to send, if there is any: records in their order, as many as fit, cut between two of them.
+    /// Plans the next write, if any. It contains as many queued records as fit, in order.
+    // RENAME plan plan_next_write
     pub(super) fn plan(&mut self, now: Now) -> Option<Flying> {
         if let Some(planned) = self.cleanups.pop_front() {
-            return Some(self.fly(now, Vec::new(), planned, false));
+            return Some(self.fly(now, Vec::new(), planned, Origin::Controller));
         }
         let mut commits = self.commits.iter();
-        let Some(place) = commits.position(|commit| !commit.records.is_empty()) else {
+        let Some(index) = commits.position(|commit| !commit.records.is_empty()) else {
             return self.plan_outside(now);
         };
-        let commit = self.commits.get_mut(place)?;
+        let commit = self.commits.get_mut(index)?;
         let waiting = commit.records.make_contiguous();
         let least = cut(waiting, 1);
         let mut count = cut(waiting, waiting.len().min(RECORDS_MAX));
@@ -220,48 +251,52 @@ impl Lead {
                     let records: Vec<Record> = commit.records.drain(..count).collect();
                     commit.sent += count;
                     self.take_in(image, &planned);
-                    return Some(self.fly(now, records, planned, false));
+                    return Some(self.fly(now, records, planned, Origin::Controller));
                 }
                 Err(_) if count > least => count = cut(waiting, count / 2),
-                Err(why) => {
+                Err(reason) => {
                     tracing::error!(
-                        "cannot write a change of the cluster's metadata to ZooKeeper: {why}"
+                        "cannot write a change of the cluster's metadata to ZooKeeper: {reason}"
                     );
-                    self.drop_rest(place);
+                    self.drop_rest(index);
                     return self.plan(now);
                 }
             }
         }
     }
 
-    /// Why records cannot be kept, if so.
+    /// Returns the reason why `records` cannot be stored, if any.
+    // RENAME refusal rejection_reason
     pub(super) fn refusal(&self, records: &[Record]) -> Option<String> {
         refusal(records, &self.image, &self.shared)
     }
 
-    /// A shared znode as the ensemble has it; none where it does not exist.
+    /// Records the current content of a shared znode. `None` means that it does not exist.
+    // RENAME see observe_shared_znode
     pub(super) fn see(&mut self, path: String, found: Option<SharedNode>) {
         let is_it = |write: &Write| write.path() == path;
         let mut flight = self.flight.iter();
-        // The znode is read again when the write under way is made.
-        if !flight.any(|flying| flying.writes.iter().any(is_it)) {
+        // If an in-flight write touches the znode, it is read again after that write.
+        if !flight.any(|sent| sent.writes.iter().any(is_it)) {
             self.outside.insert(path, found);
         }
     }
 
-    /// The shared znode because of which a write was refused.
+    /// Returns the path of the shared znode that caused a write to be rejected, if any.
+    // RENAME changed_by_others conflicting_shared_path
     pub(super) fn changed_by_others(&self, sequence: u64, error: &EnsembleError) -> Option<&str> {
         let EnsembleError::Refused { index, .. } = error else {
             return None;
         };
         let mut flight = self.flight.iter();
-        let refused = flight.find(|flying| flying.sequence == sequence)?;
+        let refused = flight.find(|sent| sent.sequence == sequence)?;
         let path = refused.writes.get(*index)?.path();
         is_shared(path).then_some(path)
     }
 
-    /// Tells in records what another program has changed. They come after everything that was asked for: the controller has decided
-    /// that by the offsets that it expects.
+    /// Converts external changes into records. They go after all queued commits, because the
+    /// controller relies on the offsets that it expects for those.
+    // RENAME plan_outside plan_external_changes
     fn plan_outside(&mut self, now: Now) -> Option<Flying> {
         let mut records = Vec::new();
         for (path, found) in std::mem::take(&mut self.outside) {
@@ -273,7 +308,7 @@ impl Lead {
             match differences(&path, data, kept, &mut self.acl_ids) {
                 Ok(more) => records.extend(more),
                 Err(error) => tracing::error!(
-                    "{error}. Another program has changed it; until it is repaired, what it said before holds and cannot be changed"
+                    "{error}. Another program has changed it; until it is repaired, its previous content stays in effect and cannot be changed"
                 ),
             }
             self.shared.set(path, found);
@@ -284,17 +319,19 @@ impl Lead {
         match replay(&self.image, self.planned, self.term.epoch, &records) {
             Ok((image, _)) => self.image = image,
             Err(error) => {
-                tracing::error!("cannot take in what another program has changed: {error}");
+                tracing::error!("cannot apply an external ZooKeeper change: {error}");
                 return None;
             }
         }
         self.next_offset = self.next_offset + i64::try_from(records.len()).unwrap_or(i64::MAX);
-        Some(self.fly(now, records, Planned::default(), true))
+        Some(self.fly(now, records, Planned::default(), Origin::External))
     }
 
-    /// The rest of a commit cannot be written. It must not be decided again, so clients learn that the outcome is unknown.
-    fn drop_rest(&mut self, place: usize) {
-        let Some(commit) = self.commits.get_mut(place) else {
+    /// Drops the records of a commit that cannot be written. The controller must not retry the
+    /// operation, so the outcome is reported as unknown.
+    // RENAME drop_rest drop_unsent_records
+    fn drop_rest(&mut self, index: usize) {
+        let Some(commit) = self.commits.get_mut(index) else {
             return;
         };
         let dropped = std::mem::take(&mut commit.records).len();
@@ -302,11 +339,12 @@ impl Lead {
         commit.is_broken = true;
         if commit.sent == 0 {
             let ticket = commit.ticket;
-            self.commits.remove(place);
+            self.commits.remove(index);
             self.broken.push(StoreEvent::Unknown { ticket });
         }
     }
 
+    // RENAME take_in apply_plan
     fn take_in(&mut self, image: Image, planned: &Planned) {
         for topic in &planned.marked {
             if let Some(last) = self.image.topic(topic) {
@@ -331,12 +369,13 @@ impl Lead {
         self.assigned = planned.assigned;
     }
 
+    // RENAME fly begin_write
     fn fly(
         &mut self,
         now: Now,
         records: Vec<Record>,
         mut planned: Planned,
-        is_from_outside: bool,
+        origin: Origin,
     ) -> Flying {
         let sequence = self.next_sequence;
         self.next_sequence += 1;
@@ -355,21 +394,23 @@ impl Lead {
         writes.append(&mut planned.writes);
         let base_offset = self.planned;
         self.planned = self.planned + i64::try_from(records.len()).unwrap_or(i64::MAX);
-        let flying = Flying {
+        let sent = Flying {
             sequence,
             base_offset,
             written_at: now.wall,
             records,
-            is_from_outside,
+            origin,
             folders: planned.folders,
             writes,
             assigned: planned.assigned,
         };
-        self.flight.push_back(flying.clone());
-        flying
+        self.flight.push_back(sent.clone());
+        sent
     }
 
-    /// So many records more of the oldest commit are committed and reported, the last of them at this offset; its end, if it has come.
+    /// Records that `count` more records of the oldest commit are committed, ending at
+    /// `last_offset`. Returns the commit's outcome if it is now complete.
+    // RENAME reported advance_commit
     pub(super) fn reported(
         &mut self,
         count: usize,
@@ -395,8 +436,9 @@ impl Lead {
         None
     }
 
-    /// Tells the end of every commit that is under way: of those that are in flight nobody knows, and an unfinished one is
-    /// finished by the next controller.
+    /// Reports the outcome of every pending commit. It is unknown if records are in flight, or if
+    /// the next controller will finish the commit.
+    // RENAME end_commits abort_commits
     pub(super) fn end_commits(self, effects: &mut Effects) {
         for commit in self.commits {
             let ticket = commit.ticket;
@@ -410,7 +452,8 @@ impl Lead {
         }
     }
 
-    /// What is in flight was not committed, and never will be.
+    /// Forgets the in-flight writes, which are known to have failed.
+    // RENAME ground discard_in_flight
     pub(super) fn ground(&mut self) {
         self.flight.clear();
         for commit in &mut self.commits {
@@ -419,6 +462,7 @@ impl Lead {
     }
 }
 
+// RENAME is_below belongs_to_topics
 fn is_below(path: &str, topics: &[String]) -> bool {
     let roots = [paths::TOPIC_EXTRAS, paths::TOPIC_CONFIGS];
     topics.iter().any(|topic| {
@@ -432,7 +476,8 @@ fn is_below(path: &str, topics: &[String]) -> bool {
     })
 }
 
-/// The znodes that exist of a topic.
+/// Returns the paths of a topic's existing znodes.
+// RENAME parts topic_paths
 fn parts(topic: &Topic, known: &Known) -> BTreeSet<String> {
     let name = topic.name.as_str();
     let mut parts: BTreeSet<_> = known
@@ -449,24 +494,31 @@ fn parts(topic: &Topic, known: &Known) -> BTreeSet<String> {
     parts
 }
 
+// RENAME in_parts split_cleanup
 fn in_parts(writes: Vec<Write>) -> Vec<Planned> {
     let parts = writes.chunks(CLEANUP_CHANGES);
     parts.map(|part| part.to_vec().into()).collect()
 }
 
-/// Records that are written together, of those that a commit has left.
+/// Records of a commit that go into one write.
+// RENAME Part Chunk
 struct Part<'a> {
     records: &'a [Record],
+    // RENAME later remaining
     later: &'a [Record],
+    // RENAME assigned incomplete_topic
     assigned: Option<TopicId>,
-    /// They cannot be cut further.
+    /// Whether the chunk cannot be split further.
+    // RENAME is_least is_minimal
     is_least: bool,
 }
 
-/// Where to cut records so that about `most` are before: a topic is written together with its configuration.
+/// Returns the index near `most` at which to split `records`. A topic is never separated from its
+/// configuration.
+// RENAME cut split_index
 fn cut(records: &[Record], most: usize) -> usize {
     let is_config = |record: &&Record| matches!(record, Record::Config(_));
-    let is_topic = |place: usize| matches!(records.get(place), Some(Record::Topic(_)));
+    let is_topic = |index: usize| matches!(records.get(index), Some(Record::Topic(_)));
     let configs = records.iter().skip(1).take_while(is_config).count();
     let least = if is_topic(0) { 1 + configs } else { 1 };
     let before = records.get(..most).unwrap_or(records);
@@ -478,9 +530,11 @@ fn cut(records: &[Record], most: usize) -> usize {
     }
 }
 
-/// What is there before some records are written.
+/// The state against which a write is planned.
+// RENAME Before PlanningState
 struct Before<'a> {
     image: &'a Image,
+    // RENAME known existing_paths
     known: &'a Known,
     shared: &'a Shared,
     offset: Offset,
@@ -488,7 +542,9 @@ struct Before<'a> {
 }
 
 impl Before<'_> {
-    /// What some records write, if they fit into one write.
+    /// Returns the resulting image and the plan for a chunk. Fails if the chunk does not fit into
+    /// one write.
+    // RENAME fit plan_chunk
     fn fit(&self, part: &Part<'_>) -> Result<(Image, Planned), String> {
         let (records, epoch) = (part.records, self.epoch);
         let replayed = replay(self.image, self.offset, epoch, records);
@@ -522,6 +578,7 @@ impl Before<'_> {
     }
 }
 
+// RENAME size estimated_size
 fn size(write: &Write) -> usize {
     let data = match write {
         Write::Create { data, .. }

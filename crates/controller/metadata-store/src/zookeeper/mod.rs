@@ -1,19 +1,31 @@
-//! The store that keeps a cluster in a ZooKeeper ensemble, in the znodes of Kafka 3.9.
+//! The store that keeps the cluster's metadata in ZooKeeper, using the znode layout of Kafka 3.9.
 //!
-//! The controller is the node that created the ephemeral `/controller`, under the epoch that the same write put into
-//! `/controller_epoch`. Every later write checks that epoch, so what an earlier controller still asks for changes nothing. A
-//! standby keeps a picture of the tree, and reads only what it lacks when it takes over. What is committed is then reported, and
-//! served to brokers, as batches of a metadata log that begins at `epoch << 32` with a snapshot of the tree.
+//! The active controller is the node that created the ephemeral `/controller` znode. The same write
+//! bumps `/controller_epoch`, and every later write checks that znode's version, which fences
+//! earlier controllers. Standby nodes cache the znodes, so a failover only has to read the latest
+//! changes.
+//!
+//! Brokers do not read the metadata from ZooKeeper. The active controller serves it as a metadata
+//! log that starts at offset `epoch << 32` with a snapshot of the znodes, followed by the batches
+//! committed since.
 
+// RENAME asking operations
 mod asking;
+// RENAME committing commits
 mod committing;
+// RENAME electing election
 mod electing;
+// RENAME following standby
 mod following;
 mod import;
+// RENAME lead leader_state
 mod lead;
 mod notifications;
+// RENAME outside external_changes
 mod outside;
+// RENAME ownership id_conflict
 mod ownership;
+// RENAME served served_log
 mod served;
 mod sessions;
 pub(crate) mod znodes;
@@ -40,91 +52,109 @@ use znodes::Picture;
 pub use znodes::paths::secure_access;
 pub use znodes::registrations::BrokerAddress;
 
-/// The settings of a node whose cluster is kept in an ensemble.
+/// Configuration of the ZooKeeper store.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct ZookeeperSettings {
-    /// This node.
     pub node: BrokerId,
-    /// How to reach the ensemble.
+    /// ZooKeeper connection settings.
+    // RENAME ensemble connection
     pub ensemble: EnsembleSettings,
-    /// The part of the tree that is the cluster's: empty, or a path without a slash at its end.
+    /// Root path of the cluster's znodes, without a trailing slash. Empty for the ZooKeeper root.
     pub chroot: String,
-    /// Where this node's broker listens.
+    /// Endpoints and rack of this node's broker.
     pub address: BrokerAddress,
-    /// The cluster that this node is known to belong to.
+    /// ID of the cluster that this node belongs to, if known.
     pub cluster_id: Option<String>,
-    /// The id to give a cluster that has none.
+    /// ID to assign if the cluster has none yet.
     pub proposed_cluster_id: String,
-    /// The newest controller that this node has heard of in former runs.
+    /// Highest controller epoch that this node saw before it restarted.
+    // RENAME epoch_seen highest_seen_epoch
     pub epoch_seen: ControllerEpoch,
 }
 
 #[derive(Debug)]
 enum Role {
     Standby,
-    /// Elected, and about to know everything.
+    /// Elected, but still loading the metadata.
+    // RENAME Winning Loading
     Winning(Term),
     Active(Box<Lead>),
 }
 
-/// One node's instance of the store of a cluster that is kept in an ensemble.
+/// A [`Store`] backed by ZooKeeper.
 #[derive(Debug)]
 pub struct Zookeeper {
     settings: ZookeeperSettings,
+    // RENAME contesting campaigning
     contesting: bool,
-    /// It cannot go on, and has said so.
+    /// Set after a fatal error or `close`. The store then ignores all events.
     failed: bool,
+    // RENAME number session_number
     number: SessionNumber,
-    /// The session as the ensemble knows it, and its time-out.
+    /// ID and negotiated timeout of the current session.
     session: Option<(i64, std::time::Duration)>,
     connected: bool,
-    /// When the session may have ended, while it is not connected.
+    /// While disconnected, the earliest time at which the session may have expired.
+    // RENAME may_end_at session_deadline
     may_end_at: Instant,
     next_operation: u64,
+    // RENAME asked pending_operations
     asked: BTreeMap<OperationId, Asked>,
     cluster_id: Option<String>,
-    /// The newest controller that this node has heard of.
+    /// Highest controller epoch that this node has seen.
+    // RENAME epoch_seen highest_seen_epoch
     epoch_seen: ControllerEpoch,
-    /// Epoch and version of `/controller_epoch`, as read last.
+    /// Last read value and version of `/controller_epoch`.
     epoch: Option<(ControllerEpoch, i32)>,
-    /// Who holds `/controller` and in which session, as read last; the inner none is nobody.
+    /// Last read owner of `/controller` (broker and session ID). `Some(None)` if the znode does not
+    /// exist, `None` if unknown.
+    // RENAME holder controller_owner
     holder: Option<Option<(BrokerId, i64)>>,
-    /// The controller of an epoch that is proved dead.
+    /// A controller that is known to be dead, with its epoch.
+    // RENAME dead dead_controller
     dead: Option<(ControllerEpoch, BrokerId)>,
-    /// The epoch that an election under way would give, and the version that it would make.
+    /// Epoch and `/controller_epoch` version that the in-flight election would produce.
+    // RENAME attempt pending_election
     attempt: Option<(ControllerEpoch, i32)>,
-    /// No election before.
+    /// Earliest time of the next election attempt.
     elect_at: Instant,
-    /// Until then, other nodes get the first chance in an election.
+    /// Until this time, other nodes get a head start in elections.
     defers_until: Instant,
-    /// Whether `/controller` was free when it was last read.
+    /// Whether `/controller` was absent when last read.
     was_vacant: bool,
-    /// When to look again who is the controller, after an epoch that could not be used.
+    /// Time at which to re-read the controller znodes after an invalid epoch was found.
+    // RENAME look_at reread_controller_at
     look_at: Instant,
     reported_leader: (ControllerEpoch, Option<BrokerId>),
     brokers: BTreeMap<BrokerId, BrokerSession>,
-    /// Whether this node's own ephemeral znode was made in this session.
+    /// Whether this session owns the node's `/brokers/ids/N` znode.
     is_registered: bool,
-    /// Where sessions are written down.
+    /// Files that record the session ID across restarts.
     session_files: Option<SessionFiles>,
-    /// The session that has the id of this node.
+    /// Another session that owns this node's broker ID.
+    // RENAME owner id_owner
     owner: Option<IdOwner>,
-    /// When it is certain that the other session belongs to a process that is running.
+    /// Time after which that session must belong to a running process, because it has not expired.
+    // RENAME give_up_at id_conflict_deadline
     give_up_at: Instant,
-    /// Counts the calls to other processes.
+    /// Number of probes sent to other processes. Used to generate call IDs.
+    // RENAME calls probe_count
     calls: u64,
+    // RENAME picture cache
     picture: Picture,
-    /// Reads under way for the picture.
+    /// Number of in-flight reads for the cache.
+    // RENAME reading pending_reads
     reading: usize,
-    /// Why the picture cannot be completed.
+    /// Error that prevents the cache from being completed.
+    // RENAME unreadable read_error
     unreadable: Option<String>,
-    /// Everything that was committed before the election has been seen.
+    /// Whether a sync after the election has completed, so that all earlier writes are visible.
     synced: bool,
     role: Role,
 }
 
 impl Zookeeper {
-    /// An instance that is not in the contest yet.
+    /// Creates a store that does not connect until [`Store::campaign`] is called.
     #[must_use]
     pub fn new(settings: ZookeeperSettings) -> Self {
         Self {
@@ -162,44 +192,45 @@ impl Zookeeper {
         }
     }
 
-    /// The cluster's id, once it is known here.
+    /// Returns the cluster ID, if known.
     #[must_use]
     pub fn cluster_id(&self) -> Option<&str> {
         self.cluster_id.as_deref()
     }
 
-    /// The newest epoch and its controller, where known.
+    /// Returns the latest epoch and its controller, if known.
     #[must_use]
     pub fn leader(&self) -> (ControllerEpoch, Option<BrokerId>) {
         self.reported_leader
     }
 
-    /// Whether the id of this node belongs to its session.
+    /// Returns whether the current session owns this node's broker ID.
     #[must_use]
     pub fn is_registered(&self) -> bool {
         self.is_registered
     }
 
-    /// Where the brokers listen whose sessions live.
+    /// Returns the addresses of all brokers with a live session.
     pub fn addresses(&self) -> impl Iterator<Item = (BrokerId, &BrokerAddress)> {
         self.brokers
             .iter()
             .map(|(id, session)| (*id, &session.address))
     }
 
-    /// Where a broker listens whose session lives.
+    /// Returns the address of `broker` if its session is alive.
     #[must_use]
     pub fn address(&self, broker: BrokerId) -> Option<&BrokerAddress> {
         self.brokers.get(&broker).map(|session| &session.address)
     }
 
-    /// The session with the ensemble, and the time-out that was negotiated; none while there is none.
+    /// Returns the ID and negotiated timeout of the ZooKeeper session, if there is one.
     #[must_use]
     pub fn session(&self) -> Option<(i64, std::time::Duration)> {
         self.session
     }
 
-    /// Whether what was asked last is still under way: a node that stops waits for it.
+    /// Returns whether this node still leads or has a resignation in flight. A graceful shutdown
+    /// waits for this to end.
     #[must_use]
     pub fn is_handing_over(&self) -> bool {
         !matches!(self.role, Role::Standby)
@@ -209,18 +240,19 @@ impl Zookeeper {
                 .any(|asked| matches!(asked, Asked::Resigned))
     }
 
-    /// Ends the session, and with it the node's ephemeral znodes. The node takes part in nothing after.
+    /// Closes the session, which deletes the node's ephemeral znodes. The store ignores all later
+    /// events.
     pub fn close(&mut self, effects: &mut Effects) {
         self.failed = true;
         let close = EnsembleRequest::Close(self.number);
         effects.outputs.push(Output::Ensemble(close));
     }
 
-    /// It cannot go on.
-    fn fail(&mut self, why: String, effects: &mut Effects) {
-        tracing::error!("{why}");
+    /// Logs a fatal error and asks the process to exit.
+    fn fail(&mut self, reason: String, effects: &mut Effects) {
+        tracing::error!("{reason}");
         self.failed = true;
-        effects.outputs.push(Output::Exit(why));
+        effects.outputs.push(Output::Exit(reason));
     }
 
     fn open_session(&mut self, effects: &mut Effects) {
@@ -335,7 +367,7 @@ impl Store for Zookeeper {
             EnsembleEvent::Changed(number, path, change) if number == self.number => {
                 self.on_changed(now, &path, change, effects);
             }
-            // Of a session that is over.
+            // The event belongs to an earlier session.
             EnsembleEvent::Session(..) | EnsembleEvent::Changed(..) => {}
         }
     }
@@ -359,7 +391,8 @@ impl Store for Zookeeper {
             return;
         }
         if !self.connected && self.may_end_at <= now.instant {
-            // Whether the session has ended is known to the ensemble alone; who cannot ask acts as if it had.
+            // Only ZooKeeper knows whether the session has expired. A node that cannot reach it
+            // must assume so.
             self.may_end_at = Instant::NEVER;
             self.lose(now, effects);
         }

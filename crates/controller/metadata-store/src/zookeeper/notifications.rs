@@ -1,5 +1,5 @@
-//! Notifications of changed ACLs, users and quotas, which Kafka's authorizer reads. They are deleted after a quarter of an hour, as
-//! Kafka's brokers do.
+//! Deletes old change notifications for ACLs, users and quotas. Kafka's authorizer reads these
+//! znodes, and Kafka's brokers also expire them after 15 minutes.
 
 use std::time::Duration;
 
@@ -11,17 +11,21 @@ use super::znodes::paths;
 use super::{Role, Zookeeper};
 use crate::Effects;
 
-/// How long a reader has at least.
+/// Minimum time for which a notification is retained.
+// RENAME KEPT_FOR RETENTION
 const KEPT_FOR: Duration = Duration::from_secs(15 * 60);
-/// Most that are deleted at a time, of each kind.
+/// Maximum number of notifications deleted per round under each parent.
+// RENAME DELETED_AT_ONCE DELETIONS_PER_ROUND_MAX
 const DELETED_AT_ONCE: usize = 1_000;
-/// What the names of notifications begin with.
+/// Name prefixes of notification znodes.
 const PREFIXES: [&str; 2] = ["acl_changes_", "config_change_"];
 
-/// Which notifications were there when an active controller looked last.
+/// Notifications found by the last scan, which the next scan deletes.
 #[derive(Debug)]
 pub(super) struct OldNotifications {
+    // RENAME look_at next_scan_at
     pub(super) look_at: Instant,
+    // RENAME seen paths
     seen: Vec<String>,
 }
 
@@ -35,7 +39,7 @@ impl OldNotifications {
 }
 
 impl Zookeeper {
-    /// Deletes what was there the last time already, and looks what is there now.
+    /// Deletes the notifications found by the previous scan and starts a new scan, if one is due.
     pub(super) fn delete_old_notifications(&mut self, now: Now, effects: &mut Effects) {
         let Role::Active(lead) = &mut self.role else {
             return;
@@ -48,12 +52,12 @@ impl Zookeeper {
         for path in std::mem::take(&mut old.seen) {
             let version = None;
             let delete = Operation::Write(vec![Write::Delete { path, version }]);
-            // Another process may have deleted it before.
+            // Another process may already have deleted the znode.
             self.ask(Asked::Deletion, delete, effects);
         }
         for parent in paths::NOTIFICATIONS {
-            let asked = Asked::Notifications(parent);
-            self.ask(asked, Operation::Children(parent.to_owned()), effects);
+            let purpose = Asked::Notifications(parent);
+            self.ask(purpose, Operation::Children(parent.to_owned()), effects);
         }
     }
 

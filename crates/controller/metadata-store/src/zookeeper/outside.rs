@@ -1,5 +1,7 @@
-//! What other programs change while this node is the active controller: Kafka's tools write ACLs, users and quotas into the
-//! ensemble without asking a broker. The controller watches these znodes, and tells brokers of each change in records.
+//! Picks up changes made by external tools.
+//!
+//! Kafka's tools can write ACLs, users and quotas directly to ZooKeeper. The active controller
+//! watches these znodes and converts each change into metadata records for the brokers.
 
 use environment::{Answer, EnsembleError, Operation};
 use types::Now;
@@ -13,20 +15,22 @@ use crate::Effects;
 type Result = std::result::Result<Answer, EnsembleError>;
 
 impl Zookeeper {
-    /// Begins to hear of changes, until the connection ends.
+    /// Watches the shared znodes for the lifetime of the connection.
     pub(super) fn watch_shared(&mut self, effects: &mut Effects) {
         for path in paths::SHARED {
-            self.watch(path, true, effects);
+            self.watch_subtree(path, effects);
         }
     }
 
-    /// Looks for what changed while there was no connection.
+    /// Re-reads all shared znodes to find changes made while the node was disconnected.
+    // RENAME look_at_all_shared refresh_all_shared
     pub(super) fn look_at_all_shared(&mut self, effects: &mut Effects) {
         for root in paths::SHARED {
             self.list_shared(root, effects);
         }
     }
 
+    // RENAME look_at_shared refresh_shared
     pub(super) fn look_at_shared(&mut self, path: &str, effects: &mut Effects) {
         self.get(Asked::Shared(path.to_owned()), path, effects);
     }
@@ -50,9 +54,9 @@ impl Zookeeper {
             }),
             Err(EnsembleError::NoNode) => None,
             other => {
-                let why = describe(&other);
+                let reason = describe(&other);
                 tracing::error!(
-                    "the znode {path} cannot be read: {why}. What it said before holds"
+                    "the znode {path} cannot be read: {reason}. Its previous content stays in effect"
                 );
                 return;
             }
@@ -68,8 +72,8 @@ impl Zookeeper {
             Ok(Answer::Children(names)) => names,
             Err(EnsembleError::NoNode) => Vec::new(),
             other => {
-                let why = describe(&other);
-                tracing::error!("the children of the znode {path} cannot be listed: {why}");
+                let reason = describe(&other);
+                tracing::error!("the children of the znode {path} cannot be listed: {reason}");
                 return;
             }
         };

@@ -1,10 +1,13 @@
-//! Who may take the id of this node when another session has it.
+//! Resolves conflicts in which another session owns this node's broker ID.
 //!
-//! The znode `/brokers/ids/N` of another session belongs to a process that is running, or to one that has ended. It is replaced
-//! only if it was created from the log directories of this node, under this run of the operating system, and nobody listens at
-//! the address in it. This process holds the lock of those directories, so the process before it has ended. A copy of the
-//! directories, on this machine or on another one, proves nothing. Without proof the node waits until that session ends, and
-//! gives up as soon as a broker answers at the address.
+//! The existing `/brokers/ids/N` belongs either to a running process or to one that has exited. It
+//! is replaced only if it was created from this node's log directories since the last boot, and its
+//! endpoints refuse connections. This process holds the locks on those directories, which proves
+//! that the previous process has exited. A copy of the directories, on this machine or another,
+//! proves nothing.
+//!
+//! Without that proof, the node waits for the other session to expire. It exits if a broker
+//! responds at one of the endpoints.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -25,36 +28,43 @@ use super::znodes::paths;
 use super::znodes::registrations::read_broker_id;
 use crate::Effects;
 
-/// Has the last session in which this node registered from a log directory.
+/// File in each log directory that records the last session in which this node registered.
+// RENAME FILE SESSION_FILE
 const FILE: &str = ".highwater-session";
-/// How long an address may take to answer.
+// RENAME PATIENCE PROBE_TIMEOUT
 const PATIENCE: Duration = Duration::from_secs(1);
-/// A session that goes on for so many times the session timeout belongs to a process that is running.
+/// A session that survives this many session timeouts belongs to a running process.
+// RENAME TIMEOUTS SESSION_TIMEOUTS_TO_WAIT
 const TIMEOUTS: u32 = 2;
-/// Above the calls of the controller that this store belongs to.
+/// First call ID for probes. It is above the IDs that the controller uses.
+// RENAME FIRST_CALL FIRST_CALL_ID
 const FIRST_CALL: u64 = 3 << 61;
 
-/// Another session has the id of this node.
+/// Another session that owns this node's broker ID.
 #[derive(Debug)]
 pub(super) struct IdOwner {
     session: i64,
-    /// The version of its znode.
+    /// Version of the broker znode.
     version: i32,
-    /// Its addresses that were not asked yet, other than those of this node.
+    /// Endpoints from the znode that have not been probed yet, excluding this node's own.
+    // RENAME unasked unprobed
     unasked: Vec<Endpoint>,
     call: Option<(CallId, Endpoint)>,
-    /// Whether all addresses that were asked refuse connections.
+    /// Whether all probed endpoints refused the connection.
+    // RENAME refuses all_refused
     refuses: bool,
 }
 
-/// The sessions in which this node has registered, as its log directories know them.
+/// Records this node's ZooKeeper session ID in its log directories.
 #[derive(Debug)]
 pub(super) struct SessionFiles {
     disk: Arc<dyn Disk>,
     directories: Vec<PathBuf>,
-    /// Sessions of earlier processes, which have ended.
+    /// Sessions of previous processes, which are known to have exited.
+    // RENAME ended previous_sessions
     ended: Vec<i64>,
-    /// The session that was written down last.
+    /// The session ID that was written last.
+    // RENAME written last_written
     written: Option<i64>,
 }
 
@@ -84,7 +94,7 @@ impl SessionFiles {
                 continue;
             };
             let content = json!({ "version": 1, "run": run, "session": session }).to_string();
-            // The file counts only until the machine restarts, so it needs no flush.
+            // The file is valid only until the next reboot, so it needs no flush.
             let file = self.disk.open(&path.join(FILE), OpenMode::Truncate);
             let written = file.and_then(|file| file.write_all_at(&[content.as_bytes()], 0));
             if let Err(error) = written {
@@ -98,8 +108,9 @@ impl SessionFiles {
     }
 }
 
-/// Names this run of the operating system and the directory. The mount is left out: that of a container is another one after
-/// each start.
+/// Identifies the current boot and the directory. The mount ID is omitted because it changes
+/// whenever a container restarts.
+// RENAME run boot_identity
 fn run(disk: &dyn Disk, directory: &Path) -> Option<Value> {
     let id = disk.boot_and_mount_id(directory).ok()?;
     let boot = id.split(' ').next()?;
@@ -107,20 +118,23 @@ fn run(disk: &dyn Disk, directory: &Path) -> Option<Value> {
 }
 
 impl Zookeeper {
-    /// Has the log directories of this node know its sessions: a process that starts again there takes its id back at once. This
-    /// process holds the locks of the directories.
+    /// Enables session files in `directories`, so that a restarted process can reclaim its broker
+    /// ID immediately. The caller must hold the locks on the directories.
+    // RENAME keep_sessions enable_session_files
     pub fn keep_sessions(&mut self, disk: Arc<dyn Disk>, directories: Vec<PathBuf>) {
         self.session_files = Some(SessionFiles::open(disk, directories));
     }
 
-    /// Writes the session down before anything is registered in it.
+    /// Saves the session ID. Must be called before the node registers in that session.
+    // RENAME note_session save_session_id
     pub(super) fn note_session(&mut self) {
         if let (Some((session, _)), Some(files)) = (self.session, &mut self.session_files) {
             files.write(session);
         }
     }
 
-    /// The id of this node belongs to another session. Asks at the address in the znode whether that process is running.
+    /// Handles a broker ID that another session owns, by probing the endpoints in its znode for a
+    /// running process.
     pub(super) fn on_id_taken(&mut self, now: Now, data: &[u8], stat: Stat, effects: &mut Effects) {
         if self.give_up_at == Instant::NEVER {
             let timeout = self.session.map_or(Duration::ZERO, |(_, timeout)| timeout);
@@ -148,7 +162,9 @@ impl Zookeeper {
         self.ask_owner(now, effects);
     }
 
-    /// Asks at the next address. After the last one the znode is replaced, or this node waits.
+    /// Probes the next endpoint. After the last one, either replaces the znode or waits for its
+    /// session to expire.
+    // RENAME ask_owner probe_id_owner
     fn ask_owner(&mut self, now: Now, effects: &mut Effects) {
         let Some(owner) = &mut self.owner else { return };
         if let Some(endpoint) = owner.unasked.pop() {
@@ -177,13 +193,14 @@ impl Zookeeper {
             return self.replace_old_znode(now, version, effects);
         }
         tracing::warn!(
-            "another process is registered as broker {} and does not answer: waiting until its ZooKeeper session {session:#x} \
+            "another process is registered as broker {} and does not respond: waiting until its ZooKeeper session {session:#x} \
              ends",
             self.settings.node
         );
     }
 
-    /// How a call of this store ended; whether it was one.
+    /// Handles the completion of a call, and returns whether it was a probe from this store.
+    // RENAME on_owner_asked on_probe_completed
     pub(super) fn on_owner_asked(
         &mut self,
         now: Now,
@@ -210,17 +227,19 @@ impl Zookeeper {
         true
     }
 
-    /// Ends this process: the id belongs to another one, which is running.
+    /// Exits because a running process owns the broker ID.
+    // RENAME fail_as_second fail_duplicate_id
     pub(super) fn fail_as_second(&mut self, running: &str, effects: &mut Effects) {
         let node = self.settings.node;
-        let why = format!(
+        let reason = format!(
             "another process has registered as broker {node} and is running {running}: give each its own broker.id (or node.id) and \
              log.dirs"
         );
-        self.fail(why, effects);
+        self.fail(reason, effects);
     }
 
-    /// The session of the other process has not ended in the time that it takes when a process has ended.
+    /// Exits if the other session has lasted longer than that of a dead process could.
+    // RENAME give_up_when_due check_id_conflict_deadline
     pub(super) fn give_up_when_due(&mut self, now: Now, effects: &mut Effects) {
         if self.give_up_at <= now.instant {
             self.give_up_at = Instant::NEVER;
@@ -230,7 +249,7 @@ impl Zookeeper {
         }
     }
 
-    /// Replaces the znode of an earlier process that has ended.
+    /// Replaces the znode of a previous process that has exited.
     fn replace_old_znode(&mut self, now: Now, version: i32, effects: &mut Effects) {
         let delete = Write::Delete {
             path: paths::broker_id(self.settings.node),

@@ -1,4 +1,5 @@
-//! The metadata log that an active controller serves: a snapshot of what it found, and what it has committed since.
+//! The metadata log that the active controller serves to brokers: a snapshot, followed by the
+//! batches committed since.
 
 use std::collections::VecDeque;
 
@@ -13,16 +14,17 @@ use crate::embedded::{SnapshotPart, snapshot_batches};
 use crate::{CommittedBatch, FetchedLog, LogFetch, encode_batch};
 
 #[derive(Clone, Debug)]
+// RENAME Encoded EncodedBatch
 struct Encoded {
     last_offset: Offset,
     bytes: Bytes,
 }
 
-/// A log in memory. ZooKeeper has everything that is in it.
+/// An in-memory log. All of its content is durable in ZooKeeper.
 #[derive(Debug)]
 pub(super) struct ServedLog {
     epoch: ControllerEpoch,
-    /// The end of what the snapshot holds, which is where the log begins.
+    /// End offset of the snapshot, which is also the log start offset.
     start: Offset,
     snapshot: Bytes,
     batches: VecDeque<Encoded>,
@@ -42,7 +44,7 @@ fn encode_snapshot(
         Ok(())
     });
     if let Err(error) = batches {
-        // Nothing here can fail but an encoder that is wrong.
+        // Writing to memory cannot fail, so this is a bug in the encoder.
         panic!("a snapshot of the metadata cannot be encoded: {error}");
     }
     snapshot.freeze()
@@ -86,6 +88,7 @@ impl ServedLog {
         self.batches.push_back(Encoded { last_offset, bytes });
     }
 
+    // RENAME keep_snapshot save_snapshot
     pub(super) fn keep_snapshot(
         &mut self,
         end: Offset,
@@ -118,12 +121,14 @@ impl ServedLog {
         }
     }
 
-    fn answer(&self, asked: LogPosition) -> FetchAnswer {
-        let own = asked.epoch.0 == self.epoch.0;
-        if asked.offset < self.start || asked.offset == self.start && !own {
-            // Another controller's log is no beginning of this one: the snapshot is loaded as a difference.
+    // RENAME answer fetch_outcome
+    fn answer(&self, requested: LogPosition) -> FetchAnswer {
+        let own = requested.epoch.0 == self.epoch.0;
+        if requested.offset < self.start || requested.offset == self.start && !own {
+            // Another controller's log is not a prefix of this one, so the fetcher must load the
+            // snapshot.
             FetchAnswer::Snapshot(self.position(self.start))
-        } else if asked.offset > self.end || !own {
+        } else if requested.offset > self.end || !own {
             FetchAnswer::Diverging(self.position(self.end))
         } else {
             FetchAnswer::Read { until: self.end }
@@ -146,19 +151,21 @@ impl ServedLog {
 }
 
 impl Zookeeper {
-    fn refusal(&self, cluster_id: Option<&str>, asked: LeaderEpoch) -> Option<EpochRefusal> {
+    // RENAME refusal check_request
+    fn refusal(&self, cluster_id: Option<&str>, requested: LeaderEpoch) -> Option<EpochRefusal> {
         let (epoch, _) = self.leader();
         if cluster_id.is_some() && self.cluster_id().is_some() && cluster_id != self.cluster_id() {
             Some(EpochRefusal::ClusterId)
-        } else if asked.0 < epoch.0 {
+        } else if requested.0 < epoch.0 {
             Some(EpochRefusal::Fenced)
-        } else if asked.0 > epoch.0 {
+        } else if requested.0 > epoch.0 {
             Some(EpochRefusal::Unknown)
         } else {
             None
         }
     }
 
+    // RENAME answer_fetch handle_fetch
     pub(super) fn answer_fetch(&self, fetch: &LogFetch) -> FetchedLog {
         let request = &fetch.request;
         let refusal = self.refusal(request.cluster_id.as_deref(), request.leader_epoch);
@@ -183,10 +190,8 @@ impl Zookeeper {
         fetched
     }
 
-    /// Reads a part of the snapshot.
-    ///
-    /// # Errors
-    /// Why not, for the answer.
+    /// Reads one chunk of the snapshot, or returns the error for the response.
+    // RENAME snapshot_part read_snapshot_chunk
     pub fn snapshot_part(
         &self,
         request: &SnapshotRequest,

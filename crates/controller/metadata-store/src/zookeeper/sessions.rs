@@ -1,5 +1,5 @@
-//! The brokers' sessions: `/brokers/ids/N` lives as long as the session of the node that made it, and the transaction that
-//! made it is the broker's epoch (KIP-380).
+//! Tracks broker sessions. `/brokers/ids/N` is ephemeral, and the ID of the ZooKeeper transaction
+//! that created it is the broker epoch (KIP-380).
 
 use environment::{Answer, Change, EnsembleError, Operation, Stat, Write};
 use types::{BrokerId, Instant, Now};
@@ -10,10 +10,11 @@ use super::znodes::registrations::{self, BrokerAddress};
 use super::{Role, Zookeeper};
 use crate::{Effects, StoreEvent};
 
-/// A broker whose session lives.
+/// A broker with a live session.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) struct BrokerSession {
-    /// The transaction that made its znode.
+    /// ID of the transaction that created the broker's znode.
+    // RENAME created creation_zxid
     pub(super) created: i64,
     pub(super) address: BrokerAddress,
 }
@@ -21,13 +22,14 @@ pub(super) struct BrokerSession {
 type Result = std::result::Result<Answer, EnsembleError>;
 
 impl Zookeeper {
-    /// Makes this node's own znode.
+    /// Creates this node's broker znode.
     pub(super) fn register(&mut self, now: Now, effects: &mut Effects) {
         self.note_session();
         let create = self.own_znode(now);
         self.ask(Asked::Registration, Operation::Write(vec![create]), effects);
     }
 
+    // RENAME own_znode broker_znode_write
     pub(super) fn own_znode(&self, now: Now) -> Write {
         Write::Create {
             path: paths::broker_id(self.settings.node),
@@ -40,7 +42,7 @@ impl Zookeeper {
         match result {
             Ok(_) => self.registered(now, effects),
             Err(EnsembleError::Refused { .. }) => {
-                // Whose is the one that is there?
+                // The znode already exists. Check which session owns it.
                 let path = paths::broker_id(self.settings.node);
                 self.get(Asked::OwnRegistration, &path, effects);
             }
@@ -48,7 +50,9 @@ impl Zookeeper {
         }
     }
 
-    /// The id belongs to this session: only now may the node contest the controllership.
+    /// Completes the registration. The node may run for controller only after it owns its broker
+    /// ID.
+    // RENAME registered on_registered
     fn registered(&mut self, now: Now, effects: &mut Effects) {
         self.is_registered = true;
         self.owner = None;
@@ -56,6 +60,7 @@ impl Zookeeper {
         self.consider(now, effects);
     }
 
+    // RENAME on_own_registration on_registration_owner
     pub(super) fn on_own_registration(&mut self, now: Now, result: Result, effects: &mut Effects) {
         let own = self.session.map(|(id, _)| id);
         match result {
@@ -64,7 +69,7 @@ impl Zookeeper {
                 self.fail_as_second("in another ZooKeeper session", effects);
             }
             Ok(Answer::Node(data, stat)) => self.on_id_taken(now, &data, stat, effects),
-            // It went just now.
+            // The znode has just been deleted.
             Err(EnsembleError::NoNode) => self.register(now, effects),
             _ => {}
         }
@@ -96,8 +101,8 @@ impl Zookeeper {
         match result {
             Ok(Answer::Node(data, stat)) => match registrations::read_broker_id(&data) {
                 Ok(address) => self.broker_lives(broker, stat, address, effects),
-                Err(why) => tracing::error!(
-                    "the znode {} cannot be used: {why}. Nothing was changed; broker {broker} counts as not running until the znode is \
+                Err(reason) => tracing::error!(
+                    "the znode {} cannot be used: {reason}. Nothing was changed; broker {broker} counts as not running until the znode is \
                      repaired",
                     paths::broker_id(broker)
                 ),
@@ -107,6 +112,7 @@ impl Zookeeper {
         }
     }
 
+    // RENAME broker_lives on_broker_up
     fn broker_lives(
         &mut self,
         broker: BrokerId,
@@ -128,6 +134,7 @@ impl Zookeeper {
         }
     }
 
+    // RENAME broker_ended on_broker_down
     fn broker_ended(&mut self, broker: BrokerId, effects: &mut Effects) {
         if self.brokers.remove(&broker).is_some() && matches!(self.role, Role::Active(_)) {
             effects
@@ -154,7 +161,8 @@ impl Zookeeper {
                 self.broker_ended(broker, effects);
                 let waits = self.give_up_at != Instant::NEVER;
                 if broker == self.settings.node && (self.is_registered || waits) {
-                    // Deleted by hand, or the session that this node waits for has ended.
+                    // The znode was deleted manually, or the session that this node was waiting for
+                    // has expired.
                     self.register(now, effects);
                 }
             }

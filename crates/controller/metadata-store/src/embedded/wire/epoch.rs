@@ -1,4 +1,4 @@
-//! BeginQuorumEpoch (53) and EndQuorumEpoch (54).
+//! Conversions for the BeginQuorumEpoch (53) and EndQuorumEpoch (54) APIs.
 
 use metadata::internal_topics::CLUSTER_METADATA;
 use protocol::ErrorCode;
@@ -37,6 +37,7 @@ pub(super) fn begin_request(
     }
 }
 
+// RENAME read_begin read_begin_request
 pub(crate) fn read_begin(
     request: &begin_quorum_epoch::BeginQuorumEpochRequest,
 ) -> Option<BeginQuorumEpochRequest> {
@@ -54,6 +55,7 @@ pub(crate) fn read_begin(
     })
 }
 
+// RENAME begin_invalid invalid_begin_response
 pub(crate) fn begin_invalid() -> begin_quorum_epoch::BeginQuorumEpochResponse {
     begin_quorum_epoch::BeginQuorumEpochResponse {
         error_code: ErrorCode::InvalidRequest as i16,
@@ -62,22 +64,22 @@ pub(crate) fn begin_invalid() -> begin_quorum_epoch::BeginQuorumEpochResponse {
 }
 
 pub(crate) fn begin_response(
-    answer: EpochAnswer,
+    result: EpochAnswer,
     voters: &Voters,
 ) -> begin_quorum_epoch::BeginQuorumEpochResponse {
     use begin_quorum_epoch::response::{NodeEndpoint, PartitionData, TopicData};
-    let (error_code, partition_error) = codes(answer.refusal);
+    let (error_code, partition_error) = codes(result.refusal);
     let partition = PartitionData {
         partition_index: 0,
         error_code: partition_error,
-        leader_id: id(answer.leader),
-        leader_epoch: answer.epoch.0,
+        leader_id: id(result.leader),
+        leader_epoch: result.epoch.0,
     };
     let topic = TopicData {
         topic_name: CLUSTER_METADATA.into(),
         partitions: vec![partition],
     };
-    let endpoint = leader_endpoint(answer.leader, voters);
+    let endpoint = leader_endpoint(result.leader, voters);
     let endpoint = endpoint.map(|(node_id, host, port)| NodeEndpoint {
         node_id,
         host,
@@ -94,13 +96,21 @@ pub(crate) fn begin_response(
     }
 }
 
-pub(super) fn read_epoch(error_code: i16, partition: Option<(i16, i32, i32)>) -> EpochAnswer {
+/// The partition-level fields that BeginQuorumEpoch and EndQuorumEpoch responses have in common.
+pub(super) struct PartitionResult {
+    pub(super) error_code: i16,
+    pub(super) leader_id: i32,
+    pub(super) leader_epoch: i32,
+}
+
+// RENAME read_epoch read_epoch_response
+pub(super) fn read_epoch(error_code: i16, partition: Option<PartitionResult>) -> EpochAnswer {
     let top = read_refusal(error_code);
     match partition {
-        Some((code, leader, epoch)) => EpochAnswer {
-            epoch: LeaderEpoch(epoch),
-            leader: node(leader),
-            refusal: top.or(read_refusal(code)),
+        Some(partition) => EpochAnswer {
+            epoch: LeaderEpoch(partition.leader_epoch),
+            leader: node(partition.leader_id),
+            refusal: top.or(read_refusal(partition.error_code)),
         },
         None => EpochAnswer {
             epoch: LeaderEpoch::NONE,
@@ -142,6 +152,7 @@ pub(super) fn end_request(
     }
 }
 
+// RENAME read_end read_end_request
 pub(crate) fn read_end(
     request: &end_quorum_epoch::EndQuorumEpochRequest,
 ) -> Option<EndQuorumEpochRequest> {
@@ -165,6 +176,7 @@ pub(crate) fn read_end(
     })
 }
 
+// RENAME end_invalid invalid_end_response
 pub(crate) fn end_invalid() -> end_quorum_epoch::EndQuorumEpochResponse {
     end_quorum_epoch::EndQuorumEpochResponse {
         error_code: ErrorCode::InvalidRequest as i16,
@@ -173,22 +185,22 @@ pub(crate) fn end_invalid() -> end_quorum_epoch::EndQuorumEpochResponse {
 }
 
 pub(crate) fn end_response(
-    answer: EpochAnswer,
+    result: EpochAnswer,
     voters: &Voters,
 ) -> end_quorum_epoch::EndQuorumEpochResponse {
     use end_quorum_epoch::response::{NodeEndpoint, PartitionData, TopicData};
-    let (error_code, partition_error) = codes(answer.refusal);
+    let (error_code, partition_error) = codes(result.refusal);
     let partition = PartitionData {
         partition_index: 0,
         error_code: partition_error,
-        leader_id: id(answer.leader),
-        leader_epoch: answer.epoch.0,
+        leader_id: id(result.leader),
+        leader_epoch: result.epoch.0,
     };
     let topic = TopicData {
         topic_name: CLUSTER_METADATA.into(),
         partitions: vec![partition],
     };
-    let endpoint = leader_endpoint(answer.leader, voters);
+    let endpoint = leader_endpoint(result.leader, voters);
     let endpoint = endpoint.map(|(node_id, host, port)| NodeEndpoint {
         node_id,
         host,

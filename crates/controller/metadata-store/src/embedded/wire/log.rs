@@ -1,4 +1,4 @@
-//! Fetch (1) and FetchSnapshot (59) of the metadata log.
+//! Conversions for the Fetch (1) and FetchSnapshot (59) APIs on the metadata log.
 
 use std::time::Duration;
 
@@ -19,7 +19,8 @@ use super::{
 use crate::embedded::SnapshotPart;
 use crate::{FetchedLog, LogFetch};
 
-/// Maximum size of the records in a fetch response, whatever the request allows. A single batch may exceed it.
+/// Maximum size of the records in a fetch response, even if the request allows more. A single batch
+/// may exceed it.
 const RESPONSE_BYTES_MAX: i32 = 8 << 20;
 
 pub(super) fn fetch_request(
@@ -129,7 +130,8 @@ pub(super) fn snapshot_request(
     }
 }
 
-/// What a request for a part of a snapshot asks, and how many bytes at most; none when it asks for anything else.
+/// Returns the snapshot request and its byte limit, or `None` if the request is malformed or not
+/// for the metadata log.
 #[must_use]
 pub fn read_snapshot_request(
     request: &fetch_snapshot::FetchSnapshotRequest,
@@ -145,7 +147,7 @@ pub fn read_snapshot_request(
     let position = u64::try_from(partition.position).ok()?;
     let bytes_max = u64::try_from(request.max_bytes).ok()?;
     ours.then(|| {
-        let asked = SnapshotRequest {
+        let parsed = SnapshotRequest {
             cluster_id: string(&request.cluster_id),
             replica: BrokerId(request.replica_id),
             leader_epoch: LeaderEpoch(partition.current_leader_epoch),
@@ -155,7 +157,7 @@ pub fn read_snapshot_request(
             },
             position,
         };
-        (asked, bytes_max)
+        (parsed, bytes_max)
     })
 }
 
@@ -188,18 +190,19 @@ pub(super) fn read_snapshot_response(
     (chunk, Some(bytes))
 }
 
-/// A fetch of the metadata log, as it was asked for.
+/// A parsed Fetch request for the metadata log.
 #[derive(Clone, Debug)]
+// RENAME AskedLog MetadataFetchRequest
 pub struct AskedLog {
-    /// What of it.
     pub fetch: LogFetch,
-    /// How long an answer without records may wait.
+    /// Maximum time to wait for records before responding.
+    // RENAME wait max_wait
     pub wait: Duration,
-    /// How the request named the topic, for the answer.
+    /// Topic name and ID from the request, echoed in the response.
     topic: (Text, Uuid),
 }
 
-/// What a fetch asks of the metadata log; none when it asks for anything else.
+/// Parses a Fetch request. Returns `None` unless it is for the metadata log and nothing else.
 #[must_use]
 pub fn read_fetch_request(request: &fetch::FetchRequest, version: i16) -> Option<AskedLog> {
     let [topic] = request.topics.as_slice() else {
@@ -225,7 +228,7 @@ pub fn read_fetch_request(request: &fetch::FetchRequest, version: i16) -> Option
         .max_bytes
         .min(partition.partition_max_bytes)
         .clamp(1, RESPONSE_BYTES_MAX);
-    let asked = FetchRequest {
+    let parsed = FetchRequest {
         cluster_id: string(&request.cluster_id),
         replica: node(replica),
         leader_epoch: LeaderEpoch(partition.current_leader_epoch),
@@ -236,7 +239,7 @@ pub fn read_fetch_request(request: &fetch::FetchRequest, version: i16) -> Option
     };
     Some(AskedLog {
         fetch: LogFetch {
-            request: asked,
+            request: parsed,
             bytes_max: u64::from(bytes.unsigned_abs()),
         },
         wait: Duration::from_millis(u64::try_from(request.max_wait_ms).unwrap_or(0)),
@@ -244,10 +247,10 @@ pub fn read_fetch_request(request: &fetch::FetchRequest, version: i16) -> Option
     })
 }
 
-/// The answer to a fetch of the metadata log.
+/// Builds the response to a fetch of the metadata log.
 #[must_use]
 pub fn fetch_response(
-    asked: &AskedLog,
+    request: &AskedLog,
     fetched: FetchedLog,
     voters: &Voters,
 ) -> fetch::FetchResponse {
@@ -291,7 +294,7 @@ pub fn fetch_response(
         }
         FetchAnswer::Refused(refusal) => partition.error_code = refusal_code(refusal).code(),
     }
-    let (topic, topic_id) = asked.topic.clone();
+    let (topic, topic_id) = request.topic.clone();
     let endpoint = leader_endpoint(fetched.leader, voters);
     let endpoint = endpoint.map(|(node_id, host, port)| NodeEndpoint {
         node_id,
@@ -310,10 +313,10 @@ pub fn fetch_response(
     }
 }
 
-/// The answer to a request for a part of a snapshot.
+/// Builds a FetchSnapshot response.
 #[must_use]
 pub fn snapshot_response(
-    asked: &SnapshotRequest,
+    request: &SnapshotRequest,
     part: Result<SnapshotPart, EpochRefusal>,
     leader: (ControllerEpoch, Option<BrokerId>),
     voters: &Voters,
@@ -325,14 +328,14 @@ pub fn snapshot_response(
     let mut partition = PartitionSnapshot {
         index: 0,
         snapshot_id: SnapshotId {
-            end_offset: asked.snapshot.offset.0,
-            epoch: asked.snapshot.epoch.0,
+            end_offset: request.snapshot.offset.0,
+            epoch: request.snapshot.epoch.0,
         },
         current_leader: LeaderIdAndEpoch {
             leader_id: id(leader),
             leader_epoch: epoch.0,
         },
-        position: i64::try_from(asked.position).unwrap_or(i64::MAX),
+        position: i64::try_from(request.position).unwrap_or(i64::MAX),
         ..PartitionSnapshot::default()
     };
     match part {
@@ -359,8 +362,9 @@ pub fn snapshot_response(
     }
 }
 
-/// The answer to a request for a part of a snapshot that is refused as a whole.
+/// Builds a FetchSnapshot response with a top-level error.
 #[must_use]
+// RENAME snapshot_refused snapshot_error_response
 pub fn snapshot_refused(error: ErrorCode) -> fetch_snapshot::FetchSnapshotResponse {
     fetch_snapshot::FetchSnapshotResponse {
         error_code: error.code(),

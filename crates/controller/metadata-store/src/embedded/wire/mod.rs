@@ -1,4 +1,4 @@
-//! The quorum's messages in Kafka's wire structs, and back.
+//! Converts between the quorum's messages and Kafka's protocol messages.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -33,7 +33,7 @@ pub(crate) use vote::{read_vote, vote_invalid, vote_response};
 
 type Voters = BTreeMap<BrokerId, Endpoint>;
 
-/// What the voters ask each other.
+/// The APIs that voters use among themselves.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Api {
     /// Vote (52).
@@ -60,23 +60,29 @@ impl Api {
     }
 }
 
+// RENAME text to_text
 fn text(value: &Option<String>) -> Option<Text> {
     value.as_deref().map(Text::from)
 }
 
+// RENAME string to_owned_string
 fn string(value: &Option<Text>) -> Option<String> {
     value.as_ref().map(|value| value.as_str().to_owned())
 }
 
+// RENAME id encode_node_id
 fn id(node: Option<BrokerId>) -> i32 {
     node.unwrap_or(BrokerId::NONE).0
 }
 
+// RENAME node decode_node_id
 fn node(id: i32) -> Option<BrokerId> {
     (id >= 0).then_some(BrokerId(id))
 }
 
-/// The request as a question to another voter. The committed level of the cluster says what that has for certain.
+/// Builds the protocol request for another voter. The committed `metadata.version` determines which
+/// API versions that voter is sure to support.
+// RENAME question build_request
 pub(crate) fn question(
     request: &Request,
     to: BrokerId,
@@ -104,55 +110,65 @@ pub(crate) fn question(
     }
 }
 
-/// An answer: what it means to the quorum, and the records that came along.
+/// Decodes a response into the quorum's message and any records or snapshot bytes that it carries.
+// RENAME decode decode_response
 pub(crate) fn decode(
-    what: Api,
-    answer: environment::Response,
+    api: Api,
+    encoded: environment::Response,
 ) -> Result<(Response, Option<Bytes>), DecodeError> {
-    Ok(match what {
+    Ok(match api {
         Api::Vote => {
-            let response = read_answer::<votes::VoteRequest>(answer)?;
+            let response = read_answer::<votes::VoteRequest>(encoded)?;
             (Response::Vote(vote::read_vote_response(&response)), None)
         }
         Api::BeginQuorumEpoch => {
-            let response = read_answer::<begin_quorum_epoch::BeginQuorumEpochRequest>(answer)?;
+            let response = read_answer::<begin_quorum_epoch::BeginQuorumEpochRequest>(encoded)?;
             let partition = response
                 .topics
                 .first()
                 .and_then(|topic| topic.partitions.first());
-            let facts = partition.map(|it| (it.error_code, it.leader_id, it.leader_epoch));
+            let partition = partition.map(|it| epoch::PartitionResult {
+                error_code: it.error_code,
+                leader_id: it.leader_id,
+                leader_epoch: it.leader_epoch,
+            });
             (
-                Response::Epoch(epoch::read_epoch(response.error_code, facts)),
+                Response::Epoch(epoch::read_epoch(response.error_code, partition)),
                 None,
             )
         }
         Api::EndQuorumEpoch => {
-            let response = read_answer::<end_quorum_epoch::EndQuorumEpochRequest>(answer)?;
+            let response = read_answer::<end_quorum_epoch::EndQuorumEpochRequest>(encoded)?;
             let partition = response
                 .topics
                 .first()
                 .and_then(|topic| topic.partitions.first());
-            let facts = partition.map(|it| (it.error_code, it.leader_id, it.leader_epoch));
+            let partition = partition.map(|it| epoch::PartitionResult {
+                error_code: it.error_code,
+                leader_id: it.leader_id,
+                leader_epoch: it.leader_epoch,
+            });
             (
-                Response::Epoch(epoch::read_epoch(response.error_code, facts)),
+                Response::Epoch(epoch::read_epoch(response.error_code, partition)),
                 None,
             )
         }
         Api::Fetch => {
-            let response = read_answer::<fetch::FetchRequest>(answer)?;
+            let response = read_answer::<fetch::FetchRequest>(encoded)?;
             let (response, records) = log::read_fetch_response(response);
             (Response::Fetch(response), records)
         }
         Api::FetchSnapshot => {
-            let response = read_answer::<fetch_snapshot::FetchSnapshotRequest>(answer)?;
+            let response = read_answer::<fetch_snapshot::FetchSnapshotRequest>(encoded)?;
             let (chunk, bytes) = log::read_snapshot_response(response);
             (Response::Snapshot(chunk), bytes)
         }
     })
 }
 
-/// Kafka's code for a refusal.
+/// Returns Kafka's error code for a rejection.
 #[must_use]
+// RENAME refusal_code to_error_code
 pub fn refusal_code(refusal: EpochRefusal) -> ErrorCode {
     match refusal {
         EpochRefusal::Fenced => ErrorCode::FencedLeaderEpoch,
@@ -166,6 +182,7 @@ pub fn refusal_code(refusal: EpochRefusal) -> ErrorCode {
     }
 }
 
+// RENAME read_refusal from_error_code
 fn read_refusal(code: i16) -> Option<EpochRefusal> {
     const ALL: [EpochRefusal; 8] = [
         EpochRefusal::Fenced,
@@ -186,11 +203,13 @@ fn read_refusal(code: i16) -> Option<EpochRefusal> {
     Some(known.unwrap_or(EpochRefusal::Invalid))
 }
 
-/// A refusal that names the whole request and not a partition of it.
+/// Returns whether the error applies to the whole request rather than to a partition.
 fn is_top_level(refusal: EpochRefusal) -> bool {
     refusal == EpochRefusal::ClusterId
 }
 
+/// Returns the top-level and the partition-level error code. At most one of them is nonzero.
+// RENAME codes error_codes
 fn codes(refusal: Option<EpochRefusal>) -> (i16, i16) {
     let code = refusal.map_or(0, |refusal| refusal_code(refusal) as i16);
     if refusal.is_some_and(is_top_level) {

@@ -1,4 +1,4 @@
-//! Vote (52).
+//! Conversions for the Vote (52) API.
 
 use metadata::internal_topics::CLUSTER_METADATA;
 use protocol::ErrorCode;
@@ -29,9 +29,11 @@ pub(super) fn vote_request(request: &VoteRequest, to: BrokerId) -> vote::VoteReq
     }
 }
 
-/// Returns `None` for a malformed request, and for one that is addressed to another voter than `local`.
+/// Returns `None` if the request is malformed or addressed to a voter other than `local`.
 ///
-/// A candidate that has an outdated address for another voter would otherwise count this node's vote twice.
+/// Without this check, a candidate with an outdated address for another voter would count this
+/// node's vote twice.
+// RENAME read_vote read_vote_request
 pub(crate) fn read_vote(request: &vote::VoteRequest, local: BrokerId) -> Option<VoteRequest> {
     if node(request.voter_id).is_some_and(|voter| voter != local) {
         return None;
@@ -58,6 +60,7 @@ pub(crate) fn read_vote(request: &vote::VoteRequest, local: BrokerId) -> Option<
     })
 }
 
+// RENAME vote_invalid invalid_vote_response
 pub(crate) fn vote_invalid() -> vote::VoteResponse {
     vote::VoteResponse {
         error_code: ErrorCode::InvalidRequest as i16,
@@ -65,20 +68,20 @@ pub(crate) fn vote_invalid() -> vote::VoteResponse {
     }
 }
 
-pub(crate) fn vote_response(answer: &VoteResponse, voters: &Voters) -> vote::VoteResponse {
-    let (error_code, partition_error) = codes(answer.refusal);
+pub(crate) fn vote_response(result: &VoteResponse, voters: &Voters) -> vote::VoteResponse {
+    let (error_code, partition_error) = codes(result.refusal);
     let partition = vote::response::PartitionData {
         partition_index: 0,
         error_code: partition_error,
-        leader_id: id(answer.leader),
-        leader_epoch: answer.epoch.0,
-        vote_granted: answer.granted,
+        leader_id: id(result.leader),
+        leader_epoch: result.epoch.0,
+        vote_granted: result.granted,
     };
     let topic = vote::response::TopicData {
         topic_name: CLUSTER_METADATA.into(),
         partitions: vec![partition],
     };
-    let endpoint = leader_endpoint(answer.leader, voters);
+    let endpoint = leader_endpoint(result.leader, voters);
     let endpoints = endpoint.map(|(node_id, host, port)| vote::NodeEndpoint {
         node_id,
         host,

@@ -1,9 +1,9 @@
-//! A log or a snapshot that the disk has damaged.
+//! Tests for recovery from a corrupt log or snapshot.
 
 use super::*;
 
 #[test]
-fn a_log_that_is_damaged_asks_for_a_snapshot_and_starts_again_with_it() {
+fn corrupt_log_is_replaced_by_snapshot_and_survives_restart() {
     for (is_last, at) in [
         (false, 14),
         (false, 1_000),
@@ -27,7 +27,7 @@ fn a_log_that_is_damaged_asks_for_a_snapshot_and_starts_again_with_it() {
             segments.first()
         };
         let flipped = disk.flip_bit(Path::new(segment.expect("one")), at, 2);
-        flipped.expect("there is such a byte");
+        flipped.expect("offset is within the file");
         quorum.pass(SCRUBBED_WITHIN);
         assert!(quorum.members[0].store.wants_snapshot());
         let (offset, ..) = *account(&quorum, 0).log.last().expect("records");
@@ -50,7 +50,7 @@ fn a_log_that_is_damaged_asks_for_a_snapshot_and_starts_again_with_it() {
 }
 
 #[test]
-fn a_snapshot_that_is_damaged_or_gone_is_written_again() {
+fn corrupt_or_missing_snapshot_is_rewritten() {
     for is_gone in [false, true] {
         let mut quorum = Quorum::new(1, 8);
         quorum.contest(0);
@@ -74,7 +74,9 @@ fn a_snapshot_that_is_damaged_or_gone_is_written_again() {
         let path = Path::new(files.first().expect("one"));
         match is_gone {
             true => disk.remove_file(path).expect("removed"),
-            false => disk.flip_bit(path, 150, 2).expect("there is such a byte"),
+            false => disk
+                .flip_bit(path, 150, 2)
+                .expect("offset is within the file"),
         }
         quorum.pass(SCRUBBED_WITHIN);
         assert!(quorum.members[0].store.wants_snapshot());

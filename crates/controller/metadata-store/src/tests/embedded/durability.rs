@@ -1,11 +1,12 @@
-//! Nothing depends on a vote or a snapshot before its disk job has completed.
+//! Tests that nothing depends on a vote or snapshot until it is durable.
 
 use quorum_core::{LogFacts, State};
 
 use super::*;
 
 impl Quorum {
-    /// Runs for `time`, and returns the jobs of `instance` instead of running them.
+    /// Advances by `time`, and returns the disk jobs of `instance` instead of running them.
+    // RENAME pass_with_hung_jobs advance_with_hung_jobs
     fn pass_with_hung_jobs(&mut self, instance: usize, time: Duration) -> Vec<Happening> {
         let (end, mut hung) = (self.now.instant + time, Vec::new());
         while self.now.instant < end {
@@ -19,19 +20,19 @@ impl Quorum {
 }
 
 #[test]
-fn no_leader_is_elected_while_a_required_vote_is_not_durable() {
-    // With both choices of the hung member, it is the candidate once and the voter once.
+fn no_leader_is_elected_until_required_vote_is_durable() {
+    // The hung member is the candidate in one iteration and the voter in the other.
     for distance in [1, 2] {
         let mut quorum = Quorum::new(3, 5);
         contest_all(&mut quorum);
         let (old, epoch) = winner(&mut quorum);
-        // The followers store the cluster id first, so the job that hangs is the vote.
+        // Let the followers persist the cluster ID first, so that the hung job is the vote.
         quorum.pass(Duration::from_millis(600));
         quorum.cut.insert(old, Instant::NEVER);
         let others = [(old + 1) % 3, (old + 2) % 3];
         let hung = quorum.pass_with_hung_jobs((old + distance) % 3, Duration::from_secs(5));
         assert_eq!(hung.len(), 1, "one write is in flight at a time");
-        // A leader opens its epoch with a record.
+        // A new leader would have appended a record in its epoch.
         let written = others.map(|member| quorum.members[member].store.log.end().epoch.0);
         assert_eq!(written, [epoch.0; 2]);
         // Brokers never accept a lower epoch, so they must not learn one that a restart can undo.
@@ -47,7 +48,7 @@ fn no_leader_is_elected_while_a_required_vote_is_not_durable() {
 }
 
 #[test]
-fn log_is_kept_and_commits_continue_until_a_snapshot_is_durable() {
+fn log_is_retained_and_commits_continue_until_snapshot_is_durable() {
     let mut quorum = Quorum::new(1, 8);
     quorum.contest(0);
     let (_, epoch) = winner(&mut quorum);
@@ -103,7 +104,7 @@ fn handover_lasts_until_held_requests_are_sent() {
 }
 
 #[test]
-fn leader_whose_flush_hangs_lags_and_resigns_only_if_a_commit_needs_it() {
+fn leader_with_hung_flush_resigns_only_if_it_blocks_commits() {
     for is_voter_missing in [false, true] {
         let mut quorum = Quorum::new(3, 5);
         contest_all(&mut quorum);

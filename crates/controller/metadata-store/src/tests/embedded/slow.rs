@@ -1,4 +1,4 @@
-//! Elections with slow disks and slow links.
+//! Tests for elections with slow disks and slow networks.
 
 use std::time::Duration;
 
@@ -16,14 +16,14 @@ const fn ms(milliseconds: u64) -> Duration {
 /// Runs a quorum whose disks and links are slow, and whose requests time out.
 struct SlowQuorum {
     quorum: Quorum,
-    /// Duration of one flush, by member. Storing a vote takes two.
+    /// Duration of one flush on each member. Persisting a vote takes two flushes.
     flush: [Duration; 3],
-    /// One-way delay of the network.
+    /// One-way network delay.
     delay: Duration,
 }
 
-fn receiver(happening: &Happening) -> usize {
-    match happening {
+fn receiver(event: &Happening) -> usize {
+    match event {
         Happening::Flush(member, ..)
         | Happening::Run(member, ..)
         | Happening::Request(member, ..)
@@ -41,13 +41,13 @@ impl SlowQuorum {
             (at, index, None)
         });
         let events = quorum.happenings.iter();
-        let events = events.map(|(key, happening)| (key.0, receiver(happening), Some(*key)));
+        let events = events.map(|(key, event)| (key.0, receiver(event), Some(*key)));
         let next = timers.chain(events).min();
         let (at, member, key) = next.expect("a member");
         self.quorum.now.instant = self.quorum.now.instant.max(at);
         let order = self.quorum.order;
         match key.and_then(|key| self.quorum.happenings.remove(&key)) {
-            Some(happening) => self.quorum.happen(happening),
+            Some(event) => self.quorum.happen(event),
             None => self
                 .quorum
                 .with(member, |store, now, effects| store.tick(now, effects)),
@@ -59,31 +59,31 @@ impl SlowQuorum {
     fn delay_events_after(&mut self, order: u64, member: usize) {
         let keys = self.quorum.happenings.keys().copied();
         for key in keys.filter(|key| key.1 > order).collect::<Vec<_>>() {
-            let happening = self.quorum.happenings.remove(&key).expect("it exists");
-            let takes = match &happening {
+            let event = self.quorum.happenings.remove(&key).expect("it exists");
+            let takes = match &event {
                 Happening::Flush(..) => self.flush[member],
                 Happening::Run(..) => self.flush[member] * 2,
                 Happening::Request(..) | Happening::Answer(..) => self.delay,
             };
-            if let Happening::Request(_, from, call) = &happening {
+            if let Happening::Request(_, from, call) = &event {
                 let timeout = Happening::Answer(*from, call.id, Err(CallError::TimedOut));
                 let after = call.deadline.since(self.quorum.now.instant);
                 self.quorum.schedule(after, timeout);
             }
             let delayed = (key.0 + takes, key.1);
-            self.quorum.happenings.insert(delayed, happening);
+            self.quorum.happenings.insert(delayed, event);
         }
     }
 }
 
-/// Cuts the leader off, and asserts that a successor commits within `limit` and keeps its epoch.
-/// `flush` lists the two remaining members.
+/// Isolates the leader, and asserts that a successor is elected within `limit` and stays leader.
+/// `flush` holds the flush times of the two remaining members.
 fn assert_fails_over(flush: [Duration; 2], delay: Duration, limit: Duration) {
     for seed in 0..10 {
         let mut quorum = Quorum::new(3, seed);
         contest_all(&mut quorum);
         let (old, _) = winner(&mut quorum);
-        // The followers store the cluster id while their disks are still fast.
+        // Let the followers persist the cluster ID while their disks are still fast.
         quorum.pass(ms(600));
         quorum.cut.insert(old, Instant::NEVER);
         let deadline = quorum.now.instant + limit;

@@ -1,9 +1,9 @@
-//! Snapshots that a member takes or fetches.
+//! Tests for taking and fetching snapshots.
 
 use super::*;
 
 #[test]
-fn a_member_that_starts_again_goes_on_from_its_snapshot_and_log() {
+fn restarted_member_recovers_from_snapshot_and_log() {
     let mut quorum = Quorum::new(1, 8);
     quorum.contest(0);
     let (_, epoch) = winner(&mut quorum);
@@ -31,7 +31,7 @@ fn a_member_that_starts_again_goes_on_from_its_snapshot_and_log() {
     assert_eq!((*last_offset, kept), (at, &snapshot));
     quorum.members[0].reported.remove(0);
     quorum.contest(0);
-    wait_for(&mut quorum, "it wins again", |quorum| {
+    wait_for(&mut quorum, "the member is re-elected", |quorum| {
         quorum
             .reported(0)
             .iter()
@@ -54,7 +54,7 @@ fn a_member_that_starts_again_goes_on_from_its_snapshot_and_log() {
 }
 
 #[test]
-fn a_member_far_behind_is_given_a_snapshot() {
+fn lagging_member_fetches_snapshot() {
     let mut quorum = Quorum::new(3, 9);
     contest_all(&mut quorum);
     let (leader, epoch) = winner(&mut quorum);
@@ -93,11 +93,15 @@ fn a_member_far_behind_is_given_a_snapshot() {
             _ => None,
         });
     assert_eq!(snapshot, Some((at, content)));
-    wait_for(&mut quorum, "and what follows it", |quorum| {
-        let last = log.last().map(|(at, _, _)| *at);
-        quorum.reported(behind).iter().any(|event| match event {
-            StoreEvent::Batch(batch) => Some(batch.last_offset) == last,
-            _ => false,
-        })
-    });
+    wait_for(
+        &mut quorum,
+        "the batches after the snapshot arrive",
+        |quorum| {
+            let last = log.last().map(|(at, _, _)| *at);
+            quorum.reported(behind).iter().any(|event| match event {
+                StoreEvent::Batch(batch) => Some(batch.last_offset) == last,
+                _ => false,
+            })
+        },
+    );
 }

@@ -1,4 +1,4 @@
-//! Commits that are cut, and commits whose answers are lost.
+//! Tests for commits that span several writes or whose responses are lost.
 
 use std::time::Duration;
 
@@ -10,13 +10,13 @@ use crate::tests::{Cluster, account, contest_all, records, wait_for};
 use crate::{StoreEvent, Ticket};
 
 #[test]
-fn a_batch_beyond_one_write_is_cut_between_partitions_and_reported_part_by_part() {
+fn large_commit_is_split_and_reported_in_several_batches() {
     let mut instances = Instances::quiet(2, 1);
     contest_all(&mut instances);
     let (instance, epoch) = holder(&mut instances, ControllerEpoch(0));
     let records = large_topic("large", 5_000);
     instances.commit(instance, epoch, Ticket(1), records.clone());
-    wait_for(&mut instances, "it ends", |cluster| {
+    wait_for(&mut instances, "the commit completes", |cluster| {
         end_of(cluster.reported(instance), Ticket(1)).is_some()
     });
     assert!(matches!(
@@ -36,7 +36,8 @@ fn a_batch_beyond_one_write_is_cut_between_partitions_and_reported_part_by_part(
     );
 }
 
-/// The znodes of a topic's partitions.
+/// Counts the existing `state` znodes of a topic.
+// RENAME states count_state_znodes
 fn states(instances: &Instances, topic: &str, partitions: i32) -> usize {
     let path = |index| format!("/brokers/topics/{topic}/partitions/{index}/state");
     let found = (0..partitions).filter(|index| instances.data(&path(*index)).is_some());
@@ -44,7 +45,7 @@ fn states(instances: &Instances, topic: &str, partitions: i32) -> usize {
 }
 
 #[test]
-fn a_large_topic_keeps_all_partitions_whenever_its_controller_ends() {
+fn large_topic_creation_is_atomic_across_failover() {
     let mut finished = 0;
     for seed in 0..5 {
         let mut instances = Instances::quiet(2, seed);
@@ -60,7 +61,7 @@ fn a_large_topic_keeps_all_partitions_whenever_its_controller_ends() {
             [0, 12_001].contains(&found),
             "seed {seed}: {found} of 12,001 records"
         );
-        wait_for(&mut instances, "it ends", |cluster| {
+        wait_for(&mut instances, "the commit completes", |cluster| {
             end_of(cluster.reported(instance), Ticket(1)).is_some()
         });
         match end_of(instances.reported(instance), Ticket(1)) {
@@ -71,7 +72,7 @@ fn a_large_topic_keeps_all_partitions_whenever_its_controller_ends() {
             _ => {}
         }
         if found > 0 {
-            // What the first controller has only assigned is created, and can be changed.
+            // Partitions that the first controller only assigned now exist and can be changed.
             let last = PartitionChangeRecord {
                 topic_id: topic_id("large"),
                 partition_id: 11_999,
@@ -79,7 +80,7 @@ fn a_large_topic_keeps_all_partitions_whenever_its_controller_ends() {
                 ..PartitionChangeRecord::default()
             };
             instances.commit(successor, newer, Ticket(2), vec![last.into()]);
-            wait_for(&mut instances, "it ends", |cluster| {
+            wait_for(&mut instances, "the commit completes", |cluster| {
                 end_of(cluster.reported(successor), Ticket(2)).is_some()
             });
             let end = end_of(instances.reported(successor), Ticket(2));
@@ -92,7 +93,7 @@ fn a_large_topic_keeps_all_partitions_whenever_its_controller_ends() {
 }
 
 #[test]
-fn a_commit_whose_answer_is_lost_is_found_out_about() {
+fn commit_completes_after_its_response_is_lost() {
     for moment in 0..100 {
         let mut instances = Instances::quiet(1, moment);
         contest_all(&mut instances);
@@ -106,7 +107,7 @@ fn a_commit_whose_answer_is_lost_is_found_out_about() {
         instances.ensemble.disconnect(instances.now.instant, client);
         for ticket in 1..=3 {
             let ticket = Ticket(ticket);
-            wait_for(&mut instances, "it ends", |cluster| {
+            wait_for(&mut instances, "the commit completes", |cluster| {
                 end_of(cluster.reported(instance), ticket).is_some()
             });
             let end = end_of(instances.reported(instance), ticket);
@@ -119,7 +120,7 @@ fn a_commit_whose_answer_is_lost_is_found_out_about() {
         assert_eq!(
             account(&instances, instance).holds,
             Some(epoch),
-            "the session went on, and so does the controller"
+            "the session and the leadership survive the disconnect"
         );
     }
 }

@@ -1,6 +1,8 @@
-//! The contract, kept in a model ensemble; and what only this store promises.
+//! Runs the contract tests against a simulated ZooKeeper, and provides the fixture for
+//! ZooKeeper-specific tests.
 
 mod commits;
+// RENAME outside external_changes
 mod outside;
 mod sessions;
 mod trees;
@@ -33,30 +35,36 @@ fn new_disk() -> SimDisk {
     disk
 }
 
-/// A process with its log directory on a disk.
+/// Creates a store whose log directory is on `disk`.
 fn start(settings: ZookeeperSettings, disk: &SimDisk) -> Zookeeper {
     let mut store = Zookeeper::new(settings);
     store.keep_sessions(Arc::new(disk.clone()), vec!["/logs".into()]);
     store
 }
 
+// RENAME Instances ZookeeperCluster
 struct Instances {
     now: Now,
+    // RENAME ensemble zookeeper
     ensemble: Ensemble,
     instances: Vec<Zookeeper>,
+    // RENAME reported events
     reported: Vec<Vec<StoreEvent>>,
     exits: Vec<Option<String>>,
-    /// Counts runs: another process is another client.
+    /// Number of restarts per instance. Each new process is a new ZooKeeper client.
+    // RENAME runs restarts
     runs: Vec<u64>,
     disks: Vec<SimDisk>,
-    /// Ports at which a process accepts connections and never answers.
+    /// Ports that accept connections but never respond.
+    // RENAME silent unresponsive_ports
     silent: BTreeSet<u16>,
-    /// Counts what the ensemble was asked.
+    /// Number of requests sent to ZooKeeper.
+    // RENAME asked request_count
     asked: usize,
     random: Random,
 }
 
-/// The node of a instance, which listens at a port of its own.
+/// Returns the settings for an instance. Each instance has its own port.
 fn settings(instance: usize) -> ZookeeperSettings {
     ZookeeperSettings {
         node: node(instance),
@@ -104,6 +112,7 @@ impl Instances {
         }
     }
 
+    // RENAME quiet without_faults
     fn quiet(count: usize, seed: u64) -> Self {
         Self::new(
             count,
@@ -118,7 +127,7 @@ impl Instances {
         EnsembleClient(self.runs[instance] * 100 + instance as u64)
     }
 
-    /// Ends the process of a instance without a word, and starts another one.
+    /// Kills an instance without closing its session, and starts a new process.
     fn restart(&mut self, instance: usize) {
         let disk = self.disks[instance].clone();
         self.restart_with(instance, settings(instance), &disk);
@@ -133,7 +142,9 @@ impl Instances {
         self.contest(instance);
     }
 
-    /// What a call to a port of these nodes ends with: all of them are running.
+    /// Simulates a probe. Instances respond unless their port is marked unresponsive, and all other
+    /// ports refuse the connection.
+    // RENAME answer probe_result
     fn answer(&self, call: &Call) -> Result<Response, CallError> {
         let is_running =
             (0..self.instances.len()).any(|instance| port(instance) == call.endpoint.port);
@@ -147,11 +158,13 @@ impl Instances {
         }
     }
 
-    /// A znode of the cluster.
+    /// Reads a znode below the chroot.
+    // RENAME data znode
     fn data(&self, path: &str) -> Option<(Bytes, Stat)> {
         self.ensemble.get(&format!("/a/chroot{path}"))
     }
 
+    // RENAME write_by_hand set_znode
     fn write_by_hand(&mut self, path: &str, data: &'static str) {
         let set = Write::Set {
             path: format!("/a/chroot{path}"),
@@ -163,12 +176,14 @@ impl Instances {
             .expect("it is there");
     }
 
+    // RENAME with with_store
     fn with(&mut self, instance: usize, call: impl FnOnce(&mut Zookeeper, Now, &mut Effects)) {
         let mut effects = Effects::default();
         call(&mut self.instances[instance], self.now, &mut effects);
         self.carry_out(instance, effects);
     }
 
+    // RENAME carry_out apply_effects
     fn carry_out(&mut self, instance: usize, mut effects: Effects) {
         self.reported[instance].append(&mut effects.events);
         for output in effects.outputs {
@@ -178,7 +193,7 @@ impl Instances {
                     self.asked += 1;
                     self.ensemble.request(self.now.instant, client, request);
                 }
-                Output::Exit(why) => self.exits[instance] = Some(why),
+                Output::Exit(reason) => self.exits[instance] = Some(reason),
                 Output::Call(call) => {
                     let answer = self.answer(&call);
                     let mut next = Effects::default();
@@ -186,7 +201,7 @@ impl Instances {
                     assert!(store.on_called(self.now, call.id, &answer, &mut next));
                     self.carry_out(instance, next);
                 }
-                other => panic!("nobody expects {other:?}"),
+                other => panic!("unexpected output: {other:?}"),
             }
         }
     }
@@ -196,7 +211,7 @@ impl Instances {
             path: "/a/chroot/controller".to_owned(),
             version: None,
         };
-        // Nobody may have it just now.
+        // The znode may not exist at the moment.
         let _ = self.ensemble.write_by_hand(self.now.instant, &[delete]);
     }
 }
@@ -238,7 +253,7 @@ impl Cluster for Instances {
         loop {
             let due = (0..self.instances())
                 .map(|instance| (self.instances[instance].next_deadline(), instance));
-            let (due, instance) = due.min().expect("a instance");
+            let (due, instance) = due.min().expect("an instance");
             let next = self.ensemble.next_event().min(due);
             if next > end {
                 break;
@@ -247,7 +262,7 @@ impl Cluster for Instances {
             self.now.wall =
                 Timestamp(1_000 + i64::try_from(self.now.instant.0 / 1_000_000).expect("small"));
             for (client, event) in self.ensemble.run(self.now.instant) {
-                let instance = usize::try_from(client.0 % 100).expect("a instance");
+                let instance = usize::try_from(client.0 % 100).expect("an instance");
                 if client != self.client(instance) {
                     continue;
                 }
@@ -282,10 +297,10 @@ impl Cluster for Instances {
                 return;
             }
             self.delete_controller();
-            // One that is cut off is not there yet.
+            // Give partitioned instances time to reconnect.
             self.pass(Duration::from_millis(200));
         }
-        panic!("not everybody wins");
+        panic!("some instance was never elected");
     }
 }
 
@@ -296,7 +311,7 @@ fn commits_are_reported_in_order() {
 }
 
 #[test]
-fn an_ended_epoch_commits_nothing() {
+fn stale_epoch_commits_nothing() {
     for seed in 0..12 {
         an_epoch_that_has_ended_commits_nothing(&mut Instances::quiet(3, seed));
         an_epoch_that_has_ended_commits_nothing(&mut Instances::quiet(1, seed));
@@ -304,14 +319,14 @@ fn an_ended_epoch_commits_nothing() {
 }
 
 #[test]
-fn ends_agree_with_the_log_when_controllers_come_and_go() {
+fn commit_outcomes_match_log_across_failovers() {
     for seed in 0..40 {
         ends_agree_with_the_log(&mut Instances::quiet(3, seed), seed, 30);
     }
 }
 
 #[test]
-fn ends_agree_with_the_log_when_replies_are_lost() {
+fn commit_outcomes_match_log_when_responses_are_lost() {
     for seed in 0..25 {
         let model = EnsembleModel {
             seed,
@@ -352,7 +367,7 @@ fn large_topic(name: &str, partitions: i32) -> Vec<Record> {
         .collect()
 }
 
-/// What the newest snapshot and the batches after it hold.
+/// Returns the records of the latest snapshot and the batches after it.
 fn reported_records(reported: &[StoreEvent]) -> Vec<Record> {
     let mut all = Vec::new();
     for event in reported {
@@ -365,6 +380,7 @@ fn reported_records(reported: &[StoreEvent]) -> Vec<Record> {
     all
 }
 
+// RENAME end_of outcome_of
 fn end_of(reported: &[StoreEvent], wanted: Ticket) -> Option<StoreEvent> {
     let mut events = reported.iter();
     let is_end = |event: &&StoreEvent| match event {
@@ -376,7 +392,8 @@ fn end_of(reported: &[StoreEvent], wanted: Ticket) -> Option<StoreEvent> {
     events.find(is_end).cloned()
 }
 
-/// Who holds an epoch, without a look into records.
+/// Waits for a controller with an epoch greater than `above`, without inspecting the records.
+// RENAME holder wait_for_controller
 fn holder(instances: &mut Instances, above: ControllerEpoch) -> (usize, ControllerEpoch) {
     for _ in 0..30_000 {
         for instance in 0..instances.instances() {
@@ -394,5 +411,5 @@ fn holder(instances: &mut Instances, above: ControllerEpoch) -> (usize, Controll
         }
         instances.pass(Duration::from_millis(1));
     }
-    panic!("nobody wins");
+    panic!("no controller was elected");
 }

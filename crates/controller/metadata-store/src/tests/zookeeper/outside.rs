@@ -1,4 +1,4 @@
-//! Kafka's tools change ACLs and users while a controller is active.
+//! Tests for ACL changes that external tools make while a controller is active.
 
 use std::time::Duration;
 
@@ -44,7 +44,8 @@ fn acl(principal: &str) -> Record {
     .into()
 }
 
-/// Whom the records that were reported allow something.
+/// Returns the principals of the ACLs that an instance has reported.
+// RENAME allowed allowed_principals
 fn allowed(instances: &Instances, instance: usize) -> Vec<String> {
     let mut entries = Vec::new();
     for record in reported_records(&instances.reported[instance]) {
@@ -62,12 +63,14 @@ fn allowed(instances: &Instances, instance: usize) -> Vec<String> {
 }
 
 impl Instances {
+    // RENAME by_hand write_externally
     fn by_hand(&mut self, writes: &[Write]) {
         let now = self.now.instant;
         let written = self.ensemble.write_by_hand(now, writes);
         written.unwrap_or_else(|error| panic!("{error}: {writes:?}"));
     }
 
+    // RENAME set_orders set_orders_acls
     fn set_orders(&mut self, principals: &[&str]) {
         let set = Write::Set {
             path: format!("/a/chroot{ORDERS}"),
@@ -77,7 +80,7 @@ impl Instances {
         self.by_hand(&[set]);
     }
 
-    /// A controller, and the ACLs of one topic as a tool of Kafka makes them.
+    /// Starts a controller and creates the ACLs of one topic, as Kafka's tools would.
     fn with_acls(seed: u64) -> (Self, ControllerEpoch) {
         let mut instances = Self::quiet(1, seed);
         contest_all(&mut instances);
@@ -91,6 +94,7 @@ impl Instances {
         (instances, epoch)
     }
 
+    // RENAME has_lost has_lost_leadership
     fn has_lost(&self) -> bool {
         let mut events = self.reported[0].iter();
         events.any(|event| matches!(event, StoreEvent::Lost { .. }))
@@ -98,7 +102,7 @@ impl Instances {
 }
 
 #[test]
-fn what_another_program_changes_is_reported_and_is_not_undone() {
+fn external_change_is_reported_and_not_overwritten() {
     let (mut instances, epoch) = Instances::with_acls(1);
     assert_eq!(allowed(&instances, 0), ["User:a", "User:b"]);
     instances.set_orders(&["User:b"]);
@@ -115,11 +119,11 @@ fn what_another_program_changes_is_reported_and_is_not_undone() {
     instances.by_hand(&[Write::Delete { path, version }]);
     instances.pass(Duration::from_secs(1));
     assert_eq!(allowed(&instances, 0), [""; 0]);
-    assert!(!instances.has_lost(), "one controller did all of it");
+    assert!(!instances.has_lost(), "there was no failover");
 }
 
 #[test]
-fn a_change_at_the_same_time_wins_and_the_commit_is_decided_again() {
+fn concurrent_external_change_wins_and_commit_can_be_retried() {
     let (mut instances, epoch) = Instances::with_acls(2);
     instances.commit(0, epoch, Ticket(1), vec![acl("User:new")]);
     instances.set_orders(&["User:b"]);
@@ -136,7 +140,7 @@ fn a_change_at_the_same_time_wins_and_the_commit_is_decided_again() {
 }
 
 #[test]
-fn changes_without_a_connection_are_found_after_it() {
+fn changes_made_while_disconnected_are_found_on_reconnect() {
     let (mut instances, _) = Instances::with_acls(3);
     let (now, client) = (instances.now.instant, instances.client(0));
     instances
@@ -157,18 +161,18 @@ fn changes_without_a_connection_are_found_after_it() {
     }]);
     instances.pass(Duration::from_secs(5));
     assert_eq!(allowed(&instances, 0), ["User:d"]);
-    assert!(!instances.has_lost(), "the session lived on");
+    assert!(!instances.has_lost(), "the session survived");
 }
 
 #[test]
-fn a_corrupt_znode_leaves_what_held_before_and_cannot_be_changed() {
+fn corrupt_acl_znode_keeps_previous_acls_and_rejects_updates() {
     let (mut instances, _) = Instances::with_acls(4);
     instances.write_by_hand(ORDERS, r#"{"version":1,"acls":[{"principal":"User:a"}]}"#);
     instances.pass(Duration::from_secs(1));
     assert_eq!(allowed(&instances, 0), ["User:a", "User:b"]);
-    let why = instances.instances[0].cannot_store(&[acl("User:new")]);
-    let why = why.expect("refused");
-    assert!(why.contains(ORDERS), "{why}");
+    let reason = instances.instances[0].cannot_store(&[acl("User:new")]);
+    let reason = reason.expect("refused");
+    assert!(reason.contains(ORDERS), "{reason}");
     instances.set_orders(&["User:b"]);
     instances.pass(Duration::from_secs(1));
     assert_eq!(allowed(&instances, 0), ["User:b"]);
@@ -179,12 +183,12 @@ fn a_corrupt_znode_leaves_what_held_before_and_cannot_be_changed() {
 }
 
 #[test]
-fn notifications_are_there_for_a_quarter_of_an_hour() {
+fn notifications_are_retained_for_15_minutes_then_deleted() {
     let (mut instances, epoch) = Instances::with_acls(5);
     instances.commit(0, epoch, Ticket(1), vec![acl("User:new")]);
     instances.pass(Duration::from_secs(15 * 60));
     let path = "/kafka-acl-changes/acl_changes_0000000000";
-    let (data, _) = instances.data(path).expect("somebody may read it");
+    let (data, _) = instances.data(path).expect("notification is retained");
     assert_eq!(data, Bytes::from_static(b"TOPIC:orders"));
     instances.pass(Duration::from_secs(30 * 60));
     assert_eq!(instances.data(path), None);

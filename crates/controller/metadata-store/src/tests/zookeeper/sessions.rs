@@ -1,4 +1,4 @@
-//! Sessions that end, and processes that come again.
+//! Tests for session expiry, restarts and duplicate broker IDs.
 
 use std::time::Duration;
 
@@ -11,7 +11,7 @@ use crate::tests::{Cluster, account, contest_all, node, records, wait_for, winne
 use crate::{SessionEpoch, Store, StoreEvent, Ticket};
 
 #[test]
-fn a_process_that_starts_again_has_its_znodes_at_once() {
+fn restarted_process_reclaims_its_znodes_immediately() {
     let mut instances = Instances::quiet(1, 4);
     contest_all(&mut instances);
     let (_, epoch) = holder(&mut instances, ControllerEpoch(0));
@@ -32,12 +32,12 @@ fn a_process_that_starts_again_has_its_znodes_at_once() {
     instances.pass(Duration::from_secs(30));
     assert!(
         instances.data("/brokers/ids/1").is_some(),
-        "the end of the old session takes nothing of the new one"
+        "expiry of the old session does not delete the new znode"
     );
     assert_eq!(holder(&mut instances, epoch).1, newer);
 }
 
-/// Starts another process with the id of the second node; the first instance is that process from now on.
+/// Replaces the first instance with a process that uses the second node's broker ID.
 fn start_second_process(instances: &mut Instances, disk: &SimDisk) {
     let mut other = settings(0);
     other.node = node(1);
@@ -45,41 +45,48 @@ fn start_second_process(instances: &mut Instances, disk: &SimDisk) {
 }
 
 #[test]
-fn a_second_process_with_the_id_of_a_running_one_ends() {
+fn process_with_duplicate_broker_id_exits() {
     let mut instances = Instances::quiet(2, 5);
     contest_all(&mut instances);
     holder(&mut instances, ControllerEpoch(0));
     start_second_process(&mut instances, &new_disk());
     instances.pass(Duration::from_secs(2));
-    let why = instances.exits[0].as_deref().expect("the second one ends");
+    let reason = instances.exits[0]
+        .as_deref()
+        .expect("the second process exits");
     assert!(
-        why.contains("another process has registered as broker 2 and is running at localhost:9001"),
-        "{why}"
+        reason.contains(
+            "another process has registered as broker 2 and is running at localhost:9001"
+        ),
+        "{reason}"
     );
     assert_eq!(instances.exits[1], None);
 }
 
 #[test]
-fn a_copy_of_the_log_directories_does_not_take_the_id() {
+fn copied_log_directory_cannot_take_over_broker_id() {
     let mut instances = Instances::quiet(2, 5);
     contest_all(&mut instances);
     holder(&mut instances, ControllerEpoch(0));
     instances.pass(Duration::from_millis(100));
     let znode = instances.data("/brokers/ids/2").expect("registered");
-    // Another machine, with the same files. The first process accepts connections and does not answer.
+    // Simulate another machine with the same files. The original process accepts connections but
+    // does not respond.
     let clone = new_disk();
     clone.restore(&instances.disks[1].copy());
     instances.silent.insert(port(1));
     start_second_process(&mut instances, &clone);
     instances.pass(Duration::from_secs(30));
-    let why = instances.exits[0].as_deref().expect("the second one ends");
-    assert!(why.contains("does not end"), "{why}");
+    let reason = instances.exits[0]
+        .as_deref()
+        .expect("the second process exits");
+    assert!(reason.contains("does not end"), "{reason}");
     assert_eq!(instances.exits[1], None);
     assert_eq!(instances.data("/brokers/ids/2"), Some(znode));
 }
 
 #[test]
-fn a_new_disk_waits_until_the_session_of_the_old_one_ends() {
+fn node_with_new_disk_waits_for_old_session_to_expire() {
     let mut instances = Instances::quiet(1, 5);
     contest_all(&mut instances);
     let (_, epoch) = holder(&mut instances, ControllerEpoch(0));
@@ -98,7 +105,7 @@ fn a_new_disk_waits_until_the_session_of_the_old_one_ends() {
 }
 
 #[test]
-fn a_minute_without_the_ensemble_ends_the_controllership_and_nothing_else() {
+fn zookeeper_outage_ends_leadership_but_not_sessions() {
     let mut instances = Instances::quiet(3, 9);
     contest_all(&mut instances);
     let (instance, epoch) = winner(&mut instances);
@@ -112,7 +119,7 @@ fn a_minute_without_the_ensemble_ends_the_controllership_and_nothing_else() {
     assert_eq!(
         account(&instances, instance).holds,
         None,
-        "it stops by its own clock"
+        "the controller steps down on its own timer"
     );
     assert_eq!(
         account(&instances, instance).ends.get(&Ticket(1)),
@@ -125,7 +132,7 @@ fn a_minute_without_the_ensemble_ends_the_controllership_and_nothing_else() {
     let (instance, newer) = winner(&mut instances);
     assert_eq!(newer, epoch.next());
     instances.commit(instance, newer, Ticket(2), records(Ticket(2), 1));
-    wait_for(&mut instances, "commits go on", |cluster| {
+    wait_for(&mut instances, "commits resume", |cluster| {
         end_of(cluster.reported(instance), Ticket(2)).is_some()
     });
     instances.pass(Duration::from_secs(30));
@@ -134,13 +141,13 @@ fn a_minute_without_the_ensemble_ends_the_controllership_and_nothing_else() {
             instances
                 .data(&format!("/brokers/ids/{}", node(instance)))
                 .is_some(),
-            "every session goes on"
+            "every session survives"
         );
     }
 }
 
 #[test]
-fn a_controller_tells_whose_session_ends() {
+fn controller_reports_expired_broker_session() {
     let mut instances = Instances::quiet(3, 10);
     contest_all(&mut instances);
     let (instance, epoch) = holder(&mut instances, ControllerEpoch(0));

@@ -1,4 +1,5 @@
-//! Trees that are not as a controller left them: of another cluster, of a Kafka, corrupt, restored from an older state.
+//! Tests for unexpected znodes: those of another cluster or of Kafka, corrupt ones, and ones
+//! restored from an old backup.
 
 use std::time::Duration;
 
@@ -13,7 +14,7 @@ use crate::tests::{Cluster, contest_all};
 use crate::{StoreEvent, Ticket, Zookeeper, ZookeeperSettings};
 
 #[test]
-fn the_ensemble_of_another_cluster_is_refused_and_left_as_it_is() {
+fn cluster_id_mismatch_exits_without_changing_znodes() {
     let mut instances = Instances::quiet(2, 6);
     instances.contest(0);
     holder(&mut instances, ControllerEpoch(0));
@@ -23,19 +24,19 @@ fn the_ensemble_of_another_cluster_is_refused_and_left_as_it_is() {
     instances.instances[1] = Zookeeper::new(stranger.clone());
     instances.contest(1);
     instances.pass(Duration::from_secs(1));
-    let why = instances.exits[1].clone().expect("it ends");
+    let reason = instances.exits[1].clone().expect("the process exits");
     assert!(
-        why.contains("cluster-of-0")
-            && why.contains("another")
-            && why.contains("zookeeper.connect"),
-        "{why}"
+        reason.contains("cluster-of-0")
+            && reason.contains("another")
+            && reason.contains("zookeeper.connect"),
+        "{reason}"
     );
     assert_eq!(
         instances.ensemble.paths(),
         before,
-        "not even a session's znode"
+        "no znode was created, not even an ephemeral one"
     );
-    // An empty tree is no cluster that a node could have belonged to.
+    // A node that already belongs to a cluster also rejects an empty tree.
     let mut instances = Instances::quiet(1, 7);
     instances.instances[0] = Zookeeper::new(stranger);
     instances.contest(0);
@@ -43,12 +44,12 @@ fn the_ensemble_of_another_cluster_is_refused_and_left_as_it_is() {
     assert!(
         instances.exits[0]
             .as_deref()
-            .is_some_and(|why| why.contains("does not exist"))
+            .is_some_and(|reason| reason.contains("does not exist"))
     );
 }
 
 #[test]
-fn a_tree_that_cannot_be_read_has_no_controller_until_it_is_repaired() {
+fn corrupt_state_znode_blocks_election_until_repaired() {
     let mut instances = Instances::quiet(2, 8);
     contest_all(&mut instances);
     let (instance, epoch) = holder(&mut instances, ControllerEpoch(0));
@@ -67,7 +68,11 @@ fn a_tree_that_cannot_be_read_has_no_controller_until_it_is_repaired() {
             .filter(|event| matches!(event, StoreEvent::Won { .. }))
             .count()
     };
-    assert_eq!(wins(&instances), 1, "nobody leads what nobody can read");
+    assert_eq!(
+        wins(&instances),
+        1,
+        "no controller while a znode is corrupt"
+    );
     assert!(instances.data(path).is_some());
     let set = Write::Set {
         path: format!("/a/chroot{path}"),
@@ -82,7 +87,8 @@ fn a_tree_that_cannot_be_read_has_no_controller_until_it_is_repaired() {
     assert_eq!(wins(&instances), 2);
 }
 
-/// Lays the tree of a Kafka below the chroot, as `import/kafka-3.9.1.txt` has it.
+/// Creates the znodes of `import/kafka-3.9.1.txt` below the chroot.
+// RENAME lay_tree_of_kafka create_kafka_znodes
 fn lay_tree_of_kafka(instances: &mut Instances) {
     let mut tree: crate::Tree = include_str!("../../zookeeper/import/kafka-3.9.1.txt")
         .lines()
@@ -112,7 +118,7 @@ fn lay_tree_of_kafka(instances: &mut Instances) {
     }
 }
 
-/// The whole tree below the chroot.
+/// Returns all znodes below the chroot.
 fn tree(instances: &Instances) -> crate::Tree {
     let paths = instances.ensemble.paths().into_iter();
     let below = paths.filter_map(|path| {
@@ -123,15 +129,18 @@ fn tree(instances: &Instances) -> crate::Tree {
 }
 
 #[test]
-fn the_tree_of_a_kafka_is_left_alone_until_it_is_taken_over_and_is_whole_then() {
+fn kafka_znodes_are_untouched_before_import_and_loaded_after() {
     let mut instances = Instances::quiet(2, 4);
     lay_tree_of_kafka(&mut instances);
     let before = tree(&instances);
     contest_all(&mut instances);
     instances.pass(Duration::from_secs(2));
     for exit in &instances.exits {
-        let why = exit.as_deref().expect("no place to be");
-        assert!(why.contains("highwater cluster import-zookeeper"), "{why}");
+        let reason = exit.as_deref().expect("the process exits");
+        assert!(
+            reason.contains("highwater cluster import-zookeeper"),
+            "{reason}"
+        );
     }
     let contents = |tree: &crate::Tree| {
         let all = tree.iter();
@@ -139,10 +148,7 @@ fn the_tree_of_a_kafka_is_left_alone_until_it_is_taken_over_and_is_whole_then() 
             .collect::<Vec<_>>()
     };
     assert_eq!(contents(&tree(&instances)), contents(&before));
-    for write in crate::survey(&before)
-        .expect("nothing stands in the way")
-        .writes
-    {
+    for write in crate::survey(&before).expect("no import blockers").writes {
         let below = write.into_iter().map(|write| match write {
             Write::Create {
                 path,
@@ -175,7 +181,7 @@ fn the_tree_of_a_kafka_is_left_alone_until_it_is_taken_over_and_is_whole_then() 
 }
 
 #[test]
-fn a_znode_that_cannot_be_read_lets_nobody_lead_and_nothing_is_removed() {
+fn malformed_znode_blocks_election_and_nothing_is_deleted() {
     let wrong: [(&str, &str); 8] = [
         ("/brokers/topics/orders", "{"),
         ("/brokers/topics/orders", r#"{"version":7}"#),
@@ -189,7 +195,7 @@ fn a_znode_that_cannot_be_read_lets_nobody_lead_and_nothing_is_removed() {
     for (path, data) in wrong {
         let mut instances = Instances::quiet(1, 4);
         lay_tree_of_kafka(&mut instances);
-        let survey = crate::survey(&tree(&instances)).expect("nothing stands in the way");
+        let survey = crate::survey(&tree(&instances)).expect("no import blockers");
         for write in survey.writes.concat() {
             if let Write::Create { path, data, .. } = write {
                 let path = format!("/a/chroot{path}");
@@ -220,7 +226,7 @@ fn a_znode_that_cannot_be_read_lets_nobody_lead_and_nothing_is_removed() {
 }
 
 #[test]
-fn an_epoch_that_is_corrupt_ends_a_controllership_and_no_process_and_is_looked_at_again() {
+fn corrupt_epoch_deposes_controller_until_repaired() {
     let mut instances = Instances::quiet(2, 4);
     contest_all(&mut instances);
     let (first, epoch) = holder(&mut instances, ControllerEpoch(0));
@@ -230,7 +236,7 @@ fn an_epoch_that_is_corrupt_ends_a_controllership_and_no_process_and_is_looked_a
     let lost = StoreEvent::Lost { epoch };
     assert!(
         instances.reported[first].contains(&lost),
-        "a commit is refused"
+        "the commit is rejected"
     );
     assert_eq!(instances.exits, [None, None]);
     instances.write_by_hand("/controller_epoch", "7");
@@ -239,7 +245,7 @@ fn an_epoch_that_is_corrupt_ends_a_controllership_and_no_process_and_is_looked_a
 }
 
 #[test]
-fn nobody_leads_an_ensemble_that_was_restored_from_an_older_state_until_that_is_wanted() {
+fn restored_backup_blocks_election_until_epoch_is_raised() {
     let mut instances = Instances::quiet(2, 4);
     contest_all(&mut instances);
     let (_, epoch) = holder(&mut instances, ControllerEpoch(0));
@@ -265,8 +271,7 @@ fn nobody_leads_an_ensemble_that_was_restored_from_an_older_state_until_that_is_
 }
 
 #[test]
-fn nobody_is_elected_while_the_mark_of_the_last_commit_is_missing_and_the_ensemble_is_not_flooded()
-{
+fn missing_commit_znode_blocks_election_without_busy_retries() {
     let mut instances = Instances::quiet(1, 4);
     contest_all(&mut instances);
     let (_, epoch) = holder(&mut instances, ControllerEpoch(0));
@@ -309,7 +314,7 @@ fn nobody_is_elected_while_the_mark_of_the_last_commit_is_missing_and_the_ensemb
 }
 
 #[test]
-fn a_block_of_producer_ids_that_was_removed_by_hand_is_not_given_out_again() {
+fn producer_ids_are_not_reused_after_block_znode_is_deleted() {
     let next = |reported: &[StoreEvent]| {
         let ids = reported_records(reported).into_iter().rev();
         let mut ids = ids.filter_map(|record| match record {
@@ -338,7 +343,8 @@ fn a_block_of_producer_ids_that_was_removed_by_hand_is_not_given_out_again() {
         .ensemble
         .write_by_hand(now, &[delete])
         .expect("it is there");
-    // The controller that has not seen it is refused, and the next one has.
+    // The write of the current controller is rejected. The next controller sees that the znode is
+    // gone.
     instances.commit(0, epoch, Ticket(2), vec![block(2_000).into()]);
     let (_, epoch) = holder(&mut instances, epoch);
     assert_eq!(next(&instances.reported[0]), Some(1_000));
@@ -346,7 +352,7 @@ fn a_block_of_producer_ids_that_was_removed_by_hand_is_not_given_out_again() {
     instances.pass(Duration::from_secs(1));
     let (data, _) = instances.data(path).expect("it is there again");
     assert!(data.windows(6).any(|it| it == b"\"1999\""));
-    // Another process makes an empty one first.
+    // Another process recreates the znode without data.
     instances.write_by_hand(path, "");
     instances.restart(0);
     holder(&mut instances, epoch);
@@ -354,7 +360,7 @@ fn a_block_of_producer_ids_that_was_removed_by_hand_is_not_given_out_again() {
 }
 
 #[test]
-fn running_node_survives_an_ensemble_that_has_lost_the_cluster_id() {
+fn running_node_survives_deletion_of_cluster_id_znode() {
     let mut instances = Instances::quiet(1, 6);
     instances.contest(0);
     holder(&mut instances, ControllerEpoch(0));

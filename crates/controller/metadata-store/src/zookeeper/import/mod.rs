@@ -1,5 +1,7 @@
-//! The znodes of a stopped Kafka 3 cluster: what Highwater imports, and which znodes it adds first. Pure: it works on znodes that
-//! were read before. Nothing in it ever removes a znode.
+//! Plans the import of a stopped Kafka 3 cluster.
+//!
+//! [`plan_import`] validates a copy of the znodes and returns the znodes that must be added before
+//! Highwater can start. It does no I/O and never deletes a znode.
 
 #[cfg(test)]
 mod tests;
@@ -15,21 +17,25 @@ use types::{BrokerId, ControllerEpoch, Offset, Uuid};
 use super::znodes::content::MalformedZnode;
 use super::znodes::{Picture, content, paths, read_whole, registrations};
 
-/// Znodes by their path below the chroot.
+/// Znodes keyed by their path relative to the chroot.
+// RENAME Tree ZnodeTree
 pub type Tree = BTreeMap<String, (Bytes, Stat)>;
 
-/// Kafka 3.9 writes no other: above it is a cluster on its way to KRaft.
+/// Exists in a cluster that has started to migrate to KRaft.
 const MIGRATION: &str = "/migration";
 
-/// The run of a broker of Kafka.
+/// Placeholder incarnation ID for a broker that last ran Kafka.
+// RENAME NO_RUN NO_INCARNATION_ID
 pub(super) const NO_RUN: Uuid = Uuid([0; 16]);
 
-/// Something that stands in the way.
+/// A problem that prevents the import.
 #[derive(Clone, PartialEq, Eq, Debug)]
+// RENAME Obstacle ImportBlocker
 pub struct Obstacle {
-    /// The znode, below the chroot.
+    /// Path of the znode, relative to the chroot.
     pub path: String,
-    /// What is wrong, and what to do about it.
+    /// Description of the problem and its remedy.
+    // RENAME why reason
     pub why: String,
 }
 
@@ -52,43 +58,47 @@ impl std::error::Error for Obstacle {}
 
 impl From<MalformedZnode> for Obstacle {
     fn from(error: MalformedZnode) -> Self {
-        let why = format!("{}; repair it with ZooKeeper's shell", error.why);
+        let why = format!("{}; repair it with ZooKeeper's shell", error.reason);
         Self::new(error.path, why)
     }
 }
 
-/// What stays behind.
+/// Znodes that are not imported.
 #[derive(Clone, PartialEq, Eq, Debug)]
+// RENAME LeftBehind SkippedZnodes
 pub struct LeftBehind {
-    /// The znode, or the one above all of a kind.
+    /// Path of the znode, or of the common parent of several.
     pub path: String,
-    /// How many there are.
     pub count: usize,
-    /// Why.
+    // RENAME why reason
     pub why: &'static str,
 }
 
-/// What a tree holds for us.
+/// The contents of a Kafka cluster's znodes, and the writes needed to import them.
 #[derive(Clone, Debug)]
+// RENAME Survey ImportPlan
 pub struct Survey {
     /// `/cluster/id`.
     pub cluster_id: String,
     /// `/controller_epoch`.
     pub controller_epoch: ControllerEpoch,
-    /// The cluster as our controllers will read it.
+    /// The metadata that a Highwater controller will load.
     pub image: Image,
-    /// Whether the tree is ours already.
+    /// Whether the cluster has already been imported.
+    // RENAME is_ready is_imported
     pub is_ready: bool,
-    /// Topics that are marked to be removed: that goes on.
+    /// Topics marked for deletion. Highwater completes the deletion.
+    // RENAME removals pending_deletions
     pub removals: Vec<String>,
-    /// What is not taken over.
+    // RENAME left_behind skipped
     pub left_behind: Vec<LeftBehind>,
-    /// What makes the tree ready, each of the lists as a whole. Nothing where it is.
+    /// Writes that perform the import; each inner list is atomic. Empty if the cluster is already
+    /// imported.
     pub writes: Vec<Vec<Write>>,
 }
 
 impl Survey {
-    /// The brokers that keep a replica.
+    /// Returns the brokers that host at least one replica.
     #[must_use]
     pub fn brokers(&self) -> BTreeSet<BrokerId> {
         let partitions = self
@@ -102,10 +112,8 @@ impl Survey {
     }
 }
 
-/// Looks at a tree.
-///
-/// # Errors
-/// Everything that stands in the way of a takeover.
+/// Validates `tree` and plans its import. On failure, returns all problems found.
+// RENAME survey plan_import
 pub fn survey(tree: &Tree) -> Result<Survey, Vec<Obstacle>> {
     let mut obstacles = Vec::new();
     let cluster_id = keep(&mut obstacles, cluster_id(tree));
@@ -145,15 +153,18 @@ pub fn survey(tree: &Tree) -> Result<Survey, Vec<Obstacle>> {
     Ok(survey)
 }
 
+// RENAME keep ok_or_collect
 fn keep<T>(obstacles: &mut Vec<Obstacle>, read: Result<T, Obstacle>) -> Option<T> {
     read.map_err(|obstacle| obstacles.push(obstacle)).ok()
 }
 
+// RENAME missing missing_znode
 fn missing(path: &str) -> Obstacle {
     let why = "it is missing, so this is not a Kafka cluster: correct zookeeper.connect (with its chroot)";
     Obstacle::new(path, why)
 }
 
+// RENAME read parse_znode
 fn read<T>(
     tree: &Tree,
     path: &str,
@@ -175,7 +186,8 @@ fn controller_epoch(tree: &Tree) -> Result<ControllerEpoch, Obstacle> {
     )
 }
 
-/// Names of the children of a znode.
+/// Returns the names of a znode's children.
+// RENAME names child_names
 fn names(tree: &Tree, parent: &str) -> Vec<String> {
     let prefix = format!("{parent}/");
     let below = tree.range(prefix.clone()..);
@@ -186,7 +198,9 @@ fn names(tree: &Tree, parent: &str) -> Vec<String> {
         .collect()
 }
 
-/// Nodes that are still running, and the traces of a migration to KRaft.
+/// Checks that no broker is running, that no KRaft migration has started, and that the required
+/// znodes exist.
+// RENAME living check_cluster_stopped
 fn living(tree: &Tree, obstacles: &mut Vec<Obstacle>) {
     for broker in names(tree, paths::BROKER_IDS) {
         let why = format!(
@@ -217,7 +231,7 @@ fn living(tree: &Tree, obstacles: &mut Vec<Obstacle>) {
     }
 }
 
-/// What no Kafka writes, though each znode by itself can be read.
+/// Checks for inconsistencies that Kafka never writes, even though each znode is well-formed.
 fn check_topic(topic: &Topic, obstacles: &mut Vec<Obstacle>) {
     let name = topic.name.as_str();
     let path = paths::topic(name);
@@ -226,7 +240,7 @@ fn check_topic(topic: &Topic, obstacles: &mut Vec<Obstacle>) {
         .iter()
         .any(|it| it.path == path || it.path.starts_with(&below))
     {
-        // A partition that cannot be read is missing here, and that has been said.
+        // An unreadable partition is absent from the image and has already been reported.
         return;
     }
     for (place, (index, partition)) in topic.partitions.iter().enumerate() {
@@ -240,6 +254,7 @@ fn check_topic(topic: &Topic, obstacles: &mut Vec<Obstacle>) {
     }
 }
 
+// RENAME wrong_state partition_state_error
 fn wrong_state(partition: &PartitionRegistration) -> Option<String> {
     let nobody = partition.in_sync.is_empty() && partition.eligible_leaders.is_empty();
     if nobody && partition.last_known_eligible_leaders.is_empty() {
@@ -252,7 +267,8 @@ fn wrong_state(partition: &PartitionRegistration) -> Option<String> {
     (partition.leader_epoch.0 < 0).then(|| "\"leader_epoch\" is negative".to_owned())
 }
 
-/// What has no meaning to us, by the znode above it.
+/// Paths that Highwater does not import, each with the explanation shown to the user.
+// RENAME UNKNOWN_TO_US SKIPPED_PATHS
 const UNKNOWN_TO_US: [(&str, &str); 4] = [
     (
         "/delegation_token/tokens",
@@ -272,6 +288,7 @@ const UNKNOWN_TO_US: [(&str, &str); 4] = [
     ),
 ];
 
+// RENAME left_behind skipped_znodes
 fn left_behind(tree: &Tree) -> Vec<LeftBehind> {
     let mut left = Vec::new();
     let mut say = |path: &str, count: usize, why| {
@@ -300,7 +317,7 @@ fn left_behind(tree: &Tree) -> Vec<LeftBehind> {
     left
 }
 
-/// Whether a znode of the highest level is Kafka's, ours or ZooKeeper's.
+/// Returns whether a top-level znode belongs to Kafka, Highwater or ZooKeeper.
 fn is_known(path: &str) -> bool {
     let kafkas = [
         paths::ACLS,
@@ -318,8 +335,10 @@ fn is_known(path: &str) -> bool {
     paths::FOUNDATIONS.contains(&path) || kafkas.contains(&path) || others.contains(&path)
 }
 
-/// The znodes that we begin with, where they are not there, and what is known of each broker: that its next run is the first
-/// with us, and that it has lost nothing if its log directories were closed in order.
+/// Returns the writes that create the missing initial znodes and a placeholder registration for
+/// each broker. The placeholder records that the broker last ran Kafka, and has lost no data if it
+/// shut down cleanly.
+// RENAME preparation import_writes
 fn preparation(tree: &Tree, survey: &Survey) -> Vec<Vec<Write>> {
     if survey.is_ready {
         return Vec::new();
@@ -329,7 +348,7 @@ fn preparation(tree: &Tree, survey: &Survey) -> Vec<Vec<Write>> {
         data,
         ephemeral: false,
     };
-    // The mark of a tree that is ours comes last: a takeover that is cut short is made again.
+    // The Highwater marker is written last, so an interrupted import can be repeated.
     let foundations = paths::FOUNDATIONS
         .into_iter()
         .filter(|path| *path != paths::COMMIT && !tree.contains_key(*path))
@@ -345,5 +364,7 @@ fn preparation(tree: &Tree, survey: &Survey) -> Vec<Vec<Write>> {
     writes
 }
 
-/// A write of ZooKeeper's has space for 1 MB by default; one of these takes a hundred bytes.
+/// Maximum number of znodes created per write. Each takes about 100 bytes of ZooKeeper's default
+/// limit of 1 MB.
+// RENAME WRITES_AT_ONCE CREATIONS_PER_WRITE_MAX
 const WRITES_AT_ONCE: usize = 1_000;

@@ -1,11 +1,13 @@
-//! Over the tree of a real Kafka 3.9.1 with three brokers, stopped in order: `kafka-3.9.1.txt` has path, version and content of
-//! each znode, as ZooKeeper's shell showed them.
+//! Tests the import with the znodes of a real three-broker Kafka 3.9.1 cluster after a clean
+//! shutdown. `kafka-3.9.1.txt` lists the path, version and data of each znode, as printed by the
+//! ZooKeeper shell.
 
 use environment_sim::Random;
 use types::TopicId;
 
 use super::*;
 
+// RENAME tree_of_kafka kafka_tree
 fn tree_of_kafka() -> Tree {
     let line = |line: &str| {
         let mut words = line.splitn(3, ' ');
@@ -26,14 +28,15 @@ fn put(tree: &mut Tree, path: &str, data: &str) {
     tree.entry(path.to_owned()).or_default().0 = data;
 }
 
+// RENAME obstacles import_blockers
 fn obstacles(tree: &Tree) -> Vec<Obstacle> {
-    survey(tree).expect_err("something stands in the way")
+    survey(tree).expect_err("the import is blocked")
 }
 
 #[test]
-fn everything_that_a_real_kafka_left_is_taken_over() {
+fn all_metadata_of_real_kafka_cluster_is_imported() {
     let tree = tree_of_kafka();
-    let survey = survey(&tree).expect("nothing stands in the way");
+    let survey = survey(&tree).expect("no import blockers");
     assert_eq!(survey.cluster_id, "hQgOW922Qku8vVDq8NDs5w");
     assert_eq!(survey.controller_epoch, ControllerEpoch(1));
     assert_eq!(survey.left_behind, []);
@@ -52,10 +55,10 @@ fn everything_that_a_real_kafka_left_is_taken_over() {
 }
 
 #[test]
-fn what_makes_a_tree_ready_adds_and_nothing_else_and_is_whole_at_the_end() {
+fn import_only_creates_znodes_and_writes_marker_last() {
     let mut tree = tree_of_kafka();
     let before = tree.clone();
-    for write in survey(&tree).expect("a survey").writes.concat() {
+    for write in survey(&tree).expect("an import plan").writes.concat() {
         let Write::Create {
             path,
             data,
@@ -68,13 +71,13 @@ fn what_makes_a_tree_ready_adds_and_nothing_else_and_is_whole_at_the_end() {
         let is_below = parent.is_empty() || tree.contains_key(parent);
         assert!(is_below, "{path} has no parent");
         assert!(!tree.contains_key(&path), "{path} was there");
-        assert!(!survey(&tree).expect("a survey").is_ready);
+        assert!(!survey(&tree).expect("an import plan").is_ready);
         tree.insert(path, (data, Stat::default()));
     }
     for (path, node) in &before {
         assert_eq!(tree.get(path), Some(node));
     }
-    let after = survey(&tree).expect("a survey");
+    let after = survey(&tree).expect("an import plan");
     assert!(after.is_ready && after.writes.is_empty());
     let brokers = after.image.brokers();
     assert_eq!(brokers.len(), 3);
@@ -82,7 +85,7 @@ fn what_makes_a_tree_ready_adds_and_nothing_else_and_is_whole_at_the_end() {
 }
 
 #[test]
-fn a_cluster_that_lives_or_moves_elsewhere_is_left_alone() {
+fn running_or_migrating_cluster_is_rejected() {
     let mut tree = tree_of_kafka();
     put(&mut tree, "/brokers/ids/2", "{}");
     put(
@@ -102,7 +105,8 @@ fn a_cluster_that_lives_or_moves_elsewhere_is_left_alone() {
     assert!(found[1].why.contains("broker 2 is the controller"));
 }
 
-/// A znode, what it holds, and a part of what is said of it.
+/// Test cases: a znode path, its invalid data, and a fragment of the expected message.
+// RENAME WRONG MALFORMED_ZNODES
 const WRONG: [(&str, &str, &str); 30] = [
     ("/cluster/id", "", "valid JSON"),
     ("/cluster/id", r#"{"version":"1"}"#, "\"id\" is missing"),
@@ -221,7 +225,7 @@ const WRONG: [(&str, &str, &str); 30] = [
 ];
 
 #[test]
-fn what_no_kafka_wrote_is_named_and_so_is_what_to_do() {
+fn malformed_or_missing_znode_is_reported_with_path_and_reason() {
     for (path, data, why) in WRONG {
         let mut tree = tree_of_kafka();
         put(&mut tree, path, data);
@@ -255,7 +259,7 @@ fn what_no_kafka_wrote_is_named_and_so_is_what_to_do() {
 }
 
 #[test]
-fn all_that_is_wrong_is_informed_at_once() {
+fn all_blockers_are_reported_together() {
     let mut tree = tree_of_kafka();
     put(&mut tree, "/brokers/topics/orders", "{}");
     put(
@@ -272,7 +276,7 @@ fn all_that_is_wrong_is_informed_at_once() {
 }
 
 #[test]
-fn what_is_not_taken_over_is_counted() {
+fn skipped_znodes_are_counted() {
     let mut tree = tree_of_kafka();
     for path in [
         "/mine",
@@ -287,7 +291,7 @@ fn what_is_not_taken_over_is_counted() {
     put(&mut tree, "/admin/delete_topics/orders", "");
     let tokens = tree.get_mut("/delegation_token/tokens");
     tokens.expect("it is there").1.children = 2;
-    let survey = survey(&tree).expect("nothing stands in the way");
+    let survey = survey(&tree).expect("no import blockers");
     let left: Vec<_> = survey
         .left_behind
         .iter()
@@ -306,7 +310,7 @@ fn what_is_not_taken_over_is_counted() {
 }
 
 #[test]
-fn damage_anywhere_is_an_obstacle_or_nothing_and_never_a_panic() {
+fn random_corruption_never_panics() {
     let whole = tree_of_kafka();
     let paths: Vec<String> = whole.keys().cloned().collect();
     let mut random = Random::new(7);

@@ -1,4 +1,4 @@
-//! Access control lists as Kafka 3.9 keeps them: a znode for each pattern, with all of its entries.
+//! ACLs in the format of Kafka 3.9: one znode per resource pattern, containing all of its entries.
 
 use std::collections::BTreeSet;
 
@@ -12,19 +12,21 @@ use types::{Principal, Uuid};
 use super::content::{self, Read};
 use super::paths::{ACL_CHANGES, ACLS, EXTENDED_ACL_CHANGES, EXTENDED_ACLS};
 
-/// The folder of patterns that are the beginning of names.
+/// Name of the parent znode of prefixed patterns.
 const PREFIXED: &str = "prefixed";
 
-/// What the entries of a znode are about.
+/// The resource pattern that an ACL znode applies to.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+// RENAME Pattern ResourcePattern
 pub(crate) struct Pattern {
     resource_type: ResourceType,
     pattern_type: PatternType,
     name: String,
 }
 
-/// One entry of a znode.
+/// One entry of an ACL znode.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+// RENAME Entry AclEntry
 pub(crate) struct Entry {
     principal: String,
     host: String,
@@ -32,7 +34,9 @@ pub(crate) struct Entry {
     permission: Permission,
 }
 
-/// The name of a constant as Kafka writes it here: `DESCRIBE_CONFIGS` is `DescribeConfigs`.
+/// Converts a constant's name to the form used in znodes, such as `DESCRIBE_CONFIGS` to
+/// `DescribeConfigs`.
+// RENAME in_pascal_case to_pascal_case
 fn in_pascal_case(name: &str) -> String {
     let words = name.split('_').filter_map(|word| word.split_at_checked(1));
     words
@@ -40,7 +44,8 @@ fn in_pascal_case(name: &str) -> String {
         .collect()
 }
 
-/// Whether ZooKeeper accepts a text as the name of a znode.
+/// Returns whether ZooKeeper accepts `name` as a znode name.
+// RENAME is_name_of_znode is_valid_znode_name
 fn is_name_of_znode(name: &str) -> bool {
     let is_refused = |letter: char| {
         letter == '/'
@@ -52,7 +57,7 @@ fn is_name_of_znode(name: &str) -> bool {
 }
 
 impl Pattern {
-    /// What an entry is about.
+    // RENAME of from_record
     pub(crate) fn of(record: &AccessControlEntryRecord) -> Read<Self> {
         let resource_type = ResourceType::from_number(record.resource_type);
         let pattern_type = PatternType::from_number(record.pattern_type);
@@ -69,7 +74,8 @@ impl Pattern {
         })
     }
 
-    /// What the znode of a path is about; none for a folder.
+    /// Parses the pattern from a znode path. Returns `None` for an intermediate znode.
+    // RENAME of_path from_path
     pub(super) fn of_path(path: &str) -> Read<Option<Self>> {
         let below = |root: &str| path.strip_prefix(root)?.strip_prefix('/');
         let (pattern_type, rest) = match (below(ACLS), below(EXTENDED_ACLS)) {
@@ -95,8 +101,9 @@ impl Pattern {
         }))
     }
 
-    /// The folders above its znode, each after its parent, and the one of the notifications. Kafka creates them when a broker starts
-    /// that has an authorizer.
+    /// Returns the ancestors of the pattern's znode, parents first, and the parent of its
+    /// notifications. Kafka creates them when a broker with an authorizer starts.
+    // RENAME folders parent_paths
     pub(super) fn folders(&self) -> Vec<String> {
         let kind = in_pascal_case(self.resource_type.name());
         match self.pattern_type {
@@ -130,7 +137,8 @@ impl Pattern {
         })
     }
 
-    /// How Kafka tells other processes of a change: the path of the notification without its number, and its content.
+    /// Returns the path prefix and data of the sequential znode that notifies other processes of a
+    /// change.
     pub(super) fn notification(&self) -> (String, Bytes) {
         let (kind, name) = (self.resource_type.name(), &self.name);
         match self.pattern_type {
@@ -149,7 +157,7 @@ impl Pattern {
         }
     }
 
-    /// The entries that an image has for it, with their ids.
+    /// Returns the image's entries for this pattern, with their IDs.
     pub(super) fn entries(&self, known: &AccessControl) -> Read<Vec<(Entry, Uuid)>> {
         let (resource_type, pattern_type) =
             (self.resource_type.number(), self.pattern_type.number());
@@ -161,6 +169,7 @@ impl Pattern {
             .collect()
     }
 
+    // RENAME record to_record
     pub(super) fn record(&self, entry: Entry, id: Uuid) -> AccessControlEntryRecord {
         AccessControlEntryRecord {
             id,
@@ -176,6 +185,7 @@ impl Pattern {
 }
 
 impl Entry {
+    // RENAME of from_record
     fn of(record: &AccessControlEntryRecord) -> Read<Self> {
         let operation = Operation::from_number(record.operation);
         let permission = Permission::from_number(record.permission_type);
@@ -194,7 +204,8 @@ impl Entry {
     }
 }
 
-/// The content of a znode.
+/// Encodes the data of an ACL znode.
+// RENAME data encode
 pub(super) fn data(entries: &BTreeSet<Entry>) -> Bytes {
     let entries = entries.iter().map(|entry| {
         json!({
@@ -207,7 +218,9 @@ pub(super) fn data(entries: &BTreeSet<Entry>) -> Bytes {
     content::bytes(&json!({"version": 1, "acls": entries.collect::<Vec<_>>()}))
 }
 
-/// The entries of a znode. One that cannot be understood makes all of it unusable: it may deny something.
+/// Decodes an ACL znode. One invalid entry fails the whole znode, because that entry might deny
+/// access.
+// RENAME read decode
 pub(super) fn read(data: &[u8]) -> Read<BTreeSet<Entry>> {
     if data.is_empty() {
         return Ok(BTreeSet::new());

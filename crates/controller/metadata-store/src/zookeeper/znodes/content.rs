@@ -1,7 +1,6 @@
-//! What is in the znodes: Kafka's JSON where Kafka has it, and ours for what is under `/highwater`.
+//! Encodes and decodes znode data: Kafka's JSON formats, and Highwater's own under `/highwater`.
 
 use std::collections::BTreeMap;
-use std::fmt;
 use std::sync::Arc;
 
 use bytes::Bytes;
@@ -10,41 +9,36 @@ use metadata::{Config, LeaderRecoveryState, PartitionRegistration, Record, Topic
 use serde_json::{Map, Value, json};
 use types::{BrokerId, ControllerEpoch, LeaderEpoch, TopicId, Uuid};
 
-/// A znode whose content is not what it must be. Nothing is changed because of it.
-#[derive(Clone, PartialEq, Eq, Debug)]
+/// A znode with invalid data. The store reports it and changes nothing.
+#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
+#[error(
+    "the znode {path} cannot be used: {reason}. Nothing was changed; repair it with ZooKeeper's \
+     shell, or correct zookeeper.connect (with its chroot)"
+)]
 pub(crate) struct MalformedZnode {
-    /// The path, below the chroot.
+    /// Path relative to the chroot.
     pub(crate) path: String,
-    /// What is wrong with it.
-    pub(crate) why: String,
+    pub(crate) reason: String,
 }
 
-impl fmt::Display for MalformedZnode {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(
-            f,
-            "the znode {} cannot be used: {}. Nothing was changed; repair it with ZooKeeper's shell, or correct \
-             zookeeper.connect (with its chroot)",
-            self.path, self.why
-        )
-    }
-}
-
-impl std::error::Error for MalformedZnode {}
-
+// RENAME Read ParseResult
 pub(super) type Read<T> = Result<T, String>;
 
+/// Attaches the znode's path to a parse error.
+// RENAME at with_path
 pub(crate) fn at<T>(path: &str, read: Read<T>) -> Result<T, MalformedZnode> {
-    read.map_err(|why| MalformedZnode {
+    read.map_err(|reason| MalformedZnode {
         path: path.to_owned(),
-        why,
+        reason,
     })
 }
 
+// RENAME bytes json_bytes
 pub(super) fn bytes(value: &Value) -> Bytes {
     Bytes::from(value.to_string())
 }
 
+// RENAME object parse_object
 pub(super) fn object(data: &[u8]) -> Read<Map<String, Value>> {
     match serde_json::from_slice(data) {
         Ok(Value::Object(object)) => Ok(object),
@@ -53,7 +47,8 @@ pub(super) fn object(data: &[u8]) -> Read<Map<String, Value>> {
     }
 }
 
-/// An object whose field `version` is one of those that are known: from 1 to `newest`.
+/// Parses a JSON object whose `version` must be between 1 and `newest`.
+// RENAME versioned parse_versioned
 pub(super) fn versioned(data: &[u8], newest: i32) -> Read<Map<String, Value>> {
     let object = object(data)?;
     let value = field(&object, "version")?;
@@ -67,6 +62,7 @@ pub(super) fn versioned(data: &[u8], newest: i32) -> Read<Map<String, Value>> {
     }
 }
 
+// RENAME kind json_type_name
 pub(super) fn kind(value: &Value) -> &'static str {
     match value {
         Value::Null => "null",
@@ -89,10 +85,12 @@ pub(super) fn integer<T: TryFrom<i64>>(value: &Value, name: &str) -> Read<T> {
     number.ok_or_else(|| format!("\"{name}\" is {value}, not a number in its range"))
 }
 
+// RENAME number integer_field
 pub(super) fn number<T: TryFrom<i64>>(object: &Map<String, Value>, name: &str) -> Read<T> {
     integer(field(object, name)?, name)
 }
 
+// RENAME text string_field
 pub(super) fn text<'a>(object: &'a Map<String, Value>, name: &str) -> Read<&'a str> {
     let value = field(object, name)?;
     value
@@ -100,6 +98,7 @@ pub(super) fn text<'a>(object: &'a Map<String, Value>, name: &str) -> Read<&'a s
         .ok_or_else(|| format!("\"{name}\" is {}, not a string", kind(value)))
 }
 
+// RENAME truth bool_field
 pub(super) fn truth(object: &Map<String, Value>, name: &str) -> Read<bool> {
     let value = field(object, name)?;
     value
@@ -107,6 +106,7 @@ pub(super) fn truth(object: &Map<String, Value>, name: &str) -> Read<bool> {
         .ok_or_else(|| format!("\"{name}\" is {}, not true or false", kind(value)))
 }
 
+// RENAME id parse_uuid
 pub(super) fn id(text: &str) -> Read<Uuid> {
     text.parse::<Uuid>()
 }
@@ -122,25 +122,29 @@ fn broker_list(value: &Value, name: &str) -> Read<Vec<BrokerId>> {
     ids.map(|id| integer(id, name).map(BrokerId)).collect()
 }
 
+// RENAME brokers broker_list_field
 fn brokers(object: &Map<String, Value>, name: &str) -> Read<Vec<BrokerId>> {
     broker_list(field(object, name)?, name)
 }
 
+// RENAME uuids uuid_list_field
 pub(super) fn uuids(object: &Map<String, Value>, name: &str) -> Read<Vec<Uuid>> {
     let ids = list(field(object, name)?, name)?.iter();
     ids.map(|value| id(value.as_str().unwrap_or_default()))
         .collect()
 }
 
+// RENAME numbers raw_ids
 fn numbers(ids: &[BrokerId]) -> Vec<i32> {
     ids.iter().map(|id| id.0).collect()
 }
 
+// RENAME texts uuid_strings
 pub(super) fn texts(ids: &[Uuid]) -> Vec<String> {
     ids.iter().map(Uuid::to_string).collect()
 }
 
-/// `/cluster/id`.
+/// Encodes `/cluster/id`.
 pub(crate) fn cluster_id(id: &str) -> Bytes {
     bytes(&json!({"version": "1", "id": id}))
 }
@@ -149,7 +153,7 @@ pub(crate) fn read_cluster_id(data: &[u8]) -> Read<String> {
     Ok(text(&versioned(data, 1)?, "id")?.to_owned())
 }
 
-/// `/controller`, as Kafka 3.4 and later write it.
+/// Encodes `/controller` in the format of Kafka 3.4 and later.
 pub(crate) fn controller(broker: BrokerId, now_ms: i64) -> Bytes {
     bytes(&json!({
         "version": 2,
@@ -163,7 +167,7 @@ pub(crate) fn read_controller(data: &[u8]) -> Read<BrokerId> {
     number(&versioned(data, 2)?, "brokerid").map(BrokerId)
 }
 
-/// `/controller_epoch`: decimal text.
+/// Encodes `/controller_epoch` as a decimal number.
 pub(crate) fn controller_epoch(epoch: ControllerEpoch) -> Bytes {
     Bytes::from(epoch.0.to_string())
 }
@@ -176,17 +180,17 @@ pub(crate) fn read_controller_epoch(data: &[u8]) -> Read<ControllerEpoch> {
     }
 }
 
-/// `/feature`, as a cluster in ZooKeeper has it that has no features of its own.
+/// Encodes `/feature` as a ZooKeeper-mode cluster without finalized features has it.
 pub(crate) fn no_features() -> Bytes {
     bytes(&json!({"version": 2, "status": 1, "features": {}}))
 }
 
-/// `/highwater/commit`.
+/// Encodes `/highwater/commit`.
 pub(crate) fn commit(epoch: ControllerEpoch, sequence: u64) -> Bytes {
     bytes(&json!({"version": 1, "controller_epoch": epoch.0, "sequence": sequence}))
 }
 
-/// The epoch and the number of the last commit; before the first one there is none.
+/// Returns the epoch and sequence number of the last commit, or `None` before the first commit.
 pub(crate) fn read_commit(data: &[u8]) -> Read<Option<(ControllerEpoch, u64)>> {
     if data.is_empty() {
         return Ok(None);
@@ -200,7 +204,8 @@ pub(crate) fn read_commit(data: &[u8]) -> Read<Option<(ControllerEpoch, u64)>> {
     )))
 }
 
-/// `/brokers/topics/T`, version 3, with partitions that are created `later`.
+/// Encodes `/brokers/topics/T` in version 3. `later` lists partitions that are assigned now but
+/// created by a later write.
 pub(crate) fn topic(topic: &Topic, later: &[&PartitionRecord]) -> Bytes {
     let mut partitions = Map::new();
     let (mut adding, mut removing) = (Map::new(), Map::new());
@@ -229,7 +234,7 @@ pub(crate) fn topic(topic: &Topic, later: &[&PartitionRecord]) -> Bytes {
     }))
 }
 
-/// Who keeps a partition.
+/// The replica assignment of a partition.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub(crate) struct Assignment {
     pub(crate) replicas: Vec<BrokerId>,
@@ -242,9 +247,9 @@ pub(crate) type Assignments = BTreeMap<i32, Assignment>;
 pub(crate) fn read_topic(data: &[u8]) -> Read<(TopicId, Assignments)> {
     let object = versioned(data, 3)?;
     let Ok(topic_id) = text(&object, "topic_id") else {
-        let why = "it has no \"topic_id\": a release of Kafka before 2.8 wrote it last. Start the cluster once with Kafka 2.8 or \
+        let reason = "it has no \"topic_id\": a release of Kafka before 2.8 wrote it last. Start the cluster once with Kafka 2.8 or \
                    later, which gives every topic an id";
-        return Err(why.to_owned());
+        return Err(reason.to_owned());
     };
     let topic_id = id(topic_id)?;
     let read = |name: &str| -> Read<BTreeMap<i32, Vec<BrokerId>>> {
@@ -280,7 +285,7 @@ pub(crate) fn read_topic(data: &[u8]) -> Read<(TopicId, Assignments)> {
     Ok((topic_id, assignments.collect()))
 }
 
-/// `/brokers/topics/T/partitions/P/state`.
+/// Encodes `/brokers/topics/T/partitions/P/state`.
 pub(crate) fn state(partition: &PartitionRegistration, epoch: ControllerEpoch) -> Bytes {
     let mut state = json!({
         "controller_epoch": epoch.0,
@@ -298,8 +303,9 @@ pub(crate) fn state(partition: &PartitionRegistration, epoch: ControllerEpoch) -
     bytes(&state)
 }
 
-/// What the state of a partition says.
+/// The content of a partition's `state` znode.
 #[derive(Clone, PartialEq, Eq, Debug)]
+// RENAME State PartitionState
 pub(crate) struct State {
     pub(crate) leader: BrokerId,
     pub(crate) leader_epoch: LeaderEpoch,
@@ -323,7 +329,8 @@ pub(crate) fn read_state(data: &[u8]) -> Read<State> {
     })
 }
 
-/// `/highwater/topics/T`: for which topic of that name the rest is.
+/// Encodes `/highwater/topics/T`. The topic ID ties the child znodes to one incarnation of the
+/// topic.
 pub(crate) fn topic_extras(topic: TopicId) -> Bytes {
     bytes(&json!({"version": 1, "topic_id": topic.to_string()}))
 }
@@ -332,7 +339,8 @@ pub(crate) fn read_topic_extras(data: &[u8]) -> Read<TopicId> {
     id(text(&versioned(data, 1)?, "topic_id")?)
 }
 
-/// `/highwater/topics/T/P`: what a partition has beyond its `state`.
+/// Encodes `/highwater/topics/T/P`, which holds the partition fields that Kafka's `state` znode
+/// lacks.
 pub(crate) fn partition_extras(partition: &PartitionRegistration) -> Bytes {
     bytes(&json!({
         "version": 1,
@@ -344,6 +352,7 @@ pub(crate) fn partition_extras(partition: &PartitionRegistration) -> Bytes {
 
 /// See [`partition_extras`].
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
+// RENAME Extras PartitionExtras
 pub(crate) struct Extras {
     pub(crate) directories: Vec<Uuid>,
     pub(crate) eligible_leaders: Vec<BrokerId>,
@@ -359,7 +368,7 @@ pub(crate) fn read_partition_extras(data: &[u8]) -> Read<Extras> {
     })
 }
 
-/// `/config/…/X`.
+/// Encodes a configuration znode such as `/config/topics/T`.
 pub(crate) fn config(config: Option<&Config>) -> Bytes {
     let keys = config.into_iter().flatten();
     let keys: Map<_, _> = keys
@@ -387,7 +396,7 @@ pub(crate) fn read_config(data: &[u8]) -> Read<Config> {
     Ok(config)
 }
 
-/// `/latest_producer_id_block`.
+/// Encodes `/latest_producer_id_block`.
 pub(crate) fn producer_ids(broker: i32, first: i64, next: i64) -> Bytes {
     bytes(&json!({
         "version": 1,
@@ -397,7 +406,7 @@ pub(crate) fn producer_ids(broker: i32, first: i64, next: i64) -> Bytes {
     }))
 }
 
-/// The next id that is in no block.
+/// Returns the first producer ID after the latest block, or `None` if no block has been allocated.
 pub(crate) fn read_producer_ids(data: &[u8]) -> Read<Option<i64>> {
     if data.is_empty() {
         return Ok(None);
@@ -412,7 +421,7 @@ pub(crate) fn read_producer_ids(data: &[u8]) -> Read<Option<i64>> {
     Ok(Some(end + 1))
 }
 
-/// `/highwater/producer_ids`.
+/// Encodes `/highwater/producer_ids`.
 pub(crate) fn next_producer_id(next: i64) -> Bytes {
     bytes(&json!({"version": 1, "next_producer_id": next}))
 }
@@ -421,7 +430,7 @@ pub(crate) fn read_next_producer_id(data: &[u8]) -> Read<i64> {
     number(&versioned(data, 1)?, "next_producer_id")
 }
 
-/// `/highwater/features`.
+/// Encodes `/highwater/features`.
 pub(crate) fn features(levels: &BTreeMap<Arc<str>, i16>) -> Bytes {
     let levels: Map<_, _> = levels
         .iter()
@@ -445,7 +454,7 @@ pub(crate) fn read_features(data: &[u8]) -> Read<BTreeMap<String, i16>> {
         .collect()
 }
 
-/// `/highwater/security/…`: a record as it is in the metadata log, in hexadecimal digits.
+/// Encodes a znode under `/highwater/security`: the record's metadata log encoding, in hexadecimal.
 pub(crate) fn record(record: &Record) -> Result<Bytes, String> {
     let encoded = record.encode().map_err(|error| error.to_string())?;
     let digits: String = encoded.iter().map(|byte| format!("{byte:02x}")).collect();

@@ -1,4 +1,5 @@
-//! What Kafka 3.9 keeps of users, client ids and addresses: a znode for each, with its SCRAM credentials and its quotas.
+//! SCRAM credentials and quotas in the format of Kafka 3.9: one znode per user, client ID or IP
+//! address.
 
 use std::sync::Arc;
 
@@ -21,7 +22,7 @@ const USER: &str = "user";
 const CLIENT: &str = "client-id";
 const IP: &str = "ip";
 const HASHES: [Hash; 2] = [Hash::Sha256, Hash::Sha512];
-/// The quotas that Kafka 3.9 has, and whether it takes only whole numbers.
+/// The quota keys of Kafka 3.9, each with a flag that is set if its value must be an integer.
 const QUOTAS: [(&str, bool); 5] = [
     ("producer_byte_rate", true),
     ("consumer_byte_rate", true),
@@ -30,12 +31,13 @@ const QUOTAS: [(&str, bool); 5] = [
     ("connection_creation_rate", true),
 ];
 
-/// Whom a znode is about: the entity of its quotas. Credentials belong to a user with a name.
+/// The quota entity that a znode configures. Only named users have credentials.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(crate) struct Entity(QuotaEntity);
 
 type Name = Option<Arc<str>>;
 
+// RENAME name_of_znode encode_name
 fn name_of_znode(name: &Name) -> Read<String> {
     match name.as_deref() {
         None => Ok(DEFAULT_ENTITY.to_owned()),
@@ -44,17 +46,17 @@ fn name_of_znode(name: &Name) -> Read<String> {
     }
 }
 
+// RENAME name_in_znode decode_name
 fn name_in_znode(name: &str) -> Name {
     (name != DEFAULT_ENTITY).then(|| unescape(name).into())
 }
 
 impl Entity {
-    /// A user with a name.
     pub(super) fn user(name: &str) -> Self {
         Self(vec![(USER.into(), Some(name.into()))])
     }
 
-    /// Whom a quota is for.
+    // RENAME of_quota from_quota_record
     pub(super) fn of_quota(record: &ClientQuotaRecord) -> Self {
         let parts = record.entity.iter().map(|part| {
             let name = part.entity_name.as_ref().map(|name| name.as_str().into());
@@ -65,7 +67,8 @@ impl Entity {
         Self(parts)
     }
 
-    /// Whom the znode of a path is about; none for a folder.
+    /// Parses the entity from a znode path. Returns `None` for an intermediate znode.
+    // RENAME of_path from_path
     pub(super) fn of_path(path: &str) -> Option<Self> {
         let names: Vec<&str> = path.strip_prefix(CONFIGS)?.split('/').skip(1).collect();
         let part = |kind: &str, name: &str| (kind.into(), name_in_znode(name));
@@ -98,7 +101,8 @@ impl Entity {
         })
     }
 
-    /// How Kafka tells its brokers of a change: the path of the notification without its number, and its content.
+    /// Returns the path prefix and data of the sequential znode that notifies Kafka's brokers of a
+    /// change.
     pub(super) fn notification(path: &str) -> (String, Bytes) {
         let entity = path.strip_prefix(CONFIGS).unwrap_or(path);
         let event = json!({"version": 2, "entity_path": entity.trim_start_matches('/')});
@@ -108,7 +112,7 @@ impl Entity {
         )
     }
 
-    /// The user who may have credentials.
+    /// Returns the user name if the entity is a single named user, and so can have credentials.
     fn named_user(&self) -> Option<&Arc<str>> {
         match self.0.as_slice() {
             [(kind, Some(name))] if **kind == *USER => Some(name),
@@ -116,8 +120,9 @@ impl Entity {
         }
     }
 
-    /// What belongs into the znode: credentials and quotas of the metadata, and whatever else is in it already.
-    pub(super) fn config(&self, kept: &SecurityAndQuotas, before: &Config) -> Read<Config> {
+    /// Returns the znode's new configuration: the credentials and quotas from the image, plus any
+    /// unrelated keys in `before`.
+    pub(super) fn config(&self, security: &SecurityAndQuotas, before: &Config) -> Read<Config> {
         let is_ours = |key: &str| is_quota(key) || hash_of(key).is_some();
         let others = before.iter().filter(|(key, _)| !is_ours(key));
         let others = others.map(|(key, value)| (key.clone(), value.clone()));
@@ -125,13 +130,13 @@ impl Entity {
         if let Some(user) = self.named_user() {
             for hash in HASHES {
                 let key = (user.clone(), hash.number());
-                if let Some(credential) = kept.scram_credentials.get(&key) {
+                if let Some(credential) = security.scram_credentials.get(&key) {
                     let name = Mechanism::Scram(hash).name();
                     config.insert(name.into(), write_credential(credential).into());
                 }
             }
         }
-        for (key, value) in self.quotas(kept) {
+        for (key, value) in self.quotas(security) {
             let Some((_, is_whole)) = QUOTAS.iter().find(|(name, _)| *name == &**key) else {
                 return Err(format!("ZooKeeper has no place for the quota {key}."));
             };
@@ -142,24 +147,27 @@ impl Entity {
 
     fn quotas<'a>(
         &'a self,
-        kept: &'a SecurityAndQuotas,
+        security: &'a SecurityAndQuotas,
     ) -> impl Iterator<Item = (&'a Arc<str>, f64)> {
         let first: (QuotaEntity, Arc<str>) = (self.0.clone(), "".into());
-        let from = kept.client_quotas.iter_from(&first);
+        let from = security.client_quotas.iter_from(&first);
         from.take_while(|((entity, _), _)| *entity == self.0)
             .map(|((_, key), value)| (key, *value))
     }
 
-    /// The records that make the metadata agree with the content of the znode.
+    /// Returns the records that bring the image in line with the znode's configuration.
+    // RENAME differences reconcile
     pub(super) fn differences(
         &self,
         config: &Config,
-        kept: &SecurityAndQuotas,
+        security: &SecurityAndQuotas,
     ) -> Read<Vec<Record>> {
         let mut records = Vec::new();
         if let Some(user) = self.named_user() {
             for hash in HASHES {
-                let known = kept.scram_credentials.get(&(user.clone(), hash.number()));
+                let known = security
+                    .scram_credentials
+                    .get(&(user.clone(), hash.number()));
                 let found = match config.get(Mechanism::Scram(hash).name()) {
                     Some(text) => Some(read_credential(user, hash, text)?),
                     None => None,
@@ -178,7 +186,7 @@ impl Entity {
             }
         }
         for (key, _) in QUOTAS {
-            let known = self.quotas(kept).find(|(known, _)| &***known == key);
+            let known = self.quotas(security).find(|(known, _)| &***known == key);
             let known = known.map(|(_, value)| value);
             let found = match config.get(key) {
                 Some(text) => Some(read_quota(key, text)?),
@@ -191,7 +199,8 @@ impl Entity {
         Ok(records)
     }
 
-    /// A quota that is set to a value, or removed.
+    /// Builds a record that sets a quota, or removes it if `value` is `None`.
+    // RENAME quota quota_record
     fn quota(&self, key: &str, value: Option<f64>) -> ClientQuotaRecord {
         let entity = self.0.iter().map(|(kind, name)| EntityData {
             entity_type: (&**kind).into(),
@@ -210,15 +219,17 @@ fn is_quota(key: &str) -> bool {
     QUOTAS.iter().any(|(name, _)| *name == key)
 }
 
+// RENAME hash_of scram_hash_for_key
 fn hash_of(key: &str) -> Option<Hash> {
     let is_it = |hash: &Hash| Mechanism::Scram(*hash).name() == key;
     HASHES.into_iter().find(is_it)
 }
 
-/// A number as Java's `Long` and `Double` write it, so that Kafka reads it.
+/// Formats a quota so that Kafka can parse it as a Java `Long` or `Double`.
+// RENAME write_quota format_quota
 fn write_quota(value: f64, is_whole: bool) -> String {
     match is_whole {
-        // The cast ends at the largest number that Kafka reads.
+        // The cast saturates at the largest value that Kafka can parse.
         true => (value.round() as i64).to_string(),
         false => format!("{value:?}"),
     }
@@ -236,6 +247,7 @@ fn read_quota(key: &str, text: &str) -> Read<f64> {
         })
 }
 
+// RENAME write_credential format_credential
 fn write_credential(credential: &UserScramCredentialRecord) -> String {
     format!(
         "salt={},stored_key={},server_key={},iterations={}",
@@ -246,7 +258,8 @@ fn write_credential(credential: &UserScramCredentialRecord) -> String {
     )
 }
 
-/// The text is as good as a password for an attacker who has the time to guess: no error repeats it.
+/// Parses a SCRAM credential. Errors never include the text, which would allow an offline attack on
+/// the password.
 fn read_credential(user: &str, hash: Hash, text: &str) -> Read<UserScramCredentialRecord> {
     let mechanism = Mechanism::Scram(hash);
     let field = |name: &str| {

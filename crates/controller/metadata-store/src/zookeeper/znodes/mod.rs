@@ -1,7 +1,8 @@
-//! Records as znodes, and back: pure translation.
+//! Translates between metadata records and znodes, without I/O.
 //!
-//! What is to be written follows from two images and what differs between them; what is read from a whole tree is a list of
-//! records that make an image. Everything that Kafka keeps in a znode is kept in that znode as Kafka 3.9 writes it.
+//! Writes are derived from two images and their delta. Reading a whole tree yields the records that
+//! rebuild the image. Metadata that Kafka stores in ZooKeeper uses the same paths and formats as
+//! Kafka 3.9.
 
 mod acls;
 pub(crate) mod content;

@@ -1,4 +1,4 @@
-//! Where things are in the tree. Kafka's own paths first; what Kafka has no znode for is under `/highwater`.
+//! Znode paths. Metadata for which Kafka has no znode is stored under `/highwater`.
 
 use environment::Access;
 use metadata::ConfigResourceType;
@@ -8,6 +8,7 @@ use types::{BrokerId, PartitionIndex};
 pub(crate) const CLUSTER_ID: &str = "/cluster/id";
 pub(crate) const CONTROLLER: &str = "/controller";
 pub(crate) const CONTROLLER_EPOCH: &str = "/controller_epoch";
+// RENAME NO_FEATURES KAFKA_FEATURES
 pub(crate) const NO_FEATURES: &str = "/feature";
 pub(crate) const BROKER_IDS: &str = "/brokers/ids";
 pub(crate) const TOPICS: &str = "/brokers/topics";
@@ -24,22 +25,26 @@ pub(crate) const EXTENDED_ACLS: &str = "/kafka-acl-extended";
 pub(crate) const EXTENDED_ACL_CHANGES: &str = "/kafka-acl-extended-changes";
 pub(crate) const PRODUCER_IDS: &str = "/latest_producer_id_block";
 pub(crate) const DELETIONS: &str = "/admin/delete_topics";
+// RENAME OURS HIGHWATER_ROOT
 pub(crate) const OURS: &str = "/highwater";
-/// Which commit was the last: changed by every one, so that a commit whose answer was lost can be found out about.
+/// Identifies the last commit. Every commit updates it, so the outcome can be determined after a
+/// lost response.
 pub(crate) const COMMIT: &str = "/highwater/commit";
 pub(crate) const BROKERS: &str = "/highwater/brokers";
 pub(crate) const CONTROLLERS: &str = "/highwater/controllers";
 pub(crate) const FEATURES: &str = "/highwater/features";
-/// How far producer ids are given out: Kafka's own znode of it may be removed or restored from an older state by hand.
+/// Backup of the next producer ID, because an operator may delete Kafka's znode or restore an older
+/// version.
 pub(crate) const NEXT_PRODUCER_ID: &str = "/highwater/producer_ids";
 pub(crate) const TOPIC_EXTRAS: &str = "/highwater/topics";
 pub(crate) const OTHER_CONFIGS: &str = "/highwater/config";
 pub(crate) const SECURITY: &str = "/highwater/security";
 
-/// The name that Kafka gives the configuration of all brokers.
+/// Kafka's name for a default entity, such as the cluster-wide broker configuration.
 pub(crate) const DEFAULT_ENTITY: &str = "<default>";
 
-/// Persistent znodes that a cluster begins with: those that Kafka makes, in an order in which each has its parent.
+/// Persistent znodes that every cluster starts with, parents first.
+// RENAME FOUNDATIONS INITIAL_ZNODES
 pub(crate) const FOUNDATIONS: [&str; 28] = [
     "/cluster",
     "/brokers",
@@ -71,9 +76,9 @@ pub(crate) const FOUNDATIONS: [&str; 28] = [
     SECURITY,
 ];
 
-/// Kafka leaves this one to clients, which made znodes of their own below it.
+/// Paths that Kafka leaves writable by anyone, because old consumers create znodes under them.
 const OPEN: [&str; 1] = ["/consumers"];
-/// Where passwords, keys and settings of brokers are: Kafka's paths, and what we have of the kind.
+/// Paths that may contain credentials, keys or broker passwords.
 const SECRET: [&str; 4] = [
     USER_CONFIGS,
     BROKER_CONFIGS,
@@ -81,8 +86,8 @@ const SECRET: [&str; 4] = [
     SECURITY,
 ];
 
-/// Who may do what with the znodes of a cluster below a chroot with `zookeeper.set.acl`, as in Kafka 3.9: brokers everything, the
-/// others read what is not secret.
+/// Returns the znode ACL policy for `zookeeper.set.acl`. As in Kafka 3.9, brokers have full access,
+/// and other clients can read all paths that are not secret.
 pub fn secure_access(chroot: &str) -> Access {
     let below = |paths: &[&str]| {
         let paths = paths.iter().map(|path| format!("{chroot}{path}"));
@@ -94,7 +99,7 @@ pub fn secure_access(chroot: &str) -> Access {
     }
 }
 
-/// What a standby watches and reads, each with all below it.
+/// Paths that a standby watches and reads recursively.
 pub(crate) const WATCHED: [&str; 6] = [
     TOPICS,
     TOPIC_CONFIGS,
@@ -103,7 +108,8 @@ pub(crate) const WATCHED: [&str; 6] = [
     PRODUCER_IDS,
     OURS,
 ];
-/// What an active controller watches too, because Kafka's tools change it without asking a broker: ACLs, users and quotas.
+/// Paths of ACLs, users and quotas. The active controller watches them too, because Kafka's tools
+/// change them directly.
 pub(crate) const SHARED: [&str; 5] = [
     ACLS,
     EXTENDED_ACLS,
@@ -111,7 +117,7 @@ pub(crate) const SHARED: [&str; 5] = [
     CLIENT_CONFIGS,
     IP_CONFIGS,
 ];
-/// Where notifications of changes are, for processes that read the znodes as Kafka's brokers do.
+/// Parents of the change notifications that Kafka-compatible readers watch.
 pub(crate) const NOTIFICATIONS: [&str; 3] = [ACL_CHANGES, EXTENDED_ACL_CHANGES, CONFIG_CHANGES];
 
 pub(crate) fn broker_id(broker: BrokerId) -> String {
@@ -154,7 +160,9 @@ pub(crate) fn controller(controller: BrokerId) -> String {
     format!("{CONTROLLERS}/{controller}")
 }
 
-/// The folder of a kind of configuration; none for a kind that has no place.
+/// Returns the parent path for a resource type's configurations, or `None` if the type cannot be
+/// stored.
+// RENAME config_folder config_parent
 fn config_folder(kind: ConfigResourceType) -> Option<&'static str> {
     match kind {
         ConfigResourceType::TOPIC => Some(TOPIC_CONFIGS),
@@ -165,7 +173,7 @@ fn config_folder(kind: ConfigResourceType) -> Option<&'static str> {
     }
 }
 
-/// The kinds of configuration that have a place.
+/// Resource types whose configuration can be stored.
 const CONFIG_KINDS: [ConfigResourceType; 4] = [
     ConfigResourceType::TOPIC,
     ConfigResourceType::BROKER,
@@ -173,7 +181,7 @@ const CONFIG_KINDS: [ConfigResourceType; 4] = [
     ConfigResourceType::GROUP,
 ];
 
-/// The folders of all configurations.
+// RENAME config_folders config_parents
 pub(crate) fn config_folders() -> impl Iterator<Item = &'static str> {
     CONFIG_KINDS.into_iter().filter_map(config_folder)
 }
@@ -188,7 +196,8 @@ pub(crate) fn config(resource: &ConfigResource) -> Option<String> {
     Some(format!("{folder}/{name}"))
 }
 
-/// What a znode configures; none when the path is no configuration's.
+/// Returns the resource that a znode configures, or `None` if `path` is not a configuration znode.
+// RENAME configured parse_config_path
 pub(crate) fn configured(path: &str) -> Option<ConfigResource> {
     let (folder, name) = path.rsplit_once('/')?;
     let kind = CONFIG_KINDS
@@ -202,7 +211,8 @@ pub(crate) fn configured(path: &str) -> Option<ConfigResource> {
     Some(ConfigResource::new(kind, &name))
 }
 
-/// Where a delegation token is kept; none for other records. A record that removes one has the path of what it removes.
+/// Returns the path of the delegation token that a record creates or removes, or `None` for other
+/// records.
 pub(crate) fn token(record: &Record) -> Option<String> {
     let id = match record {
         Record::DelegationToken(token) => &token.token_id,
@@ -212,12 +222,12 @@ pub(crate) fn token(record: &Record) -> Option<String> {
     Some(format!("{SECURITY}/token:{}", escape(id)))
 }
 
-/// A name of any text as a name of a znode: everything but letters, digits, `_` and `-`, and dots that are not first, is
-/// written in per cent, as Kafka does.
+/// Percent-encodes a string as a znode name. Letters, digits, `_`, `-` and non-leading dots are
+/// left unchanged.
 fn escape(name: &str) -> String {
     let mut escaped = String::with_capacity(name.len());
-    for (place, byte) in name.bytes().enumerate() {
-        if byte.is_ascii_alphanumeric() || b"_-".contains(&byte) || byte == b'.' && place > 0 {
+    for (index, byte) in name.bytes().enumerate() {
+        if byte.is_ascii_alphanumeric() || b"_-".contains(&byte) || byte == b'.' && index > 0 {
             escaped.push(char::from(byte));
         } else {
             escaped.push_str(&format!("%{byte:02X}"));
@@ -226,7 +236,8 @@ fn escape(name: &str) -> String {
     escaped
 }
 
-/// A name of any text as Kafka writes that of a user, a client id or an address. Kafka cannot store `.` and `..`.
+/// Encodes a user name, client ID or IP address as Kafka does. `.` and `..`, which Kafka cannot
+/// store, are escaped.
 pub(super) fn sanitize(name: &str) -> String {
     let escaped = escape(name);
     match escaped.strip_prefix("%2E") {
@@ -262,7 +273,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn with_acls_everybody_reads_what_is_not_secret_and_changes_only_what_is_left_to_clients() {
+    fn secure_access_protects_secrets_and_leaves_consumers_writable() {
         let access = secure_access("/a");
         assert_eq!(access.grant("/a/brokers/topics/t"), Grant::Readers);
         assert_eq!(access.grant("/a"), Grant::Readers);
@@ -275,7 +286,7 @@ mod tests {
     }
 
     #[test]
-    fn any_name_is_the_name_of_one_znode() {
+    fn escaped_names_are_valid_and_round_trip() {
         for name in ["plain", "a.b", ".", "..", "with/slash", "ä %41", "-"] {
             let escaped = escape(name);
             assert!(
@@ -297,7 +308,7 @@ mod tests {
     }
 
     #[test]
-    fn a_configuration_s_path_says_what_it_configures() {
+    fn config_paths_round_trip() {
         let resources = [
             ConfigResource::topic("orders.v1"),
             ConfigResource::broker(BrokerId(4)),
@@ -305,7 +316,7 @@ mod tests {
             ConfigResource::new(ConfigResourceType::GROUP, "a/b"),
         ];
         for resource in resources {
-            let path = config(&resource).expect("a place");
+            let path = config(&resource).expect("a storable resource type");
             assert_eq!(configured(&path), Some(resource));
         }
         assert_eq!(

@@ -1,4 +1,4 @@
-//! From the tree to records.
+//! Converts a tree of znodes into metadata records.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -16,25 +16,26 @@ use super::content::{self, Assignment, Extras, MalformedZnode, at};
 use super::shared::{self, AclIds, Shared};
 use super::{paths, registrations};
 
-/// Znodes by their path, as they were read.
+/// Cached znodes, keyed by path.
+// RENAME Picture ZnodeCache
 pub(crate) type Picture = BTreeMap<String, (Bytes, Stat)>;
 
-/// What the picture holds of a znode.
+/// The parts of a znode that must be read into the cache.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+// RENAME Needed ReadScope
 pub(crate) enum Needed {
-    /// It has no meaning here.
+    /// The znode is ignored.
     Nothing,
-    /// That it is there.
+    /// Only the znode's existence matters.
     Presence,
-    /// What is in it.
     Data,
-    /// What is below it.
     Children,
-    /// Both.
+    /// Both the data and the children.
     All,
 }
 
-/// What the picture needs of a path.
+/// Returns which parts of the znode at `path` must be cached.
+// RENAME needed read_scope
 pub(crate) fn needed(path: &str) -> Needed {
     let parts: Vec<&str> = path.split('/').skip(1).collect();
     match parts.as_slice() {
@@ -80,11 +81,12 @@ fn children<'a>(
     })
 }
 
-/// Whether a topic is there and not marked as removed.
+/// Returns whether a topic exists and is not marked for deletion.
 fn has_topic(picture: &Picture, name: &str) -> bool {
     picture.contains_key(&paths::topic(name)) && !picture.contains_key(&paths::deletion(name))
 }
 
+// RENAME broker_of parse_broker_id
 fn broker_of(path: &str, name: &str) -> Result<BrokerId, MalformedZnode> {
     let id = name
         .parse::<i32>()
@@ -92,11 +94,10 @@ fn broker_of(path: &str, name: &str) -> Result<BrokerId, MalformedZnode> {
     at(path, id.map(BrokerId))
 }
 
-/// The records that make the image that a picture shows, as far as its `metadata.version` allows them. A controller of `epoch`
-/// reads them.
+/// Returns the records that rebuild the image from the cached znodes, restricted to what their
+/// `metadata.version` allows. `epoch` is the epoch of the reading controller.
 ///
-/// # Errors
-/// The first znode that cannot be understood.
+/// Fails with the first malformed znode.
 pub(crate) fn read_records(
     picture: &Picture,
     epoch: ControllerEpoch,
@@ -108,7 +109,8 @@ pub(crate) fn read_records(
     }
 }
 
-/// As [`read_records`], with every znode that cannot be understood: the records are those of the others.
+/// Like [`read_records`], but skips malformed znodes and returns all of them alongside the records.
+// RENAME read_whole read_records_lenient
 pub(crate) fn read_whole(
     picture: &Picture,
     epoch: ControllerEpoch,
@@ -151,7 +153,8 @@ pub(crate) fn read_whole(
     let read = reading.producer_ids();
     reading.keep(read);
     reading.shared();
-    // An earlier release kept ACLs, users and quotas here too. They are newer than what Kafka has left.
+    // An earlier release also stored ACLs, users and quotas here. They are newer than the ones in
+    // Kafka's znodes.
     for (path, _, (data, _)) in children(picture, paths::SECURITY) {
         let read = reading.keep(at(path, content::read_record(data)));
         reading.records.extend(read);
@@ -159,21 +162,25 @@ pub(crate) fn read_whole(
     (reading.records, reading.malformed)
 }
 
-/// A picture on its way to records.
+/// Accumulates records and errors while the cached znodes are read.
+// RENAME Reading TreeReader
 struct Reading<'a> {
+    // RENAME picture cache
     picture: &'a Picture,
     epoch: ControllerEpoch,
-    /// Brokers that are not fenced.
+    // RENAME running unfenced_brokers
     running: BTreeSet<BrokerId>,
     records: Vec<Record>,
     malformed: Vec<MalformedZnode>,
 }
 
 impl Reading<'_> {
+    // RENAME keep ok_or_collect
     fn keep<T>(&mut self, read: Result<T, MalformedZnode>) -> Option<T> {
         read.map_err(|error| self.malformed.push(error)).ok()
     }
 
+    // RENAME producer_ids read_producer_ids
     fn producer_ids(&mut self) -> Result<(), MalformedZnode> {
         let path = paths::PRODUCER_IDS;
         let given = match self.picture.get(path) {
@@ -185,7 +192,7 @@ impl Reading<'_> {
             Some((data, _)) => Some(at(own, content::read_next_producer_id(data))?),
             None => None,
         };
-        // No id is given out twice: the further of the two holds.
+        // Use the higher of the two values, so that no ID is allocated twice.
         if let Some(next_producer_id) = given.max(known) {
             let record = ProducerIdsRecord {
                 broker_id: -1,
@@ -197,6 +204,7 @@ impl Reading<'_> {
         Ok(())
     }
 
+    // RENAME features read_features
     fn features(&mut self) -> Result<(), MalformedZnode> {
         let Some((data, _)) = self.picture.get(paths::FEATURES) else {
             return Ok(());
@@ -214,6 +222,7 @@ impl Reading<'_> {
         Ok(())
     }
 
+    // RENAME topic read_topic
     fn topic(&mut self, path: &str, name: &str, data: &[u8]) -> Result<(), MalformedZnode> {
         let (topic_id, assignments) = at(path, content::read_topic(data))?;
         let record = TopicRecord {
@@ -236,6 +245,7 @@ impl Reading<'_> {
         Ok(())
     }
 
+    // RENAME partition read_partition
     fn partition(
         &self,
         name: &str,
@@ -244,10 +254,10 @@ impl Reading<'_> {
         assignment: Assignment,
         extras_are_its_own: bool,
     ) -> Result<PartitionRecord, MalformedZnode> {
-        if let Some(why) = wrong_assignment(&assignment.replicas) {
+        if let Some(reason) = wrong_assignment(&assignment.replicas) {
             let path = paths::topic(name);
-            let why = format!("partition {index}: {why}");
-            return Err(MalformedZnode { path, why });
+            let reason = format!("partition {index}: {reason}");
+            return Err(MalformedZnode { path, reason });
         }
         let extras_path = paths::partition_extras(name, index);
         let found = self.picture.get(&extras_path);
@@ -261,18 +271,18 @@ impl Reading<'_> {
                 let state = self.first_state(&assignment.replicas);
                 return Ok(partition(topic_id, index, assignment, state, extras, 0));
             }
-            let why = "it is missing, although the topic has the partition".to_owned();
-            return Err(MalformedZnode { path, why });
+            let reason = "it is missing, although the topic has the partition".to_owned();
+            return Err(MalformedZnode { path, reason });
         };
         let state = at(&path, content::read_state(data))?;
         if state.controller_epoch > self.epoch {
             let (newer, epoch) = (state.controller_epoch, self.epoch);
-            let why =
+            let reason =
                 format!("a controller of epoch {newer} wrote it, and /controller_epoch is {epoch}");
-            return Err(MalformedZnode { path, why });
+            return Err(MalformedZnode { path, reason });
         }
-        if let Some(why) = strangers(&state, &assignment.replicas) {
-            return Err(MalformedZnode { path, why });
+        if let Some(reason) = strangers(&state, &assignment.replicas) {
+            return Err(MalformedZnode { path, reason });
         }
         Ok(partition(
             topic_id,
@@ -284,7 +294,9 @@ impl Reading<'_> {
         ))
     }
 
-    /// The state of a partition that was assigned and not created yet: no broker has records of it.
+    /// Returns the state for a partition that was assigned but never created. No broker has any
+    /// records for it.
+    // RENAME first_state initial_state
     fn first_state(&self, replicas: &[BrokerId]) -> content::State {
         let is_running = |id: &&BrokerId| self.running.contains(id);
         let mut in_sync: Vec<_> = replicas.iter().filter(is_running).copied().collect();
@@ -301,7 +313,8 @@ impl Reading<'_> {
         }
     }
 
-    /// ACLs, users and quotas.
+    /// Reads ACLs, users and quotas.
+    // RENAME shared read_shared
     fn shared(&mut self) {
         let nothing = SecurityAndQuotas::default();
         let mut ids = AclIds::new(self.epoch);
@@ -313,6 +326,7 @@ impl Reading<'_> {
         }
     }
 
+    // RENAME configs read_configs
     fn configs(&mut self) {
         for folder in paths::config_folders() {
             for (path, _, (data, _)) in children(self.picture, folder) {
@@ -339,7 +353,8 @@ impl Reading<'_> {
     }
 }
 
-/// What is wrong with a list of replicas.
+/// Returns an error message if the replica list is invalid.
+// RENAME wrong_assignment assignment_error
 fn wrong_assignment(replicas: &[BrokerId]) -> Option<String> {
     let different: BTreeSet<_> = replicas.iter().collect();
     match (replicas.is_empty(), different.len() == replicas.len()) {
@@ -352,7 +367,9 @@ fn wrong_assignment(replicas: &[BrokerId]) -> Option<String> {
     }
 }
 
-/// What is wrong with a state that names brokers which keep no replica: they have none of the records.
+/// Returns an error message if the leader or an ISR member is not a replica, and so has none of the
+/// records.
+// RENAME strangers non_replica_error
 fn strangers(state: &content::State, replicas: &[BrokerId]) -> Option<String> {
     let is_stranger = |id: &BrokerId| !replicas.contains(id);
     let numbers = |ids: &[BrokerId]| {
@@ -377,6 +394,7 @@ fn strangers(state: &content::State, replicas: &[BrokerId]) -> Option<String> {
     })
 }
 
+// RENAME partition partition_record
 fn partition(
     topic_id: TopicId,
     index: PartitionIndex,
@@ -387,7 +405,8 @@ fn partition(
 ) -> PartitionRecord {
     let numbers = |ids: Vec<BrokerId>| -> Vec<i32> { ids.into_iter().map(|id| id.0).collect() };
     let unless_empty = |ids: Vec<BrokerId>| (!ids.is_empty()).then(|| numbers(ids));
-    // A tool may have changed the assignment only: a broker without a replica has none of the records.
+    // A tool may have changed only the assignment. Brokers that are no longer replicas have no
+    // records and must not be eligible.
     let of_replicas = |mut ids: Vec<BrokerId>| {
         ids.retain(|id| assignment.replicas.contains(id));
         ids

@@ -1,4 +1,4 @@
-//! Brokers and controllers: what they say of themselves, and their registrations.
+//! Encodes and decodes broker addresses, and broker and controller registrations.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -40,6 +40,7 @@ fn read_endpoints(value: &Value) -> Read<Vec<Endpoint>> {
     list(value, "endpoints")?.iter().map(read).collect()
 }
 
+// RENAME ranges feature_ranges
 fn ranges(features: &BTreeMap<Arc<str>, FeatureRange>) -> Value {
     let ranges = features
         .iter()
@@ -47,6 +48,7 @@ fn ranges(features: &BTreeMap<Arc<str>, FeatureRange>) -> Value {
     Value::Object(ranges.collect())
 }
 
+// RENAME read_ranges read_feature_ranges
 fn read_ranges(value: &Value) -> Read<BTreeMap<Arc<str>, FeatureRange>> {
     let entries = value.as_object().ok_or("\"features\" is not an object")?;
     let read = |(name, value): (&String, &Value)| -> Read<(Arc<str>, FeatureRange)> {
@@ -62,7 +64,7 @@ fn read_ranges(value: &Value) -> Read<BTreeMap<Arc<str>, FeatureRange>> {
     entries.iter().map(read).collect()
 }
 
-/// `/highwater/brokers/N`: a registration, which outlives the broker's session.
+/// Encodes `/highwater/brokers/N`, the registration that outlives a broker's session.
 pub(crate) fn broker(broker: &BrokerRegistration) -> Bytes {
     bytes(&json!({
         "version": 1,
@@ -78,8 +80,9 @@ pub(crate) fn broker(broker: &BrokerRegistration) -> Bytes {
     }))
 }
 
-/// See [`broker`]: what is known of a broker that was Kafka's last. If its log directories were closed in order, it will say so by
-/// this epoch.
+/// Encodes a placeholder registration for a broker that last ran Kafka. After a clean shutdown,
+/// that broker reports this placeholder's epoch as its previous one.
+// RENAME of_kafka kafka_placeholder
 pub(crate) fn of_kafka(id: BrokerId) -> Bytes {
     broker(&BrokerRegistration {
         id,
@@ -118,7 +121,7 @@ pub(crate) fn read_broker(broker: BrokerId, data: &[u8]) -> Read<BrokerRegistrat
     })
 }
 
-/// `/highwater/controllers/N`.
+/// Encodes `/highwater/controllers/N`.
 pub(crate) fn controller_registration(controller: &ControllerRegistration) -> Bytes {
     bytes(&json!({
         "version": 1,
@@ -141,16 +144,17 @@ pub(crate) fn read_controller_registration(
     })
 }
 
-/// What a broker says of itself in `/brokers/ids/N`.
+/// The endpoints and rack that a broker publishes in `/brokers/ids/N`.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct BrokerAddress {
-    /// Where it listens, in its own order.
+    /// Advertised endpoints, in the order given by the broker.
     pub endpoints: Vec<Endpoint>,
     /// `broker.rack`.
     pub rack: Option<String>,
 }
 
-/// `/brokers/ids/N`, version 5.
+/// Encodes `/brokers/ids/N` in version 5.
+// RENAME broker_id broker_address
 pub(crate) fn broker_id(address: &BrokerAddress, now_ms: i64) -> Bytes {
     let protocol = |protocol: SecurityProtocol| match protocol {
         SecurityProtocol::SSL => "SSL",
@@ -173,7 +177,7 @@ pub(crate) fn broker_id(address: &BrokerAddress, now_ms: i64) -> Bytes {
         (endpoint.name.to_string(), json!(protocol))
     });
     let protocols: Map<_, _> = protocols.collect();
-    // Old clients look for an endpoint without protection here.
+    // Old clients expect a PLAINTEXT endpoint in `host` and `port`.
     let plain = address
         .endpoints
         .iter()
@@ -194,6 +198,7 @@ pub(crate) fn broker_id(address: &BrokerAddress, now_ms: i64) -> Bytes {
     bytes(&broker)
 }
 
+// RENAME read_broker_id read_broker_address
 pub(crate) fn read_broker_id(data: &[u8]) -> Read<BrokerAddress> {
     let object = versioned(data, 5)?;
     let protocols = object

@@ -1,5 +1,8 @@
-//! Znodes that Kafka's tools change while a controller is active: ACLs, users and quotas. The controller replaces only the version
-//! that it has read, so neither undoes what the other did.
+//! Shared znodes: the ACLs, users and quotas that Kafka's tools may change while a controller is
+//! active.
+//!
+//! The controller writes them conditionally on the version that it last read, so it never
+//! overwrites a change that it has not seen.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -17,41 +20,44 @@ use super::{Picture, paths};
 #[cfg(test)]
 pub(super) mod tests;
 
-/// A znode with more bytes gets no further ACL.
+/// Size above which no more ACLs can be added to a znode.
 const ACLS_BYTES_MAX: usize = 900_000;
 
-/// What a shared znode is about.
+/// The resource pattern or quota entity that a shared znode describes.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(crate) enum Subject {
-    /// ACLs of one pattern.
+    /// The ACLs of one resource pattern.
     Pattern(Pattern),
-    /// Credentials and quotas.
+    /// The credentials and quotas of one entity.
     Entity(Entity),
 }
 
-/// A shared znode as it was read or written last.
+/// The last known data and version of a shared znode.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
+// RENAME SharedNode SharedZnode
 pub(crate) struct SharedNode {
     pub(crate) data: Bytes,
     pub(crate) version: i32,
 }
 
-/// All shared znodes that exist.
+/// All existing shared znodes, keyed by path.
 #[derive(Clone, Debug, Default)]
+// RENAME Shared SharedZnodes
 pub(crate) struct Shared(BTreeMap<String, SharedNode>);
 
-/// The next ids of ACLs that a controller reads: the znodes have none.
+/// Generates IDs for ACLs read from znodes, which do not store any.
 #[derive(Clone, Copy, Debug)]
+// RENAME AclIds AclIdGenerator
 pub(crate) struct AclIds(u128);
 
 impl AclIds {
-    /// The first ids of an epoch, which no other epoch gives.
+    /// Starts at the beginning of the ID range reserved for `epoch`.
     pub(crate) fn new(epoch: ControllerEpoch) -> Self {
         let epoch = u128::from(epoch.0.unsigned_abs());
         Self((1 << 96) | (epoch << 64))
     }
 
-    /// The ids after those that an image has of an epoch.
+    /// Resumes after the highest ID of `epoch` that `image` contains.
     pub(crate) fn after(epoch: ControllerEpoch, image: &Image) -> Self {
         let first = Self::new(epoch);
         let end = Uuid::from_u128(first.0 | u128::from(u64::MAX));
@@ -72,12 +78,13 @@ fn is_below(path: &str, root: &str) -> bool {
         .is_some_and(|rest| rest.starts_with('/'))
 }
 
-/// Whether Kafka's tools may change a znode while a controller is active.
+/// Returns whether Kafka's tools may change the znode while a controller is active.
 pub(crate) fn is_shared(path: &str) -> bool {
     paths::SHARED.iter().any(|root| is_below(path, root))
 }
 
 impl Shared {
+    // RENAME of_picture from_cache
     pub(crate) fn of_picture(picture: &Picture) -> Self {
         let below = paths::SHARED.into_iter().flat_map(|root| {
             let from = picture.range(format!("{root}/")..);
@@ -105,14 +112,15 @@ impl Shared {
         };
     }
 
-    /// Takes in what a write leaves.
+    /// Applies the changes of a planned write.
     pub(crate) fn apply(&mut self, changed: &BTreeMap<String, Option<SharedNode>>) {
         for (path, node) in changed {
             self.set(path.clone(), node.clone());
         }
     }
 
-    /// The paths below a znode.
+    /// Returns the paths of all descendants of `path`.
+    // RENAME below descendants
     pub(crate) fn below(&self, path: &str) -> impl Iterator<Item = &str> {
         let prefix = format!("{path}/");
         let from = self.0.range(prefix.clone()..);
@@ -122,7 +130,8 @@ impl Shared {
 }
 
 impl Subject {
-    /// What a znode is about; none for a folder.
+    /// Parses the subject from a znode path. Returns `None` for an intermediate znode.
+    // RENAME of_path from_path
     pub(crate) fn of_path(path: &str) -> Read<Option<Self>> {
         match Entity::of_path(path) {
             Some(entity) => Ok(Some(Self::Entity(entity))),
@@ -137,19 +146,21 @@ impl Subject {
         }
     }
 
-    /// Whether the content of its znode can be understood. If not, it is not replaced: it may deny something.
+    /// Checks that the znode can be parsed. A malformed znode is never overwritten, because it
+    /// might deny access.
     fn check(&self, path: &str, node: &SharedNode) -> Result<(), MalformedZnode> {
         let ids = &mut AclIds::new(ControllerEpoch(0));
         let read = self.differences(&node.data, &SecurityAndQuotas::default(), ids);
         at(path, read).map(drop)
     }
 
-    /// What the metadata say of it as the content of its znode; none for a znode that is not needed.
-    fn data(&self, kept: &SecurityAndQuotas, before: &[u8]) -> Read<Option<Bytes>> {
+    /// Encodes the znode's data from the image. Returns `None` if the znode is no longer needed.
+    // RENAME data encode
+    fn data(&self, security: &SecurityAndQuotas, before: &[u8]) -> Read<Option<Bytes>> {
         match self {
             Self::Pattern(pattern) => {
                 let known = acls::read(before)?;
-                let entries = pattern.entries(&kept.access_control)?.into_iter();
+                let entries = pattern.entries(&security.access_control)?.into_iter();
                 let entries: BTreeSet<_> = entries.map(|(entry, _)| entry).collect();
                 Ok(match (entries.is_empty(), entries == known) {
                     (true, _) => None,
@@ -159,7 +170,7 @@ impl Subject {
             }
             Self::Entity(entity) => {
                 let known = content::read_config(before)?;
-                let config = entity.config(kept, &known)?;
+                let config = entity.config(security, &known)?;
                 Ok(match (config.is_empty(), config == known) {
                     (true, _) => None,
                     (false, true) => Some(Bytes::copy_from_slice(before)),
@@ -169,20 +180,23 @@ impl Subject {
         }
     }
 
-    /// The records that make the metadata agree with the content of the znode.
+    /// Returns the records that bring the image in line with the znode's data.
+    // RENAME differences reconcile
     fn differences(
         &self,
         data: &[u8],
-        kept: &SecurityAndQuotas,
+        security: &SecurityAndQuotas,
         ids: &mut AclIds,
     ) -> Read<Vec<Record>> {
         let pattern = match self {
             Self::Pattern(pattern) => pattern,
-            Self::Entity(entity) => return entity.differences(&content::read_config(data)?, kept),
+            Self::Entity(entity) => {
+                return entity.differences(&content::read_config(data)?, security);
+            }
         };
         let mut found = acls::read(data)?;
         let mut records = Vec::new();
-        for (entry, id) in pattern.entries(&kept.access_control)? {
+        for (entry, id) in pattern.entries(&security.access_control)? {
             if !found.remove(&entry) {
                 let removal = RemoveAccessControlEntryRecord { id };
                 records.push(removal.into());
@@ -194,27 +208,25 @@ impl Subject {
     }
 }
 
-/// The records that make the metadata agree with a shared znode; without content the znode does not exist.
-///
-/// # Errors
-/// A znode that cannot be understood.
+/// Returns the records that bring the image in line with a shared znode. Empty `data` stands for a
+/// deleted znode. Fails if the znode is malformed.
+// RENAME differences reconcile_znode
 pub(crate) fn differences(
     path: &str,
     data: &[u8],
-    kept: &SecurityAndQuotas,
+    security: &SecurityAndQuotas,
     ids: &mut AclIds,
 ) -> Result<Vec<Record>, MalformedZnode> {
     let mut read = || match Subject::of_path(path)? {
-        Some(subject) => subject.differences(data, kept, ids),
+        Some(subject) => subject.differences(data, security, ids),
         None => Ok(Vec::new()),
     };
     at(path, read())
 }
 
-/// What records are about.
-///
-/// # Errors
-/// A record of which nothing can be kept.
+/// Returns the subjects that `records` change. Fails if an ACL has an unknown resource type or
+/// pattern type.
+// RENAME subjects affected_subjects
 pub(crate) fn subjects(records: &[Record], before: &Image) -> Read<BTreeSet<Subject>> {
     let known = &before.security_and_quotas().access_control_entries;
     let mut created = BTreeMap::new();
@@ -244,11 +256,12 @@ pub(crate) fn subjects(records: &[Record], before: &Image) -> Read<BTreeSet<Subj
     Ok(subjects)
 }
 
-/// Why records cannot be kept in shared znodes, if so.
+/// Returns the reason why `records` cannot be stored in shared znodes, if any.
+// RENAME refusal rejection_reason
 pub(crate) fn refusal(records: &[Record], before: &Image, shared: &Shared) -> Option<String> {
     let subjects = match subjects(records, before) {
         Ok(subjects) => subjects,
-        Err(why) => return Some(why),
+        Err(reason) => return Some(reason),
     };
     let adds = records
         .iter()
@@ -256,7 +269,7 @@ pub(crate) fn refusal(records: &[Record], before: &Image, shared: &Shared) -> Op
     subjects.iter().find_map(|subject| {
         let path = match subject.path() {
             Ok(path) => path,
-            Err(why) => return Some(why),
+            Err(reason) => return Some(reason),
         };
         let node = shared.get(&path)?;
         let bytes = node.data.len();
@@ -271,13 +284,14 @@ pub(crate) fn refusal(records: &[Record], before: &Image, shared: &Shared) -> Op
     })
 }
 
-/// Changes of shared znodes, on their way into one write.
+/// Collects the changes to shared znodes for one write.
 pub(super) struct SharedPlan<'a> {
     shared: &'a Shared,
-    /// What the plan has changed so far; none for what it deletes.
+    /// Znodes changed so far. `None` marks a deletion.
     pub(super) changed: BTreeMap<String, Option<SharedNode>>,
     pub(super) writes: Vec<Write>,
-    /// Folders that have to exist before, each after its parent.
+    /// Parent znodes that must exist first, in creation order.
+    // RENAME folders parents
     pub(super) folders: Vec<String>,
 }
 
@@ -328,7 +342,7 @@ impl<'a> SharedPlan<'a> {
         });
     }
 
-    /// Deletes a znode, and those above it that only it needed.
+    /// Deletes a znode and any ancestors that are no longer needed.
     fn delete(&mut self, path: &str) {
         let mut path = path;
         while is_shared(path)
@@ -341,7 +355,7 @@ impl<'a> SharedPlan<'a> {
                 version,
             });
             self.changed.insert(path.to_owned(), None);
-            // Of ACLs the folders stay, and so does a user with a quota of its own.
+            // ACL parents are kept, and so is a user that has its own configuration.
             let Some((parent, _)) = path.rsplit_once('/') else {
                 return;
             };
@@ -356,8 +370,8 @@ impl<'a> SharedPlan<'a> {
         }
     }
 
-    /// Makes the znode of a subject agree with the metadata, and notifies others if that changes it.
-    pub(super) fn put(&mut self, subject: &Subject, kept: &SecurityAndQuotas) -> Read<()> {
+    /// Updates a subject's znode to match the image, and adds a notification if it changes.
+    pub(super) fn put(&mut self, subject: &Subject, security: &SecurityAndQuotas) -> Read<()> {
         let path = subject.path()?;
         let before = self.get(&path).cloned();
         if let Some(node) = &before {
@@ -366,10 +380,10 @@ impl<'a> SharedPlan<'a> {
                 .map_err(|error| error.to_string())?;
         }
         let known = before.as_ref().map(|node| &*node.data).unwrap_or_default();
-        match (&before, subject.data(kept, known)?) {
+        match (&before, subject.data(security, known)?) {
             (None, None) => return Ok(()),
             (Some(before), Some(data)) if before.data == data => return Ok(()),
-            // A user without credentials and quotas, but with quotas of its clients.
+            // The user has no credentials or quotas left, but still has per-client quotas.
             (Some(_), None) if self.has_children(&path) => {
                 if content::read_config(known)?.is_empty() {
                     return Ok(());
@@ -390,6 +404,7 @@ impl<'a> SharedPlan<'a> {
         Ok(())
     }
 
+    // RENAME make_parents create_parents
     fn make_parents(&mut self, subject: &Subject, path: &str) {
         if let Subject::Pattern(pattern) = subject {
             self.folders.extend(pattern.folders());

@@ -1,4 +1,4 @@
-//! There and back: what was written is read as what was recorded.
+//! Round-trip tests: records written to znodes must be read back unchanged.
 
 use std::collections::BTreeSet;
 
@@ -19,15 +19,18 @@ use super::*;
 
 const EPOCH: ControllerEpoch = ControllerEpoch(3);
 
-/// A tree, the image that it shows, and the code between them.
+/// A simulated znode tree and the image that it should represent.
+// RENAME Scene Fixture
 struct Scene {
     tree: Ensemble,
     image: Image,
+    // RENAME known existing_paths
     known: Known,
     shared: Shared,
     next: Offset,
 }
 
+// RENAME folder create_empty
 fn folder(path: &str) -> Write {
     Write::Create {
         path: path.to_owned(),
@@ -38,7 +41,7 @@ fn folder(path: &str) -> Write {
 
 impl Scene {
     fn new() -> Self {
-        let mut scene = Self {
+        let mut fixture = Self {
             tree: Ensemble::new(EnsembleModel::default()),
             image: Image::empty(),
             known: Known::new(),
@@ -46,10 +49,10 @@ impl Scene {
             next: Offset::ZERO,
         };
         for path in paths::FOUNDATIONS {
-            scene.write(&[folder(path)]);
-            scene.known.insert(path.to_owned());
+            fixture.write(&[folder(path)]);
+            fixture.known.insert(path.to_owned());
         }
-        scene
+        fixture
     }
 
     fn write(&mut self, writes: &[Write]) {
@@ -71,9 +74,9 @@ impl Scene {
             epoch: EPOCH,
             shared: &self.shared,
         };
-        let planned = writes(&change, &self.known).expect("a place for everything");
+        let planned = writes(&change, &self.known).expect("all records can be stored");
         for path in &planned.folders {
-            // It may be there.
+            // The parent may already exist.
             drop(self.tree.write_by_hand(Instant(1), &[folder(path)]));
         }
         self.write(&planned.writes);
@@ -85,6 +88,7 @@ impl Scene {
         planned
     }
 
+    // RENAME picture cache
     fn picture(&self) -> Picture {
         let paths = self.tree.paths().into_iter();
         let nodes = paths.map(|path| {
@@ -94,7 +98,8 @@ impl Scene {
         nodes.collect()
     }
 
-    /// What a successor reads is what was recorded.
+    /// Asserts that a new controller would read the same image from the znodes.
+    // RENAME check assert_round_trip
     fn check(&self) {
         let records = read_records(&self.picture(), EPOCH).expect("readable");
         let position = Position {
@@ -105,7 +110,7 @@ impl Scene {
         let sorted = |image: &Image| {
             let records = image.records().map(|mut record| {
                 if let Record::AccessControlEntry(entry) = &mut record {
-                    // Znodes have no ids.
+                    // Znodes do not store ACL IDs.
                     entry.id = Uuid::default();
                 }
                 format!("{record:?}")
@@ -153,10 +158,10 @@ fn change(id: u128, index: i32) -> PartitionChangeRecord {
 }
 
 #[test]
-fn a_broker_that_keeps_no_replica_may_not_lead_whatever_was_left_behind() {
-    let mut scene = Scene::new();
-    scene.commit(&[topic("t", 1), partition(1, 0, &[1, 2])]);
-    let mut picture = scene.picture();
+fn non_replicas_are_dropped_from_elr() {
+    let mut fixture = Scene::new();
+    fixture.commit(&[topic("t", 1), partition(1, 0, &[1, 2])]);
+    let mut picture = fixture.picture();
     let left = r#"{"version":1,"directories":[],"eligible_leaders":[7,2],"last_known_eligible_leaders":[7]}"#;
     let stat = environment::Stat::default();
     picture.insert("/highwater/topics/t/0".to_owned(), (left.into(), stat));
@@ -171,11 +176,11 @@ fn a_broker_that_keeps_no_replica_may_not_lead_whatever_was_left_behind() {
 }
 
 #[test]
-fn kafka_s_znodes_have_kafka_s_json() {
-    let mut scene = Scene::new();
-    scene.commit(&[topic("orders", 7), partition(7, 0, &[1, 2, 3])]);
+fn topic_znodes_use_kafka_json_format() {
+    let mut fixture = Scene::new();
+    fixture.commit(&[topic("orders", 7), partition(7, 0, &[1, 2, 3])]);
     let json = |path: &str| {
-        let (data, _) = scene
+        let (data, _) = fixture
             .tree
             .get(path)
             .unwrap_or_else(|| panic!("{path} is missing"));
@@ -199,9 +204,9 @@ fn kafka_s_znodes_have_kafka_s_json() {
 }
 
 #[test]
-fn the_version_of_a_state_is_the_partition_s_epoch() {
-    let mut scene = Scene::new();
-    scene.commit(&[topic("t", 1), partition(1, 0, &[1, 2])]);
+fn state_znode_version_equals_partition_epoch() {
+    let mut fixture = Scene::new();
+    fixture.commit(&[topic("t", 1), partition(1, 0, &[1, 2])]);
     let shrink = PartitionChangeRecord {
         isr: Some(vec![2]),
         leader: 2,
@@ -212,26 +217,26 @@ fn the_version_of_a_state_is_the_partition_s_epoch() {
         leader: 2,
         ..change(1, 0)
     };
-    scene.commit(&[shrink.into(), again.into()]);
-    let (data, stat) = scene
+    fixture.commit(&[shrink.into(), again.into()]);
+    let (data, stat) = fixture
         .tree
         .get("/brokers/topics/t/partitions/0/state")
         .expect("a state");
     assert_eq!(stat.version, 2);
     let state = content::read_state(&data).expect("readable");
     assert_eq!((state.leader.0, state.leader_epoch.0), (2, 2));
-    scene.check();
+    fixture.check();
 }
 
 #[test]
-fn whatever_is_recorded_is_read_as_it_was_recorded() {
+fn random_records_round_trip_through_znodes() {
     for seed in 0..150 {
-        let mut scene = Scene::new();
+        let mut fixture = Scene::new();
         let mut random = Random::new(seed);
         let mut ids = 100;
         for _ in 0..40 {
             let mut records = Vec::new();
-            let mut image = scene.image.clone();
+            let mut image = fixture.image.clone();
             for _ in 0..=random.below(4) {
                 let more = one_of(&mut random, &image, &mut ids);
                 let at = image.position().offset.next();
@@ -241,13 +246,14 @@ fn whatever_is_recorded_is_read_as_it_was_recorded() {
                 }
             }
             if !records.is_empty() {
-                scene.commit(&records);
-                scene.check();
+                fixture.commit(&records);
+                fixture.check();
             }
         }
     }
 }
 
+// RENAME one_of random_records
 fn one_of(random: &mut Random, image: &Image, ids: &mut u128) -> Vec<Record> {
     let number =
         |random: &mut Random, below: u64| i32::try_from(random.below(below)).expect("small");
@@ -414,23 +420,23 @@ fn one_of(random: &mut Random, image: &Image, ids: &mut u128) -> Vec<Record> {
 }
 
 #[test]
-fn a_large_topic_is_removed_when_it_is_marked_and_cleared_away_after() {
-    let mut scene = Scene::new();
+fn large_topic_is_marked_for_deletion_then_cleaned_up() {
+    let mut fixture = Scene::new();
     let mut records = vec![topic("large", 1)];
     records.extend((0..700).map(|index| partition(1, index, &[1, 2])));
-    scene.commit(&records);
-    let planned = scene.commit(&[RemoveTopicRecord {
+    fixture.commit(&records);
+    let planned = fixture.commit(&[RemoveTopicRecord {
         topic_id: Uuid::from_u128(1),
     }
     .into()]);
     assert_eq!(planned.marked, ["large"]);
-    scene.check();
-    let left: BTreeSet<_> = scene.tree.paths().into_iter().collect();
+    fixture.check();
+    let left: BTreeSet<_> = fixture.tree.paths().into_iter().collect();
     for writes in cleanup("large", &left).chunks(100) {
-        scene.write(writes);
-        scene.check();
+        fixture.write(writes);
+        fixture.check();
     }
-    let left: Vec<_> = scene
+    let left: Vec<_> = fixture
         .tree
         .paths()
         .into_iter()
@@ -440,7 +446,7 @@ fn a_large_topic_is_removed_when_it_is_marked_and_cleared_away_after() {
 }
 
 #[test]
-fn what_is_no_znode_of_ours_or_kafka_s_is_an_error_that_names_it() {
+fn malformed_znode_error_names_its_path() {
     let cases: [(&str, &str, &str); 15] = [
         ("/brokers/topics/t", "", "valid JSON"),
         ("/brokers/topics/t", "[]", "not a JSON object"),
@@ -502,45 +508,45 @@ fn what_is_no_znode_of_ours_or_kafka_s_is_an_error_that_names_it() {
         ("/highwater/producer_ids", "", "valid JSON"),
         ("/highwater/brokers/x", "{}", "not a broker id"),
     ];
-    for (path, data, why) in cases {
-        let mut scene = Scene::new();
-        scene.commit(&[topic("t", 1), partition(1, 0, &[1])]);
-        let mut picture = scene.picture();
+    for (path, data, reason) in cases {
+        let mut fixture = Scene::new();
+        fixture.commit(&[topic("t", 1), partition(1, 0, &[1])]);
+        let mut picture = fixture.picture();
         picture.insert(
             path.to_owned(),
             (data.to_owned().into(), environment::Stat::default()),
         );
         let error = read_records(&picture, EPOCH).expect_err(path);
         assert_eq!(error.path, path);
-        assert!(error.to_string().contains(why), "{error}");
+        assert!(error.to_string().contains(reason), "{error}");
     }
-    let mut scene = Scene::new();
-    scene.commit(&[topic("t", 1), partition(1, 0, &[1])]);
-    let mut picture = scene.picture();
+    let mut fixture = Scene::new();
+    fixture.commit(&[topic("t", 1), partition(1, 0, &[1])]);
+    let mut picture = fixture.picture();
     picture.remove("/brokers/topics/t/partitions/0/state");
     assert!(
         read_records(&picture, EPOCH)
             .expect_err("incomplete")
-            .why
+            .reason
             .contains("missing")
     );
 }
 
 #[test]
-fn no_producer_id_is_given_out_twice_whatever_becomes_of_kafka_s_znode() {
+fn producer_ids_are_not_reused_if_kafka_znode_is_lost_or_stale() {
     let block = |next| ProducerIdsRecord {
         broker_id: 1,
         broker_epoch: 4,
         next_producer_id: next,
     };
-    let mut scene = Scene::new();
-    scene.commit(&[block(1_000).into()]);
-    scene.commit(&[block(2_000).into()]);
+    let mut fixture = Scene::new();
+    fixture.commit(&[block(1_000).into()]);
+    fixture.commit(&[block(2_000).into()]);
     let path = "/latest_producer_id_block";
-    let (newest, _) = scene.tree.get(path).expect("it is there");
+    let (newest, _) = fixture.tree.get(path).expect("it is there");
     let older = content::producer_ids(1, 0, 1_000);
     let next = |data: Option<bytes::Bytes>| {
-        let mut picture = scene.picture();
+        let mut picture = fixture.picture();
         picture.remove(path);
         if let Some(data) = data {
             picture.insert(path.to_owned(), (data, environment::Stat::default()));
@@ -555,7 +561,7 @@ fn no_producer_id_is_given_out_twice_whatever_becomes_of_kafka_s_znode() {
     for data in [None, Some(bytes::Bytes::new()), Some(older), Some(newest)] {
         assert_eq!(next(data), [expected.clone().into()]);
     }
-    // Somebody else has given out more meanwhile.
+    // Another process has allocated more IDs in the meantime.
     let more = next(Some(content::producer_ids(2, 2_000, 5_000)));
     let expected = ProducerIdsRecord {
         next_producer_id: 5_000,
@@ -565,17 +571,17 @@ fn no_producer_id_is_given_out_twice_whatever_becomes_of_kafka_s_znode() {
 }
 
 #[test]
-fn a_tree_that_kafka_wrote_needs_nothing_of_ours() {
-    let mut scene = Scene::new();
-    scene.commit(&[topic("t", 1), partition(1, 0, &[1, 2])]);
-    let mut picture = scene.picture();
+fn tree_without_highwater_znodes_is_readable() {
+    let mut fixture = Scene::new();
+    fixture.commit(&[topic("t", 1), partition(1, 0, &[1, 2])]);
+    let mut picture = fixture.picture();
     picture.retain(|path, _| !path.starts_with("/highwater"));
     let records = read_records(&picture, EPOCH).expect("readable");
     assert_eq!(records.len(), 2);
 }
 
 #[test]
-fn a_broker_s_address_is_read_as_it_was_written() {
+fn broker_address_round_trips() {
     let endpoint = |name: &str, host: &str, port, protocol| metadata::Endpoint {
         name: name.into(),
         host: host.into(),

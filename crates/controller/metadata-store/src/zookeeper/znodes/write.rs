@@ -1,4 +1,4 @@
-//! From what differs between two images to what is written.
+//! Converts the delta between two images into znode writes.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -10,43 +10,57 @@ use types::{ControllerEpoch, PartitionIndex, TopicId};
 use super::shared::{Shared, SharedNode, SharedPlan, subjects};
 use super::{Picture, content, paths, registrations};
 
-/// A topic with more partitions is removed in several writes: one that marks it, and others that clear away.
+/// A topic with more partitions is first marked for deletion, and then cleaned up in several
+/// writes.
+// RENAME PARTITIONS_REMOVED_AT_ONCE ATOMIC_DELETION_PARTITIONS_MAX
 const PARTITIONS_REMOVED_AT_ONCE: usize = 500;
 
-/// So many partitions fit into one write, whatever their topics are called.
+/// Number of new partitions that always fit into one write, even with the longest topic names.
+// RENAME PARTITIONS_CREATED_AT_ONCE PARTITIONS_PER_WRITE
 const PARTITIONS_CREATED_AT_ONCE: usize = 400;
 
-/// So many users and ACLs of an earlier release fit into one write.
+/// Number of legacy user and ACL znodes migrated per write.
+// RENAME MOVED_AT_ONCE MIGRATIONS_PER_WRITE
 const MOVED_AT_ONCE: usize = 500;
 
-/// Znodes that exist, but for those of topics and partitions, whose existence follows from the image.
+/// Paths of existing znodes, except those under `/brokers/topics`, whose existence follows from the
+/// image.
+// RENAME Known ExistingPaths
 pub(crate) type Known = BTreeSet<String>;
 
 /// A change from one image to the next.
+// RENAME Change ImageChange
 pub(crate) struct Change<'a> {
     pub(crate) before: &'a Image,
     pub(crate) after: &'a Image,
     pub(crate) delta: &'a Delta,
-    /// The records that make it.
+    /// Records that turn `before` into `after`.
     pub(crate) records: &'a [Record],
-    /// Records of the same commit that are written later.
+    /// Records of the same commit that go into later writes.
+    // RENAME later remaining
     pub(crate) later: &'a [Record],
-    /// The topic whose whole assignment an earlier part of the commit has written.
+    /// Topic whose full assignment was written by an earlier part of the commit.
+    // RENAME assigned incomplete_topic
     pub(crate) assigned: Option<TopicId>,
-    /// The epoch of the controller that decided.
+    /// Epoch of the controller that makes the change.
     pub(crate) epoch: ControllerEpoch,
-    /// The znodes of ACLs, users and quotas.
+    /// Current ACL, user and quota znodes.
     pub(crate) shared: &'a Shared,
 }
 
+// RENAME Plan PlanBuilder
 struct Plan<'a> {
+    // RENAME known existing_paths
     known: &'a Known,
-    /// What the plan itself has made or removed of what is known.
+    /// Paths that this plan has created.
+    // RENAME made created
     made: BTreeSet<String>,
     removed: BTreeSet<String>,
     writes: Vec<Write>,
-    /// Topics that are only marked as removed.
+    /// Topics that are only marked for deletion.
+    // RENAME marked marked_for_deletion
     marked: Vec<String>,
+    // RENAME assigned incomplete_topic
     assigned: Option<TopicId>,
 }
 
@@ -78,7 +92,7 @@ impl Plan<'_> {
         });
     }
 
-    /// Makes or replaces a znode whose existence is known.
+    /// Creates or overwrites a znode that is tracked in [`ExistingPaths`].
     fn put(&mut self, path: String, data: Bytes) {
         if self.exists(&path) {
             self.set(path, data, None);
@@ -98,28 +112,34 @@ impl Plan<'_> {
     }
 }
 
-/// What a change writes.
+/// The znode operations for one change, and their effect on the tracked state.
 #[derive(Debug, Default)]
+// RENAME Planned WritePlan
 pub(crate) struct Planned {
     pub(crate) writes: Vec<Write>,
-    /// Folders that are created before, unless they exist, each after its parent.
+    /// Parent znodes to create first if they do not exist, in creation order.
+    // RENAME folders parents
     pub(crate) folders: Vec<String>,
-    /// Shared znodes as it leaves them; none for those that it deletes.
+    /// Shared znodes after the write. `None` marks a deletion.
     pub(crate) shared: BTreeMap<String, Option<SharedNode>>,
-    /// Known znodes that it makes, and removes.
+    /// Paths to add to [`ExistingPaths`].
+    // RENAME made created
     pub(crate) made: BTreeSet<String>,
     pub(crate) removed: BTreeSet<String>,
-    /// Topics that it marks as removed, with their partitions: [`cleanup`] clears them away.
+    /// Topics that are only marked for deletion. [`topic_cleanup`] deletes their znodes later.
+    // RENAME marked marked_for_deletion
     pub(crate) marked: Vec<String>,
-    /// The topic whose whole assignment is written, and whose last partitions are not created yet. The next controller creates
-    /// them if this one does not.
+    /// Topic whose full assignment is written although some partitions are not created yet. If this
+    /// controller fails, the next one creates them.
+    // RENAME assigned incomplete_topic
     pub(crate) assigned: Option<TopicId>,
 }
 
-/// What has to be written for a change, each partition's `state` exactly as often as its epoch rises.
+/// Plans the znode writes for a change. Each partition's `state` znode is written once per
+/// increment of its partition epoch.
 ///
-/// # Errors
-/// A record that cannot be kept in a znode.
+/// Fails if a record cannot be stored in a znode.
+// RENAME writes plan_writes
 pub(crate) fn writes(change: &Change<'_>, known: &Known) -> Result<Planned, String> {
     let mut plan = Plan {
         known,
@@ -135,14 +155,14 @@ pub(crate) fn writes(change: &Change<'_>, known: &Known) -> Result<Planned, Stri
             plan.remove_topic(topic);
         }
     }
-    for (id, differs) in &change.delta.topics {
+    for (id, diff) in &change.delta.topics {
         let before = change.before.topics().by_id(*id).map(|topic| &**topic);
         if let Some(topic) = change.after.topics().by_id(*id) {
-            plan.topic(before, topic, differs, change);
+            plan.topic(before, topic, diff, change);
         }
     }
-    for (&broker, differs) in &change.delta.brokers {
-        match &differs.after {
+    for (&broker, diff) in &change.delta.brokers {
+        match &diff.after {
             Some(registration) => {
                 plan.put(paths::broker(broker), registrations::broker(registration))
             }
@@ -161,7 +181,7 @@ pub(crate) fn writes(change: &Change<'_>, known: &Known) -> Result<Planned, Stri
     for resource in change.delta.configs.keys() {
         let is_topic = resource.resource_type == metadata::ConfigResourceType::TOPIC;
         if is_topic && change.after.topic(&resource.name).is_none() {
-            // It went with the topic.
+            // The configuration was deleted together with the topic.
             continue;
         }
         let path = paths::config(resource).ok_or_else(|| {
@@ -185,6 +205,7 @@ pub(crate) fn writes(change: &Change<'_>, known: &Known) -> Result<Planned, Stri
 }
 
 impl Plan<'_> {
+    // RENAME with finish
     fn with(mut self, mut shared: SharedPlan<'_>) -> Planned {
         self.writes.append(&mut shared.writes);
         Planned {
@@ -198,11 +219,12 @@ impl Plan<'_> {
         }
     }
 
+    // RENAME topic write_topic
     fn topic(
         &mut self,
         before: Option<&Topic>,
         topic: &Topic,
-        differs: &TopicChange,
+        diff: &TopicChange,
         change: &Change<'_>,
     ) {
         let name = topic.name.as_str();
@@ -226,22 +248,22 @@ impl Plan<'_> {
                 content::config(None),
             );
         } else if change.assigned != Some(topic.id)
-            && differs
+            && diff
                 .partitions
                 .values()
                 .any(|it| assignment_differs(it.before.as_deref(), &it.after))
         {
             self.set(paths::topic(name), content::topic(topic, &later), None);
         }
-        for (&index, differs) in &differs.partitions {
+        for (&index, diff) in &diff.partitions {
             let before = before
                 .and_then(|topic| topic.partition(index))
                 .map(|it| &**it);
-            self.partition(name, index, before, &differs.after, change.epoch);
-            let extras = content::partition_extras(&differs.after);
+            self.partition(name, index, before, &diff.after, change.epoch);
+            let extras = content::partition_extras(&diff.after);
             if before.is_none_or(|before| content::partition_extras(before) != extras) {
                 if !self.exists(&paths::topic_extras(name)) {
-                    // A topic that Kafka made.
+                    // The topic was created by Kafka.
                     self.put(paths::topic_extras(name), content::topic_extras(topic.id));
                 }
                 self.put(paths::partition_extras(name, index), extras);
@@ -249,6 +271,7 @@ impl Plan<'_> {
         }
     }
 
+    // RENAME partition write_partition
     fn partition(
         &mut self,
         topic: &str,
@@ -266,7 +289,7 @@ impl Plan<'_> {
                 0
             }
         };
-        // The version of the znode is the partition's epoch: as many writes as there were changes.
+        // The znode version is the partition epoch, so each change needs its own write.
         while version < after.partition_epoch.0 {
             self.set(path.clone(), state.clone(), Some(version));
             version += 1;
@@ -296,6 +319,7 @@ impl Plan<'_> {
         self.remove(paths::partition_extras(topic, index));
     }
 
+    // RENAME producer_ids write_producer_ids
     fn producer_ids(&mut self, change: &Change<'_>) {
         if !change.delta.producer_ids {
             return;
@@ -312,7 +336,8 @@ impl Plan<'_> {
         self.put(paths::NEXT_PRODUCER_ID.to_owned(), own);
     }
 
-    /// Delegation tokens have a place of their own.
+    /// Writes delegation tokens, which are stored under `/highwater/security`.
+    // RENAME tokens write_tokens
     fn tokens(&mut self, records: &[Record]) -> Result<(), String> {
         for record in records {
             match (paths::token(record), record) {
@@ -334,8 +359,10 @@ impl From<Vec<Write>> for Planned {
     }
 }
 
-/// Moves ACLs, users and quotas to Kafka's znodes, which an earlier release kept below `/highwater/security`. The image has them
-/// already. Each part is written as a whole.
+/// Plans the migration of ACLs, users and quotas from `/highwater/security`, where an earlier
+/// release stored them, to Kafka's znodes. `image` already contains them. Each returned plan is
+/// written atomically.
+// RENAME move_from_earlier_place migrate_legacy_security_znodes
 pub(crate) fn move_from_earlier_place(
     picture: &Picture,
     image: &Image,
@@ -361,7 +388,7 @@ pub(crate) fn move_from_earlier_place(
                     path: (*path).clone(),
                     version: None,
                 }),
-                Err(why) => tracing::warn!("the znode {path} stays where it is: {why}"),
+                Err(reason) => tracing::warn!("the znode {path} stays where it is: {reason}"),
             }
         }
         let planned = Planned {
@@ -376,8 +403,8 @@ pub(crate) fn move_from_earlier_place(
     parts
 }
 
-/// Creates what a topic's assignment names and nobody has created yet: another controller has ended in between. Each of the lists
-/// is written as a whole.
+/// Returns the writes that create partitions which a previous controller assigned but did not
+/// create. Each inner list is atomic.
 pub(crate) fn missing_partitions(
     image: &Image,
     picture: &Picture,
@@ -423,8 +450,9 @@ fn assignment_differs(
     })
 }
 
-/// What is left to delete of a topic that was marked as removed, deepest first, and its mark last. `known` are the znodes that
-/// exist below the topic's paths.
+/// Returns the deletions for a topic that is marked for deletion: children first, and the marker
+/// last. `known` must include the topic's existing znodes.
+// RENAME cleanup topic_cleanup
 pub(crate) fn cleanup(topic: &str, known: &BTreeSet<String>) -> Vec<Write> {
     let roots = [
         paths::topic(topic),
@@ -435,7 +463,7 @@ pub(crate) fn cleanup(topic: &str, known: &BTreeSet<String>) -> Vec<Write> {
     for root in roots {
         let below = format!("{root}/");
         let is_part = |path: &&String| **path == root || path.starts_with(&below);
-        // Longer paths come after those that they extend.
+        // A child sorts after its parent, so reverse order deletes children first.
         let parts: Vec<_> = known.iter().filter(is_part).collect();
         writes.extend(parts.into_iter().rev().map(|path| Write::Delete {
             path: path.clone(),

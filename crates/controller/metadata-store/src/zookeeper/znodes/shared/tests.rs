@@ -1,4 +1,4 @@
-//! What Kafka 3.9 has written is read, and what is written has Kafka's form.
+//! Tests that shared znodes are read and written in the format of Kafka 3.9.
 
 use environment::{Stat, Write};
 use environment_sim::Random;
@@ -11,10 +11,11 @@ use super::super::{Change, Known, read_records, writes};
 use super::*;
 
 const EPOCH: ControllerEpoch = ControllerEpoch(3);
-/// In the form of Kafka's `kafka-configs.sh`.
+/// A SCRAM credential as `kafka-configs.sh` writes it.
 const CREDENTIAL: &str = "salt=MWx2NHBmbnBsZ2VnbXpsZGU5NGZ4dWJyaw==,\
     stored_key=dGhlIHN0b3JlZCBrZXk=,server_key=dGhlIHNlcnZlciBrZXk=,iterations=4096";
 
+// RENAME picture cache_of
 fn picture(nodes: &[(&str, &str)]) -> Picture {
     let stat = Stat {
         version: 4,
@@ -31,7 +32,8 @@ fn image(records: &[Record]) -> Image {
     image
 }
 
-/// What records write, into a tree that has these znodes.
+/// Returns the path and data of each write that `records` cause in the tree `before`.
+// RENAME written planned_writes
 fn written(before: &Picture, records: &[Record]) -> Result<Vec<(String, Value)>, String> {
     let known = read_records(before, EPOCH).expect("readable");
     let before_image = image(&known);
@@ -83,7 +85,7 @@ fn acl(name: &str, pattern_type: i8, principal: &str) -> AccessControlEntryRecor
 }
 
 #[test]
-fn acls_of_kafka_are_read() {
+fn acls_written_by_kafka_are_read() {
     let kafkas = picture(&[
         ("/kafka-acl/TransactionalId", ""),
         (
@@ -103,7 +105,7 @@ fn acls_of_kafka_are_read() {
             (it.principal.as_str(), it.host.as_str()),
             (it.operation, it.permission_type),
         ),
-        other => panic!("nobody wrote {other:?}"),
+        other => panic!("unexpected record: {other:?}"),
     });
     let numbers: Vec<_> = numbers.collect();
     assert_eq!(
@@ -120,12 +122,12 @@ fn acls_of_kafka_are_read() {
             .access_control_entries
             .len(),
         3,
-        "each has an id of its own"
+        "each ACL has a unique ID"
     );
 }
 
 #[test]
-fn acls_are_written_as_kafka_does_and_others_are_notified() {
+fn acls_are_written_in_kafka_format_with_notification() {
     let one = json!({"principal": "User:a", "permissionType": "Allow", "operation": "Describe", "host": "10.0.0.1"});
     let content = json!({"version": 1, "acls": [one]});
     let records = [
@@ -136,7 +138,7 @@ fn acls_are_written_as_kafka_does_and_others_are_notified() {
     let [prefixed, literal] = records.map(|records| written(&Picture::new(), &records));
     let event = json!({"version": 1, "resourceType": "TRANSACTIONAL_ID", "name": "bill", "patternType": "PREFIXED"});
     assert_eq!(
-        prefixed.expect("a place"),
+        prefixed.expect("records can be stored"),
         [
             (
                 "/kafka-acl-extended/prefixed/TransactionalId/bill".to_owned(),
@@ -146,7 +148,7 @@ fn acls_are_written_as_kafka_does_and_others_are_notified() {
         ]
     );
     assert_eq!(
-        literal.expect("a place"),
+        literal.expect("records can be stored"),
         [
             ("/kafka-acl/TransactionalId/x".to_owned(), content),
             (
@@ -157,20 +159,23 @@ fn acls_are_written_as_kafka_does_and_others_are_notified() {
     );
     for name in ["a/b", "..", "", "a\u{7f}", "🦀"] {
         let refused = written(&Picture::new(), &[acl(name, 3, "User:a").into()]);
-        let why = refused.expect_err("no name of a znode");
-        assert!(why.contains("ZooKeeper cannot store an ACL"), "{why}");
+        let reason = refused.expect_err("invalid znode name");
+        assert!(reason.contains("ZooKeeper cannot store an ACL"), "{reason}");
     }
 }
 
 #[test]
-fn a_znode_that_cannot_be_read_is_not_replaced() {
+fn malformed_znode_is_not_overwritten() {
     let path = "/kafka-acl/TransactionalId/x";
     let corrupt = picture(&[(path, r#"{"version":2}"#)]);
     assert!(read_records(&corrupt, EPOCH).is_err());
     let shared = Shared::of_picture(&corrupt);
     let records = [acl("x", 3, "User:a").into()];
-    let why = refusal(&records, &Image::empty(), &shared).expect("refused");
-    assert!(why.contains(path) && why.contains("only 1 to 1"), "{why}");
+    let reason = refusal(&records, &Image::empty(), &shared).expect("refused");
+    assert!(
+        reason.contains(path) && reason.contains("only 1 to 1"),
+        "{reason}"
+    );
     let mut plan = SharedPlan::new(&shared);
     let after = image(&records);
     for subject in subjects(&records, &after).expect("known") {
@@ -180,7 +185,7 @@ fn a_znode_that_cannot_be_read_is_not_replaced() {
 }
 
 #[test]
-fn a_user_has_credentials_and_quotas_in_one_znode_and_keeps_what_is_unknown() {
+fn user_znode_holds_credentials_and_quotas_and_keeps_unknown_keys() {
     let data = json!({"version": 1, "config": {"SCRAM-SHA-256": CREDENTIAL, "producer_byte_rate": "1024", "other": "x"}});
     let kafkas = picture(&[("/config/users/CN%3Da", &data.to_string())]);
     let records = read_records(&kafkas, EPOCH).expect("readable");
@@ -210,7 +215,8 @@ fn a_user_has_credentials_and_quotas_in_one_znode_and_keeps_what_is_unknown() {
         value: 50.0,
         ..quota.clone()
     };
-    let written = written(&kafkas, &[removal.into(), changed.into()]).expect("a place");
+    let written =
+        written(&kafkas, &[removal.into(), changed.into()]).expect("records can be stored");
     let config = json!({"producer_byte_rate": "1024", "request_percentage": "50.0", "other": "x"});
     assert_eq!(
         written,
@@ -228,7 +234,7 @@ fn a_user_has_credentials_and_quotas_in_one_znode_and_keeps_what_is_unknown() {
 }
 
 #[test]
-fn a_client_of_a_user_takes_the_znodes_above_it_along() {
+fn user_client_quota_creates_and_deletes_parent_znodes() {
     let quota = |remove| {
         let part = |kind: &str, name: Option<&str>| EntityData {
             entity_type: kind.into(),
@@ -244,7 +250,7 @@ fn a_client_of_a_user_takes_the_znodes_above_it_along() {
     let paths = |written: Vec<(String, Value)>| -> Vec<String> {
         written.into_iter().map(|(path, _)| path).collect()
     };
-    let made = paths(written(&Picture::new(), &[quota(false)]).expect("a place"));
+    let made = paths(written(&Picture::new(), &[quota(false)]).expect("records can be stored"));
     let notification = "/config/changes/config_change_";
     let expected = [
         "/config/users/a",
@@ -261,7 +267,7 @@ fn a_client_of_a_user_takes_the_znodes_above_it_along() {
             r#"{"version":1,"config":{"consumer_byte_rate":"5"}}"#,
         ),
     ]);
-    let deleted = paths(written(&there, &[quota(true)]).expect("a place"));
+    let deleted = paths(written(&there, &[quota(true)]).expect("records can be stored"));
     let expected = [
         "/config/users/a/clients/<default>",
         "/config/users/a/clients",
@@ -272,7 +278,7 @@ fn a_client_of_a_user_takes_the_znodes_above_it_along() {
 }
 
 #[test]
-fn users_of_an_earlier_release_move_to_kafkas_znodes() {
+fn legacy_user_znodes_are_migrated_to_kafka_paths() {
     let user = |salt: &'static str| UserScramCredentialRecord {
         name: "alice".into(),
         mechanism: 1,
@@ -290,7 +296,7 @@ fn users_of_an_earlier_release_move_to_kafkas_znodes() {
     let image = image(&records);
     let kept = &image.security_and_quotas().scram_credentials;
     let found = kept.get(&("alice".into(), 1)).expect("she is there");
-    assert_eq!(&*found.salt, b"newer", "Kafka's is older");
+    assert_eq!(&*found.salt, b"newer", "the legacy znode takes precedence");
     let mut shared = Shared::of_picture(&before);
     let parts = super::super::move_from_earlier_place(&before, &image, &mut shared);
     let written: Vec<_> = parts.iter().flat_map(|part| &part.writes).collect();
@@ -307,7 +313,8 @@ fn users_of_an_earlier_release_move_to_kafkas_znodes() {
     assert_eq!(again, Ok(Vec::new()));
 }
 
-/// Whom a quota may be for.
+/// Returns a random quota entity.
+// RENAME some_entity random_entity
 pub(in crate::zookeeper::znodes) fn some_entity(random: &mut Random) -> Vec<EntityData> {
     let all = [
         &["user", "client-id"][..],
