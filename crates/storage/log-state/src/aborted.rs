@@ -1,29 +1,29 @@
-//! The index of aborted transactions (`.txnindex`): what a consumer of committed records must leave out.
+//! The transaction index (`.txnindex`), which lists the aborted transactions that `read_committed`
+//! consumers must skip.
 
 use types::{Offset, ProducerId};
 
 use crate::snapshot::{Fields, StateFileError};
 
-/// Bytes of an entry on disk.
+/// Size of an encoded entry in bytes.
 pub const ABORTED_TRANSACTION_LEN: usize = 34;
 
 const VERSION: i16 = 0;
 
-/// One aborted transaction. Entries of an index rise by `last_offset`.
+/// An entry of the transaction index. Entries are sorted by `last_offset`.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct AbortedTransaction {
-    /// The producer.
     pub producer_id: ProducerId,
-    /// Its first record.
+    /// Offset of the transaction's first record.
     pub first_offset: Offset,
-    /// Its marker.
+    /// Offset of the abort marker.
     pub last_offset: Offset,
-    /// The last stable offset when it ended: no entry after this one begins below it.
+    /// Last stable offset at the time of the abort. No later entry starts below it.
     pub last_stable_offset: Offset,
 }
 
 impl AbortedTransaction {
-    /// The entry as Kafka writes it.
+    /// Encodes the entry in Kafka's format.
     #[must_use]
     pub fn encode(&self) -> [u8; ABORTED_TRANSACTION_LEN] {
         let mut out = [0; ABORTED_TRANSACTION_LEN];
@@ -35,10 +35,7 @@ impl AbortedTransaction {
         out
     }
 
-    /// Reads an entry.
-    ///
-    /// # Errors
-    /// Another version.
+    /// Decodes an entry. Fails if its version is unknown.
     pub fn decode(bytes: &[u8; ABORTED_TRANSACTION_LEN]) -> Result<Self, StateFileError> {
         let mut fields = Fields(bytes);
         match fields.i16() {
@@ -67,16 +64,16 @@ pub fn decode_aborted(content: &[u8]) -> Option<Vec<AbortedTransaction>> {
     is_ascending.then_some(entries)
 }
 
-/// What one index says about a range of offsets.
+/// The result of searching one transaction index.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct AbortedSearch {
-    /// The transactions that overlap with the range.
+    /// Aborted transactions that overlap the offset range.
     pub transactions: Vec<AbortedTransaction>,
     /// Whether the indexes of later segments need not be searched.
     pub is_complete: bool,
 }
 
-/// The aborted transactions that overlap with the offsets from `fetch_offset` to below `end_offset`.
+/// Returns the aborted transactions that overlap `fetch_offset..end_offset`.
 pub fn search_aborted(
     entries: impl IntoIterator<Item = AbortedTransaction>,
     fetch_offset: Offset,

@@ -5,7 +5,7 @@
 
 use types::Timestamp;
 
-/// How long a producer from a snapshot is kept at least, so that it can retry after a restart.
+/// Minimum time to keep a producer loaded from a snapshot, so that it can retry after a restart.
 const LOADED_GRACE_MS: i64 = 60 * 60 * 1000;
 
 /// The activity of one producer. It is kept in memory only.

@@ -1,6 +1,6 @@
-//! Which leader epoch begins at which offset of a log.
+//! The leader epoch cache, which maps each leader epoch to its start offset.
 //!
-//! Invariant: epochs and start offsets both rise strictly from entry to entry.
+//! Invariant: both epochs and start offsets are strictly increasing.
 
 use std::fmt::Write as _;
 
@@ -11,18 +11,17 @@ use crate::snapshot::StateFileError;
 /// A leader epoch and the offset of the first record that its leader appended.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct EpochStart {
-    /// The epoch.
     pub epoch: LeaderEpoch,
-    /// Its first offset.
     pub start_offset: Offset,
 }
 
-/// The answer to "where does epoch N end": the largest epoch up to N that the log knows, and where that one ends.
+/// The end offset of a leader epoch, as in an `OffsetsForLeaderEpoch` response.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct EpochEnd {
-    /// The epoch that is known; the one asked for where that is below all that are known.
+    /// The largest known epoch up to the requested one, or the requested epoch if all known epochs
+    /// are larger.
     pub epoch: LeaderEpoch,
-    /// The first offset after it.
+    /// The first offset after the epoch.
     pub end_offset: Offset,
 }
 
@@ -33,41 +32,38 @@ pub struct LeaderEpochs {
 }
 
 impl LeaderEpochs {
-    /// No epoch yet.
     #[must_use]
     pub fn new() -> Self {
         Self::default()
     }
 
-    /// All entries, oldest first.
+    /// Returns all entries, oldest first.
     #[must_use]
     pub fn entries(&self) -> &[EpochStart] {
         &self.entries
     }
 
-    /// Whether no epoch is known.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.entries.is_empty()
     }
 
-    /// The newest epoch.
     #[must_use]
     pub fn latest(&self) -> Option<EpochStart> {
         self.entries.last().copied()
     }
 
-    /// The oldest epoch.
     #[must_use]
     pub fn earliest(&self) -> Option<EpochStart> {
         self.entries.first().copied()
     }
 
-    /// Notes that `epoch` begins at `start_offset`; whether that was news. A batch of the newest epoch is none.
-    /// Entries that contradict it, with an epoch or an offset not below its own, are dropped: their records are gone.
+    /// Records that `epoch` starts at `start_offset`, and returns whether the cache changed.
+    /// Further batches of the latest epoch change nothing. Entries with an equal or higher epoch or
+    /// start offset are removed, because their records no longer exist.
     ///
     /// # Panics
-    /// When the epoch or the offset is negative.
+    /// If the epoch or the offset is negative.
     pub fn assign(&mut self, epoch: LeaderEpoch, start_offset: Offset) -> bool {
         assert!(
             epoch.0 >= 0 && start_offset.0 >= 0,
@@ -105,8 +101,8 @@ impl LeaderEpochs {
         true
     }
 
-    /// Where `epoch` ends in a log that ends at `log_end_offset` (KIP-101, KIP-279). None where the log cannot say:
-    /// it knows no epoch at all, or `epoch` is above all it knows, or is [`LeaderEpoch::NONE`].
+    /// Returns the end offset of `epoch` (KIP-101, KIP-279). Returns `None` if the cache is empty,
+    /// or if `epoch` is [`LeaderEpoch::NONE`] or above the latest epoch.
     #[must_use]
     pub fn end_offset_for(&self, epoch: LeaderEpoch, log_end_offset: Offset) -> Option<EpochEnd> {
         if epoch == LeaderEpoch::NONE {
@@ -122,14 +118,16 @@ impl LeaderEpochs {
         let above = self.entries.partition_point(|entry| entry.epoch <= epoch);
         let end_offset = self.entries.get(above)?.start_offset;
         let known = above.checked_sub(1).and_then(|at| self.entries.get(at));
-        // Below all that are known: its records were deleted, and the log starts with the epoch above it.
+        // If `epoch` precedes all known epochs, its records were deleted and it ends where the
+        // earliest epoch starts.
         Some(EpochEnd {
             epoch: known.map_or(epoch, |entry| entry.epoch),
             end_offset,
         })
     }
 
-    /// The epoch of the record at `offset`, if the log is known that far back.
+    /// Returns the epoch of the record at `offset`, or `None` if `offset` precedes the earliest
+    /// epoch.
     #[must_use]
     pub fn epoch_for_offset(&self, offset: Offset) -> Option<LeaderEpoch> {
         let above = self
@@ -141,7 +139,7 @@ impl LeaderEpochs {
             .map(|entry| entry.epoch)
     }
 
-    /// The newest epoch below `epoch`.
+    /// Returns the latest entry with an epoch below `epoch`.
     #[must_use]
     pub fn previous(&self, epoch: LeaderEpoch) -> Option<EpochStart> {
         let at = self.entries.partition_point(|entry| entry.epoch < epoch);
@@ -150,8 +148,8 @@ impl LeaderEpochs {
             .copied()
     }
 
-    /// Drops the epochs that begin at `end_offset` or later, also one that begins at the very end of the log and has
-    /// no record yet; whether there were any.
+    /// Removes the epochs that start at or above `end_offset`, including an empty epoch at the log
+    /// end offset. Returns whether any was removed.
     pub fn truncate_from_end(&mut self, end_offset: Offset) -> bool {
         let keep = self
             .entries
@@ -161,8 +159,8 @@ impl LeaderEpochs {
         cut
     }
 
-    /// Drops the epochs that end at `start_offset` or before; the one that holds it begins there from now on. Returns
-    /// whether anything changed.
+    /// Removes the epochs that end at or below `start_offset`, and moves the start of the epoch
+    /// that contains it up to `start_offset`. Returns whether anything changed.
     pub fn truncate_from_start(&mut self, start_offset: Offset) -> bool {
         let above = self
             .entries
@@ -181,12 +179,11 @@ impl LeaderEpochs {
         changed
     }
 
-    /// Forgets all.
     pub fn clear(&mut self) {
         self.entries.clear();
     }
 
-    /// The text of Kafka's `leader-epoch-checkpoint`.
+    /// Encodes the cache in the format of Kafka's `leader-epoch-checkpoint`.
     #[must_use]
     pub fn encode(&self) -> String {
         let mut text = format!("0\n{}\n", self.entries.len());
@@ -197,14 +194,12 @@ impl LeaderEpochs {
         text
     }
 
-    /// Reads the text of Kafka's `leader-epoch-checkpoint`.
-    ///
-    /// # Errors
-    /// Another version, another number of lines than the second says, a line that is no such pair, or one without an end.
+    /// Parses a `leader-epoch-checkpoint` file. Fails on an unknown version, a wrong entry count,
+    /// or a malformed or unterminated line.
     pub fn decode(text: &str) -> Result<Self, StateFileError> {
-        let bad = |line: usize, what: &'static str| StateFileError::BadLine { line, what };
+        let bad = |line: usize, expected: &'static str| StateFileError::BadLine { line, expected };
         if !text.ends_with('\n') {
-            // A crash may have cut the last number.
+            // A crash may have truncated the last number.
             return Err(bad(text.lines().count(), "a complete line"));
         }
         let mut lines = text.lines();

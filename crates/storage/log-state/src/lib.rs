@@ -1,7 +1,10 @@
-//! Pure state beside a log: leader epochs, producers, aborted transactions.
+//! State that is derived from a partition's log: leader epochs, producer state and aborted
+//! transactions.
 //!
-//! Nothing here reads a batch or knows a file: the log tells what it appended, and asks. The encodings are those of
-//! Kafka's own state files, so that a directory can change hands.
+//! This crate performs no I/O and parses no batches. The log reports each append, and queries the
+//! state to detect duplicates, compute the last stable offset and find where replicas diverge. The
+//! encodings match Kafka's state files, so that Kafka and Highwater can open each other's log
+//! directories.
 
 mod aborted;
 mod activity;
@@ -19,6 +22,6 @@ pub use aborted::{
 pub use leader_epochs::{EpochEnd, EpochStart, LeaderEpochs};
 pub use producer_entry::ProducerView;
 pub use producers::{CompletedTransaction, Producers, TransactionEnd};
-pub use sequence::{AppendOrigin, ProducerAppend, SequenceError, SequenceOutcome};
+pub use sequence::{AppendOrigin, EpochPolicy, ProducerAppend, SequenceError, SequenceOutcome};
 pub use snapshot::StateFileError;
 pub use verification::{FirstBatch, Verification, VerificationGuard, Verifications};

@@ -1,4 +1,4 @@
-//! What a log remembers of one producer.
+//! The state of one producer in one partition.
 
 use std::collections::VecDeque;
 
@@ -7,13 +7,15 @@ use types::{Offset, ProducerEpoch, ProducerId, Timestamp};
 use crate::activity::Activity;
 use crate::sequence::{AppendOrigin, ProducerAppend, SequenceError, SequenceOutcome};
 
-/// Batches remembered of each producer: as many as an idempotent producer may have in flight.
+/// Number of batches retained per producer: the maximum that an idempotent producer may have in
+/// flight.
 pub(crate) const BATCHES_MAX: usize = 5;
 pub(crate) const NO_SEQUENCE: i32 = -1;
 pub(crate) const NO_COORDINATOR_EPOCH: i32 = -1;
 
-/// One remembered batch.
+/// Sequence numbers and offsets of a recent batch, used to detect duplicates.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+// RENAME BatchRange BatchMetadata
 pub(crate) struct BatchRange {
     pub(crate) last_sequence: i32,
     pub(crate) last_offset: Offset,
@@ -26,7 +28,7 @@ impl BatchRange {
         self.last_offset + -i64::from(self.offset_delta)
     }
 
-    /// Sequences wrap from the largest to zero.
+    /// Returns the first sequence number. Sequence numbers wrap from `i32::MAX` to zero.
     fn base_sequence(&self) -> i32 {
         let base = i64::from(self.last_sequence) - i64::from(self.offset_delta);
         let wrapped = if base < 0 {
@@ -93,6 +95,7 @@ impl ProducerEntry {
         Ok(SequenceOutcome::New)
     }
 
+    // RENAME duplicate_of find_duplicate
     fn duplicate_of(&self, append: &ProducerAppend) -> Option<&BatchRange> {
         if append.producer_epoch != self.epoch {
             return None;
@@ -119,7 +122,8 @@ impl ProducerEntry {
     }
 
     fn check_sequence(&self, append: &ProducerAppend) -> Result<(), SequenceError> {
-        // A new epoch starts from zero; so does one that has written only the end of a transaction.
+        // Sequence numbers start at zero in a new epoch, and in an epoch that has only a
+        // transaction marker so far.
         let last_sequence = if append.producer_epoch == self.epoch {
             self.last_sequence()
         } else {
@@ -148,6 +152,7 @@ impl ProducerEntry {
         }
     }
 
+    // RENAME remember add_batch
     pub(crate) fn remember(&mut self, append: &ProducerAppend, base_offset: Offset) {
         self.set_epoch(append.producer_epoch);
         if self.batches.len() == BATCHES_MAX {
@@ -176,21 +181,20 @@ impl ProducerEntry {
     }
 }
 
-/// One producer as an administrator sees it (KIP-664).
+/// A producer's state as reported by `DescribeProducers` (KIP-664).
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct ProducerView {
-    /// The producer.
     pub producer_id: ProducerId,
-    /// Its newest epoch.
     pub producer_epoch: ProducerEpoch,
-    /// Its newest sequence; -1 where none is in the log.
+    /// Last sequence number, or -1 if the producer has no batch in this epoch.
     pub last_sequence: i32,
-    /// The last offset of its newest batch; none where it has written only markers in its epoch.
+    /// Last offset of the latest batch. `None` if the producer has written only markers in this
+    /// epoch.
     pub last_offset: Option<Offset>,
-    /// The time of its newest batch.
+    /// Timestamp of the latest batch or marker.
     pub last_timestamp: Timestamp,
-    /// The epoch of the coordinator that ended its last transaction; -1 where there was none.
+    /// Coordinator epoch of the latest transaction marker, or -1 if there is none.
     pub coordinator_epoch: i32,
-    /// Where its open transaction begins.
+    /// First offset of the open transaction, if any.
     pub transaction_first_offset: Option<Offset>,
 }

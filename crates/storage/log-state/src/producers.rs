@@ -1,6 +1,7 @@
-//! All producers of one log: idempotence and open transactions.
+//! The producer state of one partition: duplicate detection, sequence checks and open transactions.
 //!
-//! Invariant: every entry with an open transaction has it in `ongoing`, at the same offset, and nobody else has.
+//! Invariant: `ongoing` contains exactly the producers that have an open transaction, keyed by its
+//! first offset.
 
 use std::collections::BTreeMap;
 
@@ -8,73 +9,65 @@ use types::{Offset, ProducerEpoch, ProducerId, Timestamp};
 
 use crate::activity::Activity;
 use crate::producer_entry::{ProducerEntry, ProducerView};
-use crate::sequence::{AppendOrigin, ProducerAppend, SequenceError, SequenceOutcome};
+use crate::sequence::{AppendOrigin, EpochPolicy, ProducerAppend, SequenceError, SequenceOutcome};
 
-/// The end of a transaction, as its marker says.
+/// The content of a transaction marker.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct TransactionEnd {
-    /// The producer.
     pub producer_id: ProducerId,
-    /// Its epoch.
     pub producer_epoch: ProducerEpoch,
-    /// The epoch of the transaction coordinator.
     pub coordinator_epoch: i32,
-    /// Commit, or else abort.
+    /// True for a commit, false for an abort.
     pub committed: bool,
-    /// When it was written.
     pub timestamp: Timestamp,
 }
 
-/// A transaction that ended with records in this log.
+/// A completed transaction that has records in this log.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct CompletedTransaction {
-    /// The producer.
     pub producer_id: ProducerId,
-    /// Its first record.
+    /// Offset of the transaction's first record.
     pub first_offset: Offset,
-    /// Its marker.
+    /// Offset of the marker.
     pub last_offset: Offset,
-    /// Whether it was aborted, and belongs in the index of aborted transactions.
+    /// Whether the transaction was aborted and must be added to the transaction index.
     pub aborted: bool,
-    /// Below this all is decided once the marker is committed: what goes into that index.
+    /// Last stable offset once the marker is replicated. It is stored in the transaction index.
     pub last_stable_offset: Offset,
 }
 
-/// What a log remembers of its producers.
+/// The state of all producers of one partition, like Kafka's `ProducerStateManager`.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Producers {
     pub(crate) entries: BTreeMap<ProducerId, ProducerEntry>,
-    /// Open transactions by their first offset.
+    /// Open transactions, keyed by first offset.
     ongoing: BTreeMap<Offset, ProducerId>,
-    /// Ended transactions, first offset to marker, whose marker the high watermark has not passed.
+    /// Completed transactions whose marker is not below the high watermark yet. Maps the first
+    /// offset to the marker's offset.
     unreplicated: BTreeMap<Offset, Offset>,
 }
 
 impl Producers {
-    /// Nobody has written yet.
     #[must_use]
     pub fn new() -> Self {
         Self::default()
     }
 
-    /// Producers remembered.
     #[must_use]
     pub fn len(&self) -> usize {
         self.entries.len()
     }
 
-    /// Whether nobody is remembered.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.entries.is_empty()
     }
 
-    /// All of them, by id.
+    /// Returns all producers in order of producer ID.
     pub fn iter(&self) -> impl Iterator<Item = ProducerView> + '_ {
         self.entries.iter().map(|(id, entry)| entry.view(*id))
     }
 
-    /// One of them.
     #[must_use]
     pub fn get(&self, producer_id: ProducerId) -> Option<ProducerView> {
         self.entries
@@ -82,11 +75,9 @@ impl Producers {
             .map(|entry| entry.view(producer_id))
     }
 
-    /// Whether a batch may be appended, or is in the log already. Nothing changes. A producer that is not remembered
-    /// may start with any sequence: its records may have been deleted.
-    ///
-    /// # Errors
-    /// What is out of order.
+    /// Validates a batch's epoch and sequence numbers and detects duplicates, without changing any
+    /// state. An unknown producer may start with any sequence number, because its records may have
+    /// been deleted.
     pub fn check(
         &self,
         append: &ProducerAppend,
@@ -98,11 +89,11 @@ impl Producers {
         }
     }
 
-    /// Notes a batch that was appended at `base_offset`: by the leader after [`Producers::check`], or unchecked when
-    /// a follower copies or a log is recovered.
+    /// Applies a batch that was appended at `base_offset`. The leader calls [`Producers::check`]
+    /// first; replication and recovery do not.
     ///
     /// # Panics
-    /// When the batch has no producer.
+    /// If the batch has no producer ID.
     pub fn replay(&mut self, append: &ProducerAppend, base_offset: Offset) {
         assert!(append.producer_id.0 >= 0, "a batch without a producer");
         let entry = self
@@ -116,7 +107,7 @@ impl Producers {
         }
     }
 
-    /// Whether the producer has a transaction of this epoch open.
+    /// Returns whether the producer has an open transaction in `epoch`.
     #[must_use]
     pub fn has_open_transaction(&self, producer_id: ProducerId, epoch: ProducerEpoch) -> bool {
         self.entries
@@ -124,25 +115,30 @@ impl Producers {
             .is_some_and(|entry| entry.transaction_first_offset.is_some() && entry.epoch == epoch)
     }
 
-    /// Whether the log has no batch of a producer in its newest epoch.
+    /// Returns whether the log has no batch from the producer's current epoch.
     #[must_use]
     pub fn has_no_batch_of(&self, producer_id: ProducerId) -> bool {
         let entry = self.entries.get(&producer_id);
         entry.is_none_or(|entry| entry.batches.is_empty())
     }
 
-    /// Whether a transaction may be ended so. Nothing changes. With `new_epoch` the coordinator has raised the epoch to end the
-    /// transaction (`transaction.version=2`): one that the log has seen is only good for ending the same transaction again.
+    /// Validates a transaction marker without changing any state. Fails if its producer epoch or
+    /// coordinator epoch is stale.
     ///
-    /// # Errors
-    /// A newer epoch of the producer or of the coordinator has written.
-    pub fn check_end(&self, end: &TransactionEnd, new_epoch: bool) -> Result<(), SequenceError> {
+    /// If the coordinator bumps the epoch to end each transaction, a marker with the current epoch
+    /// can only be a retry, and must not end an open transaction.
+    // RENAME check_end check_marker
+    pub fn check_end(
+        &self,
+        end: &TransactionEnd,
+        policy: EpochPolicy,
+    ) -> Result<(), SequenceError> {
         let Some(entry) = self.entries.get(&end.producer_id) else {
             return Ok(());
         };
         entry.check_epoch(end.producer_id, end.producer_epoch)?;
         let is_open = entry.transaction_first_offset.is_some();
-        if new_epoch && is_open && end.producer_epoch == entry.epoch {
+        if policy == EpochPolicy::Bump && is_open && end.producer_epoch == entry.epoch {
             return Err(SequenceError::InvalidProducerEpoch {
                 producer_id: end.producer_id,
                 epoch: end.producer_epoch,
@@ -159,10 +155,12 @@ impl Producers {
         Ok(())
     }
 
-    /// Notes a marker that was appended at `offset`. None where the transaction has no record in this log.
+    /// Applies a marker that was appended at `offset`. Returns `None` if the transaction has no
+    /// records in this log.
     ///
     /// # Panics
-    /// When the marker has no producer.
+    /// If the marker has no producer ID.
+    // RENAME replay_end replay_marker
     pub fn replay_end(
         &mut self,
         end: &TransactionEnd,
@@ -182,7 +180,7 @@ impl Producers {
         assert_eq!(
             removed,
             Some(end.producer_id),
-            "an open transaction that nobody began"
+            "the open transaction is not registered for this producer"
         );
         self.unreplicated.insert(first_offset, offset);
         let next = self.ongoing.first_key_value().map(|(first, _)| *first);
@@ -195,8 +193,8 @@ impl Producers {
         })
     }
 
-    /// The first offset that is not stable yet: of the oldest transaction that is open, or that has ended above the
-    /// high watermark.
+    /// Returns the first offset of the oldest transaction that is open or whose marker is not
+    /// replicated yet.
     #[must_use]
     pub fn first_unstable_offset(&self) -> Option<Offset> {
         let open = self.ongoing.first_key_value().map(|(first, _)| *first);
@@ -207,14 +205,14 @@ impl Producers {
         }
     }
 
-    /// How far a consumer of committed transactions may read.
+    /// Returns the offset up to which `read_committed` consumers may read.
     #[must_use]
     pub fn last_stable_offset(&self, high_watermark: Offset) -> Offset {
         self.first_unstable_offset()
             .map_or(high_watermark, |first| first.min(high_watermark))
     }
 
-    /// Notes that everything below `high_watermark` is committed: transactions whose marker it passed are stable.
+    /// Marks the transactions whose marker is below `high_watermark` as stable.
     pub fn on_high_watermark(&mut self, high_watermark: Offset) {
         if !self.unreplicated.is_empty() {
             self.unreplicated
@@ -222,8 +220,8 @@ impl Producers {
         }
     }
 
-    /// Notes that the log starts at `log_start_offset` now. A transaction whose records are all below is open no longer:
-    /// no reader can meet any of them, and its marker may never come.
+    /// Applies a new log start offset. An open transaction whose records are all below it is
+    /// closed, because no consumer can read them and its marker may never arrive.
     pub fn on_log_start(&mut self, log_start_offset: Offset) {
         self.on_high_watermark(log_start_offset);
         let entries = &mut self.entries;
@@ -231,7 +229,7 @@ impl Producers {
             let Some(entry) = entries.get_mut(producer_id) else {
                 return false;
             };
-            // While a transaction is open, all that its producer writes belongs to it.
+            // While a transaction is open, every batch of its producer belongs to it.
             let newest = entry.batches.back();
             let is_over = newest.is_some_and(|newest| newest.last_offset < log_start_offset);
             if is_over {
@@ -241,8 +239,9 @@ impl Producers {
         });
     }
 
-    /// Forgets producers that have written nothing for `expiration_ms`, unless they have a transaction open; how many.
-    /// The idle time counts from the first call after a producer's last write.
+    /// Removes producers that have no open transaction and have been idle for `expiration_ms`, and
+    /// returns their number. The idle time counts from the first call after a producer's last
+    /// write.
     pub fn expire(&mut self, now: Timestamp, expiration_ms: i64) -> usize {
         let before = self.entries.len();
         self.entries.retain(|_, entry| {
@@ -255,7 +254,8 @@ impl Producers {
         before - self.entries.len()
     }
 
-    /// The oldest open transaction: its first offset, and when its producer last wrote.
+    /// Returns the first offset of the oldest open transaction and the last timestamp of its
+    /// producer.
     #[must_use]
     pub fn oldest_transaction(&self) -> Option<(Offset, Timestamp)> {
         let (first, producer_id) = self.ongoing.first_key_value()?;
@@ -266,7 +266,9 @@ impl Producers {
         Some((*first, last))
     }
 
-    /// Whether an entry of this kind is there already.
+    /// Returns whether a snapshot entry has a negative or duplicate producer ID, or a duplicate
+    /// transaction start offset.
+    // RENAME contradicts conflicts_with
     pub(crate) fn contradicts(&self, producer_id: ProducerId, first: Option<Offset>) -> bool {
         producer_id.0 < 0
             || self.entries.contains_key(&producer_id)

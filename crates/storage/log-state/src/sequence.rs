@@ -1,134 +1,103 @@
-//! What a producer's batch says about its order, and what can be wrong with it.
-
-use std::fmt;
+//! Inputs, results and errors of the producer epoch and sequence checks.
 
 use types::{Offset, ProducerEpoch, ProducerId, Timestamp};
 
-/// The producer's side of a batch's header.
+/// The fields of a batch header that affect producer state.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct ProducerAppend {
-    /// The producer; never [`ProducerId::NONE`].
+    /// Never [`ProducerId::NONE`].
     pub producer_id: ProducerId,
-    /// Its epoch.
     pub producer_epoch: ProducerEpoch,
-    /// Sequence of the first record; negative where a coordinator writes in a producer's name.
+    /// Sequence number of the first record. Negative if a coordinator writes on the producer's
+    /// behalf.
     pub base_sequence: i32,
-    /// Sequence of the last record; negative as above.
+    /// Sequence number of the last record. Negative if `base_sequence` is.
     pub last_sequence: i32,
-    /// Offset of the last record, from the first.
+    /// Offset of the last record, relative to the base offset.
     pub last_offset_delta: i32,
-    /// Latest time of a record.
+    /// Largest record timestamp in the batch.
     pub max_timestamp: Timestamp,
-    /// Whether it belongs to a transaction.
     pub transactional: bool,
 }
 
-/// Who wrote the batch, which says what is checked.
+/// The source of a batch, which determines how it is validated.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum AppendOrigin {
-    /// A producer: epoch and sequence.
+    /// A producer. The epoch and the sequence numbers are checked.
     Client,
-    /// A coordinator in a producer's name: epoch only.
+    /// A coordinator that writes on a producer's behalf. Only the epoch is checked.
     Coordinator,
 }
 
-/// What a batch is, by its sequence.
+/// How a producer's epoch changes between transactions.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum EpochPolicy {
+    /// Consecutive transactions share an epoch.
+    Reuse,
+    /// The coordinator bumps the epoch to end each transaction (`transaction.version=2`).
+    Bump,
+}
+
+impl EpochPolicy {
+    #[must_use]
+    pub fn bump_if(condition: bool) -> Self {
+        if condition { Self::Bump } else { Self::Reuse }
+    }
+}
+
+/// The result of a successful sequence check.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum SequenceOutcome {
-    /// To be appended.
+    /// The batch should be appended.
     New,
-    /// In the log already: to be answered as if it had just been appended.
+    /// The batch is already in the log. The response reports its original offsets and timestamp.
     Duplicate {
-        /// Where its first record is.
         base_offset: Offset,
-        /// Where its last record is.
         last_offset: Offset,
-        /// Its latest time.
         timestamp: Timestamp,
     },
 }
 
-/// Why a batch of a producer is not appended.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+/// The reason why a producer's batch or marker is rejected.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum SequenceError {
-    /// A newer incarnation of the producer has written.
+    /// The producer was fenced by a newer epoch.
+    #[error("producer {producer_id} writes with producer epoch {}, but this partition has records of its epoch {}", .epoch.0, .current.0)]
     InvalidProducerEpoch {
-        /// The producer.
         producer_id: ProducerId,
-        /// Of the batch.
+        /// Producer epoch of the rejected batch.
         epoch: ProducerEpoch,
-        /// The newest seen.
+        /// Latest producer epoch in this partition.
         current: ProducerEpoch,
     },
-    /// Batches before this one are missing, or it is older than the ones remembered.
+    /// Earlier batches are missing, or the batch is older than the retained ones.
+    #[error(
+        "producer {producer_id} sends sequence number {base_sequence}, but the last one in this partition is {last_sequence}"
+    )]
     OutOfOrderSequence {
-        /// The producer.
         producer_id: ProducerId,
-        /// Of the batch.
         base_sequence: i32,
-        /// The newest in the log; -1 where there is none in this epoch.
+        /// Last sequence number in the log, or -1 if there is none in this epoch.
         last_sequence: i32,
     },
-    /// A batch without a transaction from a producer with one open.
-    NotInTransaction {
-        /// The producer.
-        producer_id: ProducerId,
-    },
-    /// A transactional batch whose transaction does not have this partition, as far as is known here.
-    NotVerified {
-        /// The producer.
-        producer_id: ProducerId,
-    },
-    /// The end of a transaction from a transaction coordinator that has been replaced.
+    /// A producer with an open transaction sent a non-transactional batch.
+    #[error(
+        "producer {producer_id} writes outside of the transaction that it has open in this partition"
+    )]
+    NotInTransaction { producer_id: ProducerId },
+    /// The coordinator has not confirmed that the partition is part of the transaction.
+    #[error(
+        "producer {producer_id} has no transaction open in this partition: it was aborted, or the partition was never added to it"
+    )]
+    NotVerified { producer_id: ProducerId },
+    /// The marker comes from a transaction coordinator that has been replaced.
+    #[error(
+        "coordinator epoch {coordinator_epoch} ends a transaction of producer {producer_id}, but epoch {current} was the last to write"
+    )]
     CoordinatorFenced {
-        /// The producer.
         producer_id: ProducerId,
-        /// Of the marker.
         coordinator_epoch: i32,
-        /// The newest seen.
+        /// Latest coordinator epoch for this producer.
         current: i32,
     },
 }
-
-impl fmt::Display for SequenceError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::InvalidProducerEpoch {
-                producer_id,
-                epoch,
-                current,
-            } => write!(
-                f,
-                "producer {producer_id} writes with producer epoch {}, but this partition has records of its epoch {}",
-                epoch.0, current.0
-            ),
-            Self::OutOfOrderSequence {
-                producer_id,
-                base_sequence,
-                last_sequence,
-            } => write!(
-                f,
-                "producer {producer_id} sends sequence number {base_sequence}, but the last one in this partition is {last_sequence}"
-            ),
-            Self::NotInTransaction { producer_id } => write!(
-                f,
-                "producer {producer_id} writes outside of the transaction that it has open in this partition"
-            ),
-            Self::NotVerified { producer_id } => write!(
-                f,
-                "producer {producer_id} has no transaction open in this partition: it was aborted, or the partition was never added to it"
-            ),
-            Self::CoordinatorFenced {
-                producer_id,
-                coordinator_epoch,
-                current,
-            } => write!(
-                f,
-                "coordinator epoch {coordinator_epoch} ends a transaction of producer {producer_id}, but epoch {current} was the last \
-                 to write"
-            ),
-        }
-    }
-}
-
-impl std::error::Error for SequenceError {}

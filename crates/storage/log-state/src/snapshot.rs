@@ -1,7 +1,6 @@
-//! The `.snapshot` of Kafka: all producers of a log, each with its newest batch only.
+//! Kafka's producer snapshot (`.snapshot`), which stores each producer's state and latest batch.
 
 use std::collections::VecDeque;
-use std::fmt;
 
 use types::{Offset, ProducerEpoch, ProducerId, Timestamp};
 
@@ -14,56 +13,32 @@ const CRC_END: usize = 6;
 const COUNT_END: usize = 10;
 const ENTRY_LEN: usize = 46;
 
-/// Why a state file is of no use. It is derived from the log and can be made again.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+/// The reason why a state file cannot be decoded. Such a file can be rebuilt from the log.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum StateFileError {
-    /// Another format.
+    #[error("version {0} is not supported")]
     UnknownVersion(i16),
-    /// The bytes are damaged.
-    CrcMismatch {
-        /// In the file.
-        stored: u32,
-        /// Of the bytes.
-        computed: u32,
-    },
-    /// Too short, or too long for what it says it holds.
+    #[error("the checksum is {computed:#010x}, but the file says {stored:#010x}")]
+    CrcMismatch { stored: u32, computed: u32 },
+    /// The file size does not match the number of entries.
+    #[error("{0} bytes are too few or too many for its number of entries")]
     BadLength(usize),
-    /// Two producers whose transactions begin at the same offset, or one producer twice.
+    /// A producer ID is negative or appears twice, or two transactions start at the same offset.
+    #[error("producer {0} contradicts another entry")]
+    // RENAME Contradiction ConflictingEntry
     Contradiction(ProducerId),
-    /// A line of text that is not what it should be.
+    /// A line of a text file is malformed.
+    #[error("line {line} is not {expected}")]
     BadLine {
-        /// From one.
+        /// Line number, starting at 1.
         line: usize,
-        /// What it should be.
-        what: &'static str,
+        /// Description of the expected content.
+        expected: &'static str,
     },
 }
 
-impl fmt::Display for StateFileError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::UnknownVersion(version) => write!(f, "version {version} is not supported"),
-            Self::CrcMismatch { stored, computed } => {
-                write!(
-                    f,
-                    "the checksum is {computed:#010x}, but the file says {stored:#010x}"
-                )
-            }
-            Self::BadLength(len) => {
-                write!(
-                    f,
-                    "{len} bytes are too few or too many for its number of entries"
-                )
-            }
-            Self::Contradiction(id) => write!(f, "producer {id} contradicts another entry"),
-            Self::BadLine { line, what } => write!(f, "line {line} is not {what}"),
-        }
-    }
-}
-
-impl std::error::Error for StateFileError {}
-
-/// Takes numbers from the front of a file that was checked to be long enough.
+/// Reads big-endian integers from a buffer whose length the caller has checked.
+// RENAME Fields FieldReader
 pub(crate) struct Fields<'a>(pub(crate) &'a [u8]);
 
 impl Fields<'_> {
@@ -90,7 +65,8 @@ impl Fields<'_> {
     }
 }
 
-/// Puts version and checksum before the bytes.
+/// Prefixes `body` with the version and its CRC.
+// RENAME seal add_header
 pub(crate) fn seal(version: i16, body: &[u8]) -> Vec<u8> {
     let mut out = Vec::with_capacity(CRC_END + body.len());
     out.extend_from_slice(&version.to_be_bytes());
@@ -99,7 +75,8 @@ pub(crate) fn seal(version: i16, body: &[u8]) -> Vec<u8> {
     out
 }
 
-/// Checks version and checksum; the bytes after them.
+/// Verifies the version and the CRC, and returns the body.
+// RENAME unseal verify_header
 pub(crate) fn unseal(version: i16, bytes: &[u8]) -> Result<&[u8], StateFileError> {
     let too_short = || StateFileError::BadLength(bytes.len());
     let (found, rest) = bytes.split_first_chunk::<2>().ok_or_else(too_short)?;
@@ -117,7 +94,8 @@ pub(crate) fn unseal(version: i16, bytes: &[u8]) -> Result<&[u8], StateFileError
 }
 
 impl Producers {
-    /// The bytes of Kafka's `.snapshot`: version, CRC-32C, count, and 46 bytes for each producer.
+    /// Encodes a snapshot in Kafka's format: version, CRC-32C, entry count and 46 bytes per
+    /// producer.
     #[must_use]
     pub fn encode_snapshot(&self) -> Vec<u8> {
         let mut body = Vec::with_capacity(COUNT_END - CRC_END + self.entries.len() * ENTRY_LEN);
@@ -139,11 +117,11 @@ impl Producers {
         seal(VERSION, &body)
     }
 
-    /// Reads the bytes of Kafka's `.snapshot`. Each producer then has its newest batch only: see
-    /// [`Producers::restore_windows`] for the others, and call [`Producers::expire`] afterwards.
+    /// Decodes a snapshot. Fails on an unknown version, a CRC mismatch, a wrong length or
+    /// conflicting entries.
     ///
-    /// # Errors
-    /// Another version, a wrong checksum, a length that does not match, or entries that contradict each other.
+    /// A snapshot holds only each producer's latest batch; [`Producers::restore_windows`] adds the
+    /// others. Call [`Producers::expire`] afterwards.
     pub fn decode_snapshot(bytes: &[u8]) -> Result<Self, StateFileError> {
         let body = unseal(VERSION, bytes)?;
         let bad_length = StateFileError::BadLength(bytes.len());

@@ -1,91 +1,97 @@
-//! Which producers a leader has asked the transaction coordinator about before their first batch of a transaction (KIP-890).
+//! Tracks the leader's requests to verify a transaction with its coordinator (KIP-890).
 //!
-//! Without this a batch that comes late could open a transaction that the coordinator does not know of, and nobody would end it.
+//! Before appending the first batch of a transaction, the leader verifies that the partition
+//! belongs to it. Otherwise a delayed batch could open a transaction that the coordinator does not
+//! know about and never ends.
 
 use std::collections::BTreeMap;
 
 use types::{ProducerEpoch, ProducerId, Timestamp};
 
-use crate::sequence::{ProducerAppend, SequenceError};
+use crate::producers::Producers;
+use crate::sequence::{EpochPolicy, ProducerAppend, SequenceError};
 
-/// Stands for one question to the coordinator. The answer counts only while no marker and no other batch of the producer has come
-/// in between.
+/// Identifies one verification. It becomes invalid when a marker or another batch of the producer
+/// is appended.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct VerificationGuard(u64);
 
-/// What is checked of a transactional batch before it begins a transaction in this log.
+/// The verification status of a batch that would open a transaction in this log.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Verification {
-    /// Nothing: `transaction.partition.verification.enable` is off, and the producer adds its partitions by itself.
+    /// `transaction.partition.verification.enable` is false, and the producer adds its partitions
+    /// itself.
     Off,
-    /// Nobody was asked: the transaction has to be open in this log.
+    /// No verification was requested, so the transaction must already be open in this log.
+    // RENAME NotAsked NotRequested
     NotAsked,
-    /// The coordinator has the partition in the transaction.
+    /// The coordinator confirmed that the partition is part of the transaction.
     Verified(VerificationGuard),
 }
 
-/// A batch that would begin a transaction in a log.
+/// A batch that would open a transaction in a log.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct FirstBatch {
-    /// The producer.
     pub producer_id: ProducerId,
-    /// Its epoch.
     pub producer_epoch: ProducerEpoch,
-    /// Sequence of the first record; negative where a coordinator writes in the producer's name.
+    /// Sequence number of the first record. Negative if a coordinator writes on the producer's
+    /// behalf.
     pub base_sequence: i32,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+// RENAME Question PendingVerification
 struct Question {
     guard: VerificationGuard,
+    // RENAME asked_at started_at
     asked_at: Timestamp,
     epoch: ProducerEpoch,
-    /// A later batch must not overtake the one with this sequence, which may have to be sent again.
+    /// Lowest sequence number seen. That batch may be retried, and later batches must not overtake
+    /// it.
     lowest_sequence: i32,
-    /// The producer has a new epoch for every transaction, so that its first batch in a log has the sequence zero.
-    has_epoch_for_each: bool,
+    /// With [`EpochPolicy::Bump`], the producer's first batch must have sequence number zero.
+    policy: EpochPolicy,
 }
 
-/// The producers of one log that were asked about, and have not begun their transaction yet. Only a leader has any.
+/// The pending verifications of one partition. Only a leader has any.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Verifications {
     last_guard: u64,
+    // RENAME questions pending
     questions: BTreeMap<ProducerId, Question>,
 }
 
 impl Verifications {
-    /// Notes that the coordinator is asked about the transaction of a batch.
+    /// Starts or joins the verification of a batch's transaction, and returns its guard.
     pub fn begin(
         &mut self,
         batch: &FirstBatch,
-        has_epoch_for_each: bool,
+        policy: EpochPolicy,
         now: Timestamp,
     ) -> VerificationGuard {
         let last_guard = &mut self.last_guard;
-        let question = self.questions.entry(batch.producer_id).or_insert_with(|| {
+        let pending = self.questions.entry(batch.producer_id).or_insert_with(|| {
             *last_guard += 1;
             Question {
                 guard: VerificationGuard(*last_guard),
                 asked_at: now,
                 epoch: batch.producer_epoch,
                 lowest_sequence: batch.base_sequence,
-                has_epoch_for_each,
+                policy,
             }
         });
-        if batch.producer_epoch > question.epoch {
-            question.epoch = batch.producer_epoch;
-            question.lowest_sequence = batch.base_sequence;
-        } else if batch.producer_epoch == question.epoch {
-            question.lowest_sequence = question.lowest_sequence.min(batch.base_sequence);
+        if batch.producer_epoch > pending.epoch {
+            pending.epoch = batch.producer_epoch;
+            pending.lowest_sequence = batch.base_sequence;
+        } else if batch.producer_epoch == pending.epoch {
+            pending.lowest_sequence = pending.lowest_sequence.min(batch.base_sequence);
         }
-        question.has_epoch_for_each = has_epoch_for_each;
-        question.guard
+        pending.policy = policy;
+        pending.guard
     }
 
-    /// Whether a batch may begin a transaction in this log.
-    ///
-    /// # Errors
-    /// The coordinator was not asked, or something has happened since.
+    /// Checks that a batch may open a transaction. Fails if no verification was requested or its
+    /// guard is no longer valid.
     pub fn check(
         &self,
         producer_id: ProducerId,
@@ -94,7 +100,7 @@ impl Verifications {
         let known = self
             .questions
             .get(&producer_id)
-            .map(|question| question.guard);
+            .map(|pending| pending.guard);
         match verification {
             Verification::Off => Ok(()),
             Verification::Verified(guard) if known == Some(guard) => Ok(()),
@@ -104,53 +110,52 @@ impl Verifications {
         }
     }
 
-    /// Whether a batch has the sequence that a producer begins with. `is_new` says that the log has no batch of it.
-    ///
-    /// # Errors
-    /// An earlier batch is missing.
+    /// Checks that no earlier batch of a producer under verification is missing.
     pub fn check_sequence(
         &self,
         append: &ProducerAppend,
-        is_new: bool,
+        producers: &Producers,
     ) -> Result<(), SequenceError> {
-        let Some(question) = self.questions.get(&append.producer_id) else {
+        let Some(pending) = self.questions.get(&append.producer_id) else {
             return Ok(());
         };
-        let begins_late = question.has_epoch_for_each && is_new && append.base_sequence != 0;
-        if begins_late || append.base_sequence > question.lowest_sequence {
+        let is_new = producers.has_no_batch_of(append.producer_id);
+        let begins_late =
+            pending.policy == EpochPolicy::Bump && is_new && append.base_sequence != 0;
+        if begins_late || append.base_sequence > pending.lowest_sequence {
             return Err(SequenceError::OutOfOrderSequence {
                 producer_id: append.producer_id,
                 base_sequence: append.base_sequence,
-                last_sequence: question.lowest_sequence.min(append.base_sequence) - 1,
+                last_sequence: pending.lowest_sequence.min(append.base_sequence) - 1,
             });
         }
         Ok(())
     }
 
-    /// The producer has written a batch: an answer that is still under way counts no more.
+    /// Invalidates the pending verification after the producer has appended a batch.
     pub fn end(&mut self, producer_id: ProducerId) {
         self.questions.remove(&producer_id);
     }
 
-    /// A marker is written: answers that are under way about the transaction that it ends count no more. The producer may have begun
-    /// its next one meanwhile, whose epoch is that of the marker.
+    /// Invalidates the pending verification when a marker is appended, unless it belongs to the
+    /// producer's next transaction, which uses the marker's epoch.
     pub fn end_transaction(&mut self, producer_id: ProducerId, marker_epoch: ProducerEpoch) {
-        let question = self.questions.get(&producer_id);
+        let pending = self.questions.get(&producer_id);
         let is_of_next =
-            question.is_some_and(|it| it.has_epoch_for_each && it.epoch >= marker_epoch);
+            pending.is_some_and(|it| it.policy == EpochPolicy::Bump && it.epoch >= marker_epoch);
         if !is_of_next {
             self.end(producer_id);
         }
     }
 
-    /// Another broker leads, or has led: all answers that are under way count no more.
+    /// Invalidates all pending verifications after a leader change.
     pub fn clear(&mut self) {
         self.questions.clear();
     }
 
-    /// Forgets producers that were asked about `expiration_ms` ago and have written nothing since.
+    /// Removes verifications that started at least `expiration_ms` ago.
     pub fn expire(&mut self, now: Timestamp, expiration_ms: i64) {
         self.questions
-            .retain(|_, question| now.0.saturating_sub(question.asked_at.0) < expiration_ms);
+            .retain(|_, pending| now.0.saturating_sub(pending.asked_at.0) < expiration_ms);
     }
 }

@@ -1,7 +1,8 @@
-//! The batches that Kafka's `.snapshot` leaves out: the rest of each producer's window, in a format of our own.
+//! The `.window` file, a Highwater extension that stores the recent batches which Kafka's
+//! `.snapshot` omits.
 //!
-//! A derived file: without it a retry of anything but a producer's newest batch is refused after a restart, never
-//! written twice.
+//! The file is optional. Without it, a retry of any batch but a producer's latest is rejected after
+//! a restart; it is never appended twice.
 
 use types::{Offset, ProducerEpoch, ProducerId, Timestamp};
 
@@ -10,11 +11,12 @@ use crate::producers::Producers;
 use crate::snapshot::{Fields, StateFileError, seal, unseal};
 
 const VERSION: i16 = 0;
-/// Producer id, epoch, last sequence, last offset, offset delta, timestamp.
+/// Size of an entry: producer ID, epoch, last sequence number, last offset, offset delta and
+/// timestamp.
 const BATCH_LEN: usize = 8 + 2 + 4 + 8 + 4 + 8;
 
 impl Producers {
-    /// All remembered batches but the newest of each producer: a file to write beside Kafka's snapshot.
+    /// Encodes all retained batches except each producer's latest, which is in the snapshot.
     #[must_use]
     pub fn encode_windows(&self) -> Vec<u8> {
         let mut body = Vec::new();
@@ -31,11 +33,10 @@ impl Producers {
         seal(VERSION, &body)
     }
 
-    /// Adds the batches of [`Producers::encode_windows`] to what [`Producers::decode_snapshot`] read from the file
-    /// beside it, before anything is replayed. What does not belong before a producer's newest batch is skipped.
+    /// Adds the batches from [`Producers::encode_windows`] to a freshly decoded snapshot, before
+    /// any replay. Batches that do not precede their producer's latest batch are skipped.
     ///
-    /// # Errors
-    /// Another version, a wrong checksum, or a length that does not match; nothing is added then.
+    /// Fails without adding anything on an unknown version, a CRC mismatch or a wrong length.
     pub fn restore_windows(&mut self, bytes: &[u8]) -> Result<(), StateFileError> {
         let body = unseal(VERSION, bytes)?;
         if body.len() % BATCH_LEN != 0 {

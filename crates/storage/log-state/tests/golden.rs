@@ -1,4 +1,5 @@
-//! State files that Kafka's own classes wrote (`testing/conformance/golden/GoldenRecords.java`), read and written again.
+//! Decodes and re-encodes state files written by Kafka's own classes
+//! (`testing/conformance/golden/GoldenRecords.java`).
 
 use std::path::Path;
 
@@ -15,16 +16,16 @@ fn golden(name: &str) -> Vec<u8> {
 }
 
 #[test]
-fn a_producer_snapshot_is_kafka_s_to_the_byte() {
+fn kafka_producer_snapshot_round_trips_byte_for_byte() {
     let bytes = golden("producers.snapshot");
-    let producers = Producers::decode_snapshot(&bytes).expect("whole");
+    let producers = Producers::decode_snapshot(&bytes).expect("valid snapshot");
     assert_eq!(producers.encode_snapshot(), bytes);
-    let first = producers.get(ProducerId(1)).expect("there");
+    let first = producers.get(ProducerId(1)).expect("known producer");
     assert_eq!(first.producer_epoch, ProducerEpoch(2));
     assert_eq!((first.last_sequence, first.coordinator_epoch), (9, 3));
     assert_eq!(first.transaction_first_offset, Some(Offset(90)));
     assert_eq!(producers.first_unstable_offset(), Some(Offset(90)));
-    let idle = producers.get(ProducerId(4001)).expect("there");
+    let idle = producers.get(ProducerId(4001)).expect("known producer");
     assert_eq!(
         (idle.last_sequence, idle.last_timestamp),
         (-1, Timestamp(TIME + 2))
@@ -33,7 +34,7 @@ fn a_producer_snapshot_is_kafka_s_to_the_byte() {
 }
 
 #[test]
-fn a_damaged_snapshot_is_refused() {
+fn corrupt_snapshot_is_rejected() {
     let good = golden("producers.snapshot");
     for at in 0..good.len() {
         let mut bad = good.clone();
@@ -41,7 +42,7 @@ fn a_damaged_snapshot_is_refused() {
         assert!(Producers::decode_snapshot(&bad).is_err(), "byte {at}");
         assert!(
             Producers::decode_snapshot(&good[..at]).is_err(),
-            "cut at {at}"
+            "truncated at {at}"
         );
     }
     let mut twice = good.clone();
@@ -53,7 +54,7 @@ fn a_damaged_snapshot_is_refused() {
 }
 
 #[test]
-fn an_index_of_aborted_transactions_is_kafka_s_to_the_byte() {
+fn kafka_transaction_index_round_trips_byte_for_byte() {
     let bytes = golden("aborted.txnindex");
     let (entries, rest) = bytes.as_chunks::<34>();
     assert!(rest.is_empty());

@@ -1,10 +1,10 @@
-//! The leader epochs of a log against a list that says for every record who appended it.
+//! Tests the leader epoch cache against a model that stores the epoch of every record.
 
 use log_state::{EpochEnd, EpochStart, LeaderEpochs};
 use proptest::prelude::*;
 use types::{LeaderEpoch, Offset};
 
-/// The whole truth: the epoch of every record, and where the log starts.
+/// The log start offset and the leader epoch of every record.
 #[derive(Clone, Debug, Default)]
 struct Model {
     start: i64,
@@ -16,7 +16,8 @@ impl Model {
         self.start + i64::try_from(self.records.len()).expect("small")
     }
 
-    /// The largest epoch up to `epoch` that has a record, and the offset after its last one.
+    /// Returns the largest epoch up to `epoch` that has a record, and the offset after its last
+    /// record.
     fn end_offset_for(&self, epoch: i32) -> Option<EpochEnd> {
         let newest = *self.records.last()?;
         if epoch > newest {
@@ -51,7 +52,7 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 2000, failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
-    fn epochs_end_where_the_records_say(steps in prop::collection::vec(step(), 1..30)) {
+    fn epoch_end_offsets_match_model(steps in prop::collection::vec(step(), 1..30)) {
         let (mut model, mut epochs) = (Model::default(), LeaderEpochs::new());
         let mut newest = 0;
         for step in steps {
@@ -66,7 +67,8 @@ proptest! {
                     epochs.truncate_from_end(Offset(model.end()));
                     newest = model.records.last().copied().unwrap_or(newest);
                 }
-                // A whole log is never cut from the start: its last epoch would be remembered without a record.
+                // Never delete all records: the cache would keep the last epoch, which the model
+                // cannot represent.
                 Step::TruncateFromStart(count) if count < model.records.len() => {
                     model.records.drain(..count);
                     model.start += i64::try_from(count).expect("small");
@@ -97,7 +99,7 @@ fn starts(pairs: &[(i32, i64)]) -> Vec<EpochStart> {
 }
 
 #[test]
-fn a_leader_that_wrote_nothing_leaves_no_epoch_behind() {
+fn epoch_without_records_is_replaced_or_truncated() {
     let mut epochs = LeaderEpochs::new();
     assert!(epochs.assign(LeaderEpoch(1), Offset(0)));
     assert!(epochs.assign(LeaderEpoch(2), Offset(10)));
@@ -116,7 +118,7 @@ fn a_leader_that_wrote_nothing_leaves_no_epoch_behind() {
 }
 
 #[test]
-fn the_checkpoint_is_kafka_s_text() {
+fn checkpoint_uses_kafka_format() {
     let mut epochs = LeaderEpochs::new();
     epochs.assign(LeaderEpoch(0), Offset(0));
     epochs.assign(LeaderEpoch(7), Offset(4711));
@@ -135,9 +137,9 @@ fn the_checkpoint_is_kafka_s_text() {
     }
 }
 
-/// A crash may leave any first part of a file that was not flushed.
+/// A crash may leave any prefix of an unflushed file.
 #[test]
-fn a_checkpoint_that_a_crash_has_cut_is_refused() {
+fn truncated_checkpoint_is_rejected() {
     let mut epochs = LeaderEpochs::new();
     epochs.assign(LeaderEpoch(0), Offset(0));
     epochs.assign(LeaderEpoch(7), Offset(4711));

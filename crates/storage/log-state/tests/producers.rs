@@ -1,7 +1,8 @@
-//! Idempotence and transactions of a log against a plain list of what was appended.
+//! Tests idempotence and transaction tracking, partly against a model that stores every batch.
 
 use log_state::{
-    AppendOrigin, ProducerAppend, Producers, SequenceError, SequenceOutcome, TransactionEnd,
+    AppendOrigin, EpochPolicy, ProducerAppend, Producers, SequenceError, SequenceOutcome,
+    TransactionEnd,
 };
 use proptest::prelude::*;
 use types::{Offset, ProducerEpoch, ProducerId, Timestamp};
@@ -45,7 +46,8 @@ fn check(producers: &Producers, append: &ProducerAppend) -> Result<SequenceOutco
     producers.check(append, AppendOrigin::Client)
 }
 
-/// What a log of `(append, base offset)` says about the next append: the rule without any state kept.
+/// Computes the expected result of appending `next` from the full list of batches and their base
+/// offsets. Returns the original base offset for a duplicate.
 fn model(
     log: &[(ProducerAppend, i64)],
     next: &ProducerAppend,
@@ -88,7 +90,7 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 3000, failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
-    fn a_batch_is_new_or_twice_or_out_of_order_as_the_log_says(
+    fn sequence_check_matches_model(
         tries in prop::collection::vec((0..2_i64, 0..2_i16, -12..3_i32, 1..4_i32, any::<bool>()), 1..60),
         start in prop_oneof![Just(0), Just(i32::MAX - 9)],
         restart_every in 3..20_usize,
@@ -118,8 +120,8 @@ proptest! {
                 log_end += i64::from(count);
             }
             if turn % restart_every == 0 {
-                let mut again = Producers::decode_snapshot(&producers.encode_snapshot()).expect("whole");
-                again.restore_windows(&producers.encode_windows()).expect("whole");
+                let mut again = Producers::decode_snapshot(&producers.encode_snapshot()).expect("valid file");
+                again.restore_windows(&producers.encode_windows()).expect("valid file");
                 prop_assert_eq!(&again, &producers);
             }
         }
@@ -127,7 +129,7 @@ proptest! {
 }
 
 #[test]
-fn five_batches_are_remembered_and_the_sixth_is_out_of_order() {
+fn duplicates_are_detected_for_last_five_batches_only() {
     let mut producers = Producers::new();
     for n in 0..6 {
         producers.replay(&append(1, 0, n, 1), Offset(i64::from(n)));
@@ -146,7 +148,8 @@ fn five_batches_are_remembered_and_the_sixth_is_out_of_order() {
         );
     }
     assert!(check(&producers, &append(1, 0, 0, 1)).is_err());
-    let kafka_s = Producers::decode_snapshot(&producers.encode_snapshot()).expect("whole");
+    // RENAME kafka_s from_snapshot
+    let kafka_s = Producers::decode_snapshot(&producers.encode_snapshot()).expect("valid file");
     assert!(matches!(
         check(&kafka_s, &append(1, 0, 5, 1)),
         Ok(SequenceOutcome::Duplicate { .. })
@@ -158,7 +161,7 @@ fn five_batches_are_remembered_and_the_sixth_is_out_of_order() {
 }
 
 #[test]
-fn a_coordinator_s_batches_have_no_sequence() {
+fn coordinator_batches_skip_sequence_check() {
     let mut producers = Producers::new();
     producers.replay(&append(1, 3, 0, 1), Offset(0));
     let batch = ProducerAppend {
@@ -176,7 +179,7 @@ fn a_coordinator_s_batches_have_no_sequence() {
 }
 
 #[test]
-fn open_and_uncommitted_transactions_hold_the_last_stable_offset_back() {
+fn open_and_unreplicated_transactions_limit_last_stable_offset() {
     let mut producers = Producers::new();
     producers.replay(&transactional(1, 0), Offset(10));
     producers.replay(&transactional(2, 0), Offset(20));
@@ -220,7 +223,7 @@ fn open_and_uncommitted_transactions_hold_the_last_stable_offset_back() {
 }
 
 #[test]
-fn a_transaction_without_records_holds_nothing_back() {
+fn transaction_below_log_start_does_not_limit_last_stable_offset() {
     let mut producers = Producers::new();
     producers.replay(&transactional(1, 0), Offset(10));
     producers.replay(&transactional(2, 0), Offset(20));
@@ -236,7 +239,7 @@ fn a_transaction_without_records_holds_nothing_back() {
     producers.on_log_start(Offset(31));
     assert_eq!(producers.first_unstable_offset(), None);
 
-    // Its next record is the first one that a reader can meet.
+    // The transaction now starts at the producer's next record.
     producers.replay(&transactional(1, 2), Offset(40));
     assert_eq!(producers.first_unstable_offset(), Some(Offset(40)));
     let aborted = producers
@@ -246,7 +249,7 @@ fn a_transaction_without_records_holds_nothing_back() {
 }
 
 #[test]
-fn a_replaced_coordinator_and_a_batch_outside_of_its_transaction_are_refused() {
+fn fenced_coordinator_and_non_transactional_batch_are_rejected() {
     let mut producers = Producers::new();
     producers.replay(&transactional(1, 0), Offset(0));
     let plain = check(&producers, &append(1, 0, 1, 1));
@@ -257,9 +260,13 @@ fn a_replaced_coordinator_and_a_batch_outside_of_its_transaction_are_refused() {
         })
     );
     producers.replay_end(&end(1, 5, true), Offset(1));
-    assert!(producers.check_end(&end(1, 5, true), false).is_ok());
+    assert!(
+        producers
+            .check_end(&end(1, 5, true), EpochPolicy::Reuse)
+            .is_ok()
+    );
     let error = producers
-        .check_end(&end(1, 4, true), false)
+        .check_end(&end(1, 4, true), EpochPolicy::Reuse)
         .expect_err("older");
     assert!(matches!(
         error,
@@ -268,7 +275,7 @@ fn a_replaced_coordinator_and_a_batch_outside_of_its_transaction_are_refused() {
 }
 
 #[test]
-fn idle_producers_are_forgotten_unless_a_transaction_is_open() {
+fn idle_producer_expires_unless_its_transaction_is_open() {
     let mut producers = Producers::new();
     producers.replay(&append(1, 0, 0, 1), Offset(0));
     producers.replay(&transactional(2, 0), Offset(1));
@@ -285,7 +292,7 @@ fn idle_producers_are_forgotten_unless_a_transaction_is_open() {
 const DAY_MS: i64 = 86_400_000;
 
 #[test]
-fn producer_with_old_timestamps_expires_by_the_time_of_its_last_append() {
+fn producer_with_old_timestamps_expires_by_last_append_time() {
     let mut producers = Producers::new();
     producers.replay(&append(1, 0, 0, 1), Offset(0));
     assert_eq!(producers.expire(Timestamp(3 * DAY_MS), DAY_MS), 0);
@@ -307,7 +314,7 @@ fn producer_with_future_timestamps_expires_when_idle() {
 }
 
 #[test]
-fn producer_with_old_timestamps_is_kept_for_an_hour_after_a_restart() {
+fn producer_with_old_timestamps_is_kept_one_hour_after_restart() {
     let mut producers = Producers::new();
     producers.replay(&append(1, 0, 0, 1), Offset(0));
     let mut loaded = Producers::decode_snapshot(&producers.encode_snapshot()).expect("valid");

@@ -1,5 +1,6 @@
-//! What has to be known of a transaction before a leader appends its first batch (KIP-890).
+//! Tests transaction verification before the leader appends a transaction's first batch (KIP-890).
 
+use log_state::EpochPolicy::{Bump, Reuse};
 use log_state::{
     FirstBatch, ProducerAppend, Producers, SequenceError, TransactionEnd, Verification,
     Verifications,
@@ -28,6 +29,12 @@ fn append(epoch: i16, base_sequence: i32) -> ProducerAppend {
     }
 }
 
+fn known_producer() -> Producers {
+    let mut producers = Producers::new();
+    producers.replay(&append(0, 0), Offset(0));
+    producers
+}
+
 fn end(epoch: i16) -> TransactionEnd {
     TransactionEnd {
         producer_id: PRODUCER,
@@ -39,96 +46,141 @@ fn end(epoch: i16) -> TransactionEnd {
 }
 
 #[test]
-fn the_marker_of_a_transaction_ends_no_question_about_the_next_one() {
-    let mut asked = Verifications::default();
-    let next = asked.begin(&first(1, 0), true, Timestamp(0));
-    asked.end_transaction(PRODUCER, ProducerEpoch(1));
-    assert_eq!(asked.check(PRODUCER, Verification::Verified(next)), Ok(()));
-    asked.end_transaction(PRODUCER, ProducerEpoch(2));
-    assert!(asked.check(PRODUCER, Verification::Verified(next)).is_err());
+fn marker_keeps_verification_of_next_transaction_valid() {
+    let mut verifications = Verifications::default();
+    let next = verifications.begin(&first(1, 0), Bump, Timestamp(0));
+    verifications.end_transaction(PRODUCER, ProducerEpoch(1));
+    assert_eq!(
+        verifications.check(PRODUCER, Verification::Verified(next)),
+        Ok(())
+    );
+    verifications.end_transaction(PRODUCER, ProducerEpoch(2));
+    assert!(
+        verifications
+            .check(PRODUCER, Verification::Verified(next))
+            .is_err()
+    );
 
-    // Where the epoch stays, it does not tell which transaction is meant.
-    let same = asked.begin(&first(2, 0), false, Timestamp(0));
-    asked.end_transaction(PRODUCER, ProducerEpoch(2));
-    assert!(asked.check(PRODUCER, Verification::Verified(same)).is_err());
+    // Without an epoch bump, the two transactions cannot be told apart.
+    let same = verifications.begin(&first(2, 0), Reuse, Timestamp(0));
+    verifications.end_transaction(PRODUCER, ProducerEpoch(2));
+    assert!(
+        verifications
+            .check(PRODUCER, Verification::Verified(same))
+            .is_err()
+    );
 }
 
 #[test]
-fn an_answer_that_comes_after_the_end_of_its_transaction_opens_no_new_one() {
-    let mut asked = Verifications::default();
-    let late = asked.begin(&first(0, 0), true, Timestamp(0));
-    assert_eq!(asked.check(PRODUCER, Verification::Verified(late)), Ok(()));
-    asked.end(PRODUCER);
-    let refused = Err(SequenceError::NotVerified {
+fn stale_verification_guard_cannot_open_transaction() {
+    let mut verifications = Verifications::default();
+    let late = verifications.begin(&first(0, 0), Bump, Timestamp(0));
+    assert_eq!(
+        verifications.check(PRODUCER, Verification::Verified(late)),
+        Ok(())
+    );
+    verifications.end(PRODUCER);
+    let rejected = Err(SequenceError::NotVerified {
         producer_id: PRODUCER,
     });
-    assert_eq!(asked.check(PRODUCER, Verification::Verified(late)), refused);
-    let next = asked.begin(&first(1, 0), true, Timestamp(0));
-    assert_eq!(asked.check(PRODUCER, Verification::Verified(late)), refused);
-    assert_eq!(asked.check(PRODUCER, Verification::NotAsked), refused);
-    assert_eq!(asked.check(PRODUCER, Verification::Verified(next)), Ok(()));
-    asked.clear();
-    assert_eq!(asked.check(PRODUCER, Verification::Verified(next)), refused);
-    assert_eq!(asked.check(PRODUCER, Verification::Off), Ok(()));
+    assert_eq!(
+        verifications.check(PRODUCER, Verification::Verified(late)),
+        rejected
+    );
+    let next = verifications.begin(&first(1, 0), Bump, Timestamp(0));
+    assert_eq!(
+        verifications.check(PRODUCER, Verification::Verified(late)),
+        rejected
+    );
+    assert_eq!(
+        verifications.check(PRODUCER, Verification::NotAsked),
+        rejected
+    );
+    assert_eq!(
+        verifications.check(PRODUCER, Verification::Verified(next)),
+        Ok(())
+    );
+    verifications.clear();
+    assert_eq!(
+        verifications.check(PRODUCER, Verification::Verified(next)),
+        rejected
+    );
+    assert_eq!(verifications.check(PRODUCER, Verification::Off), Ok(()));
 }
 
 #[test]
-fn a_batch_does_not_overtake_one_that_has_to_be_sent_again() {
-    let mut asked = Verifications::default();
-    asked.begin(&first(0, 10), false, Timestamp(0));
-    asked.begin(&first(0, 11), false, Timestamp(0));
-    assert!(asked.check_sequence(&append(0, 11), false).is_err());
-    assert!(asked.check_sequence(&append(0, 10), false).is_ok());
-    asked.begin(&first(1, 30), false, Timestamp(0));
-    let follows = asked.check_sequence(&append(1, 30), false);
+fn batch_cannot_overtake_earlier_batch_under_verification() {
+    let mut verifications = Verifications::default();
+    verifications.begin(&first(0, 10), Reuse, Timestamp(0));
+    verifications.begin(&first(0, 11), Reuse, Timestamp(0));
+    assert!(
+        verifications
+            .check_sequence(&append(0, 11), &known_producer())
+            .is_err()
+    );
+    assert!(
+        verifications
+            .check_sequence(&append(0, 10), &known_producer())
+            .is_ok()
+    );
+    verifications.begin(&first(1, 30), Reuse, Timestamp(0));
+    let follows = verifications.check_sequence(&append(1, 30), &known_producer());
     assert!(follows.is_ok(), "a new epoch begins again");
 }
 
 #[test]
-fn a_producer_with_an_epoch_for_each_transaction_begins_with_zero() {
-    for (has_epoch_for_each, is_new, accepted) in [
-        (true, true, false),
-        (true, false, true),
-        (false, true, true),
+fn new_producer_with_epoch_bumps_must_start_at_sequence_zero() {
+    for (policy, is_new, accepted) in [
+        (Bump, true, false),
+        (Bump, false, true),
+        (Reuse, true, true),
     ] {
-        let mut asked = Verifications::default();
-        asked.begin(&first(0, 5), has_epoch_for_each, Timestamp(0));
-        let outcome = asked.check_sequence(&append(0, 5), is_new);
-        assert_eq!(outcome.is_ok(), accepted, "{has_epoch_for_each} {is_new}");
+        let mut verifications = Verifications::default();
+        verifications.begin(&first(0, 5), policy, Timestamp(0));
+        let producers = if is_new {
+            Producers::new()
+        } else {
+            known_producer()
+        };
+        let outcome = verifications.check_sequence(&append(0, 5), &producers);
+        assert_eq!(outcome.is_ok(), accepted, "{policy:?} {is_new}");
     }
 }
 
 #[test]
-fn questions_without_a_batch_are_forgotten() {
-    let mut asked = Verifications::default();
-    let guard = asked.begin(&first(0, 0), true, Timestamp(100));
-    asked.expire(Timestamp(199), 100);
-    assert_eq!(asked.check(PRODUCER, Verification::Verified(guard)), Ok(()));
-    asked.expire(Timestamp(200), 100);
+fn unused_verification_expires() {
+    let mut verifications = Verifications::default();
+    let guard = verifications.begin(&first(0, 0), Bump, Timestamp(100));
+    verifications.expire(Timestamp(199), 100);
+    assert_eq!(
+        verifications.check(PRODUCER, Verification::Verified(guard)),
+        Ok(())
+    );
+    verifications.expire(Timestamp(200), 100);
     assert!(
-        asked
+        verifications
             .check(PRODUCER, Verification::Verified(guard))
             .is_err()
     );
 }
 
-/// The epoch of a marker is one that no record of its transaction has. With an epoch that the log knows it can only be the same
-/// marker again, which must not end the next transaction.
+/// With epoch bumps, a marker's epoch is higher than that of its transaction's records. A marker
+/// with the current epoch is therefore a retry, and must not end the next transaction.
 #[test]
-fn a_marker_of_the_transaction_before_does_not_end_the_open_one() {
+fn retried_marker_does_not_end_next_transaction() {
     let mut producers = Producers::new();
     producers.replay(&append(0, 0), Offset(0));
-    assert!(producers.check_end(&end(0), true).is_err());
+    assert!(producers.check_end(&end(0), Bump).is_err());
     assert!(
-        producers.check_end(&end(0), false).is_ok(),
+        producers.check_end(&end(0), Reuse).is_ok(),
         "an older producer keeps its epoch"
     );
-    assert!(producers.check_end(&end(1), true).is_ok());
+    assert!(producers.check_end(&end(1), Bump).is_ok());
     producers.replay_end(&end(1), Offset(1));
-    assert!(producers.check_end(&end(1), true).is_ok(), "again");
+    assert!(producers.check_end(&end(1), Bump).is_ok(), "again");
     producers.replay(&append(1, 0), Offset(2));
-    assert!(producers.check_end(&end(1), true).is_err(), "late");
-    assert!(producers.check_end(&end(0), false).is_err(), "later still");
+    assert!(producers.check_end(&end(1), Bump).is_err(), "late");
+    assert!(producers.check_end(&end(0), Reuse).is_err(), "later still");
     assert!(producers.has_open_transaction(PRODUCER, ProducerEpoch(1)));
     assert!(!producers.has_open_transaction(PRODUCER, ProducerEpoch(0)));
 }

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use log_state::{
-    AppendOrigin, FirstBatch, ProducerAppend, ProducerView, Producers, SequenceError,
+    AppendOrigin, EpochPolicy, FirstBatch, ProducerAppend, ProducerView, Producers, SequenceError,
     SequenceOutcome, TransactionEnd, Verification, VerificationGuard,
 };
 use partition_log::LeaderBatch;
@@ -91,7 +91,8 @@ impl HostedPartition {
         let producers = hosted.log.producers().map_err(AppendFailure::Log)?;
         let is_open = producers.has_open_transaction(batch.producer_id, batch.producer_epoch);
         let verifications = &mut hosted.verifications;
-        Ok((!is_open).then(|| verifications.begin(batch, has_epoch_for_each, now.wall)))
+        let policy = EpochPolicy::bump_if(has_epoch_for_each);
+        Ok((!is_open).then(|| verifications.begin(batch, policy, now.wall)))
     }
 
     /// The transactions that are open here, if this broker leads. Empty while the lock is stalled.
@@ -183,8 +184,7 @@ impl PartitionState {
             verified.map_err(AppendFailure::Sequence)?;
         }
         if origin == AppendOrigin::Client {
-            let is_new = producers.has_no_batch_of(id);
-            let follows = self.verifications.check_sequence(append, is_new);
+            let follows = self.verifications.check_sequence(append, producers);
             follows.map_err(AppendFailure::Sequence)?;
         }
         outcome.map_err(AppendFailure::Sequence)
@@ -207,7 +207,7 @@ impl PartitionState {
             timestamp: now.wall,
         };
         let producers = self.log.producers().map_err(AppendFailure::Log)?;
-        let checked = producers.check_end(&end, marker.new_epoch);
+        let checked = producers.check_end(&end, EpochPolicy::bump_if(marker.new_epoch));
         checked.map_err(AppendFailure::Sequence)?;
         self.write(now, LeaderBatch::trusted(batch), terms, brokers)
     }
