@@ -1,4 +1,4 @@
-//! Appending: offsets, rolls, one write, then everything that is derived.
+//! The append path: assigns offsets, rolls segments, writes the batches and updates derived state.
 
 use std::sync::Arc;
 
@@ -12,17 +12,17 @@ use crate::names::FileKind;
 use crate::segment::Segment;
 use crate::state::{note_epoch, note_producer, parse_marker};
 
-/// A batch that a leader appends.
+/// A batch to append as the leader.
 #[derive(Clone, Copy, Debug)]
 pub struct LeaderBatch<'a> {
-    /// As received.
+    /// The batch as received from the client.
     pub batch: &'a Batch,
-    /// The time to append it with.
+    /// The timestamp and timestamp type that validation determined.
     pub validated: Validated,
 }
 
 impl<'a> LeaderBatch<'a> {
-    /// A batch of our own making, whose header says what is in it.
+    /// Wraps a batch that the broker built itself and that needs no validation.
     #[must_use]
     pub fn trusted(batch: &'a Batch) -> Self {
         let header = batch.header();
@@ -34,38 +34,38 @@ impl<'a> LeaderBatch<'a> {
     }
 }
 
-/// Where something was appended.
+/// The result of a successful append.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+// RENAME Appended AppendInfo
 pub struct Appended {
     /// Offset of the first record.
     pub first_offset: Offset,
     /// Offset of the last record.
     pub last_offset: Offset,
-    /// Latest time of a record among them.
+    /// Largest timestamp of the appended records.
     pub max_timestamp: Timestamp,
-    /// The time of the append, where the topic stamps records with it.
+    /// The append time, if the topic uses `LogAppendTime`.
     pub log_append_time: Option<Timestamp>,
     /// Bytes written.
     pub bytes: u64,
-    /// Whether a new segment was begun, so that the old one is to be flushed.
+    /// Whether a new segment was rolled, so that the previous one needs a flush.
     pub rolled: bool,
 }
 
-/// A batch with the header that it gets.
+/// A batch and the header that it will have in the log.
+// RENAME Placed PreparedBatch
 struct Placed<'a> {
     header: BatchHeader,
-    /// The header's bytes, where they differ from what was received.
+    /// The encoded header, if it replaces the received one.
     patched: Option<[u8; HEADER_LEN]>,
     batch: &'a Batch,
 }
 
 impl PartitionLog {
-    /// Appends what clients sent: each batch gets the next offset and the leader's epoch. All are
-    /// appended or, after an error, none.
+    /// Atomically appends client batches, assigning their offsets and the leader epoch.
     ///
-    /// # Errors
-    /// [`LogError::DiskFull`], after which nothing of it remains; the disk failed;
-    /// [`LogError::InvalidBatch`] when there is nothing to append.
+    /// Fails with [`LogError::InvalidBatch`] if `batches` is empty. After [`LogError::DiskFull`],
+    /// nothing has been appended.
     pub fn append_as_leader(
         &mut self,
         batches: &[LeaderBatch<'_>],
@@ -90,12 +90,12 @@ impl PartitionLog {
         self.append(&placed, now)
     }
 
-    /// Appends what a leader sent, byte for byte: all batches or, after an error, none. Compaction
-    /// leaves gaps between offsets, so a batch may begin above the end of the log; never below.
+    /// Atomically appends batches fetched from the leader, without modifying them. A batch may
+    /// start above the log end offset, because compaction leaves gaps.
     ///
-    /// # Errors
-    /// [`LogError::NotContiguous`]; [`LogError::InvalidBatch`] when a leader epoch goes back or
-    /// there is nothing to append; otherwise as [`PartitionLog::append_as_leader`].
+    /// Fails with [`LogError::NotContiguous`] if a batch starts below the log end offset, with
+    /// [`LogError::InvalidBatch`] if the leader epoch decreases, and otherwise like
+    /// [`PartitionLog::append_as_leader`].
     pub fn append_as_follower(
         &mut self,
         batches: &[Batch],
@@ -122,7 +122,7 @@ impl PartitionLog {
             }
             has_gap |= header.base_offset > expected;
             expected = header.next_offset();
-            // Messages of an old format have no leader epoch.
+            // Legacy messages have no leader epoch.
             if batch.is_old_format() {
                 continue;
             }
@@ -161,11 +161,11 @@ impl PartitionLog {
             .environment
             .has_space(&self.files.partition, bytes)
         {
-            let what = format!(
+            let operation = format!(
                 "appending to {} (only highwater.disk.reserve.bytes are free)",
                 self.files.partition
             );
-            return Err(LogError::DiskFull { what });
+            return Err(LogError::DiskFull { operation });
         }
         if last.header.next_offset() == Offset::MAX {
             return Err(LogError::Inconsistent(format!(
@@ -213,8 +213,8 @@ impl PartitionLog {
         Ok(appended)
     }
 
-    /// Takes back what was written of an append that failed. A disk that failed is not touched
-    /// again.
+    /// Rolls back a partially written append, unless the disk has failed.
+    // RENAME undo roll_back_append
     fn undo(&mut self, before: Offset, now: Now, error: LogError) -> Result<Appended, LogError> {
         if !error.is_disk_failure() && self.log_end > before {
             self.truncate_to(before, now)?;
@@ -222,7 +222,9 @@ impl PartitionLog {
         Err(error)
     }
 
-    /// Begins a new segment if there is none, or if the last one does not take the batch.
+    /// Rolls a new segment if there is none, or if the active segment is too full or too old for
+    /// the batch.
+    // RENAME make_space maybe_roll
     fn make_space(&mut self, next: &BatchHeader, now: Now) -> Result<(), LogError> {
         let roll = match self.segments.last() {
             None => true,
@@ -240,9 +242,9 @@ impl PartitionLog {
         if !roll {
             return Ok(());
         }
-        // Segments follow each other without a hole, also where compaction left one before the
-        // batch: recovery takes a hole for lost records. Only an offset out of the reach of a
-        // segment begins one further on.
+        // The new segment starts at the log end offset even if compaction left a gap before the
+        // batch, because recovery treats a gap between segments as lost records. The exception is a
+        // batch whose relative offset would overflow.
         let reachable = next.last_offset() - self.log_end <= i64::from(i32::MAX);
         self.roll(
             if reachable {
@@ -254,8 +256,9 @@ impl PartitionLog {
         )
     }
 
-    /// How many of the batches go into the last segment with one write: at least one, which was
-    /// made space for.
+    /// Returns how many batches fit into the active segment. The first always does, because
+    /// `maybe_roll` has run.
+    // RENAME fitting count_fitting_batches
     fn fitting(&self, batches: &[Placed<'_>]) -> usize {
         let Some(segment) = self.segments.last() else {
             return 1;
@@ -300,7 +303,7 @@ impl PartitionLog {
                 self.files.environment.note_refused(bytes as u64);
             }
             if !error.is_disk_failure() {
-                // What was written before the space ran out must not be taken for a batch.
+                // Remove the partial write, so that it cannot be mistaken for a batch.
                 file.set_len(size)
                     .doing(|| format!("truncating {}", self.segment_name(index)))?;
                 self.writer = Some(Writer::default());
@@ -310,7 +313,8 @@ impl PartitionLog {
         Ok(())
     }
 
-    /// Everything that follows from batches that lie at the end of the last segment now.
+    /// Updates the indexes, leader epochs and producer state for batches that were just written.
+    // RENAME note_appended apply_appended
     fn note_appended(&mut self, batches: &[Placed<'_>], now: Now) -> Result<(), LogError> {
         let config = Arc::clone(&self.config);
         for placed in batches {
@@ -347,14 +351,13 @@ impl PartitionLog {
         if let Some(segment) = self.segments.last_mut()
             && segment.has_many_unsaved_entries()
         {
-            // Derived, and kept in memory until it works; a disk that failed shows with the next
-            // write.
+            // On failure the entries stay in memory. The next write detects a failed disk.
             let _ = segment.save_indexes(&self.files);
         }
         Ok(())
     }
 
-    /// Seals the last segment and begins one at `base`.
+    /// Seals the active segment and starts a new one at `base`.
     pub(crate) fn roll(&mut self, base: Offset, now: Now) -> Result<(), LogError> {
         self.ensure_directory()?;
         self.seal()?;
@@ -366,13 +369,13 @@ impl PartitionLog {
             && last.size == 0
             && !self.must_roll
         {
-            // Nothing was appended to it: it only was in the wrong place.
+            // Replace an empty active segment instead of keeping it.
             let empty = last.base;
             self.segments.pop();
             self.remove_segment(empty)?;
         }
         let file = self.files.create(base, FileKind::Log)?;
-        // A file of an append that was taken back may be there.
+        // A rolled-back append may have left a file with this name.
         if file.len().doing(|| "reading a segment".into())? > 0 {
             file.set_len(0).doing(|| "truncating a segment".into())?;
         }
@@ -384,15 +387,15 @@ impl PartitionLog {
         Ok(())
     }
 
-    /// Ends appending to the last segment: its last time is indexed, its indexes written, and reserved space that it does not use
-    /// released.
+    /// Seals the active segment: indexes its largest timestamp, writes its indexes and releases
+    /// unused preallocated space.
     pub(crate) fn seal(&mut self) -> Result<(), LogError> {
         let Some(segment) = self.segments.last_mut() else {
             return Ok(());
         };
         segment.index_time();
         match segment.save_indexes(&self.files) {
-            // They stay in memory, and are written with the next flush that finds space.
+            // The entries stay in memory until a later flush can write them.
             Err(LogError::DiskFull { .. } | LogError::TooManyOpenFiles { .. }) => {}
             other => other?,
         }

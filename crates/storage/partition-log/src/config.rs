@@ -1,43 +1,40 @@
-//! The settings of a log: the topic's keys, typed.
+//! The topic configuration that applies to a log.
 
 use std::time::Duration;
 
-/// The settings of one log. Kafka's keys of the same name, with Kafka's defaults.
+/// The settings of one log. Names and defaults match Kafka's topic configuration.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct LogConfig {
-    /// `segment.bytes`: a segment never grows beyond, unless one batch alone does.
+    /// `segment.bytes`: maximum segment size. Only a single larger batch can exceed it.
     pub segment_bytes: u64,
-    /// `segment.ms`: the span of record times after which a new segment begins.
+    /// `segment.ms`: range of record timestamps after which a new segment is rolled.
     pub segment_ms: Duration,
-    /// `segment.jitter.ms`: at most this much is taken off `segment_ms`, differently for each
-    /// segment.
+    /// `segment.jitter.ms`: maximum per-segment jitter subtracted from `segment_ms`.
     pub segment_jitter_ms: Duration,
-    /// `segment.index.bytes`: space for either index of a segment.
+    /// `segment.index.bytes`: maximum size of a segment's offset index and of its time index.
     pub segment_index_bytes: u64,
-    /// `index.interval.bytes`: how much is appended between two entries of an index.
+    /// `index.interval.bytes`: bytes appended between two index entries.
     pub index_interval_bytes: u64,
-    /// Whether `cleanup.policy` has `compact`.
+    /// Whether `cleanup.policy` includes `compact`.
     pub compacted: bool,
-    /// `min.compaction.lag.ms`: younger records are not cleaned.
+    /// `min.compaction.lag.ms`: minimum age of a record before it is compacted.
     pub min_compaction_lag_ms: Duration,
-    /// `max.compaction.lag.ms`: older records are cleaned at once; none never asks for it.
+    /// `max.compaction.lag.ms`: record age that forces compaction. `None` for no limit.
     pub max_compaction_lag_ms: Option<Duration>,
-    /// `delete.retention.ms`: how long a tombstone stays after the first cleaning that keeps it.
+    /// `delete.retention.ms`: how long a tombstone is retained after it is first cleaned.
     pub delete_retention_ms: Duration,
-    /// `retention.ms`; none keeps records for ever.
+    /// `retention.ms`, or `None` for no time limit.
     pub retention_ms: Option<Duration>,
-    /// `retention.bytes`; none keeps any amount.
+    /// `retention.bytes`, or `None` for no size limit.
     pub retention_bytes: Option<u64>,
-    /// `file.delete.delay.ms`: how long a dropped segment stays on the disk.
+    /// `file.delete.delay.ms`: delay before the files of a deleted segment are removed.
     pub file_delete_delay_ms: Duration,
-    /// `preallocate`: reserve a whole segment when it is made. Otherwise space is reserved in steps
-    /// as it grows.
+    /// `preallocate`: whether to reserve disk space for the whole segment at once instead of in
+    /// steps.
     pub preallocate: bool,
-    /// `flush.messages`: a flush is due after this many records; none leaves it to the operating
-    /// system.
+    /// `flush.messages`: number of unflushed records that triggers a flush. `None` for no limit.
     pub flush_messages: Option<u64>,
-    /// `flush.ms`: a flush is due this long after the first unflushed record; none leaves it to the
-    /// operating system.
+    /// `flush.ms`: maximum time that a record stays unflushed. `None` for no limit.
     pub flush_ms: Option<Duration>,
 }
 

@@ -1,5 +1,5 @@
-//! Ranges of a log that are damaged on the disk: found by recovery, remembered beside the log,
-//! never cut off.
+//! Tracks corrupt ranges of a log. They are recorded in the `damaged-ranges` file and left in place
+//! for repair instead of being truncated.
 
 use std::ops::Range;
 
@@ -10,13 +10,14 @@ use crate::error::{Doing, LogError};
 use crate::log::PartitionLog;
 use crate::names::DAMAGED_RANGES;
 
-/// A damaged range.
+/// A range of offsets that cannot be read, and its location on disk.
 #[derive(Clone, PartialEq, Eq, Debug)]
+// RENAME Damage CorruptRange
 pub(crate) struct Damage {
     pub(crate) offsets: Range<Offset>,
-    /// The segment it is in.
+    /// Base offset of the containing segment.
     pub(crate) segment: Offset,
-    /// Where in its file.
+    /// Byte range in the segment file. Empty if the data is missing.
     pub(crate) bytes: Range<u64>,
 }
 
@@ -24,27 +25,31 @@ impl Damage {
     pub(crate) fn error(&self) -> LogError {
         LogError::Damaged {
             offsets: self.offsets.clone(),
-            why: "they were written correctly once, so another replica may still have it".into(),
+            reason: "they were written correctly once, so another replica may still have them"
+                .into(),
         }
     }
 }
 
 impl PartitionLog {
-    /// The damage that a read in `segment` meets first, from `position` on.
+    /// Returns the first corrupt range in `segment` at or after `position`.
+    // RENAME damage_from next_corrupt_range
     pub(crate) fn damage_from(&self, segment: Offset, position: u64) -> Option<&Damage> {
         self.damaged.iter().find(|damage| {
             damage.segment == segment && damage.bytes.end.max(damage.bytes.start + 1) > position
         })
     }
 
-    /// The damage that holds `offset`.
+    /// Returns the corrupt range that contains `offset`.
+    // RENAME damage_at corrupt_range_at
     pub(crate) fn damage_at(&self, offset: Offset) -> Option<&Damage> {
         self.damaged
             .iter()
             .find(|damage| damage.offsets.contains(&offset))
     }
 
-    /// Forgets damage that is cut off or below the start.
+    /// Drops corrupt ranges that were truncated or are below the log start offset.
+    // RENAME trim_damage trim_corrupt_ranges
     pub(crate) fn trim_damage(&mut self) -> Result<(), LogError> {
         let (start, end) = (self.log_start, self.log_end);
         let before = self.damaged.clone();
@@ -61,7 +66,9 @@ impl PartitionLog {
         }
     }
 
-    /// Five numbers a line: the offsets, the segment, the bytes.
+    /// Writes one line per range: start offset, end offset, segment, start position and end
+    /// position.
+    // RENAME save_damage save_corrupt_ranges
     pub(crate) fn save_damage(&self) -> Result<(), LogError> {
         if self.damaged.is_empty() {
             return self.files.remove(DAMAGED_RANGES);
@@ -84,6 +91,7 @@ impl PartitionLog {
         written.doing(|| format!("writing {}", path.display()))
     }
 
+    // RENAME load_damage load_corrupt_ranges
     pub(crate) fn load_damage(&mut self) -> Result<(), LogError> {
         let content = read_if_present(self.files.disk(), &self.files.path(DAMAGED_RANGES))?
             .unwrap_or_default();

@@ -1,4 +1,4 @@
-//! Which segments a log deleted, and why: for an operator who looks for missing records.
+//! Records which segments were deleted and why, so that operators can explain missing records.
 
 use std::fmt;
 use std::mem::discriminant;
@@ -12,16 +12,16 @@ use crate::log::PartitionLog;
 /// Why segments were deleted.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum DeletionCause {
-    /// Their newest record is older than `retention.ms`.
+    /// The segments' newest record was older than `retention.ms`.
     RetentionTime {
         /// `retention.ms`.
         limit: Duration,
-        /// How old the newest record of the last of them is.
+        /// Age of the newest record in the last deleted segment.
         age: Duration,
     },
-    /// The log is larger than `retention.bytes`, which is given.
+    /// The log exceeded the given `retention.bytes`.
     RetentionSize(u64),
-    /// They are below the log start offset, which `DeleteRecords` or the leader of a follower raised to this.
+    /// `DeleteRecords` or the leader raised the log start offset to the given value.
     LogStart(Offset),
 }
 
@@ -40,25 +40,24 @@ impl fmt::Display for DeletionCause {
     }
 }
 
-/// Segments that were deleted for one reason.
+/// Consecutive segments that were deleted for the same reason.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Deletion {
-    /// Why.
     pub cause: DeletionCause,
-    /// How many.
+    /// Number of deleted segments.
     pub segments: usize,
-    /// Their bytes.
+    /// Total size of the deleted segments.
     pub bytes: u64,
-    /// The offsets that were in them.
     pub offsets: Range<Offset>,
 }
 
 impl PartitionLog {
-    /// What was deleted since the last call.
+    /// Returns the deletions since the last call.
     pub fn take_deletions(&mut self) -> Vec<Deletion> {
         std::mem::take(&mut self.deletions)
     }
 
+    // RENAME note_deletion record_deletion
     pub(crate) fn note_deletion(
         &mut self,
         cause: DeletionCause,

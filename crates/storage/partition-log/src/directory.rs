@@ -1,8 +1,10 @@
-//! One log directory of a broker: its lock, its identity, how it was left, its checkpoints and its
+//! A log directory (one entry of `log.dirs`): its lock, identity, shutdown markers, checkpoints and
 //! partitions.
 
+// RENAME asked pending_registration
 mod asked;
 mod checkpointing;
+// RENAME controllers controller_epoch
 mod controllers;
 mod expected_ends;
 mod handle;
@@ -46,27 +48,26 @@ use identity::Identity;
 use new_logs::NewLogs;
 use strays::Strays;
 
-/// A partition's directory.
+/// A partition directory that was found at startup.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct ListedDirectory {
-    /// The partition it is called after.
     pub partition: TopicPartition,
-    /// What it is.
     pub kind: DirectoryKind,
-    /// Its name.
     pub name: String,
 }
 
-/// A log directory: held by this process alone for as long as the value lives.
+/// An open log directory. It is locked against other processes until the value is dropped.
 pub struct LogDirectory {
     environment: Arc<Environment>,
     directory_id: DirectoryId,
     restart: Restart,
+    // RENAME asked pending_registration
     asked: Option<String>,
     listed: Vec<ListedDirectory>,
     expected_ends: ExpectedEnds,
     warnings: Vec<String>,
-    /// Names this run of the operating system, for the next start.
+    /// Boot and mount ID, which lets the next start tell a process crash from a machine crash.
+    // RENAME boot boot_id
     boot: Option<String>,
     /// An open file that tells the driver on which disk checkpoint jobs run.
     disk_handle: OnceLock<Arc<dyn File>>,
@@ -86,10 +87,10 @@ impl fmt::Debug for LogDirectory {
 const LOCK: &str = ".lock";
 
 impl LogDirectory {
-    /// Takes the directory, makes it ours if it is empty, and finds out how it was left.
+    /// Locks the directory, formats it if it is new, and determines how the previous run ended.
     ///
-    /// # Errors
-    /// Held by another process; of another cluster or node; in use without an identity; unreadable.
+    /// Fails if another process holds the lock, if the directory belongs to another cluster or
+    /// node, or if it has partitions but no `meta.properties`.
     pub fn open(
         files: Arc<FileCache>,
         entropy: &dyn Entropy,
@@ -133,7 +134,7 @@ impl LogDirectory {
         if restart == Restart::Unclean
             && let Err(error) = environment.believe_what_is_flushed()
         {
-            // A disk without space must not keep the broker from starting: it is written with the next checkpoint.
+            // A full disk must not prevent startup. The next checkpoint writes the file.
             warnings.push(error.to_string());
         }
         for dropped in listed
@@ -159,56 +160,51 @@ impl LogDirectory {
         })
     }
 
-    /// The cluster that a directory says it belongs to, before it is opened; none where it does not say.
+    /// Reads the cluster ID from a directory's `meta.properties` without opening the directory.
     #[must_use]
     pub fn cluster_id_at(disk: &dyn Disk, path: &Path) -> Option<String> {
         identity::stored_cluster_id(disk, path)
     }
 
-    /// The open files of all log directories.
+    /// Returns the file cache, which all log directories share.
     #[must_use]
     pub fn file_cache(&self) -> Arc<FileCache> {
         Arc::clone(&self.environment.files)
     }
 
-    /// Where it is.
     #[must_use]
     pub fn path(&self) -> &Path {
         &self.environment.path
     }
 
-    /// Its own id (KIP-858).
+    /// Returns the directory ID (KIP-858).
     #[must_use]
     pub fn id(&self) -> DirectoryId {
         self.directory_id
     }
 
-    /// Writes down the cluster that it belongs to, once that is known.
-    ///
-    /// # Errors
-    /// It belongs to another one; the disk failed.
+    /// Stores the cluster ID once it is known. Fails if the directory belongs to another cluster.
     pub fn set_cluster_id(&self, cluster_id: &str) -> Result<(), LogError> {
         self.environment.set_cluster_id(cluster_id)
     }
 
-    /// How it was left.
+    /// Returns how the previous run ended.
     #[must_use]
     pub fn restart(&self) -> Restart {
         self.restart
     }
 
-    /// What was found in need of a person's eye when it was opened, such as a checkpoint that could
-    /// not be read.
+    /// Returns problems found at startup that the operator should know about, such as a corrupt
+    /// checkpoint.
     #[must_use]
     pub fn warnings(&self) -> &[String] {
         &self.warnings
     }
 
-    /// Writes down the registration under which the broker runs now: what a warm restart reports. To be called again once
-    /// the logs are opened: while one is not recovered, a restart would be as unclean as this one was.
+    /// Stores the current broker epoch, which the broker reports after a warm restart.
     ///
-    /// # Errors
-    /// The disk failed.
+    /// Call this again after opening the logs: until all of them are recovered from an unclean
+    /// shutdown, the next restart counts as unclean too.
     pub fn set_broker_epoch(&self, broker_epoch: BrokerEpoch) -> Result<(), LogError> {
         let is_unclean = self.restart == Restart::Unclean && !self.all_recovered();
         let boot = self.boot.as_deref().filter(|_| !is_unclean);
@@ -217,11 +213,9 @@ impl LogDirectory {
         written
     }
 
-    /// Writes down a registration before it is asked for, in words of the broker. Nothing is written where the next start could
-    /// not tell that this is all that has happened since the last one.
-    ///
-    /// # Errors
-    /// The disk failed.
+    /// Stores a broker registration, in the caller's encoding, before it is sent. Does nothing if
+    /// no previous broker epoch is known, because the next start could not rule out data loss.
+    // RENAME note_asked save_pending_registration
     pub fn note_asked(&self, asked: &str) -> Result<(), LogError> {
         if self.restart.broker_epoch() > BrokerEpoch::NONE {
             asked::write(self.disk(), self.path(), self.restart, asked)?;
@@ -229,27 +223,29 @@ impl LogDirectory {
         Ok(())
     }
 
-    /// The registration that was asked for last, where nobody has heard an answer to it, and nothing was lost since.
+    /// Returns the registration that the previous run sent without getting a response, provided
+    /// that no data was lost since.
     #[must_use]
+    // RENAME asked pending_registration
     pub fn asked(&self) -> Option<&str> {
         self.asked.as_deref()
     }
 
-    /// Whether every log that was there when it was opened has been opened since.
+    /// Returns whether every log that existed at startup has been opened.
     fn all_recovered(&self) -> bool {
         let recovered = |listed: &ListedDirectory| self.environment.is_opened(&listed.partition);
         let mut listed = self.listed.iter();
         listed.all(|listed| listed.kind != DirectoryKind::Log || recovered(listed))
     }
 
-    /// What was in it when it was opened, in the order of the partitions: logs, and stray directories. What is to be deleted is
-    /// scheduled already.
+    /// Returns the partition directories found at startup, sorted by partition. Those marked for
+    /// deletion are already scheduled for removal.
     #[must_use]
     pub fn listed(&self) -> &[ListedDirectory] {
         &self.listed
     }
 
-    /// Whether a log of a partition was in it when it was opened.
+    /// Returns whether the partition had a log here at startup.
     #[must_use]
     pub fn had_log(&self, partition: &TopicPartition) -> bool {
         let first = self
@@ -271,10 +267,7 @@ impl LogDirectory {
         }
     }
 
-    /// Flushes the whole volume at once; false where that cannot be done.
-    ///
-    /// # Errors
-    /// The disk failed.
+    /// Flushes the whole file system. Returns `false` if the platform does not support that.
     pub fn flush_volume(&self) -> Result<bool, LogError> {
         match self.disk().sync_volume(self.path()) {
             Ok(()) => Ok(true),
@@ -286,17 +279,13 @@ impl LogDirectory {
         }
     }
 
-    /// The high watermark that was checkpointed last.
+    /// Returns the partition's high watermark from the checkpoint file.
     #[must_use]
     pub fn checkpointed_high_watermark(&self, partition: &TopicPartition) -> Option<Offset> {
         self.environment.high_watermark(partition)
     }
 
-    /// The topic id in a partition's directory; none when there is no such directory, or none in
-    /// it.
-    ///
-    /// # Errors
-    /// The disk failed.
+    /// Reads the topic ID from a partition's `partition.metadata`, if there is one.
     pub fn topic_id_of(&self, partition: &TopicPartition) -> Result<Option<TopicId>, LogError> {
         let path = self
             .path()
@@ -306,22 +295,19 @@ impl LogDirectory {
         Ok(content.as_deref().and_then(text::read_partition_metadata))
     }
 
-    /// Keeps `bytes` of the volume, but at most a fiftieth of it, for what must go on when it is full: appends beyond it are
-    /// refused as if there were no space, but for those to the metadata log.
+    /// Sets the disk reserve, which is capped at 2% of the volume. Appends that would use it fail
+    /// as if the disk were full, except for those to the metadata log.
     pub fn set_reserve(&self, bytes: u64) {
         self.environment.set_reserve(bytes);
     }
 
-    /// Whether a partition has a directory here.
+    /// Returns whether the partition has a directory here.
     #[must_use]
     pub fn has_log(&self, partition: &TopicPartition) -> bool {
         self.disk().exists(&self.path().join(partition.to_string()))
     }
 
-    /// Marks a partition's directory as stray: the log of the replica is elsewhere.
-    ///
-    /// # Errors
-    /// The disk failed.
+    /// Renames a partition's directory to `-stray`, because the replica's log is elsewhere.
     pub fn mark_stray(
         &self,
         partition: &TopicPartition,
@@ -332,11 +318,9 @@ impl LogDirectory {
         mark_stray(&self.environment, partition, topic_id, wall)
     }
 
-    /// A record removed a topic, or this broker's replica of one of its partitions: its stray directory may be deleted
-    /// once it was kept long enough.
-    ///
-    /// # Errors
-    /// The disk failed.
+    /// Records that a metadata record removed a topic, or this broker's replica of `partition`.
+    /// Matching stray directories may be deleted after their retention time.
+    // RENAME note_removed mark_strays_removed
     pub fn note_removed(
         &self,
         topic_id: TopicId,
@@ -347,10 +331,8 @@ impl LogDirectory {
         strays.note_removed(self.disk(), topic_id, partition, wall)
     }
 
-    /// Deletes a stray directory, if a record has removed it and it was kept for `kept_ms`; how many directories.
-    ///
-    /// # Errors
-    /// The disk failed.
+    /// Schedules the removal of stray directories that a metadata record has removed and that are
+    /// at least `kept_ms` old. Returns their number.
     pub fn delete_strays(&self, wall: Timestamp, kept_ms: i64) -> Result<usize, LogError> {
         let due = self
             .environment
@@ -362,12 +344,11 @@ impl LogDirectory {
         Ok(due.len())
     }
 
-    /// Opens the log of a partition, recovering it where the restart was not clean. Where there is
-    /// none, nothing is made until the first append. A directory of that name whose topic id is
-    /// another is marked as stray first.
+    /// Opens a partition's log, and recovers it after an unclean shutdown. A new log has no
+    /// directory until the first append. An existing directory with a different topic ID is marked
+    /// as stray first.
     ///
-    /// # Errors
-    /// The disk failed, or what is on it contradicts itself.
+    /// Fails on an I/O error, or if the files on disk are inconsistent.
     pub fn open_log(
         &self,
         partition: &TopicPartition,
@@ -386,7 +367,7 @@ impl LogDirectory {
         let (mut log, mut recovery) =
             PartitionLog::open(environment, partition, topic_id, config, self.restart, now)?;
         if log.exists() && stored_id.is_none() {
-            // A log of a Kafka before topic ids: from now on it says whose it is.
+            // The log was written by a Kafka version without topic IDs.
             log.write_topic_id()?;
         }
         let lost_end = log.log_end_offset()..self.expected_ends.take(partition);
@@ -403,12 +384,9 @@ impl LogDirectory {
         self.expected_ends.clear();
     }
 
-    /// As [`LogDirectory::open_log`], for the metadata log, which the controller of the process
-    /// owns and closes after the broker has closed the directory. It does not stand in the way of a
-    /// clean stop, and is scanned from its recovery point at every start.
-    ///
-    /// # Errors
-    /// As [`LogDirectory::open_log`].
+    /// Like [`LogDirectory::open_log`], but for the metadata log, which the controller closes after
+    /// the broker has closed the directory. It does not prevent a clean shutdown, and is scanned
+    /// from its recovery point at every start.
     pub fn open_metadata_log(
         &self,
         partition: &TopicPartition,
@@ -425,12 +403,10 @@ impl LogDirectory {
         PartitionLog::open(environment, partition, Some(topic_id), config, restart, now)
     }
 
-    /// Writes the checkpoints and the marker of a clean stop, and lets go of the directory. Whether
-    /// the marker was written: it is not where a log was not closed with
-    /// [`PartitionLog::close_clean`], or never recovered, and the next start scans.
+    /// Writes the checkpoints and the clean shutdown marker, and releases the directory.
     ///
-    /// # Errors
-    /// The disk failed.
+    /// Returns `false` and writes no marker if a log was never recovered or was not closed with
+    /// [`PartitionLog::close_clean`]. The next start then runs recovery.
     pub fn close_clean(self, broker_epoch: BrokerEpoch) -> Result<bool, LogError> {
         self.environment.close();
         self.environment.checkpoints.end_periodic_writes();
@@ -438,7 +414,7 @@ impl LogDirectory {
         let was_clean = matches!(self.restart, Restart::New | Restart::Clean { .. });
         let clean = (was_clean || self.all_recovered()) && !self.environment.any_open();
         if clean {
-            // A run that was never registered leaves it as it was used last.
+            // If the broker never registered in this run, keep the previous epoch.
             let epoch = match broker_epoch {
                 BrokerEpoch::NONE => self.restart.broker_epoch(),
                 epoch => epoch,
@@ -448,8 +424,8 @@ impl LogDirectory {
         Ok(clean)
     }
 
-    /// Lets go of a directory whose disk failed. What it holds is no longer known, so the next start must not take it for one
-    /// where only the process died: the marker of this run goes, as far as the disk lets it.
+    /// Releases a directory whose disk has failed. Tries to remove the running marker, so that the
+    /// next start does not count as a warm restart: the state of the files is unknown.
     pub fn abandon(self) {
         restart::forget_running(self.disk(), self.path());
     }
@@ -459,6 +435,7 @@ impl LogDirectory {
     }
 }
 
+// RENAME listed parse_listed_directory
 fn listed(entry: &environment::Entry) -> Option<ListedDirectory> {
     let (partition, kind) = parse_directory_name(&entry.name)?;
     Some(ListedDirectory {
@@ -468,7 +445,9 @@ fn listed(entry: &environment::Entry) -> Option<ListedDirectory> {
     })
 }
 
-/// Makes a directory and whatever of its parents is missing, so that a crash of the machine does not take them away again.
+/// Creates a directory and its missing parents, and flushes them so that they survive a machine
+/// crash.
+// RENAME make_durably create_dir_durably
 fn make_durably(disk: &dyn Disk, path: &Path) -> std::io::Result<()> {
     let missing = |path: &&Path| !path.as_os_str().is_empty() && !disk.exists(path);
     let made: Vec<_> = path.ancestors().take_while(missing).collect();
@@ -537,7 +516,8 @@ pub(crate) fn mark_stray(
     environment.strays.add(disk, &path, partition, wall)
 }
 
-/// Renames a partition's directory; its new path.
+/// Renames a partition's directory with the suffix for `kind`, and returns the new path.
+// RENAME move_away rename_partition_directory
 pub(crate) fn move_away(
     environment: &Environment,
     partition: &TopicPartition,

@@ -1,5 +1,5 @@
-//! What all logs of one directory share: files, checkpoints, removals, and a wall clock that cannot
-//! jump.
+//! State shared by all logs of one directory: the file cache, checkpoints, pending removals, free
+//! space and the clock for retention.
 
 mod checkpoint_file;
 mod checkpoints;
@@ -23,8 +23,9 @@ use crate::directory::strays::Strays;
 use crate::error::{Doing, LogError};
 use crate::file_cache::FileCache;
 
-/// Shared by the logs of one directory. No log is locked under any of its locks.
+/// State shared by the logs of one directory. No log is locked while one of its locks is held.
 #[derive(Debug)]
+// RENAME Environment DirectoryState
 pub(crate) struct Environment {
     pub(crate) files: Arc<FileCache>,
     pub(crate) path: PathBuf,
@@ -32,20 +33,22 @@ pub(crate) struct Environment {
     pub(crate) checkpoints: Checkpoints,
     removals: Mutex<BTreeSet<(Instant, PathBuf)>>,
     clock: Mutex<WallClock>,
-    /// Stray directories.
     pub(crate) strays: Strays,
-    /// Logs that were made since the start.
+    /// Topic IDs of recently created logs.
     pub(crate) new_logs: NewLogs,
-    /// How far logs were cleaned.
+    /// The `cleaner-offset-checkpoint` file.
+    // RENAME cleaned cleaner_offsets
     pub(crate) cleaned: CheckpointFile,
     /// Serializes writes to the list of lost records.
     pub(crate) loss_writer: Mutex<()>,
     space: Space,
-    /// Bytes that all logs together have reserved behind their ends.
+    /// Total bytes that all logs have preallocated beyond their ends.
     pub(crate) reserved: Arc<AtomicU64>,
-    /// The log that does not stand in the way of a clean stop: its own owner closes it later.
+    /// The metadata log, which may use the disk reserve and does not prevent a clean shutdown,
+    /// because its owner closes it later.
+    // RENAME apart metadata_partition
     apart: Mutex<Option<TopicPartition>>,
-    /// Whether the directory was let go of: what is written now would belie the marker of a clean stop.
+    /// Whether the directory is closed. Further writes would invalidate the clean shutdown marker.
     closed: AtomicBool,
 }
 
@@ -79,20 +82,20 @@ impl Environment {
         }
     }
 
-    /// Writes down the cluster that the directory belongs to.
+    /// Stores the cluster ID in `meta.properties`.
     pub(crate) fn set_cluster_id(&self, cluster_id: &str) -> Result<(), LogError> {
         lock(&self.identity).set_cluster_id(&**self.files.disk(), &self.path, cluster_id)
     }
 
-    /// Keeps `bytes` of the volume for what must go on when it is full, but at most a fiftieth of the volume.
+    /// Sets the disk reserve, which is capped at 2% of the volume.
     pub(crate) fn set_reserve(&self, bytes: u64) {
         self.space.reserve.store(bytes, Ordering::Relaxed);
-        // The first append asks.
+        // Make the first append check the free space.
         self.space.is_low.store(true, Ordering::Relaxed);
     }
 
-    /// Whether there is space for `bytes` more without the reserve. The volume is asked now and then, and every time while there
-    /// is none.
+    /// Returns whether `bytes` can be appended without using the disk reserve. The free space is
+    /// checked periodically, and on every call while it is low.
     pub(crate) fn has_space(&self, partition: &TopicPartition, bytes: u64) -> bool {
         let reserve = self.space.reserve.load(Ordering::Relaxed);
         if reserve == 0 {
@@ -104,7 +107,7 @@ impl Environment {
             return true;
         }
         self.space.taken_since.store(0, Ordering::Relaxed);
-        // Where it cannot be known the write itself will tell.
+        // If the free space is unknown, let the write itself fail.
         let usage = self.files.disk().usage(&self.path).ok();
         let is_low = usage.is_some_and(|usage| {
             usage.available.saturating_sub(bytes) < reserve.min(usage.total / Space::SHARE_MAX)
@@ -117,23 +120,25 @@ impl Environment {
         has_space
     }
 
-    /// Whether there is space for `bytes` more without the reserve, for work that can wait.
+    /// Like `has_space`, but for background work: always checks the volume, and records no rejected
+    /// append.
     pub(crate) fn has_spare_space(&self, bytes: u64) -> bool {
         let reserve = self.space.reserve.load(Ordering::Relaxed);
-        // Where it cannot be known the write itself will tell.
+        // If the free space is unknown, let the write itself fail.
         let usage = self.files.disk().usage(&self.path).ok();
         usage.is_none_or(|usage| {
             usage.available.saturating_sub(bytes) >= reserve.min(usage.total / Space::SHARE_MAX)
         })
     }
 
-    /// Takes note of an append of so many bytes for which the volume has no space.
+    /// Records that an append of `bytes` was rejected for lack of space.
+    // RENAME note_refused record_rejected_append
     pub(crate) fn note_refused(&self, bytes: u64) {
         self.space.refused.store(bytes.max(1), Ordering::Relaxed);
     }
 
-    /// Whether appends are refused for want of space. After the first one they are until there is space for another of that size, and
-    /// somewhat more, so that it does not change with every batch.
+    /// Returns whether the volume is full. That is the case from a rejected append until there is
+    /// room for another of the same size plus a margin, which prevents flapping.
     pub(crate) fn is_full(&self) -> bool {
         let refused = self.space.refused.load(Ordering::Relaxed);
         if refused == 0 {
@@ -151,17 +156,18 @@ impl Environment {
         is_full
     }
 
-    /// Names the log that does not stand in the way of a clean stop.
+    /// Registers the metadata log.
+    // RENAME set_apart set_metadata_partition
     pub(crate) fn set_apart(&self, partition: &TopicPartition) {
         *lock(&self.apart) = Some(partition.clone());
     }
 
-    /// Takes no more appends, but to the log whose owner closes it later.
+    /// Rejects further appends to all logs except the metadata log.
     pub(crate) fn close(&self) {
         self.closed.store(true, Ordering::SeqCst);
     }
 
-    /// Whether a log may not be written to any more.
+    /// Returns whether the log must no longer be written to.
     pub(crate) fn is_closed_for(&self, partition: &TopicPartition) -> bool {
         self.closed.load(Ordering::SeqCst) && lock(&self.apart).as_ref() != Some(partition)
     }
@@ -170,7 +176,7 @@ impl Environment {
         lock(&self.removals).insert((due, path));
     }
 
-    /// Removes the directories that are due; when the next one is.
+    /// Removes the directories that are due, and returns the next deadline.
     pub(crate) fn remove_due(&self, now: Instant) -> Result<Option<Instant>, LogError> {
         let later = (now + std::time::Duration::from_nanos(1), PathBuf::new());
         let due: Vec<_> = lock(&self.removals).extract_if(..later, |_| true).collect();
@@ -181,46 +187,53 @@ impl Environment {
         Ok(lock(&self.removals).first().map(|(at, _)| *at))
     }
 
-    /// Wall time for retention: see [`WallClock`].
+    /// Returns the wall-clock time for retention, with jumps filtered out by [`WallClock`].
+    // RENAME bounded_wall retention_time
     pub(crate) fn bounded_wall(&self, now: Now) -> Timestamp {
         lock(&self.clock).read(now)
     }
 }
 
-/// Space on the volume, as it was when it was asked last.
+/// The disk reserve and the result of the last free space check.
 #[derive(Debug, Default)]
+// RENAME Space FreeSpace
 struct Space {
-    /// Zero where nothing is kept.
+    /// Size of the reserve in bytes, or zero if it is disabled.
     reserve: AtomicU64,
+    // RENAME taken_since appended_since_check
     taken_since: AtomicU64,
     is_low: AtomicBool,
-    /// Bytes of the last append that was refused; zero where none was since there was space again.
+    /// Size of the last rejected append, or zero if there is enough space again.
+    // RENAME refused rejected_bytes
     refused: AtomicU64,
 }
 
 impl Space {
-    /// Bytes after which the volume is asked again at the latest.
+    /// Maximum number of bytes appended between two free space checks.
+    // RENAME STEP_MAX CHECK_INTERVAL_BYTES_MAX
     const STEP_MAX: u64 = 16 << 20;
-    /// The reserve is at most this part of a volume.
+    /// The reserve is at most the volume size divided by this number.
+    // RENAME SHARE_MAX RESERVE_DIVISOR
     const SHARE_MAX: u64 = 50;
 }
 
-/// Wall time that does not follow a jump at once.
+/// A wall clock that ignores short-lived jumps.
 ///
-/// A clock that steps years ahead and back again must not make retention drop fresh records. A step
-/// of more than [`WallClock::STEP_MAX`] against the monotonic clock is believed only when it has
-/// lasted for [`WallClock::BELIEVED_AFTER`]; until then the earlier of the two times counts, since a
-/// clock that was wrong at first steps back when it is set right.
+/// A clock that jumps years ahead and back must not make retention delete recent records. A jump of
+/// more than [`WallClock::STEP_MAX`] relative to the monotonic clock is accepted only after it has
+/// lasted for [`WallClock::ACCEPT_JUMP_AFTER`]. Until then the earlier of the two times is used,
+/// because a jump backwards may be the correction of a wrong clock.
 #[derive(Debug, Default)]
 struct WallClock {
-    /// A moment whose wall time is believed.
+    /// The last trusted reading.
     base: Option<Now>,
-    /// Since when the clock has been somewhere else.
+    /// The first reading after a jump that is not accepted yet.
     stepped: Option<Now>,
 }
 
 impl WallClock {
     const STEP_MAX: Duration = Duration::from_secs(600);
+    // RENAME BELIEVED_AFTER ACCEPT_JUMP_AFTER
     const BELIEVED_AFTER: Duration = Duration::from_secs(3600);
 
     fn read(&mut self, now: Now) -> Timestamp {
@@ -270,7 +283,7 @@ mod tests {
     }
 
     #[test]
-    fn a_jump_of_the_wall_clock_is_believed_only_when_it_lasts() {
+    fn wall_clock_jump_is_accepted_only_after_one_hour() {
         let mut clock = WallClock::default();
         assert_eq!(clock.read(at(0, 1_000)).0, 1_000_000);
         assert_eq!(

@@ -1,4 +1,4 @@
-//! Why a log cannot do what it is asked.
+//! The error type for logs and log directories.
 
 use std::fmt;
 use std::io;
@@ -8,130 +8,90 @@ use std::ops::Range;
 use types::Offset;
 
 /// Why an operation on a log or its directory failed.
-#[derive(Debug)]
+#[derive(Debug, thiserror::Error)]
 pub enum LogError {
-    /// The disk failed. What is on it is no longer known: the whole directory must be taken
-    /// offline, nothing tried again.
+    /// An I/O error. The state of the disk is unknown, so the caller must take the whole directory
+    /// offline and must not retry.
+    #[error("{operation} failed: {source}")]
     Storage {
-        /// The file and what was done with it.
-        what: String,
-        /// As the operating system reports.
+        /// Description of the failed operation, including the file.
+        operation: String,
         source: io::Error,
     },
-    /// The volume is full, or a disk quota is exceeded. Nothing of the operation remains, and it may
-    /// be retried once there is space.
-    DiskFull {
-        /// The file that was to grow.
-        what: String,
-    },
-    /// The process has no file descriptor left. Nothing of the operation remains; it may be tried again when others are closed.
-    TooManyOpenFiles {
-        /// What was to be opened.
-        what: String,
-    },
-    /// Records in this range are damaged on the disk. The rest of the log is readable.
+    /// The volume is full or a disk quota is exceeded. The operation had no effect, and may be
+    /// retried once there is space.
+    #[error("{operation} failed: the volume is full")]
+    DiskFull { operation: String },
+    /// The process is out of file descriptors. The operation had no effect, and may be retried.
+    #[error(
+        "{operation} failed: this process has too many open files; raise its limit (ulimit -n, LimitNOFILE of systemd)"
+    )]
+    TooManyOpenFiles { operation: String },
+    /// A range of records is corrupt on disk. The rest of the log is readable.
+    #[error("the records from offset {} up to {} (exclusive) are corrupt on disk: {reason}", .offsets.start, .offsets.end)]
+    // RENAME Damaged Corrupt
     Damaged {
         /// The offsets that cannot be read.
         offsets: Range<Offset>,
-        /// What is wrong with them.
-        why: String,
+        reason: String,
     },
-    /// The offset is outside of the log.
+    /// The requested offset is below the log start offset or above the log end offset.
+    #[error(
+        "offset {offset} is out of range: the log begins at {log_start_offset} and ends before {log_end_offset}"
+    )]
     OutOfRange {
-        /// What was asked for.
         offset: Offset,
-        /// First offset that is kept.
         log_start_offset: Offset,
-        /// Next offset to be written.
         log_end_offset: Offset,
     },
-    /// What is to be appended does not continue the log.
+    /// A batch to append starts below the log end offset.
+    #[error("the next offset of the log is {expected}, but the new records begin at {found}")]
     NotContiguous {
-        /// The offset that the next batch must have.
+        /// The lowest acceptable base offset.
         expected: Offset,
-        /// The offset that it has.
+        /// The batch's base offset.
         found: Offset,
     },
-    /// What is to be appended is not a sequence of whole batches.
+    /// The batches to append or to repair the log with are invalid.
+    #[error("{0}")]
     InvalidBatch(String),
-    /// What is on the disk contradicts itself or belongs to something else; the message names the
-    /// remedy.
+    /// The files on disk are inconsistent, or belong to another node or cluster. The message
+    /// includes the remedy.
+    #[error("{0}")]
     Inconsistent(String),
-    /// The directory was let go of in order: the process is about to end.
+    /// The log directory was closed because the broker is shutting down.
+    #[error("the log directory is closed: this broker is stopping")]
     Closed,
 }
 
 impl LogError {
-    pub(crate) fn storage(what: impl fmt::Display, source: io::Error) -> Self {
-        let what = what.to_string();
+    pub(crate) fn storage(operation: impl fmt::Display, source: io::Error) -> Self {
+        let operation = operation.to_string();
         if matches!(source.kind(), StorageFull | QuotaExceeded) {
-            Self::DiskFull { what }
+            Self::DiskFull { operation }
         } else if environment::is_out_of_descriptors(&source) {
-            Self::TooManyOpenFiles { what }
+            Self::TooManyOpenFiles { operation }
         } else {
-            Self::Storage { what, source }
+            Self::Storage { operation, source }
         }
     }
 
-    /// Whether the whole disk must be taken offline.
+    /// Returns whether the log directory must be taken offline.
     #[must_use]
     pub fn is_disk_failure(&self) -> bool {
         matches!(self, Self::Storage { .. })
     }
 }
 
-impl fmt::Display for LogError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Storage { what, source } => write!(f, "{what} failed: {source}"),
-            Self::DiskFull { what } => write!(f, "{what} failed: the volume is full"),
-            Self::TooManyOpenFiles { what } => write!(
-                f,
-                "{what} failed: this process has too many open files; raise its limit (ulimit -n, LimitNOFILE of systemd)"
-            ),
-            Self::Closed => f.write_str("the log directory is closed: this broker is stopping"),
-            Self::Damaged { offsets, why } => {
-                write!(
-                    f,
-                    "the records from offset {} up to {} (exclusive) are corrupt on disk: {why}",
-                    offsets.start, offsets.end
-                )
-            }
-            Self::OutOfRange {
-                offset,
-                log_start_offset,
-                log_end_offset,
-            } => write!(
-                f,
-                "offset {offset} is out of range: the log begins at {log_start_offset} and ends before {log_end_offset}"
-            ),
-            Self::NotContiguous { expected, found } => {
-                write!(
-                    f,
-                    "the next offset of the log is {expected}, but the new records begin at {found}"
-                )
-            }
-            Self::InvalidBatch(why) | Self::Inconsistent(why) => f.write_str(why),
-        }
-    }
-}
-
-impl std::error::Error for LogError {
-    fn source(&self) -> Option<&(dyn std::error::Error + 'static)> {
-        match self {
-            Self::Storage { source, .. } => Some(source),
-            _ => None,
-        }
-    }
-}
-
-/// Adds what was being done to an error of the disk.
+/// Converts an I/O error to a [`LogError`] that describes the failed operation.
+// RENAME Doing IoContext
 pub(crate) trait Doing<T> {
-    fn doing(self, what: impl FnOnce() -> String) -> Result<T, LogError>;
+    // RENAME doing context
+    fn doing(self, operation: impl FnOnce() -> String) -> Result<T, LogError>;
 }
 
 impl<T> Doing<T> for io::Result<T> {
-    fn doing(self, what: impl FnOnce() -> String) -> Result<T, LogError> {
-        self.map_err(|source| LogError::storage(what(), source))
+    fn doing(self, operation: impl FnOnce() -> String) -> Result<T, LogError> {
+        self.map_err(|source| LogError::storage(operation(), source))
     }
 }

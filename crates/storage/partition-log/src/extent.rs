@@ -1,4 +1,4 @@
-//! What lies between two offsets, from the headers of batches.
+//! Size and time span of an offset range, computed from batch headers.
 
 use std::ops::{ControlFlow, Range};
 
@@ -7,24 +7,22 @@ use types::{Offset, Timestamp};
 use crate::error::LogError;
 use crate::log::PartitionLog;
 
-/// The batches that have records in a range.
+/// Statistics of the batches that overlap an offset range.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Extent {
-    /// Their bytes.
+    /// Total size of the batches.
     pub bytes: u64,
-    /// Offsets of theirs within the range.
+    /// Number of their offsets that lie within the range.
     pub records: u64,
-    /// Earliest time of a batch's first record; [`Timestamp::NONE`] when there is no batch.
+    /// Smallest base timestamp, or [`Timestamp::NONE`] if there are no batches.
     pub first_timestamp: Timestamp,
-    /// Latest time of a record.
+    /// Largest record timestamp.
     pub last_timestamp: Timestamp,
 }
 
 impl PartitionLog {
-    /// Looks through the headers of the batches in a range, which reads from the disk.
-    ///
-    /// # Errors
-    /// The disk failed, or damage was met that was not known.
+    /// Reads the batch headers in `range` from disk and summarizes them. Fails on corruption that
+    /// was not known before.
     pub fn extent(&mut self, range: Range<Offset>) -> Result<Extent, LogError> {
         let mut extent = Extent {
             bytes: 0,
@@ -37,7 +35,7 @@ impl PartitionLog {
             let end = header.next_offset().min(range.end);
             extent.bytes += header.size_in_bytes() as u64;
             extent.records += u64::try_from(end - first).unwrap_or(0);
-            // A delete horizon takes the place of the first record's time.
+            // In this case the base timestamp field holds the delete horizon.
             let earliest = match header.delete_horizon() {
                 Some(_) => header.max_timestamp,
                 None => header.base_timestamp,

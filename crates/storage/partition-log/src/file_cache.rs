@@ -1,5 +1,6 @@
-//! The open files of all logs: a process may have only so many.
+//! A bounded cache of open segment files, which keeps the process within its file descriptor limit.
 
+// RENAME sparing evicting_disk
 mod sparing;
 
 use std::collections::{HashMap, HashSet, VecDeque};
@@ -13,7 +14,7 @@ use types::Offset;
 use crate::names::FileKind;
 use sparing::SparingDisk;
 
-/// Names a file for as long as a log is open, whatever its directory is called meanwhile.
+/// Identifies a file while its log is open, even if the log's directory is renamed.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub(crate) struct FileKey {
     pub(crate) log: u64,
@@ -21,11 +22,11 @@ pub(crate) struct FileKey {
     pub(crate) kind: FileKind,
 }
 
-/// Files that are kept open, shared by all logs of a process; the one unused longest makes space
-/// (second chance).
+/// A cache of open files that all logs of a process share. Eviction uses the second-chance
+/// algorithm.
 ///
-/// Its lock is a leaf: nothing is called under it. A file that is pushed out while a reader holds
-/// it stays open until the reader is done.
+/// No other lock is taken while the cache is locked. An evicted file stays open until its last
+/// reader drops it.
 #[derive(Debug)]
 pub struct FileCache {
     disk: Arc<dyn Disk>,
@@ -33,8 +34,9 @@ pub struct FileCache {
     cached: Arc<Cached>,
 }
 
-/// What is open. Its lock is a leaf.
+/// The cache entries, protected by a leaf lock.
 #[derive(Debug, Default)]
+// RENAME Cached SharedEntries
 struct Cached(Mutex<Open>);
 
 impl Cached {
@@ -42,7 +44,7 @@ impl Cached {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Closes the half that was opened first; false where nothing is open.
+    /// Evicts the older half of the files. Returns `false` if the cache is empty.
     fn close_half(&self) -> bool {
         let mut open = self.lock();
         let wanted = open.files.len().div_ceil(2);
@@ -53,17 +55,17 @@ impl Cached {
             closed.extend(open.files.remove(&oldest));
         }
         open.note_evicted(&closed);
-        // Closed after the lock is released: closing a file is a system call.
+        // Release the lock first, because closing a file is a system call.
         drop(open);
         !closed.is_empty()
     }
 }
 
 #[derive(Debug, Default)]
+// RENAME Open CacheEntries
 struct Open {
     files: HashMap<FileKey, Slot>,
-    /// Keys in the order in which they may have to go; holds every key of `files` once, and some
-    /// that are gone.
+    /// Eviction queue. Contains every key of `files`, and possibly stale keys.
     order: VecDeque<FileKey>,
     /// Files that were in use when they were evicted. Some may be closed by now.
     evicted: Vec<Weak<dyn File>>,
@@ -71,6 +73,7 @@ struct Open {
 }
 
 impl Open {
+    // RENAME note_evicted track_evicted
     fn note_evicted(&mut self, slots: &[Slot]) {
         if self.evicted.len() == self.evicted.capacity() {
             self.forget_closed();
@@ -92,7 +95,7 @@ struct Slot {
 }
 
 impl FileCache {
-    /// Opens files of `disk` and keeps at most `capacity` of them.
+    /// Creates a cache that keeps at most `capacity` files of `disk` open.
     #[must_use]
     pub fn new(disk: Arc<dyn Disk>, capacity: usize) -> Self {
         let cached = Arc::<Cached>::default();
@@ -106,20 +109,20 @@ impl FileCache {
         }
     }
 
-    /// The disk whose files these are. Where an operation needs a file descriptor and the process has none left, cached files are
-    /// closed for it.
+    /// Returns the disk, wrapped so that cached files are closed when the process runs out of file
+    /// descriptors.
     #[must_use]
     pub fn disk(&self) -> &Arc<dyn Disk> {
         &self.disk
     }
 
-    /// How many files are open.
+    /// Returns the number of cached files.
     #[must_use]
     pub fn open_count(&self) -> usize {
         self.lock().files.len()
     }
 
-    /// How many evicted files readers still keep open.
+    /// Returns the number of evicted files that readers still hold open.
     #[must_use]
     pub fn evicted_in_use(&self) -> usize {
         let mut open = self.lock();
@@ -131,14 +134,14 @@ impl FileCache {
         self.cached.lock()
     }
 
-    /// A number for a log that no other log of this process has.
+    /// Returns a new log ID that is unique within the process.
     pub(crate) fn register_log(&self) -> u64 {
         let mut open = self.lock();
         open.next_log += 1;
         open.next_log
     }
 
-    /// The open file of `key`, opened now if it is not.
+    /// Returns the file for `key`, opening it on a cache miss.
     pub(crate) fn get(
         &self,
         key: FileKey,
@@ -154,9 +157,9 @@ impl FileCache {
         Ok(file)
     }
 
-    /// Lets go of a file that is renamed away or removed.
+    /// Removes a file from the cache before it is renamed or deleted.
     pub(crate) fn remove(&self, key: FileKey) {
-        // Dropped after the lock: closing a file is a system call.
+        // Drop the file after the lock is released, because closing it is a system call.
         let _closed = self.lock().files.remove(&key);
     }
 
@@ -166,8 +169,7 @@ impl FileCache {
         if open.files.insert(key, Slot { file, used: true }).is_none() {
             open.order.push_back(key);
         }
-        // A key goes round once for each use since its last turn, so this ends: nothing is used
-        // meanwhile.
+        // The loop terminates: a key is requeued only once per use, and the lock prevents new uses.
         while open.files.len() > self.capacity
             && let Some(oldest) = open.order.pop_front()
         {
@@ -187,7 +189,7 @@ impl FileCache {
             order.retain(|key| files.contains_key(key) && seen.insert(*key));
         }
         drop(open);
-        // Closed after the lock is released: closing a file is a system call.
+        // Close the files after releasing the lock, because that is a system call.
         drop(closed);
     }
 }

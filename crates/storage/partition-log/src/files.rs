@@ -1,4 +1,4 @@
-//! The files of one log, found by name in its directory and kept open by the cache.
+//! Access to the files of one log through the shared file cache.
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -11,7 +11,8 @@ use crate::error::{Doing, LogError};
 use crate::file_cache::FileKey;
 use crate::names::{FileKind, file_name};
 
-/// How one log reaches its files. A clone is for jobs, which use paths only.
+/// Opens, renames and removes the files of one log. Background jobs hold a clone, and bypass the
+/// cache.
 #[derive(Clone, Debug)]
 pub(crate) struct LogFiles {
     pub(crate) environment: Arc<Environment>,
@@ -51,12 +52,12 @@ impl LogFiles {
         }
     }
 
-    /// An existing file of a segment.
+    /// Opens an existing segment file.
     pub(crate) fn open(&self, base: Offset, kind: FileKind) -> Result<Arc<dyn File>, LogError> {
         self.open_as(base, kind, OpenMode::ReadWrite)
     }
 
-    /// A file of a segment, made when missing.
+    /// Opens a segment file, creating it if necessary.
     pub(crate) fn create(&self, base: Offset, kind: FileKind) -> Result<Arc<dyn File>, LogError> {
         self.open_as(base, kind, OpenMode::Create)
     }
@@ -74,12 +75,13 @@ impl LogFiles {
             .doing(|| format!("opening {}", path().display()))
     }
 
-    /// Lets go of a file that is about to be renamed or removed, or that nobody will need soon.
+    /// Removes a file from the cache, because it is about to be renamed or deleted or will not be
+    /// needed soon.
     pub(crate) fn release(&self, base: Offset, kind: FileKind) {
         self.environment.files.remove(self.key(base, kind));
     }
 
-    /// Renames files of a segment for a later removal. A file that is not there is skipped.
+    /// Adds the `.deleted` suffix to the given files of a segment. Missing files are skipped.
     pub(crate) fn mark_deleted(&self, base: Offset, kinds: &[FileKind]) -> Result<(), LogError> {
         for kind in kinds {
             self.release(base, *kind);
@@ -100,19 +102,19 @@ impl LogFiles {
             .doing(|| format!("renaming {}", path.display()))
     }
 
-    /// Makes the names of the files durable (blocking).
+    /// Flushes the partition directory (blocking).
     pub(crate) fn sync_directory(&self) -> Result<(), LogError> {
         let directory = self.directory();
         let flushed = self.disk().sync_dir(&directory);
         flushed.doing(|| format!("flushing {}", directory.display()))
     }
 
-    /// Whether the log may not be written to any more, because the log directory was closed.
+    /// Returns whether the log must no longer be written to, because its log directory is closed.
     pub(crate) fn is_closed(&self) -> bool {
         self.environment.is_closed_for(&self.partition)
     }
 
-    /// The names in the directory.
+    /// Lists the file names in the partition directory.
     pub(crate) fn names(&self) -> Result<Vec<String>, LogError> {
         let directory = self.directory();
         let entries = self.disk().list(&directory);
@@ -129,7 +131,7 @@ impl LogFiles {
         Ok(())
     }
 
-    /// Removes one file by name; one that is not there is fine.
+    /// Removes a file if it exists.
     pub(crate) fn remove(&self, name: &str) -> Result<(), LogError> {
         let path = self.path(name);
         allow_missing(self.disk().remove_file(&path))
@@ -137,7 +139,7 @@ impl LogFiles {
     }
 }
 
-/// Takes "there is none" for success.
+/// Treats a `NotFound` error as success.
 pub(crate) fn allow_missing(result: std::io::Result<()>) -> std::io::Result<()> {
     match result {
         Err(error) if error.kind() == std::io::ErrorKind::NotFound => Ok(()),

@@ -1,4 +1,7 @@
-//! Flushing: which files, up to where, and closing in order.
+//! Flushing and closing a log.
+//!
+//! `begin_flush` collects the files to flush, the caller flushes them outside the partition lock,
+//! and `finish_flush` advances the recovery point.
 
 use std::any::Any;
 use std::io;
@@ -14,7 +17,7 @@ use crate::error::{Doing, LogError};
 use crate::log::{Flush, FlushScope, FlushState, PartitionLog};
 use crate::names::{FileKind, LEADER_EPOCHS, PARTITION_METADATA, file_name};
 
-/// A directory among files that are to be flushed.
+/// Adapts a directory to the `File` trait, so that it can be flushed along with files.
 #[derive(Debug)]
 struct DirectoryFile {
     disk: Arc<dyn Disk>,
@@ -62,8 +65,8 @@ impl File for DirectoryFile {
 }
 
 impl PartitionLog {
-    /// Whether a flush is due, and how far: by `flush.messages`, `flush.ms` or because a segment
-    /// was sealed. None while one is under way.
+    /// Returns the scope of the flush that is due because of `flush.messages`, `flush.ms` or a
+    /// rolled segment. Returns `None` while a flush is in flight.
     #[must_use]
     pub fn flush_due(&self, now: Instant) -> Option<FlushScope> {
         if self.flush.in_flight.is_some() || self.log_end <= self.recovery_point {
@@ -83,7 +86,7 @@ impl PartitionLog {
         (self.sealed_end() > self.recovery_point).then_some(FlushScope::Sealed)
     }
 
-    /// When `flush.ms` makes a flush due.
+    /// Returns the time at which `flush.ms` requires a flush.
     #[must_use]
     pub fn flush_deadline(&self) -> Option<Instant> {
         Some(self.flush.waiting_since? + self.config.flush_ms?)
@@ -97,11 +100,10 @@ impl PartitionLog {
         }
     }
 
-    /// What is to be flushed; none when nothing is, or when a flush of this log is under way
-    /// already: who comes meanwhile joins the next one.
+    /// Starts a flush and returns the files to flush. Returns `None` if there is nothing to do or a
+    /// flush is already in flight; the next flush then covers the new records.
     ///
-    /// # Errors
-    /// The disk failed, or is full: a small file is written and indexes may be.
+    /// May write the leader epoch checkpoint and indexes, and therefore fails if the disk is full.
     pub fn begin_flush(&mut self, scope: FlushScope) -> Result<Option<Flush>, LogError> {
         let up_to = match scope {
             FlushScope::All => self.log_end,
@@ -124,14 +126,15 @@ impl PartitionLog {
         let last = self.segments.len().saturating_sub(1);
         let mut next = first;
         for (index, segment) in self.segments.iter_mut().enumerate().skip(first) {
-            // One without a record may be what is left of a cut, which has to last too.
+            // Include an empty last segment: it may result from a truncation, which must be durable
+            // too.
             if segment.base >= up_to && segment.base < self.log_end {
                 break;
             }
             files.push(self.files.open(segment.base, FileKind::Log)?);
             if index < last {
-                // Above the recovery point indexes are made again after a crash; below it where one is
-                // found to be wrong only.
+                // Flush the indexes of sealed segments. Below the recovery point, they are rebuilt
+                // only if they turn out to be invalid.
                 segment.save_indexes(&self.files)?;
                 if segment.offsets.len() > 0 {
                     files.push(self.files.open(segment.base, FileKind::OffsetIndex)?);
@@ -140,7 +143,8 @@ impl PartitionLog {
                     files.push(self.files.open(segment.base, FileKind::TimeIndex)?);
                 }
             }
-            // Nobody misses an entry of this one below the recovery point, which may be the end of the segment when the next begins.
+            // Always flush the transaction index. Recovery would not notice a missing entry below
+            // the recovery point, which may be the end of this segment at the next roll.
             if segment.has_unflushed_aborted {
                 files.push(self.files.open(segment.base, FileKind::TransactionIndex)?);
             }
@@ -186,8 +190,9 @@ impl PartitionLog {
         })
     }
 
-    /// All files of [`PartitionLog::begin_flush`] are flushed: raises the recovery point, as far as
-    /// nothing was cut meanwhile. A failed flush is not reported here: the disk is gone then.
+    /// Advances the recovery point after all files from [`PartitionLog::begin_flush`] were flushed,
+    /// but not past a concurrent truncation. Do not call this after a failed flush; the directory
+    /// goes offline instead.
     pub fn finish_flush(&mut self, up_to: Offset) {
         let Some(in_flight) = self.flush.in_flight.take() else {
             return;
@@ -199,11 +204,10 @@ impl PartitionLog {
         }
     }
 
-    /// Flushes everything (blocking), writes what a clean start needs, and lets go of all files.
-    /// The log may be used again: it is open then, and to be closed again.
+    /// Writes all in-memory state, flushes the log (blocking) and closes its files. If the log is
+    /// used afterwards, it must be closed again.
     ///
-    /// # Errors
-    /// The disk failed or is full: the log is not clean then.
+    /// After an error, the log does not count as cleanly closed.
     pub fn close_clean(&mut self) -> Result<(), LogError> {
         if self.exists && self.is_behind() {
             self.flush_blocking()?;
@@ -212,15 +216,13 @@ impl PartitionLog {
         Ok(())
     }
 
-    /// Writes what a clean start needs, and flushes nothing. The log is closed when its whole volume was flushed after this, and
-    /// [`PartitionLog::finish_close`] says so; nothing may be appended in between.
-    ///
-    /// # Errors
-    /// The disk failed or is full.
+    /// Writes all in-memory state without flushing. The caller must then flush the whole volume and
+    /// call [`PartitionLog::finish_close`], with no appends in between.
     pub fn begin_close(&mut self) -> Result<(), LogError> {
         if self.exists && self.is_behind() {
             if self.epochs_unsaved && self.epochs.is_some() {
-                // ext4 writes a file out at once when it is renamed over another. After a crash in between, the batches name the epochs.
+                // Remove the old file first, because ext4 flushes a file that is renamed over
+                // another. After a crash in between, the epochs are rebuilt from the batches.
                 self.files.remove(LEADER_EPOCHS)?;
             }
             self.write_last()?;
@@ -229,7 +231,7 @@ impl PartitionLog {
         Ok(())
     }
 
-    /// Everything is flushed: lets go of all files.
+    /// Marks the log as flushed and closes its files.
     pub fn finish_close(&mut self) {
         if !self.exists {
             return;
@@ -244,13 +246,15 @@ impl PartitionLog {
         self.note(LogState::Closed);
     }
 
-    /// Whether the disk may not have all of it.
+    /// Returns whether any data or state may not be durable yet.
+    // RENAME is_behind has_unflushed_state
     fn is_behind(&self) -> bool {
         let beside = self.epochs_unsaved || self.flush.epochs_written || self.flush.id_written;
         self.writer.is_some() || self.log_end > self.recovery_point || beside
     }
 
-    /// Writes all that is in memory only. Returns the indexes of the segment that was appended to.
+    /// Writes the state that exists only in memory. Returns the active segment's index files.
+    // RENAME write_last write_in_memory_state
     fn write_last(&mut self) -> Result<Vec<Arc<dyn File>>, LogError> {
         let mut files = Vec::new();
         if self.writer.is_some() {
@@ -288,10 +292,8 @@ impl PartitionLog {
         Ok(())
     }
 
-    /// Lets go of what can be loaded again: for a log that has not been used for a while.
-    ///
-    /// # Errors
-    /// The disk failed or is full.
+    /// Frees the state of an idle log that can be reloaded from disk, writing it first if
+    /// necessary.
     pub fn release_memory(&mut self) -> Result<(), LogError> {
         if self.writer.is_some() {
             for segment in &mut self.segments {
@@ -311,6 +313,7 @@ impl PartitionLog {
         Ok(())
     }
 
+    // RENAME forget_loaded unload_state
     fn forget_loaded(&mut self) {
         self.writer = None;
         self.producers = None;

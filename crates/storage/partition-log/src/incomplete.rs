@@ -1,4 +1,4 @@
-//! Marker files that tell a log with missing records from a complete one.
+//! Marker files that distinguish a log with missing records from a complete one.
 
 use environment::{Entry, OpenMode};
 use types::{Now, Offset};
@@ -8,7 +8,7 @@ use crate::log::PartitionLog;
 use crate::names::{INCOMPLETE, LOST_FILES, START_ADVANCED};
 
 impl PartitionLog {
-    /// Notes which markers are among the files of the log.
+    /// Sets the log's flags from the marker files in `entries`.
     pub(crate) fn load_markers(&mut self, entries: &[Entry]) {
         let exists = |name: &str| entries.iter().any(|entry| entry.name == name);
         self.is_incomplete = exists(INCOMPLETE);
@@ -17,11 +17,8 @@ impl PartitionLog {
         self.load_previous_segments(entries);
     }
 
-    /// Empties the log, and marks it as incomplete until [`PartitionLog::finish_copy`]. The mark is
-    /// durable first. The old records remain available to [`PartitionLog::read_previous`].
-    ///
-    /// # Errors
-    /// As [`PartitionLog::truncate_to`].
+    /// Durably marks the log as incomplete until [`PartitionLog::finish_copy`], and then empties
+    /// it. The old records remain available to [`PartitionLog::read_previous`].
     pub fn begin_copy(&mut self, now: Now) -> Result<(), LogError> {
         self.ensure_directory()?;
         self.write_marker(INCOMPLETE)?;
@@ -31,9 +28,6 @@ impl PartitionLog {
     }
 
     /// Records that the log has all committed records again.
-    ///
-    /// # Errors
-    /// The disk failed.
     pub fn finish_copy(&mut self) -> Result<(), LogError> {
         self.files.remove(INCOMPLETE)?;
         self.is_incomplete = false;
@@ -52,7 +46,9 @@ impl PartitionLog {
         self.has_lost_files
     }
 
-    /// Durably records that files have disappeared: the evidence does not survive this run.
+    /// Durably records that files have disappeared, because the next start could not detect it
+    /// again.
+    // RENAME note_lost_files record_lost_files
     pub(crate) fn note_lost_files(&mut self) -> Result<(), LogError> {
         self.has_lost_files = true;
         let written = self.ensure_directory();
@@ -63,10 +59,8 @@ impl PartitionLog {
         }
     }
 
-    /// Records that the lost records are back, or that no other replica can supply them.
-    ///
-    /// # Errors
-    /// The disk failed.
+    /// Records that the lost records were restored, or that no other replica can supply them.
+    // RENAME forget_lost_files clear_lost_files
     pub fn forget_lost_files(&mut self) -> Result<(), LogError> {
         match std::mem::take(&mut self.has_lost_files) {
             true => self.files.remove(LOST_FILES),
@@ -83,6 +77,7 @@ impl PartitionLog {
 
     /// Records that the start was advanced on purpose. Logs that were never compacted need no
     /// marker, and a full disk must not prevent the deletion that frees it.
+    // RENAME note_start_advanced record_start_advanced
     pub(crate) fn note_start_advanced(&mut self) -> Result<(), LogError> {
         if self.exists && !self.was_start_advanced && self.may_have_holes() {
             match self.create_start_marker() {

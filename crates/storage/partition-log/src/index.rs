@@ -1,5 +1,5 @@
-//! The sparse indexes of a segment: sorted entries of a fixed size, the newest of them in memory
-//! only.
+//! The sparse offset index and time index of a segment. Both are sorted arrays of fixed-size
+//! entries; the newest entries are buffered in memory.
 
 use std::sync::Arc;
 
@@ -7,29 +7,29 @@ use environment::File;
 
 use crate::error::{Doing, LogError};
 
-/// One entry of an index.
+/// A fixed-size index entry.
 pub(crate) trait Entry: Copy + std::fmt::Debug {
-    /// Bytes of an entry in its file.
+    /// Encoded size in bytes.
     const SIZE: u64;
     fn encode(self, out: &mut Vec<u8>);
-    /// `bytes` are exactly one entry.
+    /// Decodes an entry from exactly `SIZE` bytes.
     fn decode(bytes: &[u8]) -> Self;
 }
 
-/// Where the batch with this last offset begins.
+/// Maps the last offset of a batch to its position in the segment.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) struct OffsetEntry {
-    /// Last offset of the batch, from the base of the segment.
+    /// Last offset of the batch, relative to the segment's base offset.
     pub(crate) relative: u32,
-    /// Of the batch's first byte.
+    /// Byte position at which the batch starts.
     pub(crate) position: u32,
 }
 
-/// No record up to this offset is later.
+/// The largest timestamp of all records up to an offset.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) struct TimeEntry {
     pub(crate) timestamp: i64,
-    /// Last offset of the batch with that time, from the base of the segment.
+    /// Last offset of the batch with that timestamp, relative to the segment's base offset.
     pub(crate) relative: u32,
 }
 
@@ -76,15 +76,15 @@ impl Entry for TimeEntry {
     }
 }
 
-/// An index: entries in a file, followed by entries that are only in memory.
+/// An index that consists of the entries in its file, followed by an in-memory tail.
 ///
-/// Nothing is mapped, and nothing but the tail is kept; a crash loses the tail, and recovery makes
-/// it again by scanning.
+/// The file is not memory-mapped. A crash loses the tail, which recovery rebuilds by scanning the
+/// segment.
 #[derive(Clone, Debug)]
 pub(crate) struct Index<E> {
     on_disk: u32,
     tail: Vec<E>,
-    /// The last entry, once it was needed.
+    /// Cached copy of the last entry.
     last: Option<E>,
 }
 
@@ -98,11 +98,12 @@ impl<E> Default for Index<E> {
     }
 }
 
-/// Entries that are read at once when a search has come close.
+/// Once a binary search has narrowed to this many entries, they are read at once.
 const BLOCK_ENTRIES: u32 = 512;
 
 impl<E: Entry> Index<E> {
-    /// An index whose file holds `bytes`; the rest of an entry that is not whole is left out.
+    /// Creates an index for an existing file of size `bytes`, ignoring a trailing partial entry.
+    // RENAME stored from_file_size
     pub(crate) fn stored(bytes: u64) -> Self {
         let on_disk = u32::try_from(bytes / E::SIZE).unwrap_or(u32::MAX);
         Self {
@@ -116,17 +117,17 @@ impl<E: Entry> Index<E> {
         u64::from(self.on_disk) + self.tail.len() as u64
     }
 
-    /// Bytes of all entries, written or not.
+    /// Returns the size of the index in bytes, including the tail.
     pub(crate) fn bytes(&self) -> u64 {
         self.len() * E::SIZE
     }
 
-    /// The last entry, where it is known without reading.
+    /// Returns the last entry if it is cached.
     pub(crate) fn cached_last(&self) -> Option<E> {
         self.last
     }
 
-    /// How many entries are in memory only.
+    /// Returns the number of entries that are not written yet.
     pub(crate) fn unsaved(&self) -> usize {
         self.tail.len()
     }
@@ -136,7 +137,7 @@ impl<E: Entry> Index<E> {
         self.last = Some(entry);
     }
 
-    /// The last entry; `file` is called only when it must be read.
+    /// Returns the last entry. Calls `file` only if the entry is not cached.
     pub(crate) fn last(
         &mut self,
         file: impl FnOnce() -> Result<Arc<dyn File>, LogError>,
@@ -148,8 +149,9 @@ impl<E: Entry> Index<E> {
         Ok(self.last)
     }
 
-    /// How many entries fulfil `holds`, which must be true of a prefix and false of the rest, and
-    /// the last that does.
+    /// Returns the number of entries that satisfy `holds`, and the last of them. As for
+    /// [`slice::partition_point`], those entries must form a prefix.
+    // RENAME prefix partition_point
     pub(crate) fn prefix(
         &self,
         holds: impl Fn(&E) -> bool,
@@ -168,7 +170,7 @@ impl<E: Entry> Index<E> {
         search(&*file()?, self.on_disk, holds)
     }
 
-    /// Writes what is only in memory to the file.
+    /// Appends the in-memory tail to the file.
     pub(crate) fn save(
         &mut self,
         file: impl FnOnce() -> Result<Arc<dyn File>, LogError>,
@@ -189,7 +191,7 @@ impl<E: Entry> Index<E> {
         Ok(())
     }
 
-    /// Keeps the first `entries`.
+    /// Truncates the index to the given number of entries.
     pub(crate) fn truncate(
         &mut self,
         entries: u64,
@@ -228,7 +230,7 @@ fn search<E: Entry>(
     entries: u32,
     holds: impl Fn(&E) -> bool,
 ) -> Result<(u64, Option<E>), LogError> {
-    // All before `low` hold, all from `high` on do not.
+    // Invariant: entries before `low` satisfy the predicate, and entries from `high` on do not.
     let (mut low, mut high) = (0, entries);
     while high - low > BLOCK_ENTRIES {
         let middle = low + (high - low) / 2;
@@ -238,7 +240,7 @@ fn search<E: Entry>(
             high = middle;
         }
     }
-    // One entry before `low` is read along: it is the answer when none in the block holds.
+    // Also read the entry before `low`, which is the result if no entry in the block matches.
     let from = low.saturating_sub(1);
     let size = usize::try_from(E::SIZE).unwrap_or(1);
     let mut bytes = vec![0; usize::try_from(high - from).unwrap_or(0) * size];

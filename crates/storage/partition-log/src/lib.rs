@@ -1,21 +1,26 @@
-//! Segments, indexes, recovery and retention of one partition's log, over the disk port.
+//! The on-disk log of one partition: segments, indexes, recovery, retention and compaction.
 //!
-//! Every file is Kafka's, byte for byte; what is ours beside them (`.window`, `damaged-ranges`,
-//! `.highwater-running`, `.highwater-controller`, `.highwater-losses`) is derived, and Kafka passes it over. This
-//! crate stores and finds. What is committed and who leads is decided elsewhere. It does no waiting: a flush is
-//! handed out as a list of files and reported back.
+//! A [`LogDirectory`] owns one entry of `log.dirs` and opens a [`PartitionLog`] for each partition
+//! in it. All I/O goes through the `Disk` trait, so the same code runs in the simulator. The files
+//! have exactly Kafka's formats. Highwater's additional files (such as `.window`, `damaged-ranges`
+//! and `.highwater-running`) hold no records, and Kafka ignores them.
+//!
+//! Leadership and the high watermark are decided elsewhere. Slow work runs outside the partition
+//! lock: for a flush, scrub or cleaning, the log returns a job, and the caller reports the result
+//! back.
 //!
 //! Invariants:
-//! - `log_start_offset <= log_end_offset`, and every batch continues the one before or lies above
-//!   it.
-//! - Everything below the recovery point is flushed. Recovery never cuts below it: damage there is
-//!   reported as a range, and the rest stays readable.
-//! - A record is in the log before anything else says so: indexes, epochs, producer state and
-//!   checkpoints are derived from the log, and their absence never removes a record.
+//! - `log_start_offset <= log_end_offset`, and each batch starts after the previous batch's last
+//!   offset.
+//! - Everything below the recovery point is flushed. Recovery never truncates below it: corruption
+//!   there is reported as an offset range, and the rest of the log stays readable.
+//! - Records are written first. Indexes, leader epochs, producer state and checkpoints are derived
+//!   from the log, and losing them never removes a record.
 
 mod append;
 mod compaction;
 mod config;
+// RENAME damage corruption
 mod damage;
 mod deletion;
 mod directory;
@@ -44,7 +49,9 @@ mod scan;
 mod scrub;
 mod segment;
 mod state;
+// RENAME text text_files
 mod text;
+// RENAME times time_lookup
 mod times;
 mod transaction_index;
 mod truncation;

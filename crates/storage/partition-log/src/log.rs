@@ -1,4 +1,5 @@
-//! One partition's log: what the broker holds, and what it may ask.
+//! [`PartitionLog`] and the types of its API. Most of its methods are in the other modules, grouped
+//! by subject.
 
 use std::collections::VecDeque;
 use std::ops::Range;
@@ -24,133 +25,139 @@ use crate::reservation::Reservation;
 use crate::segment::Segment;
 use crate::text;
 
-/// What recovery found when a log was opened.
+/// The result of log recovery.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Recovery {
-    /// Whether the log was scanned; a cleanly closed one is not.
+    /// Whether the log was scanned. A cleanly closed log is not.
     pub scanned: bool,
-    /// Bytes of an unflushed tail that were cut off, torn or never finished.
+    /// Size of the torn or incomplete unflushed tail that was truncated.
+    // RENAME cut_bytes truncated_bytes
     pub cut_bytes: u64,
-    /// The range of offsets that cutting removed, as far as it is known from whole batches.
+    /// The offset at which the log was truncated, if it was.
+    // RENAME cut_at truncated_at
     pub cut_at: Option<Offset>,
-    /// Where the last run of the machine was cut short: up to here everything was flushed as it was last written. Beyond, what a
-    /// truncation had removed may be back. None where everything is as it was written.
+    /// After a machine crash, the offset below which the log is exactly as it was last written.
+    /// Above it, truncated records may have reappeared. `None` if no write can have been lost.
     pub flushed_end: Option<Offset>,
-    /// What is damaged below the recovery point. Reads of it fail; everything else is readable.
+    /// Corrupt offset ranges. Reading them fails, but the rest of the log is readable.
+    // RENAME damaged corrupt_ranges
     pub damaged: Vec<Range<Offset>>,
     /// Offsets below the start or above the end of the log whose files have disappeared.
     pub missing: Option<Range<Offset>>,
 }
 
-/// What to read.
+/// The parameters of [`PartitionLog::read`].
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct ReadRequest {
-    /// The first offset wanted. Reading starts with the batch that contains it.
+    /// The fetch offset. Reading starts with the batch that contains it.
     pub from: Offset,
     /// Exclusive end: the high watermark, the last stable offset, or the log end offset.
     pub up_to: Offset,
-    /// Most bytes to return; batches are never cut.
+    /// Maximum number of bytes to return. Batches are never split.
     pub bytes_max: u64,
     /// Whether to return the first batch even if it is larger than `bytes_max`.
     pub at_least_one: bool,
 }
 
-/// What was read: whole batches.
+/// The whole batches that a read returned.
 #[derive(Clone, Debug)]
 pub struct ReadOutcome {
-    /// Ranges of segment files, one for each segment read; empty when nothing is there.
+    /// One file range for each segment that was read.
     pub records: Records,
-    /// Base offset of the first batch, which may be below what was asked for; `from` when nothing
-    /// was read.
+    /// Base offset of the first batch, which may be below the fetch offset. Equals the fetch offset
+    /// if nothing was read.
     pub first_offset: Offset,
-    /// The offset to go on from.
+    /// The fetch offset for the next read.
     pub next_offset: Offset,
-    /// Whether everything up to the exclusive end was returned.
+    /// Whether the read reached [`ReadRequest::up_to`].
     pub reached_end: bool,
 }
 
-/// A record found by its time.
+/// The result of a timestamp lookup.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+// RENAME FoundTimestamp TimestampAndOffset
 pub struct FoundTimestamp {
-    /// The time of the record.
     pub timestamp: Timestamp,
-    /// Where it is.
     pub offset: Offset,
-    /// The epoch of the leader that appended it.
+    /// Leader epoch of the record's batch.
     pub leader_epoch: LeaderEpoch,
 }
 
-/// What retention dropped.
+/// The result of a retention pass.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+// RENAME Retained RetentionOutcome
 pub struct Retained {
-    /// Segments that were dropped.
+    /// Number of deleted segments.
     pub dropped_segments: usize,
-    /// Their bytes.
+    /// Total size of the deleted segments.
     pub dropped_bytes: u64,
 }
 
-/// How far to flush.
+/// The segments that a flush covers.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum FlushScope {
-    /// Segments that are no longer appended to.
+    /// All segments except the active one.
     Sealed,
-    /// Everything.
+    /// All segments.
     All,
 }
 
-/// Files to be flushed together, outside of the partition's lock.
+/// Files to flush together, outside the partition lock.
 #[derive(Debug)]
 pub struct Flush {
-    /// The files; a directory that must be flushed is among them.
+    /// The files, including any directories that need a flush.
     pub files: Vec<Arc<dyn File>>,
-    /// What is flushed when all of them are: to be passed to [`PartitionLog::finish_flush`].
+    /// The new recovery point, to be passed to [`PartitionLog::finish_flush`].
     pub up_to: Offset,
 }
 
-/// The log of one partition.
+/// The log of one partition, opened with [`crate::LogDirectory::open_log`].
 ///
-/// Made by [`crate::LogDirectory::open_log`]. Nothing is on the disk until the first append, and
-/// what is on the disk is loaded when first needed: an idle log is a few hundred bytes. All methods
-/// run under the partition's lock; none blocks on a flush except where its documentation says so.
+/// No files exist until the first append, and state is loaded lazily, so an idle log takes only a
+/// few hundred bytes of memory. All methods run under the partition lock. None waits for a flush
+/// unless its documentation says so.
 #[derive(Debug)]
 pub struct PartitionLog {
     pub(crate) files: LogFiles,
     pub(crate) config: Arc<LogConfig>,
     pub(crate) topic_id: Option<TopicId>,
-    /// Whether the directory is there.
+    /// Whether the partition directory exists.
     pub(crate) exists: bool,
     pub(crate) log_start: Offset,
     pub(crate) log_end: Offset,
     pub(crate) recovery_point: Offset,
-    /// Rising by base offset. The last is appended to; none in a log that nothing was appended to.
+    /// Sorted by base offset; the last is the active segment. Empty before the first append.
     pub(crate) segments: Vec<Segment>,
-    /// Whether the next append begins a new segment, whatever the last one holds.
+    /// Whether the next append must roll a new segment.
     pub(crate) must_roll: bool,
-    /// Present once the end of the last segment was looked at, so that it can be appended to.
+    /// Present once the end of the active segment has been verified for appending.
     pub(crate) writer: Option<Writer>,
     pub(crate) epochs: Option<Box<LeaderEpochs>>,
-    /// Whether the file of leader epochs is behind.
+    /// Whether `epochs` has changes that are not in the leader epoch checkpoint.
     pub(crate) epochs_unsaved: bool,
     pub(crate) producers: Option<Box<Producers>>,
-    /// The offsets of the producer snapshots that were found at the start, until another one is written.
+    /// Offsets of the producer snapshots found at startup. Cleared when a snapshot is written.
     pub(crate) found_snapshots: Option<Box<[Offset]>>,
-    /// What is damaged, rising.
+    /// Known corrupt ranges, sorted by offset.
+    // RENAME damaged corrupt_ranges
     pub(crate) damaged: Vec<Damage>,
     /// Caches, by the start of a corrupt range, the first offset of the oldest transaction open there.
+    // RENAME open_at_damage open_transaction_cache
     pub(crate) open_at_damage: Vec<(Offset, Option<Offset>)>,
-    /// Segments whose files are to be removed, by when.
+    /// Removal deadline and base offset of each deleted segment whose files still exist.
     pub(crate) dropped: VecDeque<(Instant, Offset)>,
-    /// What was deleted, and not asked for yet.
+    /// Deletions that `take_deletions` has not returned yet.
     pub(crate) deletions: Vec<Deletion>,
     pub(crate) positions: PositionCache,
     pub(crate) flush: FlushState,
     /// Counts truncations and rebuilt transaction indexes, which invalidate earlier reads.
     pub(crate) truncations: u64,
-    /// How often compaction has replaced segments: batches may be elsewhere in their files.
+    /// Counts segment replacements by compaction, which invalidate file positions.
     pub(crate) replacements: u64,
-    /// Whether it did so since the directory was flushed last: a crash may bring back the old ones.
+    /// Whether segments were replaced since the directory was last flushed. A crash may restore the
+    /// old ones.
     pub(crate) unflushed_swap: bool,
-    /// Records below were deleted for the sake of newer ones, up to here, since the log was opened.
+    /// Offset below which compaction has removed records since the log was opened.
     pub(crate) cleaned_end: Offset,
     /// The cleaning that is in progress, if any.
     pub(crate) cleaning: ClaimSlot,
@@ -167,104 +174,98 @@ pub struct PartitionLog {
     pub(crate) was_start_advanced: bool,
 }
 
-/// What is needed to append to the last segment.
+/// State for appending to the active segment.
 #[derive(Debug, Default)]
 pub(crate) struct Writer {
-    /// What is reserved on the disk behind the end of the segment.
+    /// Disk space preallocated beyond the end of the segment.
     pub(crate) reservation: Option<Reservation>,
 }
 
-/// What is not flushed, and what is being flushed.
+/// Tracks unflushed changes and the flush in flight.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct FlushState {
-    /// The end of the flush that is under way.
+    /// End offset of the flush in flight.
     pub(crate) in_flight: Option<Offset>,
-    /// When the first record was appended that no flush has taken up.
+    /// Append time of the oldest record that no flush covers yet.
     pub(crate) waiting_since: Option<Instant>,
-    /// Whether files were made or renamed that a crash of the machine may undo.
+    /// Whether files were created or renamed since the partition directory was last flushed.
     pub(crate) directory_changed: bool,
-    /// The same for the directory of the log itself.
+    /// Whether the partition directory was created since the log directory was last flushed.
     pub(crate) parent_changed: bool,
-    /// Whether the file of leader epochs was written.
+    /// Whether the leader epoch checkpoint needs a flush.
     pub(crate) epochs_written: bool,
-    /// Whether the file with the topic's id was written.
+    /// Whether `partition.metadata` needs a flush.
     pub(crate) id_written: bool,
-    /// The end of what the start found, and no cut has taken since: it may be on the disk above the recovery point.
+    /// Log end offset at startup, lowered by truncations. Records below it may be on disk even if
+    /// they are above the recovery point.
+    // RENAME found_end startup_end_offset
     pub(crate) found_end: Offset,
 }
 
 impl PartitionLog {
-    /// Which partition's log this is.
     #[must_use]
     pub fn partition(&self) -> &TopicPartition {
         &self.files.partition
     }
 
-    /// The topic's id, as it is or will be in `partition.metadata`; none in a log of a Kafka before
-    /// topic ids.
+    /// Returns the topic ID, or `None` for a log written by a Kafka version without topic IDs.
     #[must_use]
     pub fn topic_id(&self) -> Option<TopicId> {
         self.topic_id
     }
 
-    /// The settings that hold.
     #[must_use]
     pub fn config(&self) -> &Arc<LogConfig> {
         &self.config
     }
 
-    /// Takes new settings; they hold from the next call on.
+    /// Replaces the configuration for all subsequent operations.
     pub fn set_config(&mut self, config: Arc<LogConfig>) {
         self.config = config;
     }
 
-    /// Writes down in the log's directory the cluster that it belongs to, unless it is there.
-    ///
-    /// # Errors
-    /// It belongs to another one; the disk failed.
+    /// Stores the cluster ID in the log directory if it has none. Fails if the directory belongs to
+    /// another cluster.
     pub fn set_cluster_id(&self, cluster_id: &str) -> Result<(), LogError> {
         self.files.environment.set_cluster_id(cluster_id)
     }
 
-    /// First offset that is kept.
     #[must_use]
     pub fn log_start_offset(&self) -> Offset {
         self.log_start
     }
 
-    /// Next offset to be written.
+    /// Returns the offset of the next record to be appended.
     #[must_use]
     pub fn log_end_offset(&self) -> Offset {
         self.log_end
     }
 
-    /// Everything below is flushed.
+    /// Returns the offset below which all records are flushed.
     #[must_use]
     pub fn recovery_point(&self) -> Offset {
         self.recovery_point
     }
 
-    /// As [`PartitionLog::recovery_point`], by the name that a topic with `flush.messages=1` knows
-    /// it by: the log end offset of a replica whose records count only when they are flushed.
+    /// Returns the recovery point. With `flush.messages=1`, replication uses it as the log end
+    /// offset, because only flushed records count.
     #[must_use]
     pub fn flushed_end(&self) -> Offset {
         self.recovery_point
     }
 
-    /// Bytes of batches on the disk.
+    /// Returns the total size of all segment files, excluding indexes.
     #[must_use]
     pub fn size_bytes(&self) -> u64 {
         self.segments.iter().map(|segment| segment.size).sum()
     }
 
-    /// How many segments there are.
     #[must_use]
     pub fn segment_count(&self) -> usize {
         self.segments.len()
     }
 
-    /// The base offset of the segment that is appended to. A fetch below it never waits for more
-    /// bytes.
+    /// Returns the base offset of the active segment. A fetch below it never waits for more data.
     #[must_use]
     pub fn active_segment_base(&self) -> Offset {
         self.segments
@@ -272,20 +273,21 @@ impl PartitionLog {
             .map_or(self.log_end, |segment| segment.base)
     }
 
-    /// Whether a directory of the partition is on the disk.
+    /// Returns whether the partition directory exists.
     #[must_use]
     pub fn exists(&self) -> bool {
         self.exists
     }
 
-    /// Where it is, or will be with its first append.
+    /// Returns the path of the partition directory, which may not exist yet.
     #[must_use]
     pub fn path(&self) -> PathBuf {
         self.files.directory()
     }
 
-    /// What is known to be damaged, in order.
+    /// Returns the known corrupt offset ranges in ascending order.
     #[must_use]
+    // RENAME damaged corrupt_ranges
     pub fn damaged(&self) -> Vec<Range<Offset>> {
         self.damaged
             .iter()
@@ -293,14 +295,13 @@ impl PartitionLog {
             .collect()
     }
 
-    /// Makes the directory, with the topic's id in it, flushed: no record may be found in a
-    /// directory that does not say whose it is.
+    /// Creates the partition directory if necessary. The topic ID is made durable first, so that no
+    /// record ever exists without one.
     pub(crate) fn ensure_directory(&mut self) -> Result<(), LogError> {
         if self.exists {
             return Ok(());
         }
-        // A log of the same name may have been here before: what is still noted of it is not true
-        // of this one.
+        // Do not inherit the checkpoint entries of an earlier log with the same name.
         self.files
             .environment
             .forget_checkpoints(&self.files.partition)?;
@@ -330,15 +331,17 @@ impl PartitionLog {
         Ok(())
     }
 
-    /// Whether a crash of the machine cannot make anybody forget whose log this is, even if its own directory does not say it.
+    /// Returns whether the topic ID is durable in `.highwater-new-logs`, so that
+    /// `partition.metadata` can be restored after a machine crash.
+    // RENAME is_named is_in_new_logs_file
     pub(crate) fn is_named(&self) -> bool {
         let new_logs = &self.files.environment.new_logs;
         self.topic_id
             .is_some_and(|topic_id| new_logs.holds(&self.files.partition, topic_id))
     }
 
-    /// Writes down whose log this is, and has that outlive a crash of the machine before anything else is in the directory: a
-    /// topic that is made again under the same name must not find the records of this one.
+    /// Writes and flushes `partition.metadata`. It must be durable before any record, so that a
+    /// recreated topic of the same name cannot adopt this log.
     pub(crate) fn write_topic_id(&self) -> Result<(), LogError> {
         let Some(topic_id) = self.topic_id else {
             return Ok(());
@@ -357,10 +360,12 @@ impl PartitionLog {
         write().doing(|| format!("writing {}", path.display()))
     }
 
-    /// Tells the directory where the log stands.
+    /// Publishes the log's offsets and state to the log directory for the next checkpoint.
+    // RENAME note publish_state
     pub(crate) fn note(&self, state: LogState) {
         if self.exists {
-            // Also where the first segment says it: a crash may bring back those that were dropped before it.
+            // Checkpoint the log start offset even if it equals the first segment's base offset,
+            // because a crash may restore deleted segments.
             let log_start = Some(self.log_start).filter(|start| *start > Offset::ZERO);
             self.files.environment.note(
                 &self.files.partition,
@@ -371,11 +376,8 @@ impl PartitionLog {
         }
     }
 
-    /// Renames the directory so that it is removed at [`crate::DirectoryHandle::delete_due`], also
-    /// after a restart. The log is empty and without a directory after.
-    ///
-    /// # Errors
-    /// The disk failed.
+    /// Renames the directory to `-delete`, so that [`crate::DirectoryHandle::delete_due`] removes
+    /// it, even after a restart. Afterwards the log is empty and has no directory.
     pub fn delete(&mut self, now: Instant) -> Result<(), LogError> {
         let due = now + self.config.file_delete_delay_ms;
         self.release_files();
@@ -392,11 +394,7 @@ impl PartitionLog {
         Ok(())
     }
 
-    /// Renames the directory to a `-stray` one. The log is empty and without a
-    /// directory after.
-    ///
-    /// # Errors
-    /// The disk failed.
+    /// Renames the directory to `-stray`. Afterwards the log is empty and has no directory.
     pub fn mark_stray(&mut self, wall: Timestamp) -> Result<(), LogError> {
         self.release_files();
         if self.exists {
@@ -407,7 +405,7 @@ impl PartitionLog {
         Ok(())
     }
 
-    /// Lets go of everything without a word to the disk, which failed. The log is as one without a directory after.
+    /// Closes all files and resets the log without any I/O, as required after a disk failure.
     pub fn abandon(&mut self) {
         self.release_files();
         let files = LogFiles::new(
@@ -417,7 +415,7 @@ impl PartitionLog {
         *self = Self::absent(files, Arc::clone(&self.config), self.topic_id);
     }
 
-    /// A log without a directory.
+    /// Creates an empty log that has no directory.
     pub(crate) fn absent(
         files: LogFiles,
         config: Arc<LogConfig>,
@@ -457,10 +455,13 @@ impl PartitionLog {
         }
     }
 
-    /// Cuts the file of a segment at a batch that begins with `offset`. A cut at the recovery point
-    /// or below is flushed (blocking): the segment may never be scanned again, and a crash must not
-    /// bring back what was cut off. So is a cut of what a start has found on the disk: the same batches may come again under
-    /// another leader epoch, and no checksum tells a page that is torn between the two.
+    /// Truncates a segment file at `position`, where the batch with base offset `offset` starts.
+    ///
+    /// The truncation is flushed (blocking) in two cases. At or below the recovery point, the
+    /// segment may never be scanned again, so a crash must not restore the removed bytes. Below the
+    /// startup end offset, the same batches may be appended again with another leader epoch, and no
+    /// CRC would detect a page that mixes both versions.
+    // RENAME cut_log_file truncate_log_file
     pub(crate) fn cut_log_file(
         &mut self,
         index: usize,
@@ -478,7 +479,7 @@ impl PartitionLog {
             self.flush.found_end = self.flush.found_end.min(offset);
             file.sync_data().doing(|| format!("flushing {name}"))?;
         }
-        // A flush that is under way may have seen the file before the cut.
+        // A flush in flight may have run before the truncation.
         self.flush.in_flight = self.flush.in_flight.map(|end| end.min(base));
         Ok(())
     }
@@ -491,20 +492,20 @@ impl PartitionLog {
         }
     }
 
-    /// The segment that holds `offset`, or would.
+    /// Returns the index of the last segment whose base offset is at most `offset`.
     pub(crate) fn segment_of(&self, offset: Offset) -> Option<usize> {
         self.segments
             .partition_point(|segment| segment.base <= offset)
             .checked_sub(1)
     }
 
-    /// The segment that begins at `base`, and its place.
+    /// Returns the segment with base offset `base`, and its index.
     pub(crate) fn segment_at(&self, base: Offset) -> Option<(usize, &Segment)> {
         let mut segments = self.segments.iter().enumerate();
         segments.find(|(_, segment)| segment.base == base)
     }
 
-    /// Where the segment after this one begins, or the log ends.
+    /// Returns the next segment's base offset, or the log end offset for the active segment.
     pub(crate) fn segment_end(&self, index: usize) -> Offset {
         self.segments
             .get(index + 1)

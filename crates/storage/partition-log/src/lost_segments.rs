@@ -37,6 +37,7 @@ pub(crate) fn suspect_segments(entries: &[Entry]) -> BTreeSet<Offset> {
 impl PartitionLog {
     /// Returns the offsets of lost segments below the first one. `recorded_start` is the log start
     /// offset in the checkpoint.
+    // RENAME lost_start find_lost_prefix
     pub(crate) fn lost_start(
         &self,
         suspects: &BTreeSet<Offset>,

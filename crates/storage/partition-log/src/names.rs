@@ -1,24 +1,23 @@
-//! The names of files and directories, as Kafka gives them.
+//! File and directory names, which follow Kafka's conventions.
 
 use std::path::{Path, PathBuf};
 
 use types::{Offset, PartitionIndex, TopicName, TopicPartition};
 
-/// What a file of a segment holds.
+/// The kinds of files that belong to a segment.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub(crate) enum FileKind {
-    /// The batches.
+    /// Record batches.
     Log,
-    /// Offset to position.
+    /// Maps offsets to file positions.
     OffsetIndex,
-    /// Time to offset.
+    /// Maps timestamps to offsets.
     TimeIndex,
     /// Aborted transactions.
     TransactionIndex,
-    /// What producers wrote below the base offset.
+    /// Producer state as of the base offset.
     Snapshot,
-    /// The batches of each producer that a snapshot has no space for; ours, derived, ignored by
-    /// Kafka.
+    /// Recent producer batches that the snapshot omits. Kafka ignores this file.
     Window,
 }
 
@@ -48,23 +47,24 @@ impl FileKind {
     }
 }
 
-/// Appended to a file that is dropped and removed after a delay.
+/// Suffix of a file that is removed after `file.delete.delay.ms`.
 pub(crate) const DELETED: &str = ".deleted";
-/// Appended to a file that compaction has not finished.
+/// Suffix of a file that compaction is still writing.
 pub(crate) const CLEANED: &str = ".cleaned";
-/// Appended to a file that is about to replace others.
+/// Suffix of a compacted file that is about to replace the old segments.
 pub(crate) const SWAP: &str = ".swap";
-/// Appended to a segment that is kept while its log is copied again; ignored by Kafka.
+/// Suffix of a segment that is kept while its log is copied again. Kafka ignores it.
 pub(crate) const PREVIOUS: &str = ".previous";
-/// Appended to such a segment if the leader may have lost its records; ignored by Kafka.
+/// Suffix of a previous segment whose records the leader may have lost. Kafka ignores it.
 pub(crate) const ORPHANED: &str = ".orphaned";
-/// Of a file that was being replaced.
+/// Suffix of a file that is written and then renamed over the original.
 pub(crate) const TEMPORARY: &str = ".tmp";
-/// Epochs of leaders and their first offsets, per partition.
+/// Lists the partition's leader epochs and their start offsets.
 pub(crate) const LEADER_EPOCHS: &str = "leader-epoch-checkpoint";
-/// The topic's id, per partition.
+/// Contains the topic ID.
 pub(crate) const PARTITION_METADATA: &str = "partition.metadata";
-/// What was found damaged; ours, derived, ignored by Kafka.
+/// Lists the known corrupt ranges. Kafka ignores it.
+// RENAME DAMAGED_RANGES CORRUPT_RANGES
 pub(crate) const DAMAGED_RANGES: &str = "damaged-ranges";
 /// Present while a log is copied from its leader again; ignored by Kafka.
 pub(crate) const INCOMPLETE: &str = "incomplete-copy";
@@ -73,12 +73,11 @@ pub(crate) const START_ADVANCED: &str = "log-start-advanced";
 /// Present from the discovery of lost files until their records are back or given up.
 pub(crate) const LOST_FILES: &str = "lost-files";
 
-/// The name of a segment's file.
 pub(crate) fn file_name(base: Offset, kind: FileKind) -> String {
     format!("{:020}.{}", base.0, kind.suffix())
 }
 
-/// What a segment's file is called after.
+/// Parses the name of a segment file into its base offset and kind.
 pub(crate) fn parse_file_name(name: &str) -> Option<(Offset, FileKind)> {
     let (base, suffix) = name.split_once('.')?;
     let digits = base.len() == 20 && base.bytes().all(|digit| digit.is_ascii_digit());
@@ -90,20 +89,20 @@ pub(crate) fn parse_file_name(name: &str) -> Option<(Offset, FileKind)> {
     Some((Offset(base), FileKind::from_suffix(suffix)?))
 }
 
-/// What a directory within a log directory is for.
+/// The kind of a partition directory, as indicated by its suffix.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum DirectoryKind {
     /// The log of a partition.
     Log,
-    /// Dropped; to be removed.
+    /// A deleted log that awaits removal.
     Delete,
-    /// The log of a partition that this node was not assigned.
+    /// The log of a partition that is not assigned to this node.
     Stray,
-    /// A copy that is still being made, to replace the log in another directory.
+    /// An unfinished copy that will replace the log in another log directory.
     Future,
 }
 
-/// The partition and purpose that a directory is called after.
+/// Parses the name of a partition directory.
 pub(crate) fn parse_directory_name(name: &str) -> Option<(TopicPartition, DirectoryKind)> {
     let marked = [
         ("-delete", DirectoryKind::Delete),
@@ -112,8 +111,8 @@ pub(crate) fn parse_directory_name(name: &str) -> Option<(TopicPartition, Direct
     ];
     for (suffix, kind) in marked {
         if let Some(rest) = name.strip_suffix(suffix) {
-            // A topic may itself be called so: a stray directory has a unique part of 32
-            // hexadecimal digits too.
+            // A topic name may contain the suffix too, so also require the unique ID of 32
+            // hexadecimal digits.
             let Some((partition, unique)) = rest.rsplit_once('.') else {
                 continue;
             };
@@ -139,8 +138,8 @@ fn parse_partition(name: &str) -> Option<TopicPartition> {
     })
 }
 
-/// The name of a directory that is marked as stray. Kafka cuts the topic where the name would be too long
-/// for a file system.
+/// Returns the directory name with the suffix for `kind`. Like Kafka, shortens the topic name to
+/// keep the result within 255 characters.
 pub(crate) fn marked_directory_name(
     partition: &TopicPartition,
     unique: &str,
@@ -163,7 +162,6 @@ pub(crate) fn marked_directory_name(
     format!("{topic}{tail}")
 }
 
-/// The path of a segment's file.
 pub(crate) fn file_path(directory: &Path, base: Offset, kind: FileKind) -> PathBuf {
     directory.join(file_name(base, kind))
 }
@@ -173,7 +171,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn names_read_back() {
+    fn segment_file_names_round_trip() {
         assert_eq!(
             file_name(Offset(42), FileKind::TimeIndex),
             "00000000000000000042.timeindex"
@@ -195,7 +193,7 @@ mod tests {
     }
 
     #[test]
-    fn directories_are_distinguished() {
+    fn directory_names_round_trip_for_every_kind() {
         let unique = "0123456789abcdef0123456789abcdef";
         let partition = parse_partition("a-b.c-12").expect("a partition");
         assert_eq!(partition.topic.as_str(), "a-b.c");
@@ -218,7 +216,7 @@ mod tests {
     }
 
     #[test]
-    fn a_long_topic_still_makes_a_legal_name() {
+    fn long_topic_name_is_shortened_to_fit_directory_name() {
         let partition = parse_partition(&format!("{}-7", "t".repeat(249))).expect("a partition");
         let name = marked_directory_name(&partition, &"0".repeat(32), DirectoryKind::Delete);
         assert_eq!(name.len(), 255);

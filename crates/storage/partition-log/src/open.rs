@@ -1,4 +1,5 @@
-//! Opening a log: what is in its directory, and where it ends.
+//! Opens a log: cleans up after interrupted operations, loads the segments and determines the log
+//! end offset.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::ErrorKind;
@@ -22,11 +23,16 @@ use crate::scan::{BatchScan, HeaderScan};
 use crate::segment::Segment;
 use crate::state::snapshots_among;
 
-/// Lengths of a segment's files, by kind.
+/// Sizes of a segment's files, by kind.
+// RENAME Lengths FileSizes
 type Lengths = BTreeMap<FileKind, u64>;
 
-/// The files of a log, and the base offsets of the segments that may have been lost.
-type Listing = (Vec<Entry>, BTreeSet<Offset>);
+/// The content of a partition directory.
+struct Listing {
+    entries: Vec<Entry>,
+    /// Base offsets of the segments that may have been lost.
+    suspects: BTreeSet<Offset>,
+}
 
 impl PartitionLog {
     pub(crate) fn open(
@@ -37,12 +43,12 @@ impl PartitionLog {
         restart: Restart,
         now: Now,
     ) -> Result<(Self, Recovery), LogError> {
-        // The clock is compared with itself from here on.
+        // Take the first clock reading, against which later jumps are detected.
         environment.bounded_wall(now);
         let known = environment.known(partition);
         let files = LogFiles::new(environment, partition.clone());
         let mut log = Self::absent(files, config, topic_id);
-        let Some((entries, suspects)) = log.tidy()? else {
+        let Some(Listing { entries, suspects }) = log.tidy()? else {
             return Ok((log, Recovery::default()));
         };
         log.exists = true;
@@ -59,7 +65,7 @@ impl PartitionLog {
             .map_or(Offset::ZERO, |segment| segment.base);
         log.log_start = known.log_start.map_or(first, |start| start.max(first));
 
-        // A log that was closed in this run is as clean as one that was closed before it.
+        // A log that was closed cleanly earlier in this run needs no recovery either.
         let clean = restart.is_clean() && known.state == LogState::Unopened
             || known.state == LogState::Closed;
         let recovery_point = known.recovery_point.unwrap_or(Offset::ZERO);
@@ -83,7 +89,8 @@ impl PartitionLog {
             log.note_lost_files()?;
         }
         log.mark_lost_segments(&suspects)?;
-        // They are evidence of a loss until it is recorded.
+        // Orphaned indexes are the evidence of a lost segment, so remove them only after the loss
+        // is recorded.
         log.remove_orphans(&orphans)?;
         if has_lost_indexes {
             match log.rebuild_malformed_indexes() {
@@ -100,8 +107,9 @@ impl PartitionLog {
         Ok((log, recovery))
     }
 
-    /// Removes what an earlier run did not finish. Returns the remaining files and the segments
-    /// that may have been lost, or `None` if there is no directory.
+    /// Cleans up operations that an earlier run did not finish. Returns `None` if the directory
+    /// does not exist.
+    // RENAME tidy clean_up_and_list
     fn tidy(&self) -> Result<Option<Listing>, LogError> {
         let directory = self.files.directory();
         let list = || match self.files.disk().list(&directory) {
@@ -123,7 +131,7 @@ impl PartitionLog {
                 && !entry.name.contains(".checkpoint")
         };
         if !entries.iter().any(unfinished) {
-            return Ok(Some((entries, suspects)));
+            return Ok(Some(Listing { entries, suspects }));
         }
         self.finish_swaps(&entries)?;
         for entry in entries
@@ -135,12 +143,12 @@ impl PartitionLog {
         Ok(list()?.map(|entries| {
             // Finishing a swap puts a segment file back.
             let suspects = &suspects & &suspect_segments(&entries);
-            (entries, suspects)
+            Listing { entries, suspects }
         }))
     }
 
-    /// Compaction of a Kafka was interrupted while it replaced segments: a swap file that was
-    /// complete takes the place of the segments it covers, one that was not is dropped.
+    /// Completes a segment replacement that a crash interrupted. A complete `.swap` file replaces
+    /// the segments that it covers, and an incomplete one is removed.
     fn finish_swaps(&self, entries: &[Entry]) -> Result<(), LogError> {
         let swaps = entries.iter().filter_map(|entry| {
             let (base, kind) = parse_file_name(entry.name.strip_suffix(SWAP)?)?;
@@ -181,7 +189,7 @@ impl PartitionLog {
         Ok(())
     }
 
-    /// The offset after the last valid batch of a file.
+    /// Returns the offset after the last valid batch in a file.
     fn end_of_file(&self, base: Offset, name: &str, len: u64) -> Result<Offset, LogError> {
         let path = self.files.path(name);
         let file = self.files.disk().open(&path, environment::OpenMode::Read);
@@ -197,7 +205,8 @@ impl PartitionLog {
         Ok(end)
     }
 
-    /// Loads the segments, and returns the files that belong to none.
+    /// Loads the segments, and returns the files that have no matching `.log` file.
+    // RENAME find_segments load_segments
     fn find_segments(&mut self, entries: &[Entry], now: Timestamp) -> Vec<(Offset, FileKind)> {
         let mut orphans = Vec::new();
         let mut found: BTreeMap<Offset, Lengths> = BTreeMap::new();
@@ -220,8 +229,8 @@ impl PartitionLog {
         orphans
     }
 
-    /// Indexes without a segment. A snapshot may stand alone: it is taken at the end of the log
-    /// too.
+    /// Removes indexes that have no segment. Snapshots are kept, because they are also taken at the
+    /// log end offset.
     fn remove_orphans(&self, orphans: &[(Offset, FileKind)]) -> Result<(), LogError> {
         for &(base, kind) in orphans {
             if !matches!(kind, FileKind::Snapshot | FileKind::Window) {
@@ -268,18 +277,18 @@ impl PartitionLog {
         })
     }
 
-    /// Reads where the last segment ends.
+    /// Reads the end offset of the active segment.
     fn find_end(&mut self) -> Result<Offset, LogError> {
         self.find_end_of(self.segments.len().saturating_sub(1))
     }
 
-    /// Reads where the last batch of a segment ends.
+    /// Reads the end offset of the segment at `index`.
     pub(crate) fn find_end_of(&mut self, index: usize) -> Result<Offset, LogError> {
         self.find_end_before(index, u64::MAX, Offset::MAX)
     }
 
-    /// Reads where the last batch of a segment before byte `limit` ends, given that it ends at or
-    /// below `offset`.
+    /// Reads the end offset of the last batch before position `limit`, which must be at most
+    /// `offset`.
     pub(crate) fn find_end_before(
         &mut self,
         index: usize,
@@ -306,7 +315,7 @@ impl PartitionLog {
                 LogError::Inconsistent(format!(
                     "{} at byte {} of {}, although the log was closed cleanly: delete the file .kafka_cleanshutdown from the log \
                      directory and start again, so that the log is recovered",
-                    bad.why,
+                    bad.reason,
                     bad.position,
                     self.segment_name(index)
                 ))
@@ -317,12 +326,13 @@ impl PartitionLog {
         Ok(end)
     }
 
-    /// Looks at the end of the last segment before it is appended to.
+    /// Prepares the active segment for appending, and verifies that it ends at the log end offset.
     pub(crate) fn ensure_writer(&mut self) -> Result<(), LogError> {
         if self.writer.is_some() {
             return Ok(());
         }
-        // In this order: a directory that is let go of at this moment sees an open log, or the log sees that it is.
+        // Publish first and check second, so that either a concurrent close of the directory sees
+        // an open log, or this log sees the close.
         self.note(LogState::Open);
         let environment = &self.files.environment;
         if environment.is_closed_for(&self.files.partition) {
@@ -355,7 +365,7 @@ impl PartitionLog {
         Ok(())
     }
 
-    /// Makes the indexes of a segment again if they are lost.
+    /// Rebuilds the offset index and the time index of a segment if they are missing or invalid.
     pub(crate) fn ensure_index(&mut self, index: usize) -> Result<(), LogError> {
         let config = Arc::clone(&self.config);
         let Some(segment) = self
@@ -382,8 +392,8 @@ impl PartitionLog {
                     rebuilt.index_batch(&header, &config);
                     expected = header.next_offset();
                 }
-                // Damage that no recovery has met: what lies before it is found, and a read of it
-                // says so.
+                // Previously unknown corruption. The batches before it stay indexed, and reading it
+                // reports the error.
                 Err(_) => rebuilt.size = size,
             }
         }
@@ -402,8 +412,9 @@ impl PartitionLog {
         Ok(())
     }
 
-    /// A log start offset above the end: the records up to it were deleted, and the end was lost.
-    /// The log goes on from there.
+    /// Restarts the log at its log start offset if that is above the log end offset. This happens
+    /// when a crash loses the tail of the log after records were deleted.
+    // RENAME start_at_least ensure_end_reaches_start
     fn start_at_least(&mut self, now: Now) -> Result<(), LogError> {
         if self.log_start > self.log_end {
             let start = self.log_start;
@@ -411,7 +422,7 @@ impl PartitionLog {
         }
         let is_empty = self.log_start == self.log_end && self.log_end > Offset::ZERO;
         if is_empty && self.segments.is_empty() {
-            // A crash took the name of the segment that marked the place.
+            // A crash lost the empty segment whose name recorded the offset.
             self.roll(self.log_end, now)?;
         }
         Ok(())

@@ -45,7 +45,7 @@ impl PartitionLog {
         Ok(self.previous_segments.first().copied().unwrap_or_default())
     }
 
-    /// Keeps the records of a segment that has just been taken out of the log.
+    /// Keeps a segment that was just removed from the log as a previous segment.
     pub(crate) fn keep_as_previous(&mut self, base: Offset) -> Result<(), LogError> {
         self.files.release(base, FileKind::Log);
         self.files
@@ -56,9 +56,6 @@ impl PartitionLog {
     }
 
     /// Deletes the previous segments that end at or below `offset`, after `file.delete.delay.ms`.
-    ///
-    /// # Errors
-    /// The disk failed.
     pub fn drop_previous_below(&mut self, offset: Offset, now: Now) -> Result<(), LogError> {
         while let Some(&base) = self.previous_segments.first()
             && *self.previous_segments.get(1).unwrap_or(&base) <= offset
@@ -69,11 +66,8 @@ impl PartitionLog {
         Ok(())
     }
 
-    /// Gives the previous segments names under which they are never read or deleted. Returns the
-    /// offsets that they cover, if there are any.
-    ///
-    /// # Errors
-    /// The disk failed.
+    /// Renames the previous segments to `.orphaned`, so that they are never read or deleted.
+    /// Returns the offsets that they cover, if there are any.
     pub fn orphan_previous_segments(
         &mut self,
         now: Now,
@@ -96,11 +90,8 @@ impl PartitionLog {
             .doing(|| format!("renaming {}", from.display()))
     }
 
-    /// Reads valid batches from the previous segments, beginning with the one that contains `from`
-    /// or the next. Returns nothing if they do not cover `from`, or if that batch is corrupt.
-    ///
-    /// # Errors
-    /// The disk failed.
+    /// Reads valid batches from the previous segments, starting with the first that ends above
+    /// `from`. Returns no records if the segments do not cover `from`, or if that batch is corrupt.
     pub fn read_previous(&self, from: Offset, bytes_max: u64) -> Result<Records, LogError> {
         let reached = self.previous_segments.partition_point(|base| *base <= from);
         let mut records = Records::default();

@@ -1,4 +1,7 @@
-//! Reading: from an offset to ranges of files, in whole batches.
+//! The read path: resolves an offset range to file ranges that contain whole batches.
+//!
+//! Only batch headers are read here. The records stay in the files, so that they can be sent
+//! without copying.
 
 use std::collections::VecDeque;
 
@@ -14,16 +17,16 @@ use crate::names::FileKind;
 use crate::scan::{Bad, HeaderScan};
 use crate::segment::Segment;
 
-/// Places at which batches were seen to begin lately: where readers at the end of the log and
-/// sequential readers go on.
+/// Recently seen batch positions, which save sequential and tailing readers an index lookup.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct PositionCache {
     positions: VecDeque<KnownPosition>,
 }
 
 #[derive(Clone, Copy, Debug)]
+// RENAME KnownPosition CachedPosition
 struct KnownPosition {
-    /// The first batch at or after this offset begins at `position`, or will.
+    /// The first batch at or after this offset starts at `position`, or will be appended there.
     offset: Offset,
     segment: Offset,
     position: u64,
@@ -32,6 +35,7 @@ struct KnownPosition {
 impl PositionCache {
     const COUNT_MAX: usize = 16;
 
+    // RENAME note insert
     pub(crate) fn note(&mut self, offset: Offset, segment: Offset, position: u64) {
         if self.find(offset).is_some() {
             return;
@@ -59,21 +63,22 @@ impl PositionCache {
     }
 }
 
-/// A batch that was looked for.
+/// The location of a batch.
 #[derive(Clone, Copy, Debug)]
+// RENAME Located BatchLocation
 pub(crate) struct Located {
     pub(crate) segment: usize,
     pub(crate) position: u64,
-    /// None where the place was known without reading.
+    /// `None` if the position was known without reading the header.
     pub(crate) header: Option<BatchHeader>,
 }
 
 impl PartitionLog {
-    /// Reads whole batches, as ranges of files, beginning with the batch that contains the offset.
+    /// Returns whole batches as file ranges, starting with the batch that contains the fetch
+    /// offset.
     ///
-    /// # Errors
-    /// [`LogError::OutOfRange`] when the offset is below the start or above the end;
-    /// [`LogError::Damaged`] when it is damaged; the disk failed.
+    /// Fails with [`LogError::OutOfRange`] if the offset is outside the log, and with
+    /// [`LogError::Corrupt`] if it is in a corrupt range.
     pub fn read(&mut self, request: &ReadRequest) -> Result<ReadOutcome, LogError> {
         let from = request.from;
         if from < self.log_start || from > self.log_end {
@@ -102,7 +107,7 @@ impl PartitionLog {
             return nothing(true);
         }
         let outcome = self.read_spans(&located, first_offset, request)?;
-        // A read of the newest records at a known position does not look at their headers.
+        // Skip the check for a tailing read at a cached position, which reads no headers.
         if !outcome.reached_end && located.header.is_none() {
             self.verify_gap(&located, from)?;
         }
@@ -130,7 +135,7 @@ impl PartitionLog {
             let (base, size) = (segment.base, segment.size);
             let span = match self.span(&mut cursor, up_to, budget, at_least_one) {
                 Ok(span) => span,
-                // What was taken so far is whole; the next read begins with the damage.
+                // Return the valid batches so far. The next read reports the corruption.
                 Err(LogError::Damaged { .. }) if !records.pieces.is_empty() => break,
                 Err(error) => return Err(error),
             };
@@ -186,7 +191,7 @@ impl PartitionLog {
         }
         let bad = Bad {
             position: located.position,
-            why: format!(
+            reason: format!(
                 "a batch ends at offset {}, but offset {limit} follows",
                 header.last_offset()
             ),
@@ -202,7 +207,8 @@ impl PartitionLog {
         }
     }
 
-    /// A span of a segment's file, to be sent from there.
+    /// Converts a span to a file range for the response.
+    // RENAME piece file_range
     fn piece(&self, base: Offset, span: &Span) -> Result<Piece, LogError> {
         let file = self.files.open(base, FileKind::Log)?;
         if let Some(error) = file.read_failure() {
@@ -221,7 +227,9 @@ impl PartitionLog {
         }))
     }
 
-    /// What of one segment goes into the answer, from the cursor on; moves the cursor behind it.
+    /// Determines the byte range to return from the cursor's segment, and advances the cursor past
+    /// it.
+    // RENAME span next_span
     fn span(
         &mut self,
         cursor: &mut Cursor,
@@ -242,7 +250,7 @@ impl PartitionLog {
         };
         let (limit, limit_offset) = match end {
             Ok(end) => end,
-            // The end lies behind something damaged: what comes before it is read batch by batch.
+            // Corruption hides the end position, so advance batch by batch until it is reached.
             Err(LogError::Damaged { .. }) => {
                 self.whole_batches(cursor, (size, up_to), budget, at_least_one)?;
                 return Ok(Span {
@@ -279,8 +287,9 @@ impl PartitionLog {
         })
     }
 
-    /// Moves the cursor over as many whole batches as the budget holds, up to a position and an offset, and not over what is
-    /// damaged.
+    /// Advances the cursor over the whole batches that fit into `budget`, stopping at the given
+    /// position and offset or at corruption.
+    // RENAME whole_batches advance_by_batches
     fn whole_batches(
         &mut self,
         cursor: &mut Cursor,
@@ -301,16 +310,17 @@ impl PartitionLog {
         let mut position = start;
         let mut expected = cursor.expected;
         if indexed > start {
-            // Offsets are checked from here on again.
+            // The offset at the indexed position is unknown, so restart the order check.
             (position, expected) = (indexed, base);
         }
         loop {
             let header = match scan.at(position, base, expected)? {
                 Ok(header) => header,
-                // What was taken so far is whole; the next read begins with the damage.
+                // Return the valid batches so far. The next read reports the corruption.
                 Err(_) if cursor.position > start => return Ok(()),
                 Err(_) if position > start => {
-                    // The index led here: from the start there may be something to take.
+                    // The index pointed at corruption. Retry from the start, where there may be
+                    // valid batches.
                     (position, expected) = (start, cursor.expected);
                     continue;
                 }
@@ -318,14 +328,14 @@ impl PartitionLog {
             };
             if header.base_offset >= limit_offset {
                 if cursor.position == start && position > start {
-                    // The index led too far.
+                    // The index entry is beyond the limit. Retry from the start.
                     (position, expected) = (start, cursor.expected);
                     continue;
                 }
                 return Ok(());
             }
             let next = position + header.size_in_bytes() as u64;
-            // Where the batch begins is where what was taken ends.
+            // Everything before this batch is included.
             cursor.expected = header.base_offset.max(cursor.expected);
             cursor.position = position;
             if next > end && !(at_least_one && position == start) {
@@ -340,7 +350,8 @@ impl PartitionLog {
         }
     }
 
-    /// Where in a segment the batches below `up_to` end.
+    /// Returns the position in a segment at which the batches below `up_to` end, along with
+    /// `up_to`.
     pub(crate) fn locate_end(
         &mut self,
         index: usize,
@@ -364,7 +375,8 @@ impl PartitionLog {
         })
     }
 
-    /// The batch that contains `offset`, or the first above it; none at the end.
+    /// Finds the batch that contains `offset`, or else the next batch. Returns `None` at the end of
+    /// the log.
     pub(crate) fn locate(&mut self, offset: Offset) -> Result<Option<Located>, LogError> {
         if offset >= self.log_end {
             return Ok(None);
@@ -398,14 +410,16 @@ impl PartitionLog {
         Ok(None)
     }
 
-    /// Where to begin to look for the batch that contains `offset`: at or before it, where a batch
-    /// begins.
+    /// Returns the position of a batch at or before the one that contains `offset`.
+    // RENAME floor floor_position
     pub(crate) fn floor(&mut self, index: usize, offset: Offset) -> Result<u64, LogError> {
         self.indexed(index, |segment, files| segment.floor(files, offset))
     }
 
-    /// Looks something up in the index of a segment. An index carries no checksum, and a crash may
-    /// have left any bytes in it: where the batch that it names is not there, it is made again.
+    /// Looks up a position in a segment's offset index. Indexes have no checksum and may contain
+    /// garbage after a crash, so the entry is verified against the batch, and the index is rebuilt
+    /// on a mismatch.
+    // RENAME indexed verified_index_lookup
     fn indexed(
         &mut self,
         index: usize,
@@ -435,7 +449,7 @@ impl PartitionLog {
         Ok(0)
     }
 
-    /// The first batch of a segment whose last offset is not below `offset`.
+    /// Finds the first batch in a segment whose last offset is at least `offset`.
     pub(crate) fn locate_in(
         &mut self,
         index: usize,
@@ -454,7 +468,8 @@ impl PartitionLog {
             return Ok(None);
         }
         let mut expected = base;
-        // Whether the batch at `position` follows one that was seen.
+        // Whether `expected` is exact, because the scan began at the segment start or has read the
+        // previous batch.
         let mut follows = position == 0;
         let mut scan = HeaderScan::new(self.files.open(base, FileKind::Log)?, size);
         while position < size {
@@ -470,7 +485,7 @@ impl PartitionLog {
             };
             let next = position + header.size_in_bytes() as u64;
             if follows && header.base_offset > expected && next < size {
-                // No checksum covers the base offset: the batch after must bear it out.
+                // The CRC does not cover the base offset, so confirm the gap with the next batch.
                 let after = scan.at(next, base, header.next_offset())?;
                 if let Err(bad) = after {
                     return Err(self.damaged_here(index, expected, &bad));
@@ -490,11 +505,8 @@ impl PartitionLog {
         Ok(None)
     }
 
-    /// The header of the batch that contains `offset`, or of the first one above where compaction
-    /// removed it; none at the end.
-    ///
-    /// # Errors
-    /// As [`PartitionLog::read`].
+    /// Returns the header of the batch that contains `offset`, or of the next batch if compaction
+    /// removed it. Returns `None` at the end of the log, and fails like [`PartitionLog::read`].
     pub fn header_at(&mut self, offset: Offset) -> Result<Option<BatchHeader>, LogError> {
         if offset < self.log_start || offset > self.log_end {
             return Err(self.out_of_range(offset));
@@ -524,15 +536,15 @@ impl PartitionLog {
     }
 }
 
-/// Where a read stands.
+/// The current position of a read.
 struct Cursor {
     segment: usize,
     position: u64,
-    /// The next offset.
+    /// The next offset to read.
     expected: Offset,
 }
 
-/// A part of a segment.
+/// A byte range in a segment.
 struct Span {
     start: u64,
     len: u64,

@@ -1,17 +1,18 @@
-//! Recovery: scanning what may not be flushed, cutting a torn tail, and reporting damage that is no
-//! torn tail.
+//! Log recovery: scans the segments from the recovery point on, truncates a torn tail and records
+//! corrupt ranges.
 //!
-//! What lies below the recovery point was flushed: bytes there that are not whole batches are
-//! damage, and are never cut. Above it they are the end of the log, unless only the process died (a
-//! warm restart): then everything that was written is there, and bad bytes with good batches after
-//! them are damage too.
+//! Data below the recovery point was flushed, so invalid bytes there are corruption and are never
+//! truncated. Above the recovery point they mark the end of the log. The exception is a warm
+//! restart, where only the process died and no write was lost: there, invalid bytes that are
+//! followed by valid batches are corruption too.
 //!
-//! Behind damage the scan may have gone on with batches that were written to a wrong place. Where
-//! those are the last of what was flushed, what is behind them looks like the end of the log, and is
-//! not: see [`BatchScan::may_be_torn_at`]. What was written since goes on where they end, behind bytes
-//! that are none of it: see [`BatchScan::find_from`].
+//! A misdirected write can leave valid batches at the wrong position, and the scan may resume with
+//! them after a corrupt range. If they carry the last flushed offsets, the bytes after them
+//! resemble a torn tail; [`BatchScan::may_be_torn_at`] tells the difference.
+//! [`BatchScan::find_continuation`] finds the later batches that continue the log.
 
 mod header_checks;
+// RENAME rebuilt state
 mod rebuilt;
 
 use std::sync::Arc;
@@ -30,7 +31,8 @@ use crate::segment::Segment;
 use crate::state::{note_epoch, note_producer, parse_marker};
 use rebuilt::Rebuilt;
 
-/// Has the scan go on at a position: the offset of the batch there, and its epoch.
+/// Moves the scan to `position`, and returns the base offset and leader epoch of the batch there.
+// RENAME go_on_at resume_scan_at
 fn go_on_at(
     scan: &mut BatchScan,
     position: u64,
@@ -48,25 +50,36 @@ fn go_on_at(
 
 /// How the scan of a segment ended.
 enum ScanEnd {
-    /// At the end of the file.
+    /// The segment was scanned to its end.
+    // RENAME Whole Complete
     Whole,
-    /// Cut off; later segments are lost with it.
+    /// The segment was truncated, and all later segments must be removed.
+    // RENAME Cut Truncated
     Cut,
 }
 
-/// What is to be done about bad bytes.
+/// How recovery handles invalid bytes.
+// RENAME Verdict RecoveryAction
 enum Verdict {
-    /// Go on at this position: what is between is damage.
+    /// Mark the bytes up to this position as corrupt, and resume there.
     SkipTo(u64),
-    /// The rest of the segment is damage, up to this offset.
+    /// Mark the rest of the segment as corrupt, up to this offset.
+    // RENAME RestUpTo SkipRest
     RestUpTo(Offset),
-    /// All from this damage on is, up to this position: the batches behind it are not in their place.
+    /// The batches after this earlier corrupt range are misplaced. Extend the range to this
+    /// position, and resume there.
+    // RENAME AllFrom ExtendToPosition
     AllFrom(Damage, u64),
-    /// The rest of the segment from this damage on is, up to this offset: the batches behind it are not in their place.
+    /// The batches after this earlier corrupt range are misplaced. Extend the range to the end of
+    /// the segment and to this offset.
+    // RENAME RestFromUpTo ExtendToOffset
     RestFromUpTo(Damage, Offset),
-    /// All from this damage on is.
+    /// Extend this earlier corrupt range over everything scanned so far and the rest of the
+    /// segment.
+    // RENAME RestFrom ExtendToSegmentEnd
     RestFrom(Damage),
-    /// The end of the log.
+    /// Truncate the log here.
+    // RENAME Cut Truncate
     Cut,
 }
 
@@ -105,17 +118,19 @@ impl PartitionLog {
         self.finish(rebuilt)
     }
 
-    /// The first segment that is scanned, and what is known of those below it.
+    /// Returns the index of the first segment to scan, and the state derived from the segments
+    /// before it.
     ///
-    /// Where producers or epochs have to be read from batches below the recovery point, those may turn out not to be whole. They
-    /// are scanned too then: only a scan tells what of them is damaged, and goes on behind it.
+    /// Deriving that state may read batches below the recovery point. If they are corrupt, their
+    /// segment is scanned too, because only a scan can delimit the corruption and continue after
+    /// it.
     fn begin_scan(&mut self) -> Result<(usize, Rebuilt), LogError> {
         let mut first = self.segment_of(self.recovery_point).unwrap_or(0);
         loop {
             let segment = self.segments.get(first);
             let base = segment.map_or(self.log_start, |segment| segment.base);
             self.log_end = base;
-            // The scan finds again what it had found before.
+            // The scan detects the corrupt ranges in these segments again.
             self.damaged.retain(|damage| damage.segment < base);
             match self.state_below(base) {
                 Ok(rebuilt) => {
@@ -131,7 +146,7 @@ impl PartitionLog {
         }
     }
 
-    /// Epochs and producers as the batches below `base` left them.
+    /// Loads the leader epochs and the producer state as of offset `base`.
     fn state_below(&mut self, base: Offset) -> Result<Rebuilt, LogError> {
         let written = self.written_epochs()?.unwrap_or_default();
         let epochs = self.read_epochs(base)?;
@@ -206,7 +221,7 @@ impl PartitionLog {
             };
             let header = batch.header();
             let position = self.segments.get(index).map_or(0, |segment| segment.size);
-            // Messages of an old format have no leader epoch.
+            // Legacy messages have no leader epoch.
             let is_left_over = !batch.is_old_format() && self.is_left_over(header, &rebuilt.epochs);
             if !warm && is_left_over {
                 self.cut_file(index, position, len, rebuilt)?;
@@ -224,7 +239,8 @@ impl PartitionLog {
         Ok(ScanEnd::Whole)
     }
 
-    /// Everything that follows from a batch that is kept.
+    /// Updates the indexes, leader epochs and producer state for a valid batch.
+    // RENAME take_in apply_recovered_batch
     fn take_in(
         &mut self,
         index: usize,
@@ -236,7 +252,7 @@ impl PartitionLog {
         let has_gap = header.base_offset > self.log_end;
         let may_have_holes = has_gap && self.may_have_holes();
         if may_have_holes {
-            // Of a leader whose batches were all compacted away only the file knows.
+            // Only the checkpoint knows about epochs whose batches were all removed by compaction.
             rebuilt.note_epochs_within(&(self.log_end..header.base_offset), header.leader_epoch);
         }
         if let Some(segment) = self.segments.get_mut(index) {
@@ -264,9 +280,10 @@ impl PartitionLog {
         Ok(())
     }
 
-    /// A segment that ends at a whole batch, but before the next one begins, lost its end: what was
-    /// not flushed is cut off with all that follows, what was is damage, unless compaction may have
-    /// made the hole.
+    /// Handles a gap between the end of a segment and the next segment's base offset. Unless
+    /// compaction explains the gap, the segment has lost its tail. The log is truncated there if
+    /// the tail was unflushed; otherwise the gap is recorded as corrupt.
+    // RENAME check_hole check_segment_gap
     fn check_hole(&mut self, index: usize, recovery: &mut Recovery) -> ScanEnd {
         let Some(next) = self.segments.get(index + 1).map(|next| next.base) else {
             return ScanEnd::Whole;
@@ -294,7 +311,9 @@ impl PartitionLog {
         ScanEnd::Whole
     }
 
-    /// Decides about bad bytes and carries it out; how the segment ends, unless it goes on.
+    /// Chooses and applies the action for invalid bytes. Returns `None` if the scan of this segment
+    /// continues.
+    // RENAME handle_bad handle_invalid_bytes
     fn handle_bad(
         &mut self,
         index: usize,
@@ -319,7 +338,7 @@ impl PartitionLog {
                 Ok(None)
             }
             Verdict::RestUpTo(end) if end == from => {
-                // Nothing is missing: this is no part of the log.
+                // No offsets are missing, so these bytes are not part of the log.
                 self.cut_file(index, bad.position, len, rebuilt)?;
                 Ok(Some(ScanEnd::Whole))
             }
@@ -363,7 +382,8 @@ impl PartitionLog {
         }
     }
 
-    /// Takes all for damaged from some damage up to a position, where the log goes on at `next`.
+    /// Extends the corrupt range `first` to `position`, where the log continues at offset `next`.
+    // RENAME give_up_from extend_corrupt_range
     fn give_up_from(
         &mut self,
         index: usize,
@@ -386,8 +406,9 @@ impl PartitionLog {
         Ok(())
     }
 
-    /// Whether a whole batch is what a truncation removed and a crash brought back behind newer
-    /// batches: leader epochs of a log never fall.
+    /// Returns whether a valid batch was truncated earlier and has reappeared after a crash. Its
+    /// leader epoch is then lower than that of the preceding batches.
+    // RENAME is_left_over is_stale_batch
     fn is_left_over(&self, header: &BatchHeader, epochs: &LeaderEpochs) -> bool {
         let latest = epochs
             .latest()
@@ -395,14 +416,16 @@ impl PartitionLog {
         header.base_offset >= self.recovery_point && header.leader_epoch < latest
     }
 
+    // RENAME reaches_into_next overlaps_next_segment
     fn reaches_into_next(&self, index: usize, header: &BatchHeader) -> bool {
         self.segments
             .get(index + 1)
             .is_some_and(|next| header.last_offset() >= next.base)
     }
 
-    /// Two segments hold the same offsets where a crash undid half of a truncation: the end of one
-    /// or the removal of the other. The newer leader epoch is what was written last.
+    /// Returns whether the segment at `index` starts with a leader epoch above `epoch`. Two
+    /// segments overlap if a crash undid part of a truncation, and the higher epoch identifies the
+    /// more recent data.
     fn next_is_newer(&self, index: usize, epoch: LeaderEpoch) -> Result<bool, LogError> {
         let Some(next) = self.segments.get(index) else {
             return Ok(false);
@@ -412,6 +435,7 @@ impl PartitionLog {
         Ok(matches!(first, Some(Ok(batch)) if batch.header().leader_epoch > epoch))
     }
 
+    // RENAME cut_file truncate_recovered_segment
     fn cut_file(
         &mut self,
         index: usize,
@@ -425,7 +449,8 @@ impl PartitionLog {
         Ok(())
     }
 
-    /// `scan` stands at the bad bytes.
+    /// Chooses the action for the invalid bytes at the scan's position.
+    // RENAME judge choose_action
     fn judge(
         &self,
         index: usize,
@@ -441,7 +466,7 @@ impl PartitionLog {
             true => scan.find_next_valid(base, expected)?,
             false => None,
         };
-        // Behind damage, batches that are in order may belong elsewhere.
+        // Batches after a corrupt range may be misplaced even if their offsets are in order.
         let damaged = self.damaged.iter();
         let damaged = damaged.filter(|damage| damage.segment == base);
         let first = damaged.chain(gap).min_by_key(|it| it.offsets.start);
@@ -455,8 +480,9 @@ impl PartitionLog {
             Some(next) if warm || next.base <= self.recovery_point => Some(next.base.max(expected)),
             _ => was_flushed.then_some(self.recovery_point),
         };
-        // Offsets that are missing without a byte are not: what is behind them has taken their place. So it is where they come
-        // now, or where there are bytes and no offset is left for them.
+        // An offset gap without invalid bytes may mean that misplaced batches overwrote the missing
+        // ones. That is confirmed if the missing offsets appear here, or if bytes remain but no
+        // offsets are left for them.
         if let (Some(gap), Some(first)) = (gap, first)
             && let Some(end) = end.or(must_be_there.then_some(expected))
             && (found.is_none() && end == expected
@@ -470,7 +496,8 @@ impl PartitionLog {
         Ok(match (found, end, first) {
             (Some(position), ..) => Verdict::SkipTo(position),
             (None, Some(end), _) => Verdict::RestUpTo(end),
-            // Nothing that was flushed is missing: the log ends here, unless the batches before belong elsewhere.
+            // No flushed offsets are missing, so the log ends here, unless the preceding batches
+            // are misplaced.
             (None, None, Some(first)) if !scan.may_be_torn_at(expected)? => {
                 Verdict::RestFrom(first.clone())
             }
@@ -478,7 +505,7 @@ impl PartitionLog {
         })
     }
 
-    /// The base of a segment; where the log ends, if there is none.
+    /// Returns a segment's base offset, or the log end offset if `index` is out of range.
     pub(crate) fn base_of(&self, index: usize) -> Offset {
         let segment = self.segments.get(index);
         segment.map_or(self.log_end, |segment| segment.base)
@@ -490,7 +517,9 @@ impl PartitionLog {
         }
     }
 
-    /// Files that end before the recovery point lost flushed records without a trace of bad bytes.
+    /// Records a corrupt range if the files end below the recovery point, which means that flushed
+    /// records were lost.
+    // RENAME lost_end mark_lost_tail
     fn lost_end(&mut self) {
         if self.log_end < self.recovery_point {
             let last = self.segments.last();
@@ -507,8 +536,8 @@ impl PartitionLog {
         }
     }
 
-    /// Drops segments after a cut. They are removed at once: nothing of them was ever acknowledged
-    /// as flushed.
+    /// Removes the segments from `index` on. No delay is needed, because their records were never
+    /// reported as flushed.
     fn drop_segments_from(&mut self, index: usize) -> Result<(), LogError> {
         for segment in self.segments.split_off(index.min(self.segments.len())) {
             self.remove_segment(segment.base)?;
@@ -516,7 +545,7 @@ impl PartitionLog {
         Ok(())
     }
 
-    /// Removes the files of a segment at once.
+    /// Removes the files of a segment immediately.
     pub(crate) fn remove_segment(&self, base: Offset) -> Result<(), LogError> {
         for kind in FileKind::ALL {
             self.files.release(base, kind);
@@ -525,15 +554,16 @@ impl PartitionLog {
         Ok(())
     }
 
-    /// Flushes the indexes of aborted transactions that were made again. The recovery point may be the end of their segment: no
-    /// later flush would begin there.
+    /// Flushes the rebuilt transaction indexes. A later flush might skip them, because the recovery
+    /// point may already be at the end of their segment.
+    // RENAME flush_aborted flush_transaction_indexes
     fn flush_aborted(&mut self) -> Result<(), LogError> {
         let mut is_any = false;
         for segment in &mut self.segments {
             if std::mem::take(&mut segment.has_unflushed_aborted) {
                 let file = self.files.open(segment.base, FileKind::TransactionIndex)?;
                 file.sync_data()
-                    .doing(|| "flushing an index of transactions".into())?;
+                    .doing(|| "flushing a transaction index".into())?;
                 is_any = true;
             }
         }

@@ -6,7 +6,8 @@ use crate::error::LogError;
 use crate::files::LogFiles;
 use crate::log::PartitionLog;
 
-/// Dropped segments that are due. Removing many of them takes long, and needs no partition lock.
+/// Deleted segments whose files are due for removal. Removing many files is slow, so it runs
+/// outside the partition lock.
 #[derive(Debug)]
 pub struct Removal {
     files: LogFiles,
@@ -15,10 +16,8 @@ pub struct Removal {
 }
 
 impl Removal {
-    /// Removes the files, and returns when the next ones of the log are due.
-    ///
-    /// # Errors
-    /// The disk failed. The remaining files are removed when the log is next opened.
+    /// Removes the files, and returns when the log's next removal is due. After an error, the
+    /// remaining files are removed when the log is next opened.
     pub fn run(self) -> Result<Option<Instant>, LogError> {
         for base in self.bases {
             self.files.remove_deleted(base)?;

@@ -1,5 +1,8 @@
-//! Putting back what damage took, from batches of another replica: the same offsets, epochs and length, and a checksum that
-//! holds, or nothing.
+//! Repairs corrupt ranges in place with batches from another replica.
+//!
+//! The replacement must have the same offsets, leader epochs and size, and valid CRCs; otherwise
+//! nothing is written. A size mismatch suggests that neighboring batches are misplaced, so the
+//! corrupt range is widened for the next attempt.
 
 mod derived;
 
@@ -16,7 +19,7 @@ use crate::log::PartitionLog;
 use crate::names::FileKind;
 use crate::scan::{BatchScan, HeaderScan};
 
-/// Repaired batches, which count when their file is flushed.
+/// A repair that has been written and takes effect once its file is flushed.
 #[derive(Clone, Debug)]
 pub struct Repair {
     file: Arc<dyn File>,
@@ -26,13 +29,13 @@ pub struct Repair {
 }
 
 impl Repair {
-    /// The file that is to be flushed.
+    /// Returns the file that the caller must flush.
     #[must_use]
     pub fn file(&self) -> Arc<dyn File> {
         Arc::clone(&self.file)
     }
 
-    /// The repaired offsets.
+    /// Returns the repaired offsets.
     #[must_use]
     pub fn offsets(&self) -> Range<Offset> {
         self.offsets.clone()
@@ -40,12 +43,12 @@ impl Repair {
 }
 
 impl PartitionLog {
-    /// Writes batches of another replica over damage. They begin where a damaged range begins, and may end before it does. The
-    /// range counts as damaged until [`PartitionLog::finish_repair`].
+    /// Overwrites the corrupt range that starts at `from` with batches from another replica. They
+    /// may cover only a prefix of the range, which stays corrupt until
+    /// [`PartitionLog::finish_repair`].
     ///
-    /// # Errors
-    /// [`LogError::InvalidBatch`] when they are not what was there: another epoch or length, a gap, a checksum that does not
-    /// hold; nothing is written then. The disk failed or is full.
+    /// Fails with [`LogError::InvalidBatch`] and writes nothing if the batches have the wrong
+    /// leader epoch or size, an offset gap or an invalid CRC.
     pub fn repair(&mut self, from: Offset, batches: &[Batch]) -> Result<Repair, LogError> {
         let Some(damage) = self
             .damaged
@@ -67,7 +70,8 @@ impl PartitionLog {
             true => written.end == damage.bytes.end,
             false => written.end < damage.bytes.end,
         };
-        // Checked before widening: compaction explains the mismatch, and its gaps are no damage.
+        // Check this before widening: compaction explains the mismatch, and its gaps are not
+        // corruption.
         let is_exact = fits && end == damage.offsets.end;
         if !is_exact && self.may_be_compacted_differently(from..end, &batches) {
             return Err(refused(format!(
@@ -75,7 +79,7 @@ impl PartitionLog {
             )));
         }
         let is_rest = self.is_rest(&damage);
-        // Records that were lost without a byte do not cast doubt on the batch before them.
+        // A missing tail is no reason to suspect the preceding batch.
         let is_lost = is_rest && damage.bytes.is_empty();
         if !fits && !is_lost && self.widen(&damage)? {
             return Err(refused(format!(
@@ -115,8 +119,10 @@ impl PartitionLog {
         self.may_have_holes() && (lacks_records || range.start < self.cleaned_end())
     }
 
-    /// Whether nothing of its segment is behind damage: then it does not matter how many bytes it takes. A file may have lost its
-    /// end without a trace, or what was not flushed may have left bytes behind it.
+    /// Returns whether a corrupt range extends to the end of its segment. Its size then need not
+    /// match the replacement, because the file may have lost its tail or may end with unflushed
+    /// garbage.
+    // RENAME is_rest is_segment_tail
     fn is_rest(&self, damage: &Damage) -> bool {
         let found = self.segment_at(damage.segment);
         found.is_some_and(|(index, segment)| {
@@ -125,7 +131,7 @@ impl PartitionLog {
         })
     }
 
-    /// Truncates a segment behind its last batch, which was repaired.
+    /// Truncates a segment after its repaired last batch.
     fn end_segment_at(
         &mut self,
         damage: &Damage,
@@ -150,9 +156,11 @@ impl PartitionLog {
         Ok(())
     }
 
-    /// Takes more for damaged than is known to be: batches next to damage may be whole, and not be where they were. On to the end
-    /// of the next damage in the segment, or to where offsets are missing behind or before, or from the batch before it. Whether
-    /// there is such a place.
+    /// Widens a corrupt range, because adjacent batches may be valid but misplaced. Returns whether
+    /// the range grew.
+    ///
+    /// The range is extended forward to the next corrupt range or offset gap in the segment. If
+    /// there is none, it is extended backward to the previous gap, or by one batch.
     fn widen(&mut self, damage: &Damage) -> Result<bool, LogError> {
         let Some(mut wider) = self.widened_on(damage)? else {
             return Ok(false);
@@ -173,7 +181,9 @@ impl PartitionLog {
         Ok(true)
     }
 
-    /// Damage and what follows it, up to the next that is not in order; the same again where all is, none where that is not known.
+    /// Returns the range extended to the next corrupt range or offset gap. Returns it unchanged if
+    /// the rest of the segment is in order, and `None` if unknown corruption prevents a decision.
+    // RENAME widened_on widen_forward
     fn widened_on(&self, damage: &Damage) -> Result<Option<Damage>, LogError> {
         let Some((index, segment)) = self.segment_at(damage.segment) else {
             return Ok(None);
@@ -190,8 +200,9 @@ impl PartitionLog {
                 break (segment.size, self.segment_end(index));
             }
             let Ok(header) = scan.at(position, segment.base, expected)? else {
-                // What is missing from here on may have been found while what is before it was still in its place. Other damage
-                // that is not known yet is for the next pass over the log.
+                // The next corrupt range may have been recorded before the preceding batches were
+                // overwritten, so match it by offset. Unknown corruption is left for the next
+                // scrub.
                 let next = self.damage_from(segment.base, position);
                 match next.filter(|next| next.offsets.start == expected) {
                     Some(next) => break (next.bytes.end, next.offsets.end),
@@ -211,9 +222,13 @@ impl PartitionLog {
         Ok(Some(wider))
     }
 
-    /// Where offsets are missing last between the damage before and this, or else the last batch there: the first bytes of that
-    /// may be its own, which no checksum covers, and the rest those of another. Not where the damage begins with such a batch:
-    /// that was taken already.
+    /// Returns the position and offset to which a corrupt range can be extended backward: the last
+    /// offset gap since the previous corrupt range, or else the preceding batch.
+    ///
+    /// That batch is suspect because its first bytes, which the CRC does not cover, may be followed
+    /// by the body of another batch. It is not added if the range already starts with a valid
+    /// batch, because that step was taken before.
+    // RENAME missing_before widen_backward
     fn missing_before(&self, damage: &Damage) -> Result<Option<(u64, Offset)>, LogError> {
         let base = damage.segment;
         let file = self.files.open(base, FileKind::Log)?;
@@ -244,7 +259,8 @@ impl PartitionLog {
         })
     }
 
-    /// Whether the first bytes of damage are a whole batch of the offsets that begin there.
+    /// Returns whether a corrupt range starts with a valid batch that has the expected base offset.
+    // RENAME begins_whole starts_with_valid_batch
     fn begins_whole(&self, damage: &Damage) -> Result<bool, LogError> {
         let Range { start, end } = damage.bytes;
         let file = self.files.open(damage.segment, FileKind::Log)?;
@@ -254,7 +270,7 @@ impl PartitionLog {
         Ok(first.is_some_and(|first| first.base_offset == damage.offsets.start))
     }
 
-    /// Whether batches are what was in a range, as far as can be known; where they end.
+    /// Checks that `batches` are a plausible replacement for `range`, and returns their end offset.
     fn check_replacement(
         &mut self,
         range: &Range<Offset>,
@@ -262,7 +278,8 @@ impl PartitionLog {
     ) -> Result<Offset, LogError> {
         let compacted = self.may_have_holes();
         let epochs = self.epochs()?;
-        // Recovery cannot know that an epoch began with a corrupt batch, and lets it begin after it.
+        // If an epoch started within the corrupt range, recovery recorded its start after the
+        // range.
         let following = epochs.epoch_for_offset(range.end);
         let mut expected = range.start;
         for batch in batches {
@@ -298,11 +315,10 @@ impl PartitionLog {
         Ok(expected)
     }
 
-    /// The repaired batches are flushed: they are read again, and no longer damaged. False if the log was truncated meanwhile.
-    /// The transaction indexes and the producer state are rebuilt to include them (blocking).
+    /// Completes a repair after its file was flushed, and rebuilds the transaction indexes and the
+    /// producer state (blocking). Returns `false` if the log was truncated in the meantime.
     ///
-    /// # Errors
-    /// The disk failed or is full. If the rebuild failed, the range remains corrupt.
+    /// If the rebuild fails, the range remains corrupt.
     pub fn finish_repair(&mut self, repair: &Repair) -> Result<bool, LogError> {
         let Repair {
             file,
@@ -363,6 +379,7 @@ impl PartitionLog {
         Ok(true)
     }
 
+    // RENAME note_repaired invalidate_after_repair
     fn note_repaired(&mut self, base: Offset, end: u64) {
         self.positions.clear();
         self.open_at_damage.clear();
@@ -373,13 +390,14 @@ impl PartitionLog {
             .find(|segment| segment.base == base)
         {
             segment.size = segment.size.max(end);
-            // Made while part of it could not be read: made again when it is needed. That of the segment that is appended to
-            // is only sparser there.
+            // The indexes lack entries for the repaired range, so rebuild them on next use. The
+            // active segment keeps its indexes, which are merely sparser there.
             segment.index_lost |= last != Some(base);
         }
     }
 }
 
-fn refused(why: String) -> LogError {
-    LogError::InvalidBatch(why)
+// RENAME refused invalid_replacement
+fn refused(reason: String) -> LogError {
+    LogError::InvalidBatch(reason)
 }

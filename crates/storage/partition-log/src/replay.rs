@@ -30,7 +30,7 @@ impl PartitionLog {
                 let batch = batch()?;
                 batch.verify_crc().map_err(|error| LogError::Damaged {
                     offsets: header.base_offset..header.next_offset(),
-                    why: error.to_string(),
+                    reason: error.to_string(),
                 })?;
                 marker = parse_marker(&batch);
             }
@@ -41,13 +41,13 @@ impl PartitionLog {
     }
 
     /// Returns the producer state at the base of segment `index`. The replay starts at the nearest
-    /// snapshot, or else at segment `known.0`, whose initial state is `known.1`.
+    /// snapshot, or else at segment `first`, whose initial state is `producers`.
     pub(crate) fn producers_at_segment(
         &mut self,
         index: usize,
-        known: (usize, Producers),
+        mut first: usize,
+        mut producers: Producers,
     ) -> Result<Producers, LogError> {
-        let (mut first, mut producers) = known;
         for candidate in (first..=index).rev() {
             if let Some(snapshot) = self.read_snapshot(self.base_of(candidate))? {
                 (first, producers) = (candidate, snapshot);

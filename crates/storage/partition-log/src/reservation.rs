@@ -1,7 +1,7 @@
-//! Disk space that is reserved behind the end of a growing segment, so that its file is in few pieces.
+//! Preallocates disk space beyond the end of the active segment to reduce fragmentation.
 //!
-//! Other logs cannot use it. So all logs of a directory together reserve at most a small part of what is free, and a log that is not
-//! appended to for a while releases what it has.
+//! Other logs cannot use that space. The logs of a directory therefore reserve only a small share
+//! of the free space in total, and an idle log releases its reservation.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -10,22 +10,24 @@ use crate::error::{Doing, LogError};
 use crate::log::PartitionLog;
 use crate::names::FileKind;
 
-/// Space is reserved from this size of a segment on, so that a small topic stays small on the disk.
+/// Minimum segment size for preallocation, so that small topics stay small on disk.
+// RENAME FROM_BYTES SEGMENT_BYTES_MIN
 const FROM_BYTES: u64 = 1 << 20;
-/// No more than this is reserved at a time.
+/// Maximum size of one reservation.
 const STEP_BYTES_MAX: u64 = 64 << 20;
-/// All logs together reserve at most this part of the free space.
+/// The total of all reservations is at most the free space divided by this number.
+// RENAME SHARE_MAX FREE_SPACE_DIVISOR
 const SHARE_MAX: u64 = 8;
 
-/// What one log has reserved. It counts as reserved in full until it is dropped.
+/// The space that one log has preallocated. It counts toward the total in full until it is dropped.
 #[derive(Debug)]
 pub(crate) struct Reservation {
-    /// Where it ends, from the start of the file.
+    /// File position at which the reservation ends.
     end: u64,
     bytes: u64,
-    /// Of all logs.
+    /// Total bytes reserved by all logs of the directory.
     total: Arc<AtomicU64>,
-    /// Whether nothing was appended since the last look.
+    /// Whether nothing was appended since the last idle check.
     is_idle: bool,
 }
 
@@ -48,7 +50,8 @@ impl Drop for Reservation {
 }
 
 impl PartitionLog {
-    /// Reserves space for a segment that grows to `end`. Where there is none, the write itself fails.
+    /// Preallocates space for a segment that is about to grow to `end` bytes. Errors are ignored,
+    /// because the write itself reports a full disk.
     pub(crate) fn reserve(&mut self, file: &dyn environment::File, end: u64) {
         let Some(writer) = &mut self.writer else {
             return;
@@ -64,7 +67,7 @@ impl PartitionLog {
             return;
         }
         let rest = self.config.segment_bytes.saturating_sub(end);
-        // What it had is used up.
+        // The previous reservation is used up.
         writer.reservation = None;
         let total = &self.files.environment.reserved;
         let bytes = if whole {
@@ -75,7 +78,8 @@ impl PartitionLog {
             let share = (free / SHARE_MAX).saturating_sub(total.load(Ordering::Relaxed));
             end.clamp(FROM_BYTES, STEP_BYTES_MAX).min(rest).min(share)
         };
-        // Noted also where it fails or is nothing: a full volume must not cost system calls for every append.
+        // Record even a failed or empty reservation, so that a full volume does not cost system
+        // calls on every append.
         let noted = bytes.max(FROM_BYTES.min(rest));
         writer.reservation = Some(Reservation::new(end + noted, bytes, total));
         if bytes > 0 {
@@ -83,10 +87,7 @@ impl PartitionLog {
         }
     }
 
-    /// Releases reserved space that the last segment does not use.
-    ///
-    /// # Errors
-    /// The disk failed.
+    /// Releases the active segment's unused preallocated space.
     pub fn release_reserved(&mut self) -> Result<(), LogError> {
         let reservation = self.writer.as_mut().and_then(|it| it.reservation.take());
         let (Some(reservation), Some(segment)) = (reservation, self.segments.last()) else {
@@ -100,7 +101,8 @@ impl PartitionLog {
         Ok(())
     }
 
-    /// Releases what a process that was killed had reserved in the last segment.
+    /// Releases space that a killed process had preallocated in the active segment.
+    // RENAME release_left_over release_stale_reservation
     pub(crate) fn release_left_over(&self) -> Result<(), LogError> {
         let Some(last) = self.segments.last() else {
             return Ok(());
@@ -114,10 +116,8 @@ impl PartitionLog {
             .doing(|| "releasing reserved space of a segment".into())
     }
 
-    /// Releases reserved space of a log that was not appended to since the last call. What `preallocate` reserves stays.
-    ///
-    /// # Errors
-    /// The disk failed.
+    /// Releases the preallocated space if nothing was appended since the last call, unless
+    /// `preallocate` is set.
     pub fn release_unused_space(&mut self) -> Result<(), LogError> {
         let writer = self.writer.as_mut();
         let reservation = writer.and_then(|writer| writer.reservation.as_mut());

@@ -9,20 +9,17 @@ use crate::error::LogError;
 use crate::log::{PartitionLog, Retained};
 use crate::segment::FUTURE_SLACK_MS;
 
-/// Segments that one pass drops by time. A clock that is wrong must not cost all at once; the next
-/// pass goes on.
+/// Maximum number of segments that one pass deletes by time, which limits the harm of a wrong
+/// clock.
 const DROPPED_BY_TIME_MAX: usize = 256;
 
 impl PartitionLog {
-    /// Drops segments that `retention.ms` and `retention.bytes` no longer keep, never at or above
-    /// the high watermark. Their files are removed after `file.delete.delay.ms`. Nothing is dropped
-    /// while the log is being cleaned: call this again when the cleaning has ended.
-    ///
-    /// # Errors
-    /// The disk failed.
+    /// Deletes the segments that exceed `retention.ms` or `retention.bytes` and are entirely below
+    /// the high watermark. Their files are removed after `file.delete.delay.ms`. Does nothing while
+    /// the log is being cleaned; call it again afterwards.
     ///
     /// # Panics
-    /// If the offsets of the log contradict each other.
+    /// If the offsets of the log are inconsistent.
     pub fn enforce_retention(
         &mut self,
         high_watermark: Offset,
@@ -97,7 +94,8 @@ impl PartitionLog {
         Ok(())
     }
 
-    /// Whether the first segment may go: all of it is committed, and there is something in it.
+    /// Returns whether the first segment is entirely below the high watermark, and is not an empty
+    /// active segment.
     fn first_is_committed(&self, high_watermark: Offset) -> bool {
         let end = self.segment_end(0);
         let has_records =
@@ -105,6 +103,7 @@ impl PartitionLog {
         has_records && end <= high_watermark
     }
 
+    // RENAME drop_one drop_oldest_segment
     fn drop_one(
         &mut self,
         cause: DeletionCause,
@@ -112,7 +111,7 @@ impl PartitionLog {
         retained: &mut Retained,
     ) -> Result<u64, LogError> {
         if self.segments.len() == 1 {
-            // The last one goes too when all of it is over: an empty one takes its place.
+            // The active segment can be deleted too, after rolling an empty one.
             self.ensure_writer()?;
             self.roll(self.log_end, now)?;
         }

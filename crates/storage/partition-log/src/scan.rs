@@ -1,5 +1,8 @@
-//! Walking through the batches of a segment file, whole or headers only, and finding the way again
-//! after damage.
+//! Sequential readers for a segment file: [`BatchScan`] reads and verifies whole batches, and
+//! [`HeaderScan`] reads only headers.
+//!
+//! After invalid bytes, `BatchScan` can search for the next valid batch. It compares runs of
+//! consecutive batches to skip those that a misdirected write left at the wrong position.
 
 use std::ops::Range;
 use std::sync::Arc;
@@ -11,22 +14,23 @@ use types::Offset;
 
 use crate::error::{Doing, LogError};
 
-/// Bytes read at once when whole batches are looked at.
+/// Read size in bytes when scanning whole batches.
 const CHUNK_BYTES: u64 = 1 << 20;
-/// What a disk writes whole or not at all.
+/// Size of a disk sector, which is written atomically.
 const SECTOR_BYTES: u64 = 512;
-/// Bytes read at once when only headers are.
+/// Read size in bytes when scanning headers.
 const HEADER_BLOCK_BYTES: u64 = 4096;
 
-/// Why the bytes at a position are not the next batch.
+/// A position that does not hold the expected batch, and the reason.
 #[derive(Debug)]
+// RENAME Bad InvalidBytes
 pub(crate) struct Bad {
     pub(crate) position: u64,
-    pub(crate) why: String,
+    pub(crate) reason: String,
 }
 
-/// Whether `header` can follow a log that continues at `expected` in a segment that begins at
-/// `base`.
+/// Checks that a batch starts at or above `expected`, has no negative counts, and is within reach
+/// of the segment's base offset.
 pub(crate) fn check_order(
     header: &BatchHeader,
     base: Offset,
@@ -49,7 +53,9 @@ pub(crate) fn check_order(
     }
 }
 
-/// The first batch of `bytes`, with a good checksum and in order. Only so is a message of an old format distinguished from a damaged batch.
+/// Parses the first batch in `bytes` and verifies its CRC and offsets. Only this full check
+/// distinguishes a legacy message from a corrupt batch.
+// RENAME whole_batch parse_verified_batch
 fn whole_batch(bytes: &Bytes, base: Offset, expected: Offset) -> Result<Batch, String> {
     let batch = Batch::stored(bytes).and_then(|batch| batch.verify_crc().map(|()| batch));
     let batch = batch.map_err(|error| error.to_string())?;
@@ -57,18 +63,19 @@ fn whole_batch(bytes: &Bytes, base: Offset, expected: Offset) -> Result<Batch, S
     Ok(batch)
 }
 
-/// The size of a batch of any format, as its length field states it.
+/// Returns the size of a batch of any format according to its length field.
 fn stated_size(bytes: &[u8]) -> u64 {
     let length = bytes.get(8..BATCH_PREFIX).and_then(|it| it.first_chunk());
     let length = length.map_or(0, |length| i32::from_be_bytes(*length));
     u64::try_from(length).unwrap_or(0) + BATCH_PREFIX as u64
 }
 
-/// Whole batches, each of which follows the one before it.
+/// A sequence of adjacent valid batches with increasing offsets.
 struct Run {
     bytes: Range<u64>,
     offsets: Range<Offset>,
-    /// Whether they reach the end of what is looked at, or go on for longer than anything is written at once.
+    /// Whether the run reaches the end of the scan or is longer than any single write.
+    // RENAME goes_on is_unbounded
     goes_on: bool,
 }
 
@@ -78,7 +85,7 @@ impl Run {
     }
 }
 
-/// Memory that is read into again once all batches of what was in it are gone. The system has to clear new memory first.
+/// A read buffer that is reused once no batch references it, which avoids zeroing new memory.
 #[derive(Clone, Default)]
 struct Buffer(Arc<Vec<u8>>);
 
@@ -89,7 +96,8 @@ impl AsRef<[u8]> for Buffer {
 }
 
 impl Buffer {
-    /// At least `len` bytes that nobody else sees.
+    /// Returns exclusive access to `len` bytes, allocating if the buffer is shared or too small.
+    // RENAME own make_mut
     fn own(&mut self, len: usize) -> &mut [u8] {
         let is_free = Arc::get_mut(&mut self.0).is_some_and(|bytes| bytes.len() >= len);
         if !is_free {
@@ -102,15 +110,17 @@ impl Buffer {
     }
 }
 
-/// Reads whole batches of a segment one after the other.
+/// Reads the batches of a segment sequentially and verifies them.
 pub(crate) struct BatchScan {
     file: Arc<dyn File>,
     end: u64,
     position: u64,
-    /// Bytes from `position` on.
+    /// Buffered bytes, starting at `position`.
     chunk: Bytes,
     buffer: Buffer,
-    /// Whether there were messages of an old format: only then is one looked for behind damage.
+    /// Whether a legacy message was seen. Only then does the search after corruption consider
+    /// legacy formats.
+    // RENAME met_old_format has_seen_old_format
     met_old_format: bool,
 }
 
@@ -131,7 +141,7 @@ impl BatchScan {
         Self::new(Arc::clone(&self.file), self.position, self.end)
     }
 
-    /// The header of the next batch, if that is whole and valid.
+    /// Returns the header of the next batch if that batch is valid, without advancing.
     pub(crate) fn peek(
         &self,
         base: Offset,
@@ -143,18 +153,18 @@ impl BatchScan {
         })
     }
 
-    /// Goes on elsewhere.
     pub(crate) fn seek(&mut self, position: u64) {
         self.position = position;
         self.chunk = Bytes::new();
     }
 
-    /// Whether the bytes at the current position, which are no batch, may be what a crash left of one that was written behind
-    /// the end of the log: of each sector the new bytes, which begin with that batch, or the old ones, which were none.
+    /// Returns whether the invalid bytes at the current position could be a torn append of the
+    /// batch at offset `expected`. Each sector then contains either the new bytes, which start with
+    /// that offset, or zeros.
     pub(crate) fn may_be_torn_at(&self, expected: Offset) -> Result<bool, LogError> {
         let wanted = expected.0.to_be_bytes();
         let mut position = self.position;
-        // Where its first bytes are in two sectors, either may be old.
+        // If the base offset spans two sectors, either of them may be unwritten.
         while let Some(wanted) = usize::try_from(position - self.position)
             .ok()
             .and_then(|from| wanted.get(from..))
@@ -187,7 +197,8 @@ impl BatchScan {
         Ok(())
     }
 
-    /// The next batch with its position, checksum verified; none at the end; or why there is none.
+    /// Returns the next batch with its CRC verified, the reason why the next bytes are invalid, or
+    /// `None` at the end.
     pub(crate) fn next(
         &mut self,
         base: Offset,
@@ -199,11 +210,11 @@ impl BatchScan {
         if self.chunk.len() < HEADER_LEN {
             self.fill(0)?;
         }
-        let bad = |position, why| Ok(Some(Err(Bad { position, why })));
+        let bad = |position, reason| Ok(Some(Err(Bad { position, reason })));
         let size = match BatchHeader::parse(&self.chunk) {
             Ok(header) => {
-                if let Err(why) = check_order(&header, base, expected) {
-                    return bad(self.position, why);
+                if let Err(reason) = check_order(&header, base, expected) {
+                    return bad(self.position, reason);
                 }
                 header.size_in_bytes() as u64
             }
@@ -228,23 +239,22 @@ impl BatchScan {
                 self.met_old_format |= batch.is_old_format();
                 Ok(Some(Ok(batch)))
             }
-            Err(why) => bad(self.position, why),
+            Err(reason) => bad(self.position, reason),
         }
     }
 
-    /// The position of the next whole and valid batch after damage at the current position, if
-    /// there is one.
+    /// Returns the position of the next valid batch after the corruption at the current position.
     ///
-    /// What was written to another place may be found in this one: batches that are whole, and contradict those behind them.
-    /// Of two runs of batches that contradict each other the one that goes on to the end is in its place, or else the longer
-    /// one.
+    /// A misdirected write may have left valid batches that overlap the offsets of later ones. Of
+    /// two conflicting runs, the one that reaches the end wins, or else the longer one.
     pub(crate) fn find_next_valid(
         &mut self,
         base: Offset,
         expected: Offset,
     ) -> Result<Option<u64>, LogError> {
         let damaged = self.position;
-        // What is damaged had an offset at least: a batch that begins there is not in its place.
+        // The corrupt bytes held at least one offset, so a batch that starts at `expected` is
+        // misplaced.
         let least = expected.next();
         let Some(mut found) = self.next_run(base, least)? else {
             return Ok(None);
@@ -264,9 +274,13 @@ impl BatchScan {
         Ok(Some(found.bytes.start))
     }
 
-    /// Where batches are that begin at `offset`, behind bad bytes at the current position. Those held an offset at least, so
-    /// whatever ends at `offset` before them is not in its place, if these are: they go on to the end, or with `found`, which
-    /// is what comes next if they are not.
+    /// Searches after the invalid bytes at the current position for a run that starts exactly at
+    /// `offset`, and returns its position.
+    ///
+    /// The invalid bytes held at least one offset, so such a run shows that the earlier batches
+    /// ending at `offset` are misplaced. The run is trusted if it is unbounded, or if `found`, the
+    /// next valid position otherwise, is absent or lies within it.
+    // RENAME find_from find_continuation
     pub(crate) fn find_from(
         &mut self,
         offset: Offset,
@@ -287,8 +301,9 @@ impl BatchScan {
         Ok(place)
     }
 
-    /// Whether batches of some offsets that were passed already are at or behind bad bytes at the current position,
-    /// before `end` if there is one.
+    /// Returns whether a batch with a base offset in `passed` appears at or after the current
+    /// position, and before `end` if given.
+    // RENAME goes_back has_earlier_offsets_ahead
     pub(crate) fn goes_back(
         &mut self,
         base: Offset,
@@ -306,7 +321,8 @@ impl BatchScan {
         Ok(run.is_some_and(|run| passed.contains(&run.offsets.start) && is_before(&run)))
     }
 
-    /// The next batches behind bad bytes at the current position, as far as each follows the one before it, from `least` on.
+    /// Returns the next run after the invalid bytes at the current position whose offsets are at
+    /// least `least`.
     fn next_run(&mut self, base: Offset, least: Offset) -> Result<Option<Run>, LogError> {
         let Some(start) = self.next_whole(base, least)? else {
             return Ok(None);
@@ -330,10 +346,12 @@ impl BatchScan {
         }))
     }
 
-    /// The position of the next whole batch behind bad bytes at the current position.
+    /// Returns the position of the next valid batch after the invalid bytes at the current
+    /// position.
     ///
-    /// The length that the damaged batch states is tried first: inside its records anything may be
-    /// stored, even a batch.
+    /// The corrupt batch's length field is tried before a byte-wise search, because its records may
+    /// contain anything, even another batch.
+    // RENAME next_whole find_next_batch
     fn next_whole(&mut self, base: Offset, expected: Offset) -> Result<Option<u64>, LogError> {
         let damaged = self.position;
         if let Some(next) = self.stated_end(base, expected)? {
@@ -361,7 +379,7 @@ impl BatchScan {
         Ok(None)
     }
 
-    /// Whether a batch may begin with these bytes, as far as its header tells.
+    /// Returns whether `bytes` start with a plausible batch header.
     fn may_be_batch(&self, bytes: &[u8], base: Offset, expected: Offset) -> bool {
         match bytes.get(16) {
             Some(2) => BatchHeader::parse(bytes)
@@ -410,7 +428,7 @@ impl BatchScan {
     }
 }
 
-/// Reads headers of a segment, a few of them with one read where batches are small.
+/// Reads batch headers through a small buffer, so that one read covers several small batches.
 pub(crate) struct HeaderScan {
     file: Arc<dyn File>,
     end: u64,
@@ -428,15 +446,16 @@ impl HeaderScan {
         }
     }
 
-    /// The header at `position`, which must be where a batch of at most the remaining bytes begins. A message of an old format is
-    /// read as a whole.
+    /// Returns the header at `position`, and checks that the batch fits into the file. A legacy
+    /// message is read completely.
+    // RENAME at read_at
     pub(crate) fn at(
         &mut self,
         position: u64,
         base: Offset,
         expected: Offset,
     ) -> Result<Result<BatchHeader, Bad>, LogError> {
-        let bad = |why| Ok(Err(Bad { position, why }));
+        let bad = |reason| Ok(Err(Bad { position, reason }));
         let remaining = self.end.saturating_sub(position);
         let wanted = usize::try_from(remaining.min(HEADER_LEN as u64)).unwrap_or(0);
         let in_block = position
@@ -462,28 +481,30 @@ impl HeaderScan {
             }
             Err(error) => bad(error.to_string()),
             Ok(header) if header.size_in_bytes() as u64 > remaining => {
-                bad("a batch says that it is longer than its file".into())
+                bad("a batch extends beyond the end of its file".into())
             }
             Ok(header) => match check_order(&header, base, expected) {
                 Ok(()) => Ok(Ok(header)),
-                Err(why) => bad(why),
+                Err(reason) => bad(reason),
             },
         }
     }
 
-    /// What the header of a batch would say of a message of an old format, which begins in the block.
+    /// Reads the legacy message that starts in the buffered block, and returns an equivalent batch
+    /// header.
+    // RENAME old_at read_legacy_at
     fn old_at(
         &self,
         position: u64,
         base: Offset,
         expected: Offset,
     ) -> Result<Result<BatchHeader, Bad>, LogError> {
-        let bad = |why| Ok(Err(Bad { position, why }));
+        let bad = |reason| Ok(Err(Bad { position, reason }));
         let start = usize::try_from(position - self.block_start).unwrap_or(usize::MAX);
         let there = self.block.get(start..).unwrap_or_default();
         let size = stated_size(there);
         if size > self.end - position {
-            return bad("a batch says that it is longer than its file".into());
+            return bad("a batch extends beyond the end of its file".into());
         }
         let len = usize::try_from(size).unwrap_or(0);
         let message: Bytes = match there.get(..len) {
@@ -498,7 +519,7 @@ impl HeaderScan {
         };
         match whole_batch(&message, base, expected) {
             Ok(batch) => Ok(Ok(*batch.header())),
-            Err(why) => bad(why),
+            Err(reason) => bad(reason),
         }
     }
 }

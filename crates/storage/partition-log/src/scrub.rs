@@ -1,7 +1,8 @@
-//! Scrubbing: reading what was flushed long ago, to find damage while other replicas still have what it took.
+//! Scrubbing: verifies flushed data in the background, to find corruption while other replicas can
+//! still repair it.
 //!
-//! A slice is chosen under the partition's lock, a job reads and checks it off the lock, and what was found is looked at again
-//! under the lock: the log may have been cut meanwhile.
+//! A slice of the log is chosen under the partition lock and verified by a job outside it. The
+//! result is checked again under the lock, because the log may have been truncated in the meantime.
 
 mod markers;
 
@@ -21,39 +22,42 @@ use crate::names::FileKind;
 use crate::scan::BatchScan;
 use markers::Markers;
 
-/// Where the scrubbing of a log goes on.
+/// The position at which a scrub pass continues.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+// RENAME ScrubPlace ScrubPosition
 pub struct ScrubPlace {
     segment: Offset,
     position: u64,
     expected: Offset,
-    /// What was flushed when the scrubbing of the log began: what comes later is for the next time.
+    /// The recovery point when the pass began. Later records are left for the next pass.
     up_to: Offset,
-    /// How often compaction had replaced segments then: positions are of no use after.
+    /// The log's replacement counter. If compaction changes it, `position` is invalid.
     replacements: u64,
 }
 
-/// What came of a slice.
+/// The result of scrubbing one slice.
 #[derive(Clone, PartialEq, Eq, Debug)]
+// RENAME Scrubbed ScrubOutcome
 pub struct Scrubbed {
-    /// Where to go on; none at the end of what is flushed.
+    /// The position of the next slice, or `None` if the pass is complete.
     pub next: Option<ScrubPlace>,
-    /// Bytes that were read.
+    /// Number of bytes verified.
     pub bytes: u64,
-    /// Damage that was not known before.
+    /// Newly detected corrupt offsets.
     pub found: Option<Range<Offset>>,
 }
 
-/// A slice of a log that is to be checked.
+/// A disk job that verifies one slice of a log.
 #[derive(Debug)]
 pub struct Scrub {
     file: Arc<dyn File>,
     from: ScrubPlace,
-    /// Where the segment ends.
+    /// Size of the segment in bytes.
     end: u64,
     end_offset: Offset,
     bytes_max: u64,
-    /// What is known to be damaged, in places of the file and offsets.
+    /// Known corrupt byte ranges, each with the offset at which the log resumes.
+    // RENAME damaged corrupt_ranges
     damaged: Vec<(Range<u64>, Offset)>,
     epochs: LeaderEpochs,
     compacted: bool,
@@ -62,9 +66,11 @@ pub struct Scrub {
 }
 
 #[derive(Clone, Copy, Debug)]
+// RENAME Checked SliceResult
 struct Checked {
     at: ScrubPlace,
     bytes: u64,
+    // RENAME is_bad is_corrupt
     is_bad: bool,
 }
 
@@ -78,7 +84,7 @@ impl Scrub {
     }
 
     fn check(&self) -> Result<Checked, LogError> {
-        // A file that lost its end is damage, not a disk that fails.
+        // A file that is too short counts as corruption, not as a disk failure.
         let there = self.file.len().doing(|| "reading a segment".into())?;
         let end = self.end.min(there);
         let base = self.from.segment;
@@ -125,8 +131,9 @@ impl Scrub {
         })
     }
 
-    /// The checksum covers neither the leader epoch, which must be the one that is noted for the offset, nor the base offset:
-    /// where that leaves a gap, the batch after must bear it out.
+    /// Checks the header fields that the CRC does not cover. The leader epoch must match the epoch
+    /// cache, and a base offset that leaves a gap must be consistent with the next batch.
+    // RENAME is_placed has_valid_header
     fn is_placed(
         &self,
         header: &BatchHeader,
@@ -158,24 +165,22 @@ impl Job for Scrub {
                 Ok(())
             }
             Err(LogError::Storage { source, .. }) => Err(source),
-            // Nothing else comes of reading; what it is, the next read by a client says.
+            // Reading should cause no other error. If it does, the next fetch reports it.
             Err(_) => Ok(()),
         }
     }
 }
 
 impl PartitionLog {
-    /// The next slice to check, of about `bytes_max` bytes or one batch, from the start of the log or where the last one
-    /// ended; none at the end of what was flushed at the start. What is not flushed may be torn, and is not looked at.
-    ///
-    /// # Errors
-    /// The disk failed.
+    /// Returns a job for the next slice of about `bytes_max` bytes, but at least one batch. It
+    /// starts at `from`, or at the start of the log. Returns `None` when the pass is complete.
+    /// Unflushed data is skipped, because it may be torn.
     pub fn begin_scrub(
         &mut self,
         from: Option<ScrubPlace>,
         bytes_max: u64,
     ) -> Result<Option<Scrub>, LogError> {
-        // What is wholly below the start of the log is nobody's.
+        // Skip segments that are entirely below the log start offset.
         let kept = self.segment_of(self.log_start);
         let kept = kept.and_then(|index| self.segments.get(index));
         let kept = kept.map_or(Offset::ZERO, |segment| segment.base);
@@ -239,11 +244,9 @@ impl PartitionLog {
         }))
     }
 
-    /// Takes in what a slice has shown. Damage is remembered: reads stop before it, and nothing of it is cut off.
-    /// A transaction index that contradicts the markers in the slice is rebuilt (blocking).
-    ///
-    /// # Errors
-    /// The disk failed.
+    /// Applies the result of a scrub job. Corruption is recorded, so that reads stop before it, and
+    /// is not truncated. A transaction index that contradicts the markers in the slice is rebuilt
+    /// (blocking).
     pub fn finish_scrub(&mut self, scrub: &Scrub) -> Result<Scrubbed, LogError> {
         let scrubbed = self.record_scrub(scrub)?;
         let checked = scrub.outcome().filter(|checked| !checked.is_bad);
@@ -275,7 +278,7 @@ impl PartitionLog {
             });
         }
         let Some(checked) = checked else {
-            // It was not checked, or cannot be: what follows may be.
+            // The slice could not be verified, so skip to the next segment.
             let mut next = scrub.from;
             next.position = scrub.end;
             return Ok(Scrubbed {
@@ -292,7 +295,8 @@ impl PartitionLog {
         if checked.is_bad {
             scrubbed.found = self.quarantine(checked.at)?;
             if scrubbed.found.is_none() {
-                // It is known under another place, or gone: what follows in the segment is not looked at before the next time.
+                // The range is already known or no longer exists. Skip the rest of the segment
+                // until the next pass.
                 scrubbed.next = Some(ScrubPlace {
                     position: scrub.end,
                     ..checked.at
@@ -302,10 +306,11 @@ impl PartitionLog {
         Ok(scrubbed)
     }
 
-    /// Reads what may lead over damage that is not known yet. Its segment is scrubbed then, at once, and it is read again without.
+    /// Runs `read`. If it hits unknown corruption, scrubs that segment immediately and retries, so
+    /// that the corrupt range is skipped.
     ///
-    /// # Errors
-    /// As the reading; [`LogError::Damaged`] where it is not flushed.
+    /// Fails with [`LogError::Corrupt`] if the corruption is above the recovery point.
+    // RENAME past_damage retry_skipping_corruption
     pub(crate) fn past_damage<T>(
         &mut self,
         mut read: impl FnMut(&mut Self) -> Result<T, LogError>,
@@ -329,7 +334,8 @@ impl PartitionLog {
         }
     }
 
-    /// Scrubs a segment as far as it is flushed, at once; whether there is damage that was not known.
+    /// Scrubs the flushed part of a segment (blocking), and returns whether new corruption was
+    /// found.
     fn scrub_segment(&mut self, base: Offset) -> Result<bool, LogError> {
         let mut place = ScrubPlace {
             segment: base,
@@ -352,12 +358,12 @@ impl PartitionLog {
         Ok(found)
     }
 
-    /// The next append begins a segment of its own.
+    /// Makes the next append roll a new segment.
     pub fn roll_before_next_append(&mut self) {
         self.must_roll = true;
     }
 
-    /// Looks at a place again that was seen to be bad, and remembers what of the log it takes.
+    /// Determines the extent of the corruption that a scrub job reported, and records it.
     fn quarantine(&mut self, at: ScrubPlace) -> Result<Option<Range<Offset>>, LogError> {
         let Some((index, segment)) = self.segment_at(at.segment) else {
             return Ok(None);
@@ -397,10 +403,11 @@ impl PartitionLog {
         });
         self.damaged.sort_by_key(|damage| damage.offsets.start);
         self.positions.clear();
-        // An append goes on after a rest that cannot be read.
+        // Do not append directly after a corrupt tail.
         self.must_roll |= end == self.log_end;
         match self.save_damage() {
-            // It is repaired all the same, and a pass after the next start finds what is not repaired by then.
+            // The range is still repaired. If the broker restarts first, a later pass finds it
+            // again.
             Err(LogError::DiskFull { .. } | LogError::TooManyOpenFiles { .. }) => {}
             other => other?,
         }

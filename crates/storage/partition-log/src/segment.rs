@@ -1,4 +1,4 @@
-//! One segment of a log: a file of batches and what is indexed of it.
+//! A log segment: a file of record batches and its indexes.
 
 use std::time::Duration;
 
@@ -11,49 +11,48 @@ use crate::files::LogFiles;
 use crate::index::{Entry as _, Index, OffsetEntry, TimeEntry};
 use crate::names::FileKind;
 
-/// Index entries that are kept in memory before they are written: some 16 MiB of batches at Kafka's
+/// Maximum number of index entries buffered in memory. They cover about 16 MiB at the default index
 /// interval.
 const UNSAVED_ENTRIES_MAX: usize = 4096;
 
-/// How far a record's time may lie after its append before the time of the append counts instead.
+/// If a timestamp is further than this ahead of the append time, the append time is used instead.
 pub(crate) const FUTURE_SLACK_MS: i64 = 24 * 3600 * 1000;
 
-/// The latest time up to some point, and the last offset of the first batch that has it.
+/// A largest timestamp, and the last offset of the first batch that has it.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+// RENAME Largest MaxTimestamp
 pub(crate) struct Largest {
     pub(crate) timestamp: Timestamp,
     pub(crate) offset: Offset,
 }
 
-/// A segment. Only the last of a log is appended to.
+/// The in-memory state of a segment.
 #[derive(Clone, Debug)]
 pub(crate) struct Segment {
     pub(crate) base: Offset,
-    /// Bytes of batches: the length of the file.
+    /// Size of the `.log` file in bytes.
     pub(crate) size: u64,
-    /// When it was made or, of a segment found at a start, that start.
+    /// Creation time, or the startup time for a segment that was loaded from disk.
     pub(crate) created: Timestamp,
-    /// When it was appended to last, by the same rule.
+    /// Time of the last append, or the startup time for a segment that was loaded from disk.
     pub(crate) appended: Timestamp,
-    /// The latest time of the first batch: what `segment.ms` counts from. None where not read yet.
+    /// Max timestamp of the first batch, from which `segment.ms` counts. `None` until it is read.
     pub(crate) first_timestamp: Option<Timestamp>,
-    /// The latest time of all; none where not read yet.
+    /// Largest timestamp in the segment. `None` until it is read.
     pub(crate) largest: Option<Largest>,
     pub(crate) offsets: Index<OffsetEntry>,
     pub(crate) times: Index<TimeEntry>,
-    /// Whether the index files are missing or cannot be right, so that they must be made again
-    /// before use.
+    /// Whether the indexes are missing or invalid, and must be rebuilt before use.
     pub(crate) index_lost: bool,
-    /// Whether it has an index of aborted transactions.
+    /// Whether the segment has a transaction index.
     pub(crate) has_aborted: bool,
-    /// Whether that has entries that are not flushed.
+    /// Whether the transaction index has unflushed entries.
     pub(crate) has_unflushed_aborted: bool,
-    /// Bytes appended since the last entry of the index.
+    /// Bytes appended since the last index entry.
     bytes_since_entry: u64,
 }
 
 impl Segment {
-    /// A new one, empty.
     pub(crate) fn new(base: Offset, now: Timestamp) -> Self {
         Self {
             base,
@@ -74,7 +73,8 @@ impl Segment {
         }
     }
 
-    /// One that was found, with the lengths of its files; an index that is missing is none.
+    /// Creates a segment from the sizes of its existing files. `None` stands for a missing index.
+    // RENAME found from_file_sizes
     pub(crate) fn found(
         base: Offset,
         size: u64,
@@ -98,12 +98,12 @@ impl Segment {
         segment
     }
 
-    /// Offset from the base, as indexes store it.
+    /// Returns `offset` relative to the base offset, as stored in the indexes.
     pub(crate) fn relative(&self, offset: Offset) -> u32 {
         u32::try_from(offset - self.base).unwrap_or(u32::MAX)
     }
 
-    /// Takes note of a batch that lies at the end of the segment, in the file already.
+    /// Updates the size and the indexes for a batch that was written at the end of the segment.
     pub(crate) fn index_batch(&mut self, header: &BatchHeader, config: &LogConfig) {
         let position = self.size;
         let bytes = header.size_in_bytes() as u64;
@@ -133,11 +133,10 @@ impl Segment {
         self.size += bytes;
     }
 
-    /// Adds the latest time to the time index, unless it is there.
+    /// Adds the largest timestamp to the time index, unless it is already there.
     pub(crate) fn index_time(&mut self) {
         let Some(largest) = self.largest else { return };
-        // An index whose last entry was not read yet holds the latest time already: nothing was
-        // appended since.
+        // If the last entry was never read, nothing has been appended, and the index is up to date.
         let indexed = match self.times.cached_last() {
             Some(entry) => entry.timestamp,
             None if self.times.len() == 0 => Timestamp::NONE.0,
@@ -152,7 +151,7 @@ impl Segment {
         }
     }
 
-    /// Forgets what was indexed, before the segment is scanned again from its start.
+    /// Removes the indexes before the segment is scanned again.
     pub(crate) fn reset(&mut self, files: &LogFiles) -> Result<(), LogError> {
         for kind in [
             FileKind::OffsetIndex,
@@ -171,16 +170,17 @@ impl Segment {
         Ok(())
     }
 
-    /// Whether both indexes take another `entries`.
+    /// Returns whether both indexes have room for `entries` more entries.
     pub(crate) fn has_index_space(&self, entries: u64, config: &LogConfig) -> bool {
         let space = config.segment_index_bytes;
-        // Kafka keeps one entry of the time index free for the last time of the segment.
+        // Kafka reserves one time index entry for the segment's final timestamp.
         self.offsets.len() + entries <= (space / OffsetEntry::SIZE).max(1)
             && self.times.len() + entries < (space / TimeEntry::SIZE).max(2)
     }
 
-    /// Whether a batch fits after `bytes` and `batches` more that are about to be written. An empty
-    /// segment takes any batch.
+    /// Returns whether a batch fits after `batches` pending batches that total `bytes`. An empty
+    /// segment accepts a batch of any size.
+    // RENAME takes has_room_for
     pub(crate) fn takes(
         &self,
         next: &BatchHeader,
@@ -189,7 +189,7 @@ impl Segment {
         config: &LogConfig,
     ) -> bool {
         let size = self.size + bytes;
-        // Positions are 32 bits and signed in Kafka's index.
+        // Kafka's index stores positions as signed 32-bit integers.
         let limit = config.segment_bytes.min(i32::MAX.unsigned_abs().into());
         let fits = size == 0 || size + next.size_in_bytes() as u64 <= limit;
         let in_reach = next.last_offset() - self.base <= i64::from(i32::MAX);
@@ -208,7 +208,7 @@ impl Segment {
         self.times.save(|| files.create(base, FileKind::TimeIndex))
     }
 
-    /// The latest time in the segment; [`Timestamp::NONE`] where no record has one.
+    /// Returns the segment's largest timestamp, which is [`Timestamp::NONE`] if no record has one.
     pub(crate) fn largest(&mut self, files: &LogFiles) -> Result<Largest, LogError> {
         if let Some(largest) = self.largest {
             return Ok(largest);
@@ -229,7 +229,7 @@ impl Segment {
         Ok(largest)
     }
 
-    /// The last indexed batch that ends at or below `offset`.
+    /// Returns the last index entry whose batch ends at or below `offset`.
     pub(crate) fn floor(
         &self,
         files: &LogFiles,
@@ -243,7 +243,7 @@ impl Segment {
             .1)
     }
 
-    /// The last indexed batch that begins at or below `position`.
+    /// Returns the last index entry whose batch starts at or before `position`.
     pub(crate) fn floor_of_position(
         &self,
         files: &LogFiles,
@@ -256,8 +256,9 @@ impl Segment {
             .1)
     }
 
-    /// Cuts the segment at a batch that begins at `position` with `offset`. The times are to be set
-    /// by the caller.
+    /// Truncates the size and the indexes to the batch at `position` and `offset`. The caller must
+    /// update the largest timestamp.
+    // RENAME cut truncate
     pub(crate) fn cut(
         &mut self,
         files: &LogFiles,
@@ -275,7 +276,7 @@ impl Segment {
             .times
             .prefix(|entry| entry.relative < relative, times)?;
         self.times.truncate(kept, times)?;
-        // What is appended next is compared with it.
+        // Cache the last entry, which the next append is compared with.
         self.times.last(times)?;
         self.size = position;
         self.bytes_since_entry = 0;
@@ -285,14 +286,16 @@ impl Segment {
         Ok(())
     }
 
-    /// The time of the first batch, unless it is unknown, missing or far in the future.
+    /// Returns the first batch's timestamp, unless it is unknown, missing or far in the future.
     pub(crate) fn plausible_first_time(&self) -> Option<Timestamp> {
         let latest = self.appended.0.saturating_add(FUTURE_SLACK_MS);
         self.first_timestamp
             .filter(|first| (0..=latest).contains(&first.0))
     }
 
-    /// Whether `segment.ms` is over, by the times of records, or where they have none by the clock.
+    /// Returns whether `segment.ms` has elapsed, measured by record timestamps or, without them, by
+    /// the clock.
+    // RENAME is_over_time is_due_for_roll
     pub(crate) fn is_over_time(
         &self,
         next: Timestamp,
@@ -312,8 +315,8 @@ impl Segment {
         self.size > 0 && waited > i64::try_from(limit.as_millis()).unwrap_or(i64::MAX)
     }
 
-    /// A share of `segment.jitter.ms` that is another for each segment, so that not all logs roll
-    /// at once.
+    /// Returns this segment's share of `segment.jitter.ms`, which keeps logs from rolling at the
+    /// same time.
     fn jitter(&self, config: &LogConfig, partition: &TopicPartition) -> Duration {
         let most =
             u64::try_from(config.segment_jitter_ms.min(config.segment_ms).as_millis()).unwrap_or(0);

@@ -1,5 +1,4 @@
-//! What is derived from the batches of a log and kept beside it: leader epochs, producers, aborted
-//! transactions.
+//! Loads, updates and saves the state that is derived from a log: leader epochs and producer state.
 
 use std::ops::{ControlFlow, Range};
 
@@ -15,22 +14,17 @@ use crate::log::PartitionLog;
 use crate::names::{FileKind, LEADER_EPOCHS, file_name, parse_file_name};
 use crate::scan::HeaderScan;
 
-/// A control batch is one small record; nothing larger is inflated to look for it.
+/// Decompression limit for a control batch, which holds one small record.
 const CONTROL_BYTES_MAX: u64 = 64 << 10;
 
 impl PartitionLog {
-    /// The leader epochs and where they begin.
-    ///
-    /// # Errors
-    /// They had to be read first, and the disk failed or what is on it is damaged.
+    /// Returns the leader epoch cache, loading it if necessary.
     pub fn epochs(&mut self) -> Result<&LeaderEpochs, LogError> {
         self.epochs_mut().map(|epochs| &*epochs)
     }
 
-    /// Where a leader epoch ends, for a reader that compares its log with this one. None where this log cannot say.
-    ///
-    /// # Errors
-    /// As [`PartitionLog::epochs`].
+    /// Returns the end offset of a leader epoch, which readers use to detect divergence. Returns
+    /// `None` if the epoch is unknown.
     pub fn end_of_epoch(&mut self, epoch: LeaderEpoch) -> Result<Option<EpochEnd>, LogError> {
         let (start, end) = (self.log_start, self.log_end);
         let epochs = self.epochs()?;
@@ -45,7 +39,7 @@ impl PartitionLog {
         Ok(Some(found))
     }
 
-    /// Whether a range has neither batches nor damage.
+    /// Returns whether `range` contains neither batches nor corruption.
     fn is_gap(&mut self, range: Range<Offset>) -> Result<bool, LogError> {
         let mut is_gap = self.damaged.iter().all(|it| it.offsets.start >= range.end);
         self.for_each_header(range.start, range.end, |_, _| {
@@ -55,8 +49,9 @@ impl PartitionLog {
         Ok(is_gap)
     }
 
-    /// The leader epochs, while they are in memory.
+    /// Returns the leader epoch cache if it is loaded.
     #[must_use]
+    // RENAME known_epochs loaded_epochs
     pub fn known_epochs(&self) -> Option<&LeaderEpochs> {
         self.epochs.as_deref()
     }
@@ -72,8 +67,9 @@ impl PartitionLog {
         Ok(self.epochs.get_or_insert_default())
     }
 
-    /// The epochs of a log whose file of epochs is lost and whose batches are damaged. The search for damage compares batches
-    /// with the epochs, so it runs without any here.
+    /// Rebuilds the leader epochs when the checkpoint is lost and some batches are corrupt.
+    /// Scrubbing compares batches with the epoch cache, so an empty cache is installed meanwhile.
+    // RENAME read_epochs_past_damage read_epochs_skipping_corruption
     fn read_epochs_past_damage(&mut self) -> Result<LeaderEpochs, LogError> {
         self.epochs = Some(Box::default());
         let loaded = self.past_damage(|log| log.read_epochs(log.log_end));
@@ -81,8 +77,8 @@ impl PartitionLog {
         loaded
     }
 
-    /// The epochs of the batches below `end`, from the file or, where it is of no use, from the
-    /// batches.
+    /// Loads the leader epochs below `end` from the checkpoint, or from the batches if the
+    /// checkpoint is missing or corrupt.
     pub(crate) fn read_epochs(&mut self, end: Offset) -> Result<LeaderEpochs, LogError> {
         let mut epochs = match self.written_epochs()? {
             Some(written) => self.with_epochs_below(&written, end)?,
@@ -91,14 +87,14 @@ impl PartitionLog {
                 self.epochs_of_batches(end)?
             }
         };
-        // An epoch that began at the end is forgotten here, and has to be in the file as well: what is written there may be of an
-        // earlier one.
+        // An empty epoch at `end` must be removed from the checkpoint too, because the next batch
+        // may belong to an earlier epoch.
         self.epochs_unsaved |= epochs.truncate_from_end(end) && self.exists;
         epochs.truncate_from_start(self.log_start);
         Ok(epochs)
     }
 
-    /// The epochs that the batches below `end` name.
+    /// Derives the leader epochs from the batches below `end`.
     fn epochs_of_batches(&mut self, end: Offset) -> Result<LeaderEpochs, LogError> {
         let mut epochs = LeaderEpochs::new();
         self.for_each_header(self.log_start, end, |_, header| {
@@ -108,8 +104,8 @@ impl PartitionLog {
         Ok(epochs)
     }
 
-    /// Adds the epochs of batches below those that are written down. A crash may have set the log start back to before a
-    /// deletion that the written epochs know of already: records that are back have an epoch, too.
+    /// Adds the epochs of batches below the first checkpointed epoch. A crash may have restored
+    /// deleted records whose epochs were already removed from the checkpoint.
     fn with_epochs_below(
         &mut self,
         written: &LeaderEpochs,
@@ -130,20 +126,19 @@ impl PartitionLog {
         Ok(epochs)
     }
 
-    /// The epochs as they were written down last; none where there is no such file, or it is damaged.
+    /// Reads the leader epoch checkpoint. Returns `None` if it is missing or corrupt.
+    // RENAME written_epochs read_epoch_checkpoint
     pub(crate) fn written_epochs(&self) -> Result<Option<LeaderEpochs>, LogError> {
         let content = read_if_present(self.files.disk(), &self.files.path(LEADER_EPOCHS))?;
         let text = content.and_then(|content| String::from_utf8(content).ok());
         Ok(text.and_then(|text| LeaderEpochs::decode(&text).ok()))
     }
 
-    /// Notes that `epoch` begins at the log end offset: what a new leader does before it serves.
-    ///
-    /// # Errors
-    /// As [`PartitionLog::epochs`].
+    /// Records that `epoch` starts at the log end offset. A new leader calls this before serving
+    /// requests.
     ///
     /// # Panics
-    /// When the epoch is negative or below one that has written.
+    /// If `epoch` is below the latest epoch.
     pub fn assign_epoch(&mut self, epoch: LeaderEpoch) -> Result<(), LogError> {
         let end = self.log_end;
         let epochs = self.epochs_mut()?;
@@ -161,7 +156,7 @@ impl PartitionLog {
         Ok(())
     }
 
-    /// Writes the file of leader epochs, unflushed.
+    /// Writes the leader epoch checkpoint without flushing it.
     pub(crate) fn save_epochs(&mut self) -> Result<(), LogError> {
         if !self.epochs_unsaved || !self.exists {
             return Ok(());
@@ -186,8 +181,9 @@ impl PartitionLog {
         Ok(())
     }
 
-    /// Writes down at once, and flushed, that no leader epoch is known. An epoch from before would tell a leader, after a crash,
-    /// that an empty log is at odds with its own.
+    /// Durably clears the leader epoch checkpoint. After a crash, a stale epoch would make the
+    /// empty log appear to diverge from the leader's.
+    // RENAME forget_written_epochs clear_epoch_checkpoint
     pub(crate) fn forget_written_epochs(&self) -> Result<(), LogError> {
         let path = self.files.path(LEADER_EPOCHS);
         let text = LeaderEpochs::new().encode();
@@ -195,19 +191,13 @@ impl PartitionLog {
         written.doing(|| format!("writing {}", path.display()))
     }
 
-    /// What producers have written.
-    ///
-    /// # Errors
-    /// It had to be read first, and the disk failed or what is on it is damaged.
+    /// Returns the producer state, loading it if necessary.
     pub fn producers(&mut self) -> Result<&Producers, LogError> {
         self.producers_mut().map(|producers| &*producers)
     }
 
-    /// As [`PartitionLog::producers`], to note what the high watermark passed or which producers
-    /// expired. Appends are noted by the log itself.
-    ///
-    /// # Errors
-    /// As [`PartitionLog::producers`].
+    /// Like [`PartitionLog::producers`], but allows applying the high watermark and expiring
+    /// producers. The log applies appends itself.
     pub fn producers_mut(&mut self) -> Result<&mut Producers, LogError> {
         if self.producers.is_none() {
             let loaded = self.past_damage(|log| log.read_producers(log.log_end))?;
@@ -216,16 +206,16 @@ impl PartitionLog {
         Ok(self.producers.get_or_insert_default())
     }
 
-    /// Forgets producers that have written nothing for `expiration_ms`; how many. A log whose
-    /// producers are not in memory is left alone: they expire once they were read.
+    /// Removes producers that have been idle for `expiration_ms`, and returns their number. Does
+    /// nothing if the producer state is not loaded.
     pub fn expire_producers(&mut self, now: Timestamp, expiration_ms: i64) -> usize {
         self.producers
             .as_mut()
             .map_or(0, |producers| producers.expire(now, expiration_ms))
     }
 
-    /// The producers of the batches below `end`: from the newest snapshot that can be read, and the
-    /// batches after it.
+    /// Loads the producer state as of `end` from the latest valid snapshot and the batches after
+    /// it.
     pub(crate) fn read_producers(&mut self, end: Offset) -> Result<Producers, LogError> {
         if !self.exists || self.segments.is_empty() {
             return Ok(Producers::new());
@@ -273,7 +263,8 @@ impl PartitionLog {
         })
     }
 
-    /// The offsets of the snapshots in the directory, rising. Some may have been removed.
+    /// Returns the offsets of the producer snapshots in ascending order. Some of the files may no
+    /// longer exist.
     pub(crate) fn snapshots(&self) -> Result<Vec<Offset>, LogError> {
         match &self.found_snapshots {
             Some(found) => Ok(found.to_vec()),
@@ -291,15 +282,15 @@ impl PartitionLog {
             return Ok(None);
         };
         if let Some(windows) = read(FileKind::Window)? {
-            // Of no use when damaged: a retry of an older batch is then refused, and nothing is
-            // written twice.
+            // Ignore a corrupt file. A retry of an older batch is then rejected, but never
+            // duplicated.
             let _ = producers.restore_windows(&windows);
         }
         Ok(Some(producers))
     }
 
-    /// Writes what producers have written up to the end of the log, as Kafka does when it begins a
-    /// segment. It is derived: where there is no space for it nothing is lost.
+    /// Writes a producer snapshot at the log end offset, as Kafka does when it rolls a segment. A
+    /// full disk is not an error, because the state can be rebuilt from the log.
     pub(crate) fn write_snapshot(&mut self) -> Result<(), LogError> {
         let end = self.log_end;
         let producers = self.producers()?;
@@ -331,7 +322,7 @@ impl PartitionLog {
         Ok(())
     }
 
-    /// Removes the snapshots at `offset` and above: what they say is no longer true.
+    /// Removes the producer snapshots at or above `offset`.
     pub(crate) fn remove_snapshots_from(&self, offset: Offset) -> Result<(), LogError> {
         for base in self.snapshots()?.into_iter().filter(|base| *base >= offset) {
             self.files.remove(&file_name(base, FileKind::Snapshot))?;
@@ -340,8 +331,8 @@ impl PartitionLog {
         Ok(())
     }
 
-    /// Calls `visit` with the header of every batch that overlaps with the range, and a way to get
-    /// the whole batch, until it says to stop. Damage is skipped.
+    /// Calls `visit` for each batch that overlaps `from..end`, until it breaks. `visit` receives a
+    /// function that reads the whole batch, and the header. Known corrupt ranges are skipped.
     pub(crate) fn for_each_header(
         &mut self,
         from: Offset,
@@ -405,7 +396,8 @@ impl PartitionLog {
         Ok(())
     }
 
-    /// Bytes that are not what they should be, met outside of recovery.
+    /// Builds the error for invalid bytes that were found outside recovery.
+    // RENAME damaged_here corruption_error
     pub(crate) fn damaged_here(
         &self,
         index: usize,
@@ -413,20 +405,20 @@ impl PartitionLog {
         bad: &crate::scan::Bad,
     ) -> LogError {
         let end = self.segment_end(index).max(expected.next());
-        let why = format!(
+        let reason = format!(
             "{} at byte {} of {}",
-            bad.why,
+            bad.reason,
             bad.position,
             self.segment_name(index)
         );
         LogError::Damaged {
             offsets: expected..end,
-            why,
+            reason,
         }
     }
 }
 
-/// The offsets of the producer snapshots among the files of a log.
+/// Returns the offsets of the producer snapshots among the given file names.
 pub(crate) fn snapshots_among<'a>(names: impl Iterator<Item = &'a String>) -> Vec<Offset> {
     let files = names.filter_map(|name| parse_file_name(name));
     let snapshots = files.filter(|(_, kind)| *kind == FileKind::Snapshot);
@@ -445,13 +437,14 @@ pub(crate) fn read_batch(
     Batch::stored(&bytes.into()).map_err(|error| LogError::InvalidBatch(error.to_string()))
 }
 
-/// The marker in a control batch, if it ends a transaction.
+/// Parses the transaction marker in a control batch, if it has one.
 pub(crate) fn parse_marker(batch: &Batch) -> Option<EndTransactionMarker> {
     let record = batch.records(CONTROL_BYTES_MAX).ok()?.next()?.ok()?;
     EndTransactionMarker::parse(&record.key?, &record.value?)
 }
 
-/// Notes the epoch of a batch; whether it is a new one.
+/// Adds a batch's leader epoch to the cache, and returns whether the epoch is new.
+// RENAME note_epoch update_epochs
 pub(crate) fn note_epoch(epochs: &mut LeaderEpochs, header: &BatchHeader) -> bool {
     let latest = epochs
         .latest()
@@ -459,7 +452,8 @@ pub(crate) fn note_epoch(epochs: &mut LeaderEpochs, header: &BatchHeader) -> boo
     header.leader_epoch > latest && epochs.assign(header.leader_epoch, header.base_offset)
 }
 
-/// Notes what a producer wrote, or how its transaction ended; the transaction, if it was aborted.
+/// Applies a batch or marker to the producer state. Returns the transaction that it aborts, if any.
+// RENAME note_producer update_producers
 pub(crate) fn note_producer(
     producers: &mut Producers,
     header: &BatchHeader,

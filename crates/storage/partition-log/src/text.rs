@@ -1,10 +1,10 @@
-//! Small text files: offsets per partition, a topic's id, and properties.
+//! Kafka's text file formats: offset checkpoints, `partition.metadata` and properties files.
 
 use std::fmt::Write as _;
 
 use types::{Offset, PartitionIndex, TopicId, TopicName, TopicPartition};
 
-/// A checkpoint file: version zero, the number of lines, the lines.
+/// Encodes a checkpoint file: the version (0), the entry count and one line per entry.
 fn write_lines(lines: impl ExactSizeIterator<Item = String>) -> Vec<u8> {
     let mut text = format!("0\n{}\n", lines.len());
     for line in lines {
@@ -14,7 +14,7 @@ fn write_lines(lines: impl ExactSizeIterator<Item = String>) -> Vec<u8> {
     text.into_bytes()
 }
 
-/// The lines of a checkpoint file; none when it is not one, or not whole.
+/// Returns the entries of a checkpoint file, or `None` if it is malformed or truncated.
 fn read_lines(content: &[u8]) -> Option<Vec<&str>> {
     let mut lines = std::str::from_utf8(content).ok()?.lines();
     if lines.next()?.trim() != "0" {
@@ -25,7 +25,7 @@ fn read_lines(content: &[u8]) -> Option<Vec<&str>> {
     (lines.len() == count).then_some(lines)
 }
 
-/// Offsets of partitions: "topic partition offset".
+/// Encodes an offset checkpoint, whose lines have the form `topic partition offset`.
 pub(crate) fn write_offsets<'a>(
     offsets: impl ExactSizeIterator<Item = (&'a TopicPartition, &'a Offset)>,
 ) -> Vec<u8> {
@@ -46,7 +46,7 @@ pub(crate) fn read_offsets(content: &[u8]) -> Option<Vec<(TopicPartition, Offset
     read_lines(content)?.into_iter().map(parse).collect()
 }
 
-/// `partition.metadata`, without a newline at the end.
+/// Encodes `partition.metadata`, which has no trailing newline.
 pub(crate) fn write_partition_metadata(topic_id: TopicId) -> Vec<u8> {
     format!("version: 0\ntopic_id: {topic_id}").into_bytes()
 }
@@ -62,7 +62,7 @@ pub(crate) fn read_partition_metadata(content: &[u8]) -> Option<TopicId> {
         .flatten()
 }
 
-/// The value of `key` in a file of properties.
+/// Returns the value of `key` in a properties file.
 pub(crate) fn property<'a>(content: &'a str, key: &str) -> Option<&'a str> {
     content
         .lines()
@@ -72,11 +72,11 @@ pub(crate) fn property<'a>(content: &'a str, key: &str) -> Option<&'a str> {
         .map(|(_, value)| value.trim())
 }
 
-/// A file of properties.
+/// Encodes a properties file.
 pub(crate) fn write_properties(properties: &[(&str, &str)]) -> Vec<u8> {
     let mut text = String::new();
     for (key, value) in properties {
-        // Writing into a string does not fail.
+        // Writing to a string cannot fail.
         let _ = writeln!(text, "{key}={value}");
     }
     text.into_bytes()
@@ -87,7 +87,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn checkpoints_read_back_and_a_cut_one_is_refused() {
+    fn offset_checkpoint_round_trips_and_rejects_missing_entries() {
         let key = TopicPartition {
             topic: TopicName::trusted("a-b"),
             partition: PartitionIndex(3),
@@ -106,7 +106,7 @@ mod tests {
     }
 
     #[test]
-    fn partition_metadata_has_kafka_s_bytes() {
+    fn partition_metadata_uses_kafka_format() {
         let id = TopicId::from_u128(1);
         let content = write_partition_metadata(id);
         assert_eq!(content, b"version: 0\ntopic_id: AAAAAAAAAAAAAAAAAAAAAQ");

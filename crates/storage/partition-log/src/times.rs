@@ -1,7 +1,7 @@
-//! Finding records by their time.
+//! Looks up records by timestamp.
 //!
-//! A time index carries no checksum either, and what goes by it is answered to clients, or deleted: what it says is believed
-//! where the batch that it names bears it out.
+//! The time index has no checksum, yet it determines `ListOffsets` responses and retention. An
+//! entry is therefore trusted only if the batch that it points to confirms it.
 
 use std::cmp::Reverse;
 use std::ops::ControlFlow;
@@ -16,14 +16,11 @@ use crate::read::Located;
 use crate::scan::HeaderScan;
 use crate::segment::Largest;
 
-/// What a batch may inflate to when a record is looked for in it.
+/// Maximum decompressed size of a batch during a lookup.
 const INFLATED_BYTES_MAX: u64 = 256 << 20;
 
 impl PartitionLog {
-    /// The first record at or after `timestamp`, in offset order.
-    ///
-    /// # Errors
-    /// The disk failed, or a batch on the way is damaged.
+    /// Returns the first record, in offset order, whose timestamp is at least `timestamp`.
     pub fn offset_for_timestamp(
         &mut self,
         timestamp: Timestamp,
@@ -44,8 +41,9 @@ impl PartitionLog {
         Ok(None)
     }
 
-    /// The latest time in a segment. Its index is made again where it does not end with that: a crash may have left zeroes of
-    /// it, which are a time long ago, or its first entries only.
+    /// Returns a segment's largest timestamp. Rebuilds the time index if its last entry is wrong,
+    /// because a crash may have zeroed or truncated it.
+    // RENAME largest_in max_timestamp_in
     pub(crate) fn largest_in(&mut self, index: usize) -> Result<Largest, LogError> {
         for is_retry in [false, true] {
             self.ensure_index(index)?;
@@ -65,7 +63,9 @@ impl PartitionLog {
         })
     }
 
-    /// Whether the batch at an offset has that time, and none behind it in the segment a later one.
+    /// Returns whether the batch at `latest.offset` has that timestamp, and no later batch in the
+    /// segment has a larger one.
+    // RENAME is_latest verify_max_timestamp
     fn is_latest(&mut self, index: usize, latest: Largest) -> Result<bool, LogError> {
         let Some(located) = self.batch_with_time(index, latest)? else {
             return Ok(false);
@@ -83,7 +83,7 @@ impl PartitionLog {
                 (position, expected) = (damage.bytes.end, damage.offsets.end);
                 continue;
             }
-            // To make the index again would end at damage that was not known, too.
+            // Rebuilding the index would stop at this unknown corruption too.
             let Ok(header) = scan.at(position, base, expected)? else {
                 break;
             };
@@ -96,7 +96,8 @@ impl PartitionLog {
         Ok(true)
     }
 
-    /// An offset in a segment such that no record below it is as late as `timestamp`.
+    /// Returns an offset in the segment below which all timestamps are less than `timestamp`.
+    // RENAME floor_of_time floor_offset_for_timestamp
     fn floor_of_time(&mut self, index: usize, timestamp: Timestamp) -> Result<Offset, LogError> {
         for is_retry in [false, true] {
             self.ensure_index(index)?;
@@ -123,7 +124,8 @@ impl PartitionLog {
         Ok(self.log_start)
     }
 
-    /// The batch that an entry of a time index names; none where there is no such batch, or damage.
+    /// Returns the batch that a time index entry points to, or `None` if it is missing, corrupt or
+    /// has another timestamp.
     fn batch_with_time(
         &mut self,
         index: usize,
@@ -140,6 +142,7 @@ impl PartitionLog {
         }))
     }
 
+    // RENAME distrust_index invalidate_index
     fn distrust_index(&mut self, index: usize) {
         if let Some(segment) = self.segments.get_mut(index) {
             segment.index_lost = segment.size > 0;
@@ -168,11 +171,8 @@ impl PartitionLog {
         Ok(found)
     }
 
-    /// The record with the latest time of those that were not deleted, the first of them where several share it; none in a log
-    /// without times.
-    ///
-    /// # Errors
-    /// As [`PartitionLog::offset_for_timestamp`].
+    /// Returns the first record with the largest timestamp at or above the log start offset, or
+    /// `None` if no record has a timestamp.
     pub fn offset_of_max_timestamp(&mut self) -> Result<Option<FoundTimestamp>, LogError> {
         let mut segments = Vec::new();
         for index in self.segment_of(self.log_start).unwrap_or(0)..self.segments.len() {
@@ -181,7 +181,7 @@ impl PartitionLog {
             }
             segments.push((index, self.largest_in(index)?));
         }
-        // The first of equal times stays the first.
+        // The sort is stable, so the earlier segment wins a tie.
         segments.sort_by_key(|(_, largest)| Reverse(largest.timestamp));
         let mut latest: Option<FoundTimestamp> = None;
         for (index, largest) in segments {
@@ -198,8 +198,10 @@ impl PartitionLog {
         Ok(latest)
     }
 
-    /// The record with the latest time in a segment. All headers are read where the index names a record that is gone: it was
-    /// deleted by its offset, or compaction has emptied its batch, which keeps its time.
+    /// Returns the record with the largest timestamp in a segment. Falls back to reading all
+    /// headers if the indexed record is below the log start offset, or if compaction emptied its
+    /// batch, which keeps its timestamp.
+    // RENAME latest_in max_timestamp_record_in
     fn latest_in(
         &mut self,
         index: usize,
@@ -232,7 +234,9 @@ impl PartitionLog {
         latest.map_or(Ok(None), |latest| self.record_of(latest))
     }
 
-    /// The first record with that time in the batch at that offset, unless it was deleted.
+    /// Returns the first record with the given timestamp in the batch at the given offset, unless
+    /// it was deleted.
+    // RENAME record_of find_record_with_timestamp
     fn record_of(&mut self, latest: Largest) -> Result<Option<FoundTimestamp>, LogError> {
         let Some(located) = self.locate(latest.offset)? else {
             return Ok(None);
@@ -262,7 +266,7 @@ impl PartitionLog {
     }
 }
 
-/// The first record of a batch that `hit` takes.
+/// Returns the first record in a batch that satisfies `hit`.
 fn find_record(
     batch: &Batch,
     header: &BatchHeader,
@@ -288,7 +292,8 @@ fn find_record(
     Ok(None)
 }
 
-/// The latest time of the records of a batch that are not below `start`.
+/// Returns the largest timestamp of a batch's records at or above offset `start`.
+// RENAME latest_from max_timestamp_from
 fn latest_from(batch: &Batch, header: &BatchHeader, start: Offset) -> Result<Timestamp, LogError> {
     let damaged = |error: BatchError| damaged(header, &error);
     let mut latest = Timestamp::NONE;
@@ -301,9 +306,10 @@ fn latest_from(batch: &Batch, header: &BatchHeader, start: Offset) -> Result<Tim
     Ok(latest)
 }
 
+// RENAME damaged corrupt_batch_error
 fn damaged(header: &BatchHeader, error: &BatchError) -> LogError {
     LogError::Damaged {
         offsets: header.base_offset..header.next_offset(),
-        why: error.to_string(),
+        reason: error.to_string(),
     }
 }

@@ -22,11 +22,10 @@ use crate::state::{parse_marker, read_batch};
 const PLACEHOLDER: &[u8] = &[0xff];
 
 impl PartitionLog {
-    /// Returns the aborted transactions that overlap with the range of offsets.
+    /// Returns the aborted transactions that overlap `offsets`.
     ///
-    /// # Errors
-    /// [`LogError::Damaged`] if the range overlaps with a transaction whose marker may be in a
-    /// corrupt range. The disk failed.
+    /// Fails with [`LogError::Corrupt`] if the range overlaps a transaction whose marker may be in
+    /// a corrupt range.
     pub fn aborted_in(
         &mut self,
         offsets: Range<Offset>,
@@ -110,9 +109,7 @@ impl PartitionLog {
         let file = self
             .files
             .create(segment.base, FileKind::TransactionIndex)?;
-        let len = file
-            .len()
-            .doing(|| "reading an index of transactions".into())?;
+        let len = file.len().doing(|| "reading a transaction index".into())?;
         self.flush.directory_changed |= len == 0;
         // The new entry must not make an index that lost its earlier entries look complete.
         let prefix = match had_entries && len == 0 {
@@ -120,7 +117,7 @@ impl PartitionLog {
             false => &[],
         };
         file.write_all_at(&[prefix, &aborted.encode()], len)
-            .doing(|| "writing an index of transactions".into())
+            .doing(|| "writing a transaction index".into())
     }
 
     /// Removes the entries of markers at or above `end`. A malformed index is left for its rebuild.
@@ -132,7 +129,7 @@ impl PartitionLog {
         let kept = entries.partition_point(|aborted| aborted.last_offset < end);
         let file = self.files.open(segment.base, FileKind::TransactionIndex)?;
         file.set_len((kept * ABORTED_TRANSACTION_LEN) as u64)
-            .doing(|| "truncating an index of transactions".into())?;
+            .doing(|| "truncating a transaction index".into())?;
         segment.has_aborted = kept > 0;
         Ok(())
     }
@@ -232,16 +229,16 @@ impl PartitionLog {
 
     /// Rebuilds the indexes of the given segments, which are in ascending order.
     pub(crate) fn rebuild_indexes(&mut self, segments: &[usize]) -> Result<(), LogError> {
-        let mut known = (self.first_live_segment(), Producers::new());
+        let (mut first, mut initial) = (self.first_live_segment(), Producers::new());
         for &index in segments {
             let (mut producers, entries) = self.past_damage(|log| {
-                let mut producers = log.producers_at_segment(index, known.clone())?;
+                let mut producers = log.producers_at_segment(index, first, initial.clone())?;
                 let entries = log.replay_segment(index, Offset::MAX, &mut producers)?;
                 Ok((producers, entries))
             })?;
             self.replace_aborted(index, &entries)?;
             producers.on_high_watermark(Offset::MAX);
-            known = (index + 1, producers);
+            (first, initial) = (index + 1, producers);
         }
         Ok(())
     }

@@ -1,4 +1,4 @@
-//! Cutting a log at either end.
+//! Truncates the end of a log, and advances its start.
 
 use std::ops::ControlFlow;
 
@@ -13,28 +13,29 @@ use crate::log::{PartitionLog, Writer};
 use crate::names::FileKind;
 use crate::segment::Largest;
 
-/// Where a log is cut, and what is true of what is left.
+/// The point at which a log is truncated, and the resulting state.
+// RENAME Cut TruncationPlan
 struct Cut {
-    /// The segment that becomes the last, and where its file ends then.
+    /// Index of the segment that becomes the active one. Its file is truncated to `position`.
     index: usize,
     position: u64,
     end: Offset,
-    /// The latest time of what is left of that segment.
+    /// Largest timestamp that remains in that segment.
     largest: Largest,
     producers: Producers,
 }
 
 impl PartitionLog {
-    /// Cuts off everything from `offset` on, epochs included: also an epoch that begins at the very
-    /// end and has no record. Where the offset is within a batch, the whole batch goes. Where it is within damage, the bytes of
-    /// what stays are not known: all of them stay until it is repaired. Where nothing is left, what is below the start goes, too:
-    /// in one segment with what comes next it could be of a later epoch than that.
+    /// Removes all records and leader epochs from `offset` on, including an empty epoch at the log
+    /// end offset.
     ///
-    /// The recovery-point checkpoint on the disk is lowered first where it lies above, which
-    /// flushes a small file.
+    /// A batch that contains `offset` is removed entirely. A corrupt range that contains it keeps
+    /// all its bytes until it is repaired, because its batch boundaries are unknown. If no records
+    /// remain, those below the log start offset are removed too, because they could have a higher
+    /// epoch than the next batch in their segment.
     ///
-    /// # Errors
-    /// The disk failed or is full. The log may have been truncated nevertheless: its offsets tell.
+    /// A checkpointed recovery point above `offset` is lowered first (blocking). After an error the
+    /// log may have been truncated anyway, so check its offsets.
     pub fn truncate_to(&mut self, offset: Offset, now: Now) -> Result<(), LogError> {
         if offset >= self.log_end {
             let is_cut = self.cut_epochs(offset)?;
@@ -48,7 +49,8 @@ impl PartitionLog {
             return self.truncate_fully_and_start_at(offset, now);
         }
         if offset < self.cleaned_end() {
-            // Records that are below were deleted for the sake of newer ones, which would be cut off here.
+            // Compaction removed earlier records in favor of ones that would now be truncated, so
+            // the whole log must be fetched again.
             return self.truncate_fully_and_start_at(self.log_start, now);
         }
         self.ensure_writer()?;
@@ -60,12 +62,13 @@ impl PartitionLog {
         }
         let end = cut.end;
         assert!(end <= offset, "a truncation to {offset} ends at {end}");
-        // Whatever needs space comes first. The epochs go last: a follower whose truncation has failed must go on naming the epoch of
-        // its last batch, or its leader would not see that the logs differ.
+        // Do everything that needs disk space first, and truncate the epochs last. A follower whose
+        // truncation failed must keep reporting the epoch of its last batch, or the leader would
+        // miss the divergence.
         self.epochs()?;
         self.lower_recovery_point(end)?;
         self.remove_snapshots_from(end.next())?;
-        // From the end: a crash in between leaves a log without a hole.
+        // Remove segments from the end, so that a crash leaves no gap.
         while self.segments.len() > cut.index + 1
             && let Some(segment) = self.segments.pop()
         {
@@ -84,7 +87,8 @@ impl PartitionLog {
         self.trim_damage()
     }
 
-    /// Reads all that a cut needs, before anything is changed.
+    /// Reads everything that a truncation needs, before anything is changed.
+    // RENAME look_before_cut plan_truncation
     fn look_before_cut(&mut self, offset: Offset) -> Result<Cut, LogError> {
         let located = match self.damage_at(offset) {
             Some(_) => self.locate_damage(offset),
@@ -98,7 +102,7 @@ impl PartitionLog {
                 (own, size, self.find_end_of(own)?.min(offset))
             }
             Some(located) => {
-                // Where there is no header, there is damage.
+                // The header is unreadable only within a corrupt range.
                 let base = self
                     .header_of(&located)
                     .map_or(offset, |header| header.base_offset);
@@ -124,7 +128,9 @@ impl PartitionLog {
         })
     }
 
-    /// Where the bytes end that stay when damage is cut, or cut off.
+    /// Returns the truncation position for an offset in a corrupt range: the start of the range if
+    /// the offset is its first, and otherwise its end.
+    // RENAME locate_damage locate_in_corrupt_range
     fn locate_damage(&self, offset: Offset) -> Option<crate::read::Located> {
         let damage = self.damage_at(offset)?;
         let (segment, _) = self.segment_at(damage.segment)?;
@@ -140,6 +146,7 @@ impl PartitionLog {
         })
     }
 
+    // RENAME cut_segment truncate_segment
     fn cut_segment(&mut self, cut: &Cut) -> Result<(), LogError> {
         let Cut {
             index,
@@ -158,8 +165,9 @@ impl PartitionLog {
         self.truncate_aborted(index, end)
     }
 
-    /// The latest time in a segment of what is below `end`: from its time index, and the batches after the last entry of that
-    /// which stays.
+    /// Returns a segment's largest timestamp below `end`, using the time index and the batches
+    /// after its last remaining entry.
+    // RENAME largest_below max_timestamp_below
     fn largest_below(&mut self, index: usize, end: Offset) -> Result<Largest, LogError> {
         self.ensure_index(index)?;
         let Some(segment) = self.segments.get(index) else {
@@ -188,6 +196,7 @@ impl PartitionLog {
         Ok(largest)
     }
 
+    // RENAME cut_epochs truncate_epochs
     fn cut_epochs(&mut self, offset: Offset) -> Result<bool, LogError> {
         let is_cut = self.epochs_mut()?.truncate_from_end(offset);
         self.epochs_unsaved |= is_cut;
@@ -202,16 +211,13 @@ impl PartitionLog {
             .environment
             .lower_high_watermark(&self.files.partition, offset)?;
         self.recovery_point = self.recovery_point.min(offset);
-        // A flush that is under way has flushed bytes that are no longer there.
+        // A flush in flight must not advance the recovery point past the truncation.
         self.flush.in_flight = self.flush.in_flight.map(|end| end.min(offset));
         Ok(())
     }
 
-    /// Drops everything and goes on at `offset`, whatever a crash may bring back. Files are removed after
-    /// `file.delete.delay.ms`.
-    ///
-    /// # Errors
-    /// As [`PartitionLog::truncate_to`].
+    /// Deletes all segments and restarts the log at `offset`, even if a crash restores some of
+    /// them. The files are removed after `file.delete.delay.ms`.
     pub fn truncate_fully_and_start_at(
         &mut self,
         offset: Offset,
@@ -233,7 +239,7 @@ impl PartitionLog {
         self.cleaning.revoke();
         self.cleaned_end = Offset::ZERO;
         if offset > Offset::ZERO {
-            // What is not on the disk begins at zero when the node starts again.
+            // A log without a directory would start at zero after a restart.
             self.ensure_directory()?;
         }
         if self.exists {
@@ -264,7 +270,8 @@ impl PartitionLog {
         if self.exists {
             self.flush.directory_changed = true;
             self.trim_damage()?;
-            // A segment marks the place: a log without one begins at zero again.
+            // An empty segment records the offset. Without it, the log would start at zero after a
+            // restart.
             self.roll(offset, now)?;
         }
         self.assert_invariants();
@@ -272,11 +279,10 @@ impl PartitionLog {
         Ok(())
     }
 
-    /// Raises the log start offset, as `DeleteRecords` and followers do; whole segments below it
-    /// are dropped, after the cleaning if one is reading them.
+    /// Raises the log start offset, for `DeleteRecords` or to follow the leader. Segments entirely
+    /// below it are deleted, once any cleaning in progress has ended.
     ///
-    /// # Errors
-    /// [`LogError::OutOfRange`] above the end; the disk failed.
+    /// Fails with [`LogError::OutOfRange`] if `offset` is above the log end offset.
     pub fn advance_log_start(&mut self, offset: Offset, now: Now) -> Result<(), LogError> {
         if offset > self.log_end {
             return Err(self.out_of_range(offset));
@@ -300,12 +306,9 @@ impl PartitionLog {
         Ok(())
     }
 
-    /// Drops the first segment, which must not be the last.
+    /// Deletes the first segment, which must not be the active one, and returns its size.
     pub(crate) fn drop_first(&mut self, cause: DeletionCause, now: Now) -> Result<u64, LogError> {
-        assert!(
-            self.segments.len() > 1,
-            "the segment that is appended to is not dropped"
-        );
+        assert!(self.segments.len() > 1, "cannot delete the active segment");
         let segment = self.segments.remove(0);
         let offsets = segment.base..self.segments.first().map_or(self.log_end, |next| next.base);
         self.note_deletion(cause, segment.size, offsets);
@@ -313,7 +316,9 @@ impl PartitionLog {
         Ok(segment.size)
     }
 
-    /// Drops files of a segment, which are removed after `file.delete.delay.ms`.
+    /// Marks files of a segment as deleted, and schedules their removal after
+    /// `file.delete.delay.ms`.
+    // RENAME drop_later schedule_segment_removal
     pub(crate) fn drop_later(
         &mut self,
         base: Offset,
@@ -321,7 +326,7 @@ impl PartitionLog {
         now: Now,
     ) -> Result<(), LogError> {
         self.files.mark_deleted(base, kinds)?;
-        // A segment of this base may have been dropped before, and another made since.
+        // An earlier segment with the same base offset may still be queued.
         self.dropped.retain(|(_, dropped)| *dropped != base);
         self.dropped
             .push_back((now.instant + self.config.file_delete_delay_ms, base));
@@ -343,8 +348,9 @@ impl PartitionLog {
         self.note_start_advanced()
     }
 
-    /// For retention: the times of a segment as Kafka sees them, but never later than its last
-    /// append by more than `slack`.
+    /// Returns the timestamp that retention uses for a segment: its largest timestamp, as in Kafka.
+    /// Uses the last append time instead if the timestamp is missing or more than `slack_ms` ahead
+    /// of it.
     pub(crate) fn segment_time(
         &mut self,
         index: usize,

@@ -1,4 +1,5 @@
-//! Kafka's file `cleaner-offset-checkpoint`: below which offset each log of a directory was cleaned.
+//! Kafka's `cleaner-offset-checkpoint`, which stores the first dirty offset of each log in a
+//! directory.
 
 use types::{Offset, TopicPartition};
 
@@ -27,12 +28,13 @@ impl Environment {
     }
 
     /// Gives a log an entry if it has none, without marking any record as clean.
+    // RENAME note_compacted ensure_cleaner_entry
     pub(super) fn note_compacted(&self, partition: &TopicPartition) -> Result<(), LogError> {
         self.cleaned
             .update(self, partition, |cleaned| cleaned.or(Some(Offset::ZERO)))
     }
 
-    /// Notes that a log was truncated: what is written from `offset` on was not cleaned.
+    /// Lowers a log's entry to `offset` after a truncation.
     pub(crate) fn lower_cleaned(
         &self,
         partition: &TopicPartition,
@@ -42,7 +44,7 @@ impl Environment {
             .update(self, partition, |cleaned| cleaned.min(Some(offset)))
     }
 
-    /// Forgets a log, so that a new one of its name does not inherit what was cleaned.
+    /// Removes a log's entry, so that a new log of the same name does not inherit it.
     pub(crate) fn forget_cleaned(&self, partition: &TopicPartition) -> Result<(), LogError> {
         self.cleaned.update(self, partition, |_| None)
     }

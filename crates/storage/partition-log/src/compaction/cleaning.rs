@@ -1,4 +1,4 @@
-//! A cleaning of one log, from one step to the next.
+//! The state machine of one cleaning, which runs as a series of disk jobs.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -21,47 +21,48 @@ use crate::config::LogConfig;
 use crate::error::LogError;
 use crate::files::LogFiles;
 
-/// What a finished cleaning did.
+/// Statistics of a completed cleaning.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+// RENAME Cleaned CleaningStats
 pub struct Cleaned {
-    /// Where it began to look for newer records.
+    /// The first dirty offset before the cleaning.
     pub from: Offset,
-    /// Everything below is clean now.
+    /// The first dirty offset after the cleaning.
     pub below: Offset,
-    /// Bytes of the segments that were replaced.
+    /// Total size of the replaced segments.
     pub bytes_before: u64,
-    /// Bytes of the new ones.
+    /// Total size of the new segments.
     pub bytes_after: u64,
-    /// Records that were deleted because they have no key.
+    /// Number of records that were removed because they have no key.
     pub without_key: u64,
     /// When the first of the remaining tombstones and markers expires.
     pub next_delete_horizon: Option<Timestamp>,
 }
 
-/// What is to be done after a step.
+/// The state of a cleaning after a step.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum CleaningProgress {
-    /// The next step; so many bytes were read and written since the last one.
+    /// Another step is needed. Contains the number of bytes read and written by this step.
     Continue(u64),
-    /// Nothing more.
+    /// The cleaning is complete.
     Done(Cleaned),
-    /// Nothing more, because the log has changed; why.
+    /// The cleaning was aborted for the given reason, usually because the log changed.
     Abandoned(&'static str),
 }
 
-/// A cleaning that is under way. As a job it reads and writes a bounded number of bytes.
+/// A cleaning in progress. Each run of the job reads and writes a bounded number of bytes.
 pub struct Cleaning {
     pub(super) claim: Arc<Claim>,
     pub(super) files: LogFiles,
     pub(super) config: Arc<LogConfig>,
-    /// All segments from the first on to where the cleaning ends.
+    /// The segments from the start of the log to the end of the dirty range.
     pub(super) sources: Vec<Source>,
-    /// What was not cleaned yet.
+    /// The dirty offset range.
     pub(super) range: Range<Offset>,
     pub(super) rules: Rules,
-    /// Tombstones of old formats stay in segments that were written since.
+    /// Legacy tombstones are retained in segments that were appended to after this time.
     pub(super) old_tombstones_since: Timestamp,
-    /// How often the log had been truncated when it began.
+    /// The log's truncation counter when the cleaning began.
     pub(super) truncations: u64,
     pub(super) file: Arc<dyn File>,
     step_bytes: AtomicU64,
@@ -77,40 +78,44 @@ impl std::fmt::Debug for Cleaning {
     }
 }
 
-/// How far it is.
+/// The mutable state of a cleaning.
+// RENAME Work CleaningState
 pub(super) struct Work {
     pub(super) map: OffsetMap,
     pub(super) stage: Stage,
-    /// For the second pass.
+    /// Aborted transactions for the second pass.
     pub(super) aborted: Vec<AbortedTransaction>,
     pub(super) groups: Vec<Range<usize>>,
     /// The bases of replaced segments whose files the next step removes.
     pub(super) replaced: Vec<Offset>,
     pub(super) totals: Cleaned,
-    /// Read and written since somebody asked.
+    /// Bytes read and written since progress was last reported.
     pub(super) bytes: u64,
     pub(super) error: Option<LogError>,
 }
 
 #[derive(Default)]
+// RENAME Stage Phase
 pub(super) enum Stage {
-    /// Reading the keys.
+    /// Building the offset map.
     Mapping(Walk, Transactions),
-    /// The keys are known; the first group is next.
+    /// The offset map is complete, and the first segment group is next.
     Mapped,
     /// Writing a new segment.
     Copying(Box<Copying>),
-    /// The new segment is to be put in place.
+    /// The new segment is ready to replace the old ones.
     Copied(Box<Copying>),
-    /// All are in place; that is to be written down.
+    /// All segments are replaced, and the checkpoint must be written.
     Closing,
     #[default]
     Closed,
 }
 
-/// A new segment in the making.
+/// The state of copying one group of segments into a new segment.
+// RENAME Copying GroupCopy
 pub(super) struct Copying {
-    /// Which of the groups.
+    /// Index into the cleaning's `groups`.
+    // RENAME place group_index
     pub(super) place: usize,
     pub(super) walk: Walk,
     pub(super) transactions: Transactions,
@@ -118,7 +123,8 @@ pub(super) struct Copying {
     pub(super) output: Output,
 }
 
-/// What a cleaning begins with.
+/// The inputs of a cleaning, collected under the partition lock.
+// RENAME Begun CleaningInputs
 pub(super) struct Begun {
     pub(super) claim: Arc<Claim>,
     pub(super) files: LogFiles,
@@ -137,7 +143,7 @@ impl Cleaning {
     pub(super) fn new(begun: Begun) -> Self {
         let Range { start, end } = begun.range;
         let places = begun.sources.len();
-        // A segment that was cleaned in part is read again from its start.
+        // A partially cleaned segment is read again from its start.
         let first = begun.sources.partition_point(|source| source.end <= start);
         let ahead = begun.aborted.iter().copied();
         let ahead = ahead.filter(|it| it.last_offset >= start).collect();
@@ -169,7 +175,8 @@ impl Cleaning {
         }
     }
 
-    /// How many bytes the next steps may read and write each, apart from one batch.
+    /// Sets the maximum number of bytes that a step reads and writes. A step may exceed it by one
+    /// batch.
     pub fn set_step_bytes(&self, bytes: u64) {
         self.step_bytes.store(bytes.max(1), Ordering::Relaxed);
     }
@@ -179,7 +186,8 @@ impl Cleaning {
     }
 
     fn step(&self, work: &mut Work) -> Result<(), LogError> {
-        // Readers have these files open. To wait for `file.delete.delay.ms` would keep the whole log on the disk beside its copy.
+        // Readers already hold these files open. Waiting for `file.delete.delay.ms` would keep the
+        // whole old log on disk next to its copy.
         for base in std::mem::take(&mut work.replaced) {
             self.files.remove_deleted(base)?;
         }
@@ -216,7 +224,8 @@ impl Cleaning {
         Ok(())
     }
 
-    /// Notes the keys of the next batch; false when the last was read or no more fit.
+    /// Adds the keys of the next batch to the offset map. Returns `false` at the end of the dirty
+    /// range or when the map is full.
     fn map_next(
         &self,
         walk: &mut Walk,
@@ -261,7 +270,7 @@ impl Cleaning {
         Ok(!is_full)
     }
 
-    /// Decides which segments become one, up to the last whose keys are known in part.
+    /// Groups the segments that start within the mapped range. Each group becomes one new segment.
     fn group_segments(&self, work: &mut Work) {
         let below = work.map.latest().map_or(self.range.start, Offset::next);
         let sources = self.sources.iter().take_while(|it| it.base < below);
@@ -279,7 +288,7 @@ impl Cleaning {
         work.totals.below = below;
     }
 
-    /// Writes what is left of the next batch; false when the new segment is finished.
+    /// Filters and copies the next batch. Returns `false` when the new segment is complete.
     fn copy_next(
         &self,
         copying: &mut Copying,
@@ -319,7 +328,7 @@ impl Cleaning {
         source.is_none_or(|source| source.appended > self.old_tombstones_since)
     }
 
-    /// What the batches of a new segment are judged by.
+    /// Returns the filter context for the given range of source segments.
     pub(super) fn group(
         &self,
         places: &Range<usize>,
@@ -334,7 +343,7 @@ impl Cleaning {
         }
     }
 
-    /// Has the new names outlive a crash, and writes down below which offset the log is clean.
+    /// Flushes the directory and checkpoints the new first dirty offset.
     fn close(&self, below: Offset) -> Result<(), LogError> {
         self.files.sync_directory()?;
         let environment = &self.files.environment;
@@ -347,7 +356,7 @@ fn malformed(batch: &Batch, error: &BatchError) -> LogError {
     damaged(header.base_offset..header.next_offset(), error.to_string())
 }
 
-/// What the records of a batch may inflate to: whatever a producer may send.
+/// Maximum decompressed size of a batch. It matches the limit for produced batches.
 pub(super) const INFLATED_BYTES_MAX: u64 = AppendLimits::INFLATED_BYTES_MAX;
 
 impl Job for Cleaning {
@@ -357,13 +366,13 @@ impl Job for Cleaning {
 
     fn run(&self) -> io::Result<()> {
         let mut work = self.work();
-        // Nothing is written behind the marker of a clean stop.
+        // Nothing may be written after the clean shutdown marker.
         if work.error.is_some() || self.files.is_closed() || self.claim.is_revoked() {
             return Ok(());
         }
         match self.step(&mut work) {
-            Err(LogError::Storage { what, source }) => {
-                let error = LogError::Storage { what, source };
+            Err(LogError::Storage { operation, source }) => {
+                let error = LogError::Storage { operation, source };
                 if is_changed_log(&error) {
                     work.error = Some(error);
                     return Ok(());

@@ -1,4 +1,5 @@
-//! The two passes over the segments of a cleaning: reading their batches in order, and writing what is left into a new one.
+//! The I/O of a cleaning: reads the batches of the source segments in order, and writes the
+//! retained ones to a new segment.
 
 use std::io::ErrorKind;
 use std::sync::Arc;
@@ -15,14 +16,15 @@ use crate::names::{CLEANED, FileKind, file_name};
 use crate::scan::BatchScan;
 use crate::segment::Segment;
 
-/// Bytes that are gathered for one write.
+/// Size of the write buffer in bytes.
 const WRITE_BYTES: usize = 1 << 20;
 
-/// A segment that is read, as it was when the cleaning began.
+/// A source segment's state when the cleaning began.
 #[derive(Clone, Debug)]
+// RENAME Source SourceSegment
 pub(super) struct Source {
     pub(super) base: Offset,
-    /// Where the next segment begins.
+    /// Base offset of the next segment.
     pub(super) end: Offset,
     pub(super) size: u64,
     pub(super) offset_index_bytes: u64,
@@ -32,20 +34,23 @@ pub(super) struct Source {
     pub(super) has_aborted: bool,
 }
 
-/// What comes next on the way.
+/// An item returned by [`SegmentReader::next`].
+// RENAME Met ReadItem
 pub(super) enum Met {
     Batch(Batch),
-    /// The end of the segment at this place.
+    /// The end of the source segment with this index.
     SegmentEnd(usize),
     End,
 }
 
-/// A walk over the batches of segments.
+/// Reads the batches of a range of source segments.
 #[derive(Default)]
+// RENAME Walk SegmentReader
 pub(super) struct Walk {
+    // RENAME place index
     place: usize,
     end: usize,
-    /// The segment that is being read, and the next offset.
+    /// The scan of the current segment, and the next expected offset.
     open: Option<(BatchScan, Offset)>,
 }
 
@@ -58,7 +63,6 @@ impl Walk {
         }
     }
 
-    /// The next batch or the end of a segment.
     pub(super) fn next(&mut self, files: &LogFiles, sources: &[Source]) -> Result<Met, LogError> {
         let Some(source) = sources.get(self.place).filter(|_| self.place < self.end) else {
             return Ok(Met::End);
@@ -72,7 +76,7 @@ impl Walk {
                 self.open = Some((scan, batch.header().next_offset()));
                 Ok(Met::Batch(batch))
             }
-            Some(Err(bad)) => Err(damaged(expected..source.end, bad.why)),
+            Some(Err(bad)) => Err(damaged(expected..source.end, bad.reason)),
             None => {
                 self.place += 1;
                 Ok(Met::SegmentEnd(self.place - 1))
@@ -81,29 +85,32 @@ impl Walk {
     }
 }
 
-pub(super) fn damaged(offsets: std::ops::Range<Offset>, why: String) -> LogError {
+// RENAME damaged corruption_error
+pub(super) fn damaged(offsets: std::ops::Range<Offset>, reason: String) -> LogError {
     let end = offsets.end.max(offsets.start.next());
     LogError::Damaged {
         offsets: offsets.start..end,
-        why,
+        reason,
     }
 }
 
-/// Opens a segment beside the cache of open files: there it could take the place of the segment that replaces it.
+/// Opens a segment without the file cache, where it could displace its replacement, which has the
+/// same key.
 fn open(files: &LogFiles, source: &Source) -> Result<BatchScan, LogError> {
     let path = files.path(&file_name(source.base, FileKind::Log));
     let file = files.disk().open(&path, OpenMode::Read);
     let file = file.doing(|| format!("opening {}", path.display()))?;
     let there = file.len().doing(|| format!("reading {}", path.display()))?;
     if there < source.size {
-        let why = format!("{} ends after {there} bytes", path.display());
-        return Err(damaged(source.base..source.end, why));
+        let reason = format!("{} ends after {there} bytes", path.display());
+        return Err(damaged(source.base..source.end, reason));
     }
     Ok(BatchScan::new(file, 0, source.size))
 }
 
-/// A new segment in the making. Its files bear Kafka's suffix for unfinished ones.
+/// A segment that compaction is writing. Its files have Kafka's `.cleaned` suffix.
 #[derive(Debug)]
+// RENAME Output CleanedSegment
 pub(super) struct Output {
     pub(super) segment: Segment,
     log: Arc<dyn File>,
@@ -115,7 +122,7 @@ pub(super) struct Output {
 }
 
 impl Output {
-    /// The files that are made, in the order in which they are renamed.
+    /// The kinds of files to create, in the order in which they are renamed.
     pub(super) const KINDS: [FileKind; 4] = [
         FileKind::Log,
         FileKind::OffsetIndex,
@@ -123,8 +130,9 @@ impl Output {
         FileKind::TransactionIndex,
     ];
 
-    /// Creates the files for a segment that replaces these. To be called under the partition's lock: no file may appear in the
-    /// directory of a log that was deleted and created again.
+    /// Creates the files for the segment that replaces `replaced`. Must be called under the
+    /// partition lock, so that no file appears in the directory of a log that was deleted and
+    /// recreated.
     pub(super) fn create(files: &LogFiles, replaced: &[Source]) -> Result<Self, LogError> {
         let first = replaced.first();
         let base = first.map_or(Offset::ZERO, |first| first.base);
@@ -180,7 +188,7 @@ impl Output {
         Ok(())
     }
 
-    /// Removes the files of a segment that is given up.
+    /// Removes the files of an unfinished segment.
     pub(super) fn discard(files: &LogFiles, base: Offset) -> Result<(), LogError> {
         for kind in Self::KINDS {
             files.remove(&format!("{}{CLEANED}", file_name(base, kind)))?;
@@ -188,7 +196,7 @@ impl Output {
         Ok(())
     }
 
-    /// Adds a batch; the bytes that were written for it or others before it.
+    /// Buffers a batch, and returns the number of bytes written to disk by this call.
     pub(super) fn push(
         &mut self,
         files: &LogFiles,
@@ -205,14 +213,17 @@ impl Output {
 
     fn write(&mut self, files: &LogFiles) -> Result<u64, LogError> {
         let bytes = self.pending.len() as u64;
-        let what = || format!("compacting {}", files.partition);
+        let operation = || format!("compacting {}", files.partition);
         if !files.environment.has_spare_space(bytes) {
-            let why = format!("{} (only highwater.disk.reserve.bytes are free)", what());
-            return Err(LogError::DiskFull { what: why });
+            let operation = format!(
+                "{} (only highwater.disk.reserve.bytes are free)",
+                operation()
+            );
+            return Err(LogError::DiskFull { operation });
         }
         self.log
             .write_all_at(&[&self.pending], self.written)
-            .doing(what)?;
+            .doing(operation)?;
         self.written += bytes;
         self.pending.clear();
         if self.segment.has_many_unsaved_entries() {
@@ -232,7 +243,7 @@ impl Output {
         segment.times.save(|| Ok(Arc::clone(times)))
     }
 
-    /// Writes what is left and flushes all files.
+    /// Writes the buffered batches and the indexes, and flushes all files.
     pub(super) fn finish(
         &mut self,
         files: &LogFiles,
@@ -257,7 +268,9 @@ impl Output {
     }
 }
 
-/// Whether a file is not there, or shorter than it was, because the log was truncated or deleted since: no failure of the disk.
+/// Returns whether an error stems from a missing or shortened file. That indicates a truncated or
+/// deleted log, not a disk failure.
+// RENAME is_changed_log is_caused_by_log_change
 pub(super) fn is_changed_log(error: &LogError) -> bool {
     let kind = match error {
         LogError::Storage { source, .. } => source.kind(),

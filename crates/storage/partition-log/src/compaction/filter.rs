@@ -1,4 +1,5 @@
-//! What is left of one batch: Kafka's rules for records, tombstones, markers and empty batches.
+//! Filters one batch by Kafka's compaction rules for records, tombstones, markers and empty
+//! batches.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -10,15 +11,16 @@ use super::milliseconds;
 use super::offset_map::OffsetMap;
 use super::transactions::Transactions;
 
-/// The newest batch of a producer: it says which sequence comes next.
+/// A producer's latest batch, which is retained to preserve its sequence number.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) struct LastBatch {
-    /// None where the producer has written only markers in its epoch.
+    /// `None` if the producer has written only markers in its epoch.
     pub(super) last_offset: Option<Offset>,
     pub(super) epoch: ProducerEpoch,
 }
 
 impl LastBatch {
+    // RENAME is matches
     fn is(&self, header: &BatchHeader) -> bool {
         match self.last_offset {
             Some(offset) => header.last_offset() == offset,
@@ -27,43 +29,47 @@ impl LastBatch {
     }
 }
 
-/// What all batches of a cleaning are judged by.
+/// The filter settings that apply to a whole cleaning.
 #[derive(Debug)]
+// RENAME Rules BatchFilter
 pub(super) struct Rules {
     pub(super) now: Timestamp,
     pub(super) delete_retention: Duration,
-    /// Whether expired tombstones and markers stay.
+    /// Whether expired tombstones and markers are retained.
     pub(super) keeps_tombstones: bool,
     pub(super) inflated_bytes_max: u64,
-    /// Where the cleaning ends.
+    /// End offset of the cleaned range.
     pub(super) below: Offset,
     /// Where one leader epoch ends and the next begins, in ascending order.
     pub(super) epoch_boundaries: Vec<Offset>,
 }
 
-/// What the batches of one new segment are judged by.
+/// The filter settings that apply to one group of segments.
 #[derive(Debug)]
+// RENAME Group GroupContext
 pub(super) struct Group {
-    /// Where the segment after it begins.
+    /// Base offset of the segment after the group.
     pub(super) end: Offset,
     pub(super) producers: BTreeMap<ProducerId, LastBatch>,
-    /// Whether tombstones of old formats, which have no delete horizon, stay.
+    /// Whether to retain legacy tombstones, which have no delete horizon.
     pub(super) keeps_old_tombstones: bool,
 }
 
-/// What became of a batch.
+/// The result of filtering a batch.
 #[derive(Debug)]
+// RENAME Judged FilterResult
 pub(super) struct Judged {
-    /// What is written; none where nothing is left.
+    /// The batch to write, or `None` if it is removed entirely.
     pub(super) batch: Option<Batch>,
-    /// Records without a key that were removed.
+    /// Number of records that were removed because they have no key.
     pub(super) without_key: u64,
-    /// When the tombstones or the marker that it keeps expire.
+    /// When the retained tombstones or marker expire.
     pub(super) delete_horizon: Option<Timestamp>,
 }
 
 impl Rules {
-    /// Judges a batch. All batches are to pass in order.
+    /// Filters a batch. Must be called for every batch, in offset order.
+    // RENAME judge filter
     pub(super) fn judge(
         &self,
         group: &Group,
@@ -114,8 +120,9 @@ impl Rules {
         })
     }
 
-    /// Whether a batch stays without records: for what it says of its producer or its leader epoch, or because the log or a segment
-    /// would end earlier.
+    /// Returns whether an empty batch must be retained, because it carries producer state, marks an
+    /// epoch boundary, or preserves the end offset of a segment or of the cleaned range.
+    // RENAME must_stay must_retain_empty
     fn must_stay(&self, group: &Group, header: &BatchHeader) -> bool {
         let last = group.producers.get(&header.producer_id);
         let is_last = header.has_producer() && last.is_some_and(|last| last.is(header));

@@ -14,9 +14,6 @@ use crate::segment::FUTURE_SLACK_MS;
 impl PartitionLog {
     /// Rolls the active segment if its first record is older than `max.compaction.lag.ms`, so that
     /// the limit also holds for a partition without new records.
-    ///
-    /// # Errors
-    /// The disk failed or is full.
     pub fn roll_if_overdue(&mut self, now: Now) -> Result<(), LogError> {
         let wall = self.files.environment.bounded_wall(now);
         let count = self.segments.len();
@@ -28,17 +25,15 @@ impl PartitionLog {
         Ok(())
     }
 
-    /// The time of the newest record in the last segment that has any.
-    ///
-    /// # Errors
-    /// The disk failed.
+    /// Returns the largest timestamp in the last non-empty segment.
     pub fn newest_timestamp(&mut self) -> Result<Option<Timestamp>, LogError> {
         let last = self.segments.iter().rposition(|segment| segment.size > 0);
         last.map(|index| Ok(self.largest_in(index)?.timestamp))
             .transpose()
     }
 
-    /// The base offset of the first of these segments that `min.compaction.lag.ms` protects.
+    /// Returns the base offset of the first of these segments that `min.compaction.lag.ms`
+    /// protects.
     pub(super) fn first_too_young(
         &mut self,
         segments: Range<usize>,
@@ -56,7 +51,8 @@ impl PartitionLog {
         Ok(None)
     }
 
-    /// Whether one of these segments begins with a batch older than `max.compaction.lag.ms`.
+    /// Returns whether one of these segments starts with a batch older than
+    /// `max.compaction.lag.ms`.
     pub(super) fn is_overdue(
         &mut self,
         segments: Range<usize>,
@@ -74,8 +70,8 @@ impl PartitionLog {
         Ok(false)
     }
 
-    /// The time of a segment's first batch, or the segment's creation if that time is missing or
-    /// far in the future. `None` for an empty segment.
+    /// Returns the timestamp of a segment's first batch, or its creation time if that timestamp is
+    /// missing or far in the future. Returns `None` for an empty segment.
     fn first_time(&mut self, index: usize) -> Result<Option<Timestamp>, LogError> {
         let Some(segment) = self.segments.get_mut(index).filter(|it| it.size > 0) else {
             return Ok(None);

@@ -1,9 +1,12 @@
-//! Log compaction: of each key the newest record stays.
+//! Log compaction, which retains the latest record for each key.
 //!
-//! A [`Cleaning`] is a row of steps. The log chooses the segments and creates the files of new ones under the partition's lock
-//! ([`PartitionLog::begin_cleaning`], [`PartitionLog::continue_cleaning`]); reading, deciding and writing are jobs off the lock.
-//! First the newest offset of each key in the segments that were not cleaned yet goes into an [`offset_map::OffsetMap`], then all
-//! segments are copied without the records that it has outdated.
+//! A [`Cleaning`] makes two passes. The first builds an [`offset_map::OffsetMap`] with the latest
+//! offset of each key in the dirty segments. The second copies all segments, omitting superseded
+//! records.
+//!
+//! Choosing segments and creating and swapping files happens under the partition lock
+//! ([`PartitionLog::begin_cleaning`], [`PartitionLog::continue_cleaning`]). Reading, filtering and
+//! writing run as disk jobs outside the lock.
 
 mod checkpoint;
 mod claim;
@@ -27,14 +30,15 @@ pub use selection::Cleanable;
 use crate::error::LogError;
 use crate::log::PartitionLog;
 
-/// What a cleaning may use.
+/// Resource limits and options for one cleaning.
 #[derive(Clone, Copy, PartialEq, Debug)]
+// RENAME CleaningTerms CleaningOptions
 pub struct CleaningTerms {
-    /// Memory for keys (`log.cleaner.dedupe.buffer.size`).
+    /// Maximum size of the offset map in bytes (`log.cleaner.dedupe.buffer.size`).
     pub keys_bytes_max: u64,
-    /// How full that may get (`log.cleaner.io.buffer.load.factor`).
+    /// Maximum load factor of the offset map (`log.cleaner.io.buffer.load.factor`).
     pub load_factor: f64,
-    /// A secret, so that nobody can choose keys whose hashes are equal.
+    /// Secret hash key, which prevents clients from crafting colliding record keys.
     pub hash_key: [u8; 16],
     /// Whether tombstones and transaction markers stay beyond `delete.retention.ms`, because a
     /// replica may not have them yet.
@@ -42,11 +46,8 @@ pub struct CleaningTerms {
 }
 
 impl PartitionLog {
-    /// What could be cleaned now: nothing at or above `stable_end`, which is the last stable offset, nor what is not flushed, nor
-    /// the segment that is appended to. None where there is nothing.
-    ///
-    /// # Errors
-    /// The disk failed.
+    /// Returns the part of the log that can be cleaned now, if any. It excludes the active segment,
+    /// unflushed records, and offsets at or above the last stable offset `stable_end`.
     pub fn cleanable(
         &mut self,
         stable_end: Offset,
@@ -93,12 +94,13 @@ impl PartitionLog {
 
     /// Durably records that the log has gaps from compaction, before a follower appends after one.
     /// Recovery and repair accept them from then on, whatever `cleanup.policy` is.
+    // RENAME note_gap mark_compacted
     pub(crate) fn note_gap(&mut self) -> Result<(), LogError> {
         self.ensure_directory()?;
         self.files.environment.note_compacted(&self.files.partition)
     }
 
-    /// Where the part begins that was not cleaned yet. A checkpoint outside of the log is of no use.
+    /// Returns the first dirty offset. A checkpoint outside the log is ignored.
     fn first_dirty(&self) -> Offset {
         let environment = &self.files.environment;
         let cleaned = environment.cleaned.get(&self.files.partition);
@@ -106,14 +108,14 @@ impl PartitionLog {
         inside.unwrap_or(self.log_start)
     }
 
-    /// Up to where records were deleted for the sake of newer ones.
+    /// Returns the offset below which compaction has removed records.
     pub(crate) fn cleaned_end(&self) -> Offset {
         let environment = &self.files.environment;
         let written = environment.cleaned.get(&self.files.partition);
         written.map_or(self.cleaned_end, |written| written.max(self.cleaned_end))
     }
 
-    /// Has replaced segments outlive a crash, before one of them is truncated.
+    /// Makes segment replacements durable, which is required before truncating a new segment.
     pub(crate) fn flush_swap(&mut self) -> Result<(), LogError> {
         if std::mem::take(&mut self.unflushed_swap) {
             self.files.sync_directory()?;
@@ -121,21 +123,22 @@ impl PartitionLog {
         Ok(())
     }
 
-    /// Whether it was ever cleaned, here or by a Kafka.
+    /// Returns whether the log was ever cleaned, by Highwater or by Kafka.
     #[must_use]
     pub fn was_cleaned(&self) -> bool {
         let environment = &self.files.environment;
         environment.cleaned.get(&self.files.partition).is_some()
     }
 
-    /// Whether offsets may be missing because they were compacted away: `cleanup.policy` has `compact`, or had it when the log was
-    /// cleaned here or on the replica that it was copied from.
+    /// Returns whether compaction may have left offset gaps: `cleanup.policy` includes `compact`,
+    /// or did when this log or the replica it was copied from was cleaned.
     #[must_use]
+    // RENAME may_have_holes may_have_gaps
     pub fn may_have_holes(&self) -> bool {
         self.config.compacted || self.was_cleaned()
     }
 
-    /// Whether all offsets of a range lie in what was cleaned, so that a hole there is no loss.
+    /// Returns whether the log was cleaned up to `end`, so that a gap below it is not data loss.
     pub(crate) fn is_cleaned_to(&self, end: Offset) -> bool {
         let environment = &self.files.environment;
         let cleaned = environment.cleaned.get(&self.files.partition);

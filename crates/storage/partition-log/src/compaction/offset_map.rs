@@ -1,4 +1,4 @@
-//! The newest offset of each key, in a bounded amount of memory: hashes of keys instead of keys.
+//! Maps each key to its latest offset. To bound memory, it stores 128-bit hashes instead of keys.
 
 use std::hash::Hasher as _;
 use std::hint::black_box;
@@ -10,18 +10,21 @@ use types::Offset;
 
 use super::cleaning::INFLATED_BYTES_MAX;
 
-/// Two halves of a hash, and the offset plus one; zeroes where nothing is.
+/// The two halves of the hash, and the offset plus one. An empty slot is all zeros.
 type Slot = [u64; 3];
 
 const SLOT_BYTES: u64 = size_of::<Slot>() as u64;
-/// Kafka's buffer is an array, which ends here.
+/// Maximum size of the map, which in Kafka is limited by the size of a Java array.
 const BYTES_MAX: u64 = i32::MAX as u64;
-/// Fewer slots stay in the processor's cache by themselves.
+/// Minimum number of slots for prefetching. Smaller maps fit into the CPU cache.
+// RENAME PREFETCHED_FROM PREFETCH_SLOTS_MIN
 const PREFETCHED_FROM: usize = 20_000;
-/// Keys of one batch whose slots are loaded ahead.
+/// Maximum number of keys prefetched per batch.
+// RENAME PREFETCHED_MAX PREFETCH_KEYS_MAX
 const PREFETCHED_MAX: usize = 2048;
 
-/// An open hash table that never grows. A slot takes 24 bytes, as in Kafka, so that the same settings take the same keys.
+/// A fixed-size hash table with linear probing. A slot takes 24 bytes, as in Kafka, so the same
+/// settings allow the same number of keys.
 pub(super) struct OffsetMap {
     slots: Vec<Slot>,
     hash_key: [u8; 16],
@@ -41,14 +44,14 @@ impl std::fmt::Debug for OffsetMap {
 }
 
 impl OffsetMap {
-    /// A map of at most `bytes_max`, of which `load_factor` is used, for keys of a range of `offsets`: it takes no more memory than
-    /// these can need.
+    /// Creates a map of at most `bytes_max` bytes that fills up to `load_factor`. It allocates no
+    /// more than a range of `offsets` records can need.
     pub(super) fn new(bytes_max: u64, load_factor: f64, offsets: u64, hash_key: [u8; 16]) -> Self {
         let slots = bytes_max.min(BYTES_MAX) / SLOT_BYTES;
         let len_max = (slots as f64 * load_factor) as u64;
         let len_max = len_max.clamp(1, slots.max(1));
         let needed = offsets.saturating_add(offsets / 4).min(slots).max(1);
-        // One more than can be taken: a search ends at a free slot.
+        // One extra slot always stays empty, so that probing terminates.
         let count = usize::try_from(needed + 1).unwrap_or(usize::MAX);
         Self {
             slots: vec![[0; 3]; count],
@@ -59,7 +62,7 @@ impl OffsetMap {
         }
     }
 
-    /// The first slot that a key may be in, and its hash.
+    /// Returns the first slot to probe for `key`, and the key's hash.
     fn hash(&self, key: &[u8]) -> (usize, [u64; 2]) {
         let mut hasher = SipHasher13::new_with_key(&self.hash_key);
         hasher.write(key);
@@ -71,8 +74,9 @@ impl OffsetMap {
         (usize::try_from(place).unwrap_or(0), hash)
     }
 
-    /// Loads the slots of a batch's keys into the processor's cache. In a short loop these loads overlap, while each search waits
-    /// for its own. A compressed batch is not worth inflating twice.
+    /// Loads the slots for a batch's keys into the CPU cache. In a tight loop the cache misses
+    /// overlap, whereas each lookup would wait for its own. Compressed batches are skipped to avoid
+    /// decompressing them twice.
     pub(super) fn prefetch(&self, batch: &Batch) {
         if self.slots.len() < PREFETCHED_FROM || batch.header().is_compressed() {
             return;
@@ -94,7 +98,7 @@ impl OffsetMap {
         );
     }
 
-    /// The slot of a key: where it is, or would be.
+    /// Returns the slot that holds `key` or would receive it, and the key's hash.
     fn find(&self, key: &[u8]) -> (usize, [u64; 2]) {
         let (mut at, hash) = self.hash(key);
         let count = self.slots.len();
@@ -107,9 +111,9 @@ impl OffsetMap {
         (at, hash)
     }
 
-    /// Notes a record with a key; false, and nothing noted, when the map is full.
+    /// Stores the offset for `key`. Returns `false` and stores nothing if the map is full.
     pub(super) fn put(&mut self, key: &[u8], offset: Offset) -> bool {
-        // As in Kafka a full map takes no key at all, not even one that it has.
+        // As in Kafka, a full map rejects even keys that it already contains.
         if self.len >= self.len_max {
             return false;
         }
@@ -122,19 +126,20 @@ impl OffsetMap {
         true
     }
 
-    /// The newest offset of a key.
+    /// Returns the latest offset of `key`.
     pub(super) fn get(&self, key: &[u8]) -> Option<Offset> {
         let slot = self.slots.get(self.find(key).0)?;
         let offset = i64::try_from(slot[2]).ok()?.checked_sub(1)?;
         (offset >= 0).then_some(Offset(offset))
     }
 
-    /// Notes that everything up to an offset was looked at.
+    /// Records that all offsets up to and including `offset` have been mapped.
+    // RENAME pass update_latest_offset
     pub(super) fn pass(&mut self, offset: Offset) {
         self.latest = self.latest.max(Some(offset));
     }
 
-    /// The last offset that was looked at; none where nothing was.
+    /// Returns the last mapped offset, if any.
     pub(super) fn latest(&self) -> Option<Offset> {
         self.latest
     }
@@ -147,7 +152,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_map_holds_the_last_offset_of_each_key() {
+    fn map_returns_latest_offset_of_each_key() {
         let mut map = OffsetMap::new(1 << 20, 0.9, 5000, [7; 16]);
         let mut expected = BTreeMap::new();
         for offset in 0..5000_i64 {
@@ -164,7 +169,7 @@ mod tests {
     }
 
     #[test]
-    fn a_full_map_takes_nothing_and_still_finds_what_it_has() {
+    fn full_map_rejects_puts_and_keeps_existing_keys() {
         for load_factor in [0.5, 1.0, 7.0] {
             let mut map = OffsetMap::new(24 * 100, load_factor, 1 << 40, [1; 16]);
             let taken = (0..200_i64).take_while(|it| map.put(&it.to_be_bytes(), Offset(*it)));
@@ -179,7 +184,7 @@ mod tests {
     }
 
     #[test]
-    fn a_short_log_takes_little_memory() {
+    fn map_for_short_log_allocates_few_slots() {
         let map = OffsetMap::new(128 << 20, 0.9, 1000, [0; 16]);
         assert!(map.slots.len() < 1300);
         assert_eq!(map.len_max, 5_033_164);

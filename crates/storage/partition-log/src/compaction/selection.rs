@@ -1,43 +1,43 @@
-//! Which segments are cleaned, and which of them become one: Kafka's rules, on numbers alone.
+//! Kafka's rules for choosing the segments to clean and grouping them into new segments.
 
 use std::ops::Range;
 
 use types::Offset;
 
-/// What of a log can be cleaned.
+/// The part of a log that can be cleaned.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Cleanable {
-    /// The first offset that was not cleaned yet.
+    /// The first dirty offset.
     pub from: Offset,
-    /// Where the cleaning ends: a segment begins here.
+    /// Exclusive end of the cleanable range. Always a segment's base offset.
     pub below: Offset,
-    /// Bytes of the segments that were cleaned before.
+    /// Total size of the segments that were cleaned before.
     pub clean_bytes: u64,
-    /// Bytes of those that were not.
+    /// Total size of the dirty segments.
     pub dirty_bytes: u64,
-    /// Whether `max.compaction.lag.ms` asks for it at once.
+    /// Whether `max.compaction.lag.ms` requires cleaning now.
     pub is_overdue: bool,
     /// Whether the topic has a `max.compaction.lag.ms`, and a tombstone may have expired.
     pub has_expired_tombstones: bool,
 }
 
 impl Cleanable {
-    /// The part that was not cleaned yet, as `min.cleanable.dirty.ratio` counts it.
+    /// Returns the ratio that is compared with `min.cleanable.dirty.ratio`.
     #[must_use]
     pub fn dirty_ratio(&self) -> f64 {
         let total = self.clean_bytes + self.dirty_bytes;
         self.dirty_bytes as f64 / total.max(1) as f64
     }
 
-    /// Whether a topic with this `min.cleanable.dirty.ratio` is to be cleaned.
+    /// Returns whether the log needs cleaning, given its `min.cleanable.dirty.ratio`.
     #[must_use]
     pub fn is_due(&self, dirty_ratio_min: f64) -> bool {
         self.dirty_bytes > 0 && (self.is_overdue || self.dirty_ratio() > dirty_ratio_min)
     }
 }
 
-/// Finds what can be cleaned of segments with these bases and sizes, from the first dirty offset to the segment that holds `end`,
-/// which is not touched; none where there is nothing.
+/// Returns the cleanable range from the first dirty offset `from` up to, but excluding, the segment
+/// that contains `end`. `segments` yields base offsets and sizes.
 pub(super) fn cleanable(
     from: Offset,
     end: Offset,
@@ -50,7 +50,7 @@ pub(super) fn cleanable(
     if below <= from {
         return None;
     }
-    // A segment that was cleaned in part counts on both sides.
+    // A partially cleaned segment counts as both clean and dirty.
     let first = segments.clone().take_while(|(base, _)| *base <= from);
     let first = first.last().map_or(from, |(base, _)| base);
     let bytes = |range: Range<Offset>| -> u64 {
@@ -67,18 +67,19 @@ pub(super) fn cleanable(
     })
 }
 
-/// What counts when segments are joined.
+/// The sizes and offsets that limit how segments can be merged.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) struct Footprint {
     pub(super) base: Offset,
-    /// Where the next segment begins.
+    /// Base offset of the next segment.
     pub(super) end: Offset,
     pub(super) bytes: u64,
     pub(super) offset_index_bytes: u64,
     pub(super) time_index_bytes: u64,
 }
 
-/// Joins neighbours while together they are no larger than one segment may be; ranges of places in `segments`.
+/// Groups adjacent segments while their total fits into one segment. Returns index ranges into
+/// `segments`.
 pub(super) fn group(
     segments: &[Footprint],
     segment_bytes: u64,
@@ -131,7 +132,7 @@ mod tests {
     }
 
     #[test]
-    fn the_active_segment_and_what_holds_the_end_stay_untouched() {
+    fn cleanable_range_excludes_active_segment_and_segment_at_end() {
         assert_eq!(found(0, 30), Some((30, 0, 700)));
         assert_eq!(found(0, 99), Some((30, 0, 700)));
         assert_eq!(found(0, 29), Some((20, 0, 300)));
@@ -142,7 +143,7 @@ mod tests {
     }
 
     #[test]
-    fn a_segment_that_was_cleaned_in_part_counts_on_both_sides() {
+    fn partially_cleaned_segment_counts_as_clean_and_dirty() {
         assert_eq!(found(15, 30), Some((30, 300, 600)));
         let half = cleanable(Offset(20), Offset(30), Offset(30), SEGMENTS.into_iter());
         let half = half.expect("there is something");
@@ -165,7 +166,7 @@ mod tests {
     }
 
     #[test]
-    fn neighbours_are_joined_while_they_fit() {
+    fn adjacent_segments_are_grouped_within_size_limits() {
         let far = 1 << 40;
         let segments = [
             footprint(0, 10, 400),

@@ -1,7 +1,9 @@
-//! What a cleaning does under the partition's lock: it begins, and puts new segments in place of the old ones.
+//! The steps of a cleaning that run under the partition lock: starting it, and swapping new
+//! segments in.
 //!
-//! A crash leaves the names as they were after one of the steps, and the next start goes on from there: files that are not finished
-//! are removed, and a new segment whose name is `.swap` replaces the segments that it covers.
+//! As in Kafka, a new segment is renamed from `.cleaned` to `.swap`, the old segments are deleted,
+//! and the suffix is removed. After a crash, startup removes `.cleaned` files and lets each
+//! complete `.swap` segment replace the segments that it covers.
 
 use std::io;
 use std::sync::Arc;
@@ -27,11 +29,10 @@ const DELETED: &str = "segments were deleted meanwhile";
 const STOPPING: &str = "this broker is stopping";
 
 impl PartitionLog {
-    /// Begins a cleaning of what [`PartitionLog::cleanable`] has found. Nothing is changed yet.
+    /// Starts cleaning the range that [`PartitionLog::cleanable`] returned. No segment is changed
+    /// yet.
     ///
-    /// # Errors
-    /// [`LogError::Damaged`]: a log with damage is not cleaned; another cleaning of this log has not
-    /// ended; the disk failed.
+    /// Fails if the log has a corrupt range, or if another cleaning is in progress.
     pub fn begin_cleaning(
         &mut self,
         cleanable: &Cleanable,
@@ -74,7 +75,7 @@ impl PartitionLog {
             old_tombstones_since,
             truncations: self.truncations,
             file: self.files.open(first.base, FileKind::Log)?,
-            // The marker of a transaction may be above what is cleaned.
+            // A transaction's marker may lie above the cleaned range.
             aborted: self.aborted_in(first.base..below)?,
             map: OffsetMap::new(
                 terms.keys_bytes_max,
@@ -87,7 +88,8 @@ impl PartitionLog {
         Ok(Cleaning::new(begun))
     }
 
-    /// The log start counts too, because a follower may still have an older epoch below it.
+    /// Returns the offsets at which epochs start. That includes the log start offset, because a
+    /// follower may still have an older epoch below it.
     fn epoch_boundaries(&mut self) -> Result<Vec<Offset>, LogError> {
         let starts = self.epochs()?.entries().iter().map(|it| it.start_offset);
         Ok(starts.filter(|start| *start > Offset::ZERO).collect())
@@ -107,7 +109,8 @@ impl PartitionLog {
         })
     }
 
-    /// Removes what an earlier cleaning left behind: after a crash it would cast doubt on what is finished.
+    /// Removes files left by an earlier cleaning. After a crash they would make complete `.swap`
+    /// files look unfinished.
     fn remove_unfinished(&self) -> Result<(), LogError> {
         for name in self.files.names()? {
             if name.ends_with(CLEANED) || name.ends_with(SWAP) {
@@ -117,11 +120,10 @@ impl PartitionLog {
         Ok(())
     }
 
-    /// Takes in what the last step of a cleaning did: puts a finished segment in place, and prepares the next one.
+    /// Applies the result of the last step: swaps in a finished segment and prepares the next one.
     ///
-    /// # Errors
-    /// [`LogError::Damaged`] where a batch is not whole; [`LogError::DiskFull`]; the disk failed. The cleaning is over then, and
-    /// what it has put in place stays.
+    /// Any error, such as a corrupt batch or a full disk, ends the cleaning. Segments that were
+    /// already replaced stay replaced.
     pub fn continue_cleaning(
         &mut self,
         cleaning: &Cleaning,
@@ -153,8 +155,8 @@ impl PartitionLog {
         work: &mut Work,
         now: Now,
     ) -> Result<CleaningProgress, LogError> {
-        if let Some(why) = self.changed_since(cleaning) {
-            return Ok(CleaningProgress::Abandoned(why));
+        if let Some(reason) = self.changed_since(cleaning) {
+            return Ok(CleaningProgress::Abandoned(reason));
         }
         if let Some(error) = work.error.take() {
             return match is_changed_log(&error) {
@@ -232,7 +234,8 @@ impl PartitionLog {
         Ok(())
     }
 
-    /// Puts a new segment in place of those that it was made of. None, and nothing is changed, where one of these is gone.
+    /// Replaces the source segments with the new one. Returns `None` and changes nothing if one of
+    /// them has changed or was deleted.
     fn replace(
         &mut self,
         cleaning: &Cleaning,
@@ -259,7 +262,7 @@ impl PartitionLog {
             "compaction replaces the active segment of {}",
             self.files.partition
         );
-        // From here on what was removed for the sake of newer records cannot come back.
+        // From here on, the superseded records are permanently removed.
         self.cleaned_end = self.cleaned_end.max(work.totals.below);
         self.unflushed_swap = true;
         self.swap_files(&copying.output, replaced, now)?;
@@ -294,7 +297,7 @@ impl PartitionLog {
         // swap. Any error must take the log offline, or the next cleaning would remove them.
         self.complete_swap(output, replaced, now)
             .map_err(|error| LogError::Storage {
-                what: format!("replacing the segments of {}", self.files.partition),
+                operation: format!("replacing the segments of {}", self.files.partition),
                 source: io::Error::other(error),
             })
     }
@@ -307,12 +310,13 @@ impl PartitionLog {
     ) -> Result<(), LogError> {
         let base = output.segment.base;
         for source in replaced {
-            // What producers had written where the new segment begins is still true.
+            // The producer snapshot at the new segment's base offset remains valid.
             let kinds: &[FileKind] = match source.base == base {
                 true => &Output::KINDS,
                 false => &FileKind::ALL,
             };
-            // The next step removes the files. The regular removal is for a cleaning that ends before.
+            // The next step removes the files. The scheduled removal is a fallback in case the
+            // cleaning ends first.
             self.drop_later(source.base, kinds, now)?;
         }
         for kind in output.kinds() {

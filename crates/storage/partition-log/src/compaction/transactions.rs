@@ -1,5 +1,5 @@
-//! Which transactions are open while a cleaning passes over a log: records of aborted ones go, and a marker stays for as long as
-//! its transaction has records.
+//! Tracks open transactions during a cleaning pass. Records of aborted transactions are removed,
+//! and a marker is retained while its transaction still has batches.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -10,24 +10,27 @@ use types::ProducerId;
 use crate::state::parse_marker;
 
 #[derive(Debug)]
+// RENAME Aborted OpenAbortedTransaction
 struct Aborted {
     transaction: AbortedTransaction,
     has_batches: bool,
 }
 
-/// What is known between two batches.
+/// The transactions that are open at the cleaner's position, like Kafka's
+/// `CleanedTransactionMetadata`.
 #[derive(Debug, Default)]
+// RENAME Transactions TransactionTracker
 pub(super) struct Transactions {
-    /// Aborted ones that begin further on, the next one last.
+    /// Aborted transactions that have not started yet, in descending order of first offset.
     ahead: Vec<AbortedTransaction>,
     aborted: BTreeMap<ProducerId, Aborted>,
     committed: BTreeSet<ProducerId>,
-    /// Aborted ones that still have batches, for the index of the new segment.
+    /// Aborted transactions that still have batches, for the new segment's transaction index.
     kept: Vec<AbortedTransaction>,
 }
 
 impl Transactions {
-    /// Begins before the first batch, with all aborted transactions whose marker will be passed.
+    /// Creates a tracker from all aborted transactions in the range to be read.
     pub(super) fn new(mut aborted: Vec<AbortedTransaction>) -> Self {
         aborted.sort_by_key(|transaction| std::cmp::Reverse(transaction.first_offset));
         Self {
@@ -47,7 +50,7 @@ impl Transactions {
         }
     }
 
-    /// Passes a batch of records; whether its transaction was aborted.
+    /// Processes a data batch, and returns whether its transaction was aborted.
     pub(super) fn on_batch(&mut self, header: &BatchHeader) -> bool {
         self.begin_up_to(header);
         if !header.is_transactional() {
@@ -65,7 +68,8 @@ impl Transactions {
         }
     }
 
-    /// Passes a control batch; whether nothing is left of what it ends.
+    /// Processes a control batch, and returns whether it can be discarded because its transaction
+    /// has no batches left.
     pub(super) fn on_marker(&mut self, batch: &Batch) -> bool {
         let header = batch.header();
         self.begin_up_to(header);
@@ -85,7 +89,7 @@ impl Transactions {
         }
     }
 
-    /// The aborted transactions since the last call that still have batches.
+    /// Returns the aborted transactions that ended since the last call and still have batches.
     pub(super) fn take_kept(&mut self) -> Vec<AbortedTransaction> {
         std::mem::take(&mut self.kept)
     }

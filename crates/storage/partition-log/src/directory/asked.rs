@@ -1,4 +1,5 @@
-//! A registration that was asked for and, as far as is known here, not answered: the next start asks for the same one.
+//! Stores a broker registration that has had no response yet, so that the next start can retry the
+//! same one.
 
 use std::path::Path;
 
@@ -10,10 +11,11 @@ use super::restart::Restart;
 use crate::error::{Doing, LogError};
 use crate::text::{property, write_properties};
 
+// RENAME ASKED PENDING_REGISTRATION
 const ASKED: &str = ".highwater-asked";
 
-/// Writes down what is asked for by a run that found `restart`. The registration before it is named, too: once that is no longer
-/// the last one, this has been answered.
+/// Stores the registration along with the previous broker epoch. If the broker epoch differs at the
+/// next start, the registration was completed.
 pub(super) fn write(
     disk: &dyn Disk,
     path: &Path,
@@ -31,7 +33,7 @@ pub(super) fn write(
         .doing(|| format!("writing {}", path.display()))
 }
 
-/// What a run has asked for that lost nothing and was never in service.
+/// Returns the pending registration of a previous run that lost no data and never served requests.
 pub(super) fn read(
     disk: &dyn Disk,
     path: &Path,
@@ -40,7 +42,7 @@ pub(super) fn read(
     let content = read_if_present(disk, &path.join(ASKED))?.unwrap_or_default();
     let text = String::from_utf8_lossy(&content);
     let before = property(&text, "broker.epoch").and_then(|epoch| epoch.parse().ok());
-    // Where something may be lost since, none counts any more.
+    // The registration is invalid if it was completed, or if data may have been lost since.
     let last = restart.broker_epoch();
     if last <= BrokerEpoch::NONE || before != Some(last.0) {
         forget(disk, path);
@@ -49,7 +51,8 @@ pub(super) fn read(
     Ok(property(&text, "asked").map(str::to_owned))
 }
 
-/// It was answered, or is of no use. Where the file stays, the registration that it names is not the last one.
+/// Removes the file. Errors are ignored, because `read` detects a stale file by its broker epoch.
+// RENAME forget remove
 pub(super) fn forget(disk: &dyn Disk, path: &Path) {
     let path = path.join(ASKED);
     if disk.exists(&path) {

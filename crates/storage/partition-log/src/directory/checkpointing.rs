@@ -20,7 +20,7 @@ pub struct Checkpoint {
 }
 
 impl Checkpoint {
-    /// Converts the error of [`Job::run`] back. Not every error means that the disk has failed.
+    /// Recovers the [`LogError`] from an error of [`Job::run`]. Not every error is a disk failure.
     #[must_use]
     pub fn log_error(error: io::Error) -> LogError {
         let other = |error| LogError::storage("writing the checkpoint files", error);
@@ -47,10 +47,8 @@ impl Job for Checkpoint {
 }
 
 impl LogDirectory {
-    /// Creates the job for a periodic checkpoint.
-    ///
-    /// # Errors
-    /// The first call opens a file to identify the disk, which can fail.
+    /// Creates the job for a periodic checkpoint. The first call opens a file to identify the disk,
+    /// which can fail.
     pub fn begin_checkpoint(&self) -> Result<Checkpoint, LogError> {
         let file = match self.disk_handle.get() {
             Some(file) => file,
@@ -68,17 +66,11 @@ impl LogDirectory {
     }
 
     /// Writes the recovery points and log start offsets of all logs (blocking).
-    ///
-    /// # Errors
-    /// The disk failed.
     pub fn write_checkpoints(&self) -> Result<(), LogError> {
         self.environment.write_checkpoints()
     }
 
-    /// Writes the offsets from [`PartitionLog::note_high_watermark`] (blocking).
-    ///
-    /// # Errors
-    /// The disk failed.
+    /// Writes the offsets from [`PartitionLog::record_high_watermark`] (blocking).
     pub fn write_high_watermarks(&self) -> Result<(), LogError> {
         self.environment.write_high_watermarks()
     }
@@ -92,7 +84,8 @@ impl Drop for LogDirectory {
 }
 
 impl PartitionLog {
-    /// Notes the high watermark for the next checkpoint. A truncation lowers it again.
+    /// Records the high watermark for the next checkpoint. A truncation lowers it again.
+    // RENAME note_high_watermark record_high_watermark
     pub fn note_high_watermark(&self, offset: Offset) {
         if self.exists {
             let environment = &self.files.environment;

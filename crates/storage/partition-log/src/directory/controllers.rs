@@ -1,4 +1,5 @@
-//! The newest controller that was heard of, kept so that no older one is followed after a restart.
+//! Stores the highest controller epoch seen, so that the broker ignores stale controllers after a
+//! restart.
 
 use std::path::PathBuf;
 
@@ -15,7 +16,7 @@ impl LogDirectory {
         self.path().join(CONTROLLER)
     }
 
-    /// The epoch that was written down last; [`ControllerEpoch::NONE`] before the first, or where it cannot be read any more.
+    /// Returns the stored epoch, or [`ControllerEpoch::NONE`] if the file is missing or unreadable.
     #[must_use]
     pub fn controller_epoch(&self) -> ControllerEpoch {
         let content = read_if_present(self.disk(), &self.controller_path());
@@ -25,11 +26,8 @@ impl LogDirectory {
         epoch.map_or(ControllerEpoch::NONE, ControllerEpoch)
     }
 
-    /// Writes an epoch down, flushed (blocking). One that is older than what is written is not: what two controllers said may be
-    /// taken in in either order. Callers exclude each other.
-    ///
-    /// # Errors
-    /// The disk failed or is full.
+    /// Durably stores `epoch` (blocking) if it is higher than the stored one; messages from two
+    /// controllers may be handled in either order. Must not be called concurrently.
     pub fn set_controller_epoch(&self, epoch: ControllerEpoch) -> Result<(), LogError> {
         if epoch <= self.controller_epoch() {
             return Ok(());

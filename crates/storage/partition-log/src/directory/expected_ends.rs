@@ -1,4 +1,4 @@
-//! How far each log reached according to the checkpoints that were found at startup.
+//! The minimum log end offsets implied by the checkpoints at startup, used to detect lost files.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Mutex, MutexGuard, PoisonError};

@@ -23,16 +23,13 @@ impl DirectoryHandle {
         &self.environment.path
     }
 
-    /// Returns the directory id (KIP-858).
+    /// Returns the directory ID (KIP-858).
     #[must_use]
     pub fn id(&self) -> DirectoryId {
         self.id
     }
 
     /// Returns the size and the free space of the volume.
-    ///
-    /// # Errors
-    /// The disk failed.
     pub fn usage(&self) -> Result<DiskUsage, LogError> {
         self.disk()
             .usage(self.path())
@@ -45,11 +42,8 @@ impl DirectoryHandle {
         self.environment.is_full()
     }
 
-    /// Removes the directories of deleted logs whose delay has passed, and returns when the next
-    /// ones are due.
-    ///
-    /// # Errors
-    /// The disk failed.
+    /// Removes the directories of deleted logs whose delay has passed, and returns the next
+    /// deadline.
     pub fn delete_due(&self, now: Instant) -> Result<Option<Instant>, LogError> {
         self.environment.remove_due(now)
     }

@@ -11,16 +11,15 @@ use crate::text::{property, write_properties};
 
 pub(super) const FILE: &str = "meta.properties";
 
-/// Whose directory it must be.
+/// The cluster and node that a log directory must belong to.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct ClusterIdentity {
-    /// The cluster; none while it is not known yet.
+    /// `None` if the cluster ID is not known yet.
     pub cluster_id: Option<String>,
-    /// This node.
     pub node_id: BrokerId,
 }
 
-/// What `meta.properties` says.
+/// The content of `meta.properties`.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct Identity {
     pub(crate) cluster_id: Option<String>,
@@ -31,7 +30,8 @@ pub(crate) struct Identity {
 }
 
 impl Identity {
-    /// Reads the file, or writes it where the directory is not in use yet.
+    /// Reads and validates `meta.properties`, or creates it if the directory has no partitions.
+    // RENAME take load_or_create
     pub(crate) fn take(
         disk: &dyn Disk,
         entropy: &dyn Entropy,
@@ -42,8 +42,7 @@ impl Identity {
         let Some(content) = read_if_present(disk, &path.join(FILE))? else {
             if has_partitions {
                 return Err(LogError::Inconsistent(format!(
-                    "{} holds partitions but no {FILE}, so it is not known whose they are: restore the file, or name an empty \
-                     directory in log.dirs",
+                    "{} holds partitions but no {FILE}, so their cluster and node are unknown: restore the file, or set log.dirs to an empty directory",
                     path.display()
                 )));
             }
@@ -59,7 +58,7 @@ impl Identity {
         let text = String::from_utf8_lossy(&content);
         let stored = Stored::parse(&text).ok_or_else(|| {
             LogError::Inconsistent(format!(
-                "{} does not say whose directory it is: restore it from a backup",
+                "{} has no valid version or node ID: restore it from a backup",
                 path.join(FILE).display()
             ))
         })?;
@@ -120,12 +119,13 @@ impl Identity {
     }
 }
 
-/// The cluster that the file at `path` names, if there is one that can be read.
+/// Returns the cluster ID from the `meta.properties` in `path`, if it is readable.
 pub(crate) fn stored_cluster_id(disk: &dyn Disk, path: &Path) -> Option<String> {
     let content = disk.read(&path.join(FILE)).ok()?;
     Stored::parse(&String::from_utf8_lossy(&content))?.cluster_id
 }
 
+// RENAME Stored MetaProperties
 struct Stored {
     version: u8,
     cluster_id: Option<String>,
@@ -150,7 +150,7 @@ impl Stored {
     }
 }
 
-/// What a directory is compared by.
+/// The property that is being validated.
 #[derive(Clone, Copy)]
 enum Key {
     NodeId,
@@ -174,11 +174,11 @@ fn check(key: Key, path: &Path, stored: Option<&str>, wanted: &str) -> Result<()
     }))
 }
 
-/// A random id that has no meaning of its own and does not look like an option on a command line.
+/// Generates a random directory ID that is not reserved and does not start with a dash.
 fn new_directory_id(entropy: &dyn Entropy) -> DirectoryId {
     Uuid::random(|id| {
         entropy.fill(id);
-        // Version 4, as Kafka's ids are.
+        // Set the version 4 UUID bits, as Kafka does.
         id[6] = id[6] & 0x0f | 0x40;
         id[8] = id[8] & 0x3f | 0x80;
     })

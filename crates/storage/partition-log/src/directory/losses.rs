@@ -1,4 +1,5 @@
-//! What replicas had to give up, kept for people: a line for each loss, beside the logs.
+//! The `.highwater-losses` file, which tells operators about records that replicas lost, one line
+//! per incident.
 
 use std::path::PathBuf;
 use std::sync::PoisonError;
@@ -9,7 +10,7 @@ use super::{DirectoryHandle, read_if_present};
 use crate::error::{Doing, LogError};
 
 const LOSSES: &str = ".highwater-losses";
-/// Older lines go when the file grows beyond this.
+/// Size limit in bytes. When it is exceeded, the oldest lines are dropped.
 const BYTES_MAX: usize = 256 << 10;
 
 impl DirectoryHandle {
@@ -17,22 +18,16 @@ impl DirectoryHandle {
         self.path().join(LOSSES)
     }
 
-    /// The lines that were added, oldest first.
-    ///
-    /// # Errors
-    /// The disk failed.
+    /// Returns the recorded losses, oldest first.
     pub fn losses(&self) -> Result<Vec<String>, LogError> {
         let content = read_if_present(self.disk(), &self.losses_path())?;
         let text = String::from_utf8_lossy(content.as_deref().unwrap_or_default()).into_owned();
         Ok(text.lines().map(str::to_owned).collect())
     }
 
-    /// Adds a line, flushed (blocking).
-    ///
-    /// # Errors
-    /// The disk failed or is full.
+    /// Appends a line and flushes the file (blocking).
     pub fn add_loss(&self, line: &str) -> Result<(), LogError> {
-        debug_assert!(!line.contains('\n'), "one line for each");
+        debug_assert!(!line.contains('\n'), "a loss must fit on one line");
         let writer = &self.environment.loss_writer;
         let _writer = writer.lock().unwrap_or_else(PoisonError::into_inner);
         let path = self.losses_path();

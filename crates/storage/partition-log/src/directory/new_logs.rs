@@ -1,8 +1,9 @@
-//! Whose the newest logs of a directory are, in one file: so many logs are made with one flush, and not with two for each.
+//! Records the topic IDs of new logs in one file, so that creating many logs takes one flush
+//! instead of two per log.
 //!
-//! A log's own directory has to say whose it is before anything else is in there, also after a crash of the machine: a topic that
-//! is made again under the same name must not find the records of the one before. Of a log that is named here that file is flushed
-//! with the first records, and a start after a crash writes it again where it is lost.
+//! A log's topic ID must be durable before its records. Otherwise a recreated topic of the same
+//! name could adopt them after a machine crash. For a log listed here, `partition.metadata` is
+//! flushed only with the first records, and startup restores it if a crash lost it.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
@@ -22,7 +23,7 @@ use crate::text;
 
 const FILE: &str = ".highwater-new-logs";
 
-/// The logs that are named. A leaf lock; the file is written under it.
+/// The logs listed in the file. The lock is a leaf lock, and is held while the file is written.
 #[derive(Debug, Default)]
 pub(crate) struct NewLogs {
     state: Mutex<State>,
@@ -30,17 +31,16 @@ pub(crate) struct NewLogs {
 
 #[derive(Debug, Default)]
 struct State {
-    /// Opened with the first name.
+    /// Opened on the first write.
     file: Option<Arc<dyn File>>,
+    // RENAME named topic_ids
     named: BTreeMap<TopicPartition, TopicId>,
 }
 
 impl DirectoryHandle {
-    /// Durably records the topic ids of logs that are about to be created (blocking), so that
-    /// creating them needs no flush for each.
-    ///
-    /// # Errors
-    /// The disk failed or is full. Each log then flushes its own topic id.
+    /// Durably records the topic IDs of logs that are about to be created (blocking), so that they
+    /// need no individual flushes. If this fails, each log flushes its own topic ID.
+    // RENAME name_new_logs register_new_logs
     pub fn name_new_logs(&self, logs: &[(TopicPartition, TopicId)]) -> Result<(), LogError> {
         let (disk, path) = (self.disk(), self.path());
         let written = self.environment.new_logs.state().write(disk, path, logs);
@@ -49,8 +49,10 @@ impl DirectoryHandle {
 }
 
 impl NewLogs {
-    /// What an earlier run has left. After a crash of the machine it is used up at once; after one of the process alone, files may
-    /// still wait for their flush.
+    /// Processes the file left by the previous run. After a machine crash, restores lost
+    /// `partition.metadata` files. After a warm restart, keeps the entries, because those files may
+    /// still be unflushed.
+    // RENAME find load
     pub(super) fn find(disk: &dyn Disk, path: &Path, restart: Restart) -> Result<Self, LogError> {
         let file = path.join(FILE);
         let Some(content) = read_if_present(disk, &file)? else {
@@ -76,7 +78,8 @@ impl NewLogs {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Whether a log is named here as that of a topic.
+    /// Returns whether the partition is listed with this topic ID.
+    // RENAME holds contains
     pub(crate) fn holds(&self, partition: &TopicPartition, topic_id: TopicId) -> bool {
         self.state().named.get(partition) == Some(&topic_id)
     }
@@ -92,7 +95,8 @@ impl State {
         let is_other = |(log, id): &(TopicPartition, TopicId)| {
             self.named.get(log).is_some_and(|known| known != id)
         };
-        // The directory of the one before has another name by now, and is not to come back under this one.
+        // Make the rename of the previous topic's directory durable, so that it cannot reappear
+        // under the new topic ID.
         if logs.iter().any(is_other) {
             disk.sync_dir(path)?;
         }
@@ -102,7 +106,7 @@ impl State {
         };
         let mut lines = String::new();
         for (log, id) in logs {
-            // Writing into a string does not fail.
+            // Writing to a string cannot fail.
             let _ = writeln!(lines, "{} {} {id}", log.topic, log.partition);
         }
         file.write_all_at(&[lines.as_bytes()], file.len()?)?;
@@ -116,7 +120,7 @@ impl State {
     }
 }
 
-/// The last line of a partition counts. A line that was cut short names nobody.
+/// Parses the file. The last line for a partition wins, and a truncated line is ignored.
 fn read(content: &[u8]) -> BTreeMap<TopicPartition, TopicId> {
     let text = String::from_utf8_lossy(content);
     let whole = text
@@ -133,7 +137,7 @@ fn read(content: &[u8]) -> BTreeMap<TopicPartition, TopicId> {
     whole.filter_map(parse).collect()
 }
 
-/// Says in the directory of a log whose it is, if it does not.
+/// Restores a log's `partition.metadata` if it is missing or corrupt.
 fn write_if_lost(disk: &dyn Disk, directory: &Path, id: TopicId) -> Result<(), LogError> {
     let path = directory.join(PARTITION_METADATA);
     let there = read_if_present(disk, &path)?;
@@ -150,7 +154,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_last_whole_line_of_a_partition_counts() {
+    fn last_complete_line_for_partition_wins() {
         let partition = |partition| TopicPartition {
             topic: TopicName::trusted("t"),
             partition: PartitionIndex(partition),

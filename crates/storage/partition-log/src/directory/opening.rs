@@ -1,4 +1,5 @@
-//! Opening all log directories of a node: one that its disk fails is offline, and the others go on.
+//! Opens all log directories of a node. A directory whose disk fails goes offline, and the others
+//! stay usable.
 
 use std::collections::BTreeMap;
 use std::io::ErrorKind;
@@ -14,26 +15,27 @@ use crate::file_cache::FileCache;
 /// A log directory that cannot be used.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct OfflineDirectory {
-    /// Where it is.
     pub path: PathBuf,
-    /// What failed, as the operating system reports it.
+    /// The error and its remedy.
+    // RENAME why reason
     pub why: String,
 }
 
 /// The log directories of a node, in the order of `log.dirs`.
 #[derive(Debug)]
 pub struct OpenedDirectories {
-    /// Those that can be used.
+    /// The usable directories.
     pub open: Vec<LogDirectory>,
-    /// Those whose disk failed. What was in them is not lost: it may come back with the disk.
+    /// The directories whose disk failed. Their data may become available again.
     pub offline: Vec<OfflineDirectory>,
 }
 
 impl OpenedDirectories {
-    /// Opens the directories at `paths`. One whose disk fails is offline; the others go on without it, as in Kafka.
+    /// Opens the directories at `paths`. As in Kafka, a disk failure only takes that directory
+    /// offline.
     ///
-    /// # Errors
-    /// No directory can be used; one belongs to another node or cluster, is in use, or is a copy of another.
+    /// Fails if no directory is usable, or if one is locked, belongs to another node or cluster, or
+    /// has a duplicate directory ID.
     pub fn open(
         files: &Arc<FileCache>,
         entropy: &dyn Entropy,
@@ -55,10 +57,7 @@ impl OpenedDirectories {
         Ok(opened)
     }
 
-    /// The open directory at `path`.
-    ///
-    /// # Errors
-    /// It is offline or none of them; the message says why.
+    /// Returns the open directory at `path`, or an error that explains why it is unavailable.
     pub fn at(&self, path: &Path) -> Result<&LogDirectory, LogError> {
         if let Some(found) = self.open.iter().find(|directory| directory.path() == path) {
             return Ok(found);
@@ -71,6 +70,7 @@ impl OpenedDirectories {
         )))
     }
 
+    // RENAME give_up mark_offline
     fn give_up(&mut self, path: &Path, error: LogError) -> Result<(), LogError> {
         let Some(remedy) = remedy(&error) else {
             return Err(error);
@@ -82,6 +82,7 @@ impl OpenedDirectories {
         Ok(())
     }
 
+    // RENAME check_identities check_unique_ids
     fn check_identities(&self) -> Result<(), LogError> {
         let mut seen = BTreeMap::new();
         for directory in &self.open {
@@ -98,6 +99,7 @@ impl OpenedDirectories {
         Ok(())
     }
 
+    // RENAME check_any check_any_online
     fn check_any(&self) -> Result<(), LogError> {
         if !self.open.is_empty() {
             return Ok(());
@@ -110,7 +112,7 @@ impl OpenedDirectories {
     }
 }
 
-/// What to do about a directory whose disk failed; none for other errors.
+/// Returns advice for the operator after a disk error, or `None` for other errors.
 fn remedy(error: &LogError) -> Option<&'static str> {
     let remedy = match error {
         LogError::DiskFull { .. } => "Free space on the volume, or enlarge it",

@@ -1,4 +1,5 @@
-//! How a log directory was left: Kafka's marker of a clean stop, and our own of a run.
+//! Determines how the previous run ended, from Kafka's clean shutdown marker and Highwater's
+//! running marker.
 
 use std::path::Path;
 
@@ -13,28 +14,31 @@ use crate::text::{property, write_properties};
 const CLEAN: &str = ".kafka_cleanshutdown";
 const RUNNING: &str = ".highwater-running";
 
-/// How the directory was left.
+/// The kind of restart, which determines how much recovery the logs need.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Restart {
-    /// There was nothing in it.
+    /// The directory was just formatted.
     New,
-    /// Everything was flushed and closed.
+    /// The previous run flushed and closed every log.
     Clean {
-        /// The broker's last registration: [`BrokerEpoch::NOT_NUMBERED`] where Kafka's marker has none,
-        /// [`BrokerEpoch::NONE`] where a Highwater broker never was, or where something may be lost that no registration reported since.
+        /// The last broker epoch. [`BrokerEpoch::NOT_NUMBERED`] if Kafka's marker has none.
+        /// [`BrokerEpoch::NONE`] if Highwater never registered, or has not yet reported a possible
+        /// data loss in a registration.
         broker_epoch: BrokerEpoch,
     },
-    /// Only the process died: what it wrote is there, flushed or not.
+    /// The process crashed but the operating system kept running, so even unflushed writes are
+    /// intact.
     Warm {
-        /// The broker's last registration; [`BrokerEpoch::NONE`] when it died before one.
+        /// The last broker epoch, or [`BrokerEpoch::NONE`] if the broker had not registered.
         broker_epoch: BrokerEpoch,
     },
-    /// Anything may have happened to what was not flushed.
+    /// Unflushed writes may have been lost or torn.
     Unclean,
 }
 
 impl Restart {
-    /// The registration under which the directory was used last, as far as it still counts.
+    /// Returns the broker epoch of the previous run, or [`BrokerEpoch::NONE`] if data may have been
+    /// lost.
     #[must_use]
     pub fn broker_epoch(self) -> BrokerEpoch {
         match self {
@@ -43,13 +47,14 @@ impl Restart {
         }
     }
 
-    /// Whether every log was closed in order, so that nothing has to be scanned.
+    /// Returns whether the logs can be opened without recovery.
     #[must_use]
     pub fn is_clean(self) -> bool {
         matches!(self, Self::New | Self::Clean { .. })
     }
 
-    /// Reads both markers, then leaves the one of a run.
+    /// Reads both markers, then writes the running marker and removes the clean shutdown marker.
+    // RENAME find detect
     pub(super) fn find(
         disk: &dyn Disk,
         path: &Path,
@@ -66,10 +71,9 @@ impl Restart {
             (None, Some(marker)) => warm(&String::from_utf8_lossy(&marker), boot),
             (None, None) => Self::Unclean,
         };
-        // In this order: where both are found after a crash in between, the clean one still tells
-        // the truth.
-        // After a crash of the machine a second start may be cut short, too, before any log is recovered: what the first
-        // crash left is still unknown then.
+        // Write the running marker first. If a crash leaves both markers, the clean one is still
+        // correct. After an unclean shutdown, omit the boot ID, so that a crash before the logs are
+        // recovered does not count as a warm restart.
         let boot = boot.filter(|_| restart != Self::Unclean);
         write_running(disk, path, boot, restart.broker_epoch())?;
         let clean = path.join(CLEAN);
@@ -81,6 +85,7 @@ impl Restart {
     }
 }
 
+// RENAME warm parse_running_marker
 fn warm(marker: &str, boot: Option<&str>) -> Restart {
     let same_boot = boot.is_some() && property(marker, "boot.id") == boot;
     let epoch = property(marker, "broker.epoch").and_then(|epoch| epoch.parse().ok());
@@ -92,8 +97,9 @@ fn warm(marker: &str, boot: Option<&str>) -> Restart {
     }
 }
 
-/// The epoch in Kafka's marker, a small JSON object. A Kafka with ZooKeeper names −1, and the marker of one before 3.7 is empty.
-/// Ours names none where there was none: what happened to the directory before is not known then.
+/// Parses the broker epoch from Kafka's clean shutdown marker, a small JSON object. Kafka writes -1
+/// in ZooKeeper mode, and an empty file before version 3.7. Highwater omits the epoch if it has
+/// none, in which case earlier data loss cannot be ruled out.
 fn clean_epoch(marker: &[u8]) -> BrokerEpoch {
     let text = String::from_utf8_lossy(marker);
     if text.trim().is_empty() {
@@ -117,8 +123,7 @@ fn clean_epoch(marker: &[u8]) -> BrokerEpoch {
     )
 }
 
-/// Writes down that a process runs here, under which run of the operating system and which
-/// registration.
+/// Writes the running marker with the boot ID and the broker epoch.
 pub(super) fn write_running(
     disk: &dyn Disk,
     path: &Path,
@@ -136,14 +141,15 @@ pub(super) fn write_running(
         .doing(|| format!("writing {}", path.display()))
 }
 
-/// Removes the marker of this run, so that the next start counts as unclean. The disk has failed before: what it says now is
-/// not asked.
+/// Removes the running marker, so that the next start counts as unclean. Errors are ignored,
+/// because the disk has already failed.
+// RENAME forget_running remove_running
 pub(super) fn forget_running(disk: &dyn Disk, path: &Path) {
     let _ = disk.remove_file(&path.join(RUNNING));
     let _ = disk.sync_dir(path);
 }
 
-/// Writes Kafka's marker and removes our own.
+/// Writes Kafka's clean shutdown marker and removes the running marker.
 pub(super) fn write_clean(
     disk: &dyn Disk,
     path: &Path,
@@ -166,7 +172,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_epoch_is_found_in_kafka_s_marker() {
+    fn broker_epoch_is_parsed_from_clean_shutdown_marker() {
         assert_eq!(
             clean_epoch(b"{\"version\":0,\"brokerEpoch\":13}"),
             BrokerEpoch(13)
@@ -180,7 +186,7 @@ mod tests {
     }
 
     #[test]
-    fn a_restart_is_warm_only_under_the_same_run_of_the_system() {
+    fn restart_is_warm_only_with_same_boot_id() {
         let marker = "version=1\nboot.id=b1\nbroker.epoch=7\n";
         assert_eq!(
             warm(marker, Some("b1")),

@@ -1,7 +1,8 @@
-//! Stray directories: those of partitions that the metadata does not know, or that it has elsewhere.
+//! Stray directories: logs of partitions that are missing from the metadata or assigned elsewhere.
 //!
-//! That something is absent never deletes it: a snapshot may be too old, or of the wrong cluster. A stray is deleted when a
-//! record has removed its topic, or taken this replica from it, and not before it was kept for a while.
+//! Absence from the metadata never deletes a log, because a snapshot may be outdated or belong to
+//! another cluster. A stray is deleted only after a metadata record has removed its topic or this
+//! replica, and after a retention time.
 
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
@@ -14,28 +15,31 @@ use crate::error::{Doing, LogError};
 use crate::names::{DirectoryKind, PARTITION_METADATA};
 use crate::text::{self, property, write_properties};
 
-/// In a stray's directory: since when it is one, and whether a record has named it.
+/// File in a stray directory that stores when it became stray and whether a metadata record has
+/// removed it.
+// RENAME NOTE STATE_FILE
 const NOTE: &str = ".highwater-stray";
 
-/// All strays of one directory. Its lock is a leaf; small files are written under it.
+/// The strays of one log directory. The lock is a leaf lock, and is held while state files are
+/// written.
 #[derive(Debug, Default)]
 pub(crate) struct Strays(Mutex<Vec<Stray>>);
 
-/// One of them.
 #[derive(Clone, Debug)]
 struct Stray {
     path: PathBuf,
     partition: PartitionIndex,
-    /// None where its directory does not say: no record can name it.
+    /// `None` if `partition.metadata` is missing. No metadata record can then match the directory.
     topic_id: Option<TopicId>,
-    /// None until it was looked at: the broker that moved it left no note.
+    /// When the directory became stray. Without a state file, this is `None` until the first check.
     since: Option<Timestamp>,
-    /// Whether a record removed its topic or this replica.
+    /// Whether a metadata record removed the topic or this replica.
     removed: bool,
 }
 
 impl Strays {
-    /// Those that were found when the directory was opened.
+    /// Loads the stray directories among `listed`.
+    // RENAME find load
     pub(super) fn find(
         disk: &dyn Disk,
         path: &Path,
@@ -48,7 +52,7 @@ impl Strays {
         Ok(Self(Mutex::new(strays.collect::<Result<_, _>>()?)))
     }
 
-    /// One more, marked as stray now.
+    /// Adds a directory that was just marked as stray.
     pub(super) fn add(
         &self,
         disk: &dyn Disk,
@@ -63,7 +67,8 @@ impl Strays {
         Ok(())
     }
 
-    /// A record removed a topic, or this replica of one of its partitions.
+    /// Marks the strays of a topic, or of one of its partitions, as removed by a metadata record.
+    // RENAME note_removed mark_removed
     pub(super) fn note_removed(
         &self,
         disk: &dyn Disk,
@@ -83,7 +88,8 @@ impl Strays {
         Ok(())
     }
 
-    /// Takes out those that a record named and that were kept for `kept_ms`: the paths that may go.
+    /// Takes the strays that are marked as removed and are at least `kept_ms` old, and returns
+    /// their paths.
     pub(super) fn take_due(
         &self,
         disk: &dyn Disk,

@@ -16,7 +16,7 @@ pub(crate) type Offsets = BTreeMap<TopicPartition, Offset>;
 #[derive(Debug)]
 pub(crate) struct CheckpointFile {
     name: &'static str,
-    /// Held from the choice of a new content until it is durable.
+    /// Held from choosing the new content until it is durable.
     writer: Mutex<()>,
     /// Never held during I/O.
     versions: Mutex<Versions>,

@@ -1,7 +1,7 @@
 //! The checkpoints of recovery points, log start offsets and high watermarks.
 //!
-//! Logs note their offsets in memory, which never waits for the disk. A write takes the offsets
-//! that are noted when it begins, so a delayed write cannot undo a truncation.
+//! Logs publish their offsets in memory, which never waits for the disk. A write uses the offsets
+//! that are current when it starts, so a delayed write cannot undo a truncation.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
@@ -20,10 +20,11 @@ pub(crate) const HIGH_WATERMARKS: &str = "replication-offset-checkpoint";
 pub(crate) const LOG_STARTS: &str = "log-start-offset-checkpoint";
 pub(crate) const CLEANER_OFFSETS: &str = "cleaner-offset-checkpoint";
 
-/// The noted offsets of all logs of a directory, and the files that they are written to.
+/// The current offsets of all logs in a directory, and their checkpoint files.
 #[derive(Debug)]
 pub(crate) struct Checkpoints {
     /// A leaf lock, never held during I/O.
+    // RENAME known logs
     known: Mutex<BTreeMap<TopicPartition, Known>>,
     recovery_points: CheckpointFile,
     log_starts: CheckpointFile,
@@ -34,25 +35,26 @@ pub(crate) struct Checkpoints {
     is_cancelled: AtomicBool,
 }
 
-/// The noted offsets of one log.
+/// The latest published offsets and state of one log.
 #[derive(Clone, Copy, Debug, Default)]
+// RENAME Known LogOffsets
 pub(crate) struct Known {
-    /// Everything below is flushed. `None` for a log that is gone.
+    /// `None` if the log was deleted.
     pub(crate) recovery_point: Option<Offset>,
     /// The log start offset, unless it is zero.
     pub(crate) log_start: Option<Offset>,
-    /// `None` unless a replica has noted it in this run.
+    /// `None` until the replica records it in this run.
     high_watermark: Option<Offset>,
     pub(crate) state: LogState,
 }
 
-/// Whether a log prevents a clean stop.
+/// Whether a log is open, which prevents a clean shutdown.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub(crate) enum LogState {
-    /// Not opened in this run: as clean as the start was.
+    /// Not opened in this run, so it is clean only if the previous shutdown was.
     #[default]
     Unopened,
-    /// Open: its records may not be flushed.
+    /// Open, and may have unflushed records.
     Open,
     /// Closed, with everything flushed.
     Closed,
@@ -110,6 +112,7 @@ impl Checkpoints {
         }
     }
 
+    // RENAME noted current_offsets
     fn noted(&self, kind: Kind) -> Offsets {
         let known = lock(&self.known);
         let entries = known.iter();
@@ -118,7 +121,7 @@ impl Checkpoints {
             .collect()
     }
 
-    /// Changes the noted offsets of a log. Returns false if it has none.
+    /// Updates the offsets of a log. Returns `false` if the log is unknown.
     fn change(&self, partition: &TopicPartition, change: impl FnOnce(&mut Known)) -> bool {
         lock(&self.known).get_mut(partition).map(change).is_some()
     }
@@ -138,13 +141,15 @@ impl Checkpoints {
 }
 
 impl Environment {
-    /// What is known of a log before it is opened.
+    /// Returns the published offsets of a log, which initially come from the checkpoint files.
+    // RENAME known log_offsets
     pub(crate) fn known(&self, partition: &TopicPartition) -> Known {
         let known = lock(&self.checkpoints.known);
         known.get(partition).copied().unwrap_or_default()
     }
 
-    /// Notes the offsets of a log for the next checkpoint.
+    /// Publishes the offsets of a log for the next checkpoint.
+    // RENAME note publish_log_state
     pub(crate) fn note(
         &self,
         partition: &TopicPartition,
@@ -162,13 +167,14 @@ impl Environment {
         entry.state = state;
     }
 
-    /// Notes the high watermark of a log for the next checkpoint.
+    /// Records the high watermark of a log for the next checkpoint.
+    // RENAME note_high_watermark record_high_watermark
     pub(crate) fn note_high_watermark(&self, partition: &TopicPartition, offset: Offset) {
         self.checkpoints
             .change(partition, |known| known.high_watermark = Some(offset));
     }
 
-    /// The high watermark in the checkpoint file.
+    /// Returns the high watermark in the checkpoint file.
     pub(crate) fn high_watermark(&self, partition: &TopicPartition) -> Option<Offset> {
         self.checkpoints.high_watermarks.get(partition)
     }
@@ -216,7 +222,8 @@ impl Environment {
         checkpoints.high_watermarks.update(self, partition, lower)
     }
 
-    /// Makes the checkpointed recovery point reach `offset`, which has been noted before.
+    /// Ensures that the checkpointed recovery point is at least `offset`, which must have been
+    /// published.
     pub(crate) fn write_recovery_point(
         &self,
         partition: &TopicPartition,
@@ -230,6 +237,7 @@ impl Environment {
 
     /// Lowers all high watermarks to the recovery points after a machine crash. The records above
     /// may be gone, and other replicas may have been told to truncate them.
+    // RENAME believe_what_is_flushed cap_high_watermarks_at_recovery_points
     pub(crate) fn believe_what_is_flushed(&self) -> Result<(), LogError> {
         let marks = &self.checkpoints.high_watermarks;
         let flushed = |partition: &_| self.known(partition).recovery_point.unwrap_or(Offset::ZERO);
@@ -239,8 +247,8 @@ impl Environment {
         Ok(())
     }
 
-    /// Forgets a log that is gone. Its entries may stay in the files, because
-    /// [`Environment::forget_checkpoints`] runs before a log of the same name is created.
+    /// Forgets a deleted log. Its entries may stay in the files, because
+    /// [`Self::forget_checkpoints`] runs before a log of the same name is created.
     pub(crate) fn forget(&self, partition: &TopicPartition) {
         let checkpoints = &self.checkpoints;
         checkpoints.change(partition, |known| {
@@ -268,18 +276,18 @@ impl Environment {
         self.forget_cleaned(partition)
     }
 
-    /// Writes the noted recovery points and log start offsets.
+    /// Writes the current recovery points and log start offsets.
     pub(crate) fn write_checkpoints(&self) -> Result<(), LogError> {
         self.write_noted(Kind::RecoveryPoints)?;
         self.write_noted(Kind::LogStarts)
     }
 
-    /// Writes the noted high watermarks.
+    /// Writes the current high watermarks.
     pub(crate) fn write_high_watermarks(&self) -> Result<(), LogError> {
         self.write_noted(Kind::HighWatermarks)
     }
 
-    /// Writes all three files, except those that are not begun when the directory is released.
+    /// Writes all three files. Skips the remaining ones if the directory is released meanwhile.
     pub(crate) fn write_periodic_checkpoints(&self) -> Result<(), LogError> {
         let checkpoints = &self.checkpoints;
         for kind in Kind::ALL {
@@ -311,6 +319,7 @@ impl Environment {
         Ok(())
     }
 
+    // RENAME write_noted write_current
     fn write_noted(&self, kind: Kind) -> Result<(), LogError> {
         self.flush_prerequisites(kind)?;
         let file = self.checkpoints.file(kind);
@@ -330,7 +339,7 @@ impl Environment {
         self.write_noted(kind)
     }
 
-    /// Whether any log was left open.
+    /// Returns whether any log other than the metadata log is still open.
     pub(crate) fn any_open(&self) -> bool {
         let apart = lock(&self.apart).clone();
         let known = lock(&self.checkpoints.known);

@@ -8,15 +8,17 @@ use environment::{Disk, DiskUsage, Entry, File, OpenMode, is_out_of_descriptors}
 
 use super::Cached;
 
-/// Passes everything on to `disk`. What fails for want of a descriptor is tried again after half of the cached files are closed,
-/// until none is left.
+/// Wraps a disk. An operation that runs out of file descriptors is retried after closing half of
+/// the cached files, until the cache is empty.
 #[derive(Debug)]
+// RENAME SparingDisk EvictingDisk
 pub(super) struct SparingDisk {
     pub(super) disk: Arc<dyn Disk>,
     pub(super) cached: Arc<Cached>,
 }
 
 impl SparingDisk {
+    // RENAME attempt retry_with_eviction
     fn attempt<T>(&self, operation: impl Fn(&dyn Disk) -> io::Result<T>) -> io::Result<T> {
         loop {
             match operation(&*self.disk) {

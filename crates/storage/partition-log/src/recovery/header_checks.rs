@@ -12,6 +12,7 @@ use crate::scan::{Bad, BatchScan};
 
 /// How many batches may confirm a new leader epoch. With only one, a lowered epoch in that batch
 /// would be blamed on the intact batch before it.
+// RENAME WITNESSES CONFIRMING_BATCHES
 const WITNESSES: usize = 2;
 
 impl PartitionLog {
@@ -25,7 +26,7 @@ impl PartitionLog {
         rebuilt: &Rebuilt,
     ) -> Result<Result<Batch, Bad>, LogError> {
         let header = batch.header();
-        let why = if self.leaves_unconfirmed_gap(index, header, scan)? {
+        let reason = if self.leaves_unconfirmed_gap(index, header, scan)? {
             "the base offset of a batch contradicts the one after it"
         } else if self.overlaps_intact_segment(index + 1, header, warm) {
             "the offsets of a batch overlap with the next segment"
@@ -36,7 +37,7 @@ impl PartitionLog {
         };
         Ok(Err(Bad {
             position: self.segments.get(index).map_or(0, |segment| segment.size),
-            why: why.into(),
+            reason: reason.into(),
         }))
     }
 
@@ -58,14 +59,16 @@ impl PartitionLog {
         Ok(!is_confirmed)
     }
 
-    /// Whether the batch reaches into a segment that no crash can have brought back.
+    /// Returns whether the batch overlaps a segment that cannot be a leftover of an interrupted
+    /// truncation.
     fn overlaps_intact_segment(&self, index: usize, header: &BatchHeader, warm: bool) -> bool {
         self.segments.get(index).is_some_and(|segment| {
             header.last_offset() >= segment.base && (warm || segment.base < self.recovery_point)
         })
     }
 
-    /// Whether the batch starts a leader epoch that neither the epoch file nor a later batch confirms.
+    /// Returns whether the batch starts a leader epoch that neither the checkpoint nor a later
+    /// batch confirms.
     ///
     /// Such an epoch would make this log look newer than all others, and its followers would
     /// truncate every record from this batch on.
@@ -84,7 +87,7 @@ impl PartitionLog {
         if epoch <= previous || written.iter().any(|entry| entry.epoch == epoch) {
             return Ok(false);
         }
-        // The epoch file is flushed together with the batches.
+        // The leader epoch checkpoint is flushed together with the batches.
         let contradicts_file = header.base_offset < self.recovery_point
             && written.last().is_some_and(|entry| entry.epoch < epoch);
         // After a machine crash, truncated batches of an older epoch can reappear above the recovery point.
@@ -97,7 +100,8 @@ impl PartitionLog {
         Ok(highest.map_or(contradicts_file, |highest| highest < epoch))
     }
 
-    /// Returns the leader epochs of up to [`WITNESSES`] valid batches that directly follow `header`.
+    /// Returns the leader epochs of up to [`CONFIRMING_BATCHES`] valid batches that directly follow
+    /// `header`.
     fn following_epochs(
         &self,
         mut index: usize,

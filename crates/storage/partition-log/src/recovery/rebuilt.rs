@@ -1,4 +1,4 @@
-//! What a scan of a log builds up: epochs, producers and what is damaged.
+//! The state that recovery rebuilds while it scans a log.
 
 use std::ops::Range;
 
@@ -8,25 +8,29 @@ use types::{LeaderEpoch, Offset};
 use crate::damage::Damage;
 use crate::log::Recovery;
 
-/// What a scan builds up.
+// RENAME Rebuilt RecoveryState
 pub(super) struct Rebuilt {
     pub(super) epochs: LeaderEpochs,
-    /// The epochs as they were written down last: where batches are damaged, they are all that is known.
+    /// The content of the leader epoch checkpoint, the only source of epochs within corrupt ranges.
+    // RENAME written checkpointed_epochs
     pub(super) written: LeaderEpochs,
     pub(super) producers: Producers,
-    /// Where offsets are missing first in the segment that is scanned, without bad bytes.
+    /// The first offset gap in the current segment that has no invalid bytes.
     pub(super) gap: Option<Damage>,
     pub(super) recovery: Recovery,
 }
 
 impl Rebuilt {
-    /// Forgets which epochs began in a range whose batches are not in their place, and notes them as they were written down.
+    /// Replaces the epochs read from misplaced batches in a range with the checkpointed ones.
+    // RENAME note_again reset_epochs_within
     pub(super) fn note_again(&mut self, damaged: &Range<Offset>, behind: LeaderEpoch) {
         self.epochs.truncate_from_end(damaged.start);
         self.note_epochs_within(damaged, behind);
     }
 
-    /// Notes epochs that began where batches are damaged now, none above that of the batch behind.
+    /// Adds the checkpointed epochs that start within a range, up to the epoch of the batch after
+    /// it.
+    // RENAME note_epochs_within restore_epochs_within
     pub(super) fn note_epochs_within(&mut self, damaged: &Range<Offset>, behind: LeaderEpoch) {
         for entry in self.written.entries() {
             let latest = self.epochs.latest().map(|latest| latest.epoch);

@@ -66,7 +66,7 @@ impl PartitionLog {
     fn producers_before_repair(&mut self, index: usize) -> Result<Producers, LogError> {
         let (live, mut producers) = (self.first_live_segment(), Producers::new());
         if !self.is_cleaned_to(self.base_of(index).next()) {
-            return self.producers_at_segment(index, (live, producers));
+            return self.producers_at_segment(index, live, producers);
         }
         // A snapshot may list an open transaction whose marker compaction has removed since.
         for earlier in live..index {

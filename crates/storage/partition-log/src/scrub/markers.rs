@@ -14,6 +14,7 @@ use crate::state::parse_marker;
 
 /// The part of a transaction that lies within the slice.
 #[derive(Clone, Copy, Debug, Default)]
+// RENAME Seen TransactionSpan
 struct Seen {
     /// The marker of the producer's previous transaction.
     previous_marker: Option<Offset>,

@@ -1,4 +1,4 @@
-//! Logs that are cleaned, against a list of records and Kafka's rules for them.
+//! Tests log compaction, partly against a model of Kafka's rules.
 
 mod epochs;
 mod gaps;
@@ -13,7 +13,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use crate::support::dying_disk::DyingDisk;
-use crate::support::{Counting, Dice, MemoryDisk, ROOT, log_path, partition};
+use crate::support::{CountingEntropy, MemoryDisk, ROOT, Rng, log_path, partition};
 use environment::Job as _;
 use partition_log::{
     Cleaned, CleaningProgress, CleaningTerms, ClusterIdentity, FileCache, FlushScope, LeaderBatch,
@@ -22,6 +22,7 @@ use partition_log::{
 use records::{Batch, BatchBuilder};
 use types::{BrokerId, LeaderEpoch, Now, Offset, Timestamp, TopicId};
 
+// RENAME TERMS OPTIONS
 const TERMS: CleaningTerms = CleaningTerms {
     keys_bytes_max: 1 << 20,
     load_factor: 0.9,
@@ -30,9 +31,10 @@ const TERMS: CleaningTerms = CleaningTerms {
 };
 const DAY: i64 = 24 * 3600 * 1000;
 
-/// Key and value; a tombstone has none.
+/// A record's key and value. A tombstone has no value.
+// RENAME Pair KeyValue
 type Pair = (Option<u8>, Option<String>);
-/// What a log holds, by offset.
+/// The records of a log, keyed by offset.
 type Records = BTreeMap<i64, Pair>;
 
 fn config() -> LogConfig {
@@ -45,7 +47,7 @@ fn config() -> LogConfig {
     }
 }
 
-struct Bench {
+struct CompactionFixture {
     disk: DyingDisk,
     directory: Option<LogDirectory>,
     log: Option<PartitionLog>,
@@ -54,9 +56,9 @@ struct Bench {
     epoch: i32,
 }
 
-impl Bench {
+impl CompactionFixture {
     fn new(config: LogConfig) -> Self {
-        let mut bench = Self {
+        let mut fixture = Self {
             disk: DyingDisk::new(MemoryDisk::default()),
             directory: None,
             log: None,
@@ -67,8 +69,8 @@ impl Bench {
             },
             epoch: 0,
         };
-        bench.open();
-        bench
+        fixture.open();
+        fixture
     }
 
     fn open(&mut self) {
@@ -78,7 +80,8 @@ impl Bench {
             node_id: BrokerId(1),
         };
         let root = Path::new(ROOT);
-        let directory = LogDirectory::open(files, &Counting::default(), root, &identity).unwrap();
+        let directory =
+            LogDirectory::open(files, &CountingEntropy::default(), root, &identity).unwrap();
         let id = Some(TopicId::from_u128(4711));
         let opened = directory.open_log(&partition(), id, Arc::clone(&self.config), self.now);
         let (log, recovery) = opened.unwrap();
@@ -99,6 +102,7 @@ impl Bench {
         self.log.as_mut().unwrap()
     }
 
+    // RENAME pass advance_time
     fn pass(&mut self, time: Duration) {
         self.now.instant = self.now.instant + time;
         self.now.wall.0 += i64::try_from(time.as_millis()).unwrap();
@@ -147,19 +151,19 @@ impl Bench {
         for _ in 0..10_000 {
             let ran = cleaning.run();
             ran.map_err(|source| LogError::Storage {
-                what: "a step".into(),
+                operation: "a step".into(),
                 source,
             })?;
             match log.continue_cleaning(&cleaning, now)? {
                 CleaningProgress::Continue(_) => {}
                 CleaningProgress::Done(cleaned) => return Ok(Some(cleaned)),
-                CleaningProgress::Abandoned(why) => panic!("{why}"),
+                CleaningProgress::Abandoned(reason) => panic!("{reason}"),
             }
         }
-        panic!("a cleaning without an end");
+        panic!("the cleaning did not finish");
     }
 
-    /// Everything that a reader gets, in small steps.
+    /// Reads all records, using small fetches.
     fn records(&mut self) -> Records {
         let mut all = Records::new();
         let (mut next, up_to) = (self.log().log_start_offset(), self.log().log_end_offset());
@@ -185,7 +189,7 @@ impl Bench {
             if outcome.reached_end || outcome.next_offset == up_to {
                 return all;
             }
-            assert!(outcome.next_offset > next, "a read that does not move on");
+            assert!(outcome.next_offset > next, "the read made no progress");
             next = outcome.next_offset;
         }
     }
@@ -201,7 +205,7 @@ impl Bench {
             .any(|name| name.ends_with(".swap") || name.ends_with(".cleaned"))
     }
 
-    /// The bases of all segments.
+    /// Returns the base offsets of all segments.
     fn bases(&self) -> BTreeSet<i64> {
         let names = match self.log.as_ref().is_some_and(PartitionLog::exists) {
             true => self.names(),
@@ -212,7 +216,7 @@ impl Bench {
     }
 }
 
-/// What should be there, batch by batch.
+/// The expected content of the log.
 #[derive(Clone, Default)]
 struct Model {
     batches: Vec<ModelBatch>,
@@ -230,7 +234,8 @@ impl Model {
         all.collect()
     }
 
-    /// A cleaning that knows the keys below `below`, and copies all up to `copied`.
+    /// Applies a cleaning that maps the keys below offset `below` and rewrites the batches below
+    /// `copied`.
     fn clean(&mut self, below: i64, copied: i64, now: i64, retention: i64) {
         let mut newest = BTreeMap::new();
         for (offset, (key, _)) in self.records().range(..below) {
@@ -258,25 +263,26 @@ impl Model {
 }
 
 #[test]
-fn of_each_key_the_newest_record_stays() {
+fn compaction_retains_latest_record_per_key() {
     for seed in 0..60 {
-        let mut dice = Dice::new(seed);
-        let mut bench = Bench::new(LogConfig {
-            segment_bytes: 300 + dice.roll(3000),
+        let mut rng = Rng::new(seed);
+        let mut fixture = CompactionFixture::new(LogConfig {
+            segment_bytes: 300 + rng.next_below(3000),
             ..config()
         });
         let mut model = Model::default();
         let mut end = 0;
         for round in 0..12 {
-            for _ in 0..dice.roll(40) {
-                let records: Vec<Pair> = (0..1 + dice.roll(5))
+            for _ in 0..rng.next_below(40) {
+                let records: Vec<Pair> = (0..1 + rng.next_below(5))
                     .map(|_| {
-                        let key = (!dice.one_in(20)).then(|| u8::try_from(dice.roll(30)).unwrap());
-                        let text = format!("{round}-{}", "x".repeat(dice.roll(60) as usize));
-                        (key, (!dice.one_in(5)).then_some(text))
+                        let key =
+                            (!rng.one_in(20)).then(|| u8::try_from(rng.next_below(30)).unwrap());
+                        let text = format!("{round}-{}", "x".repeat(rng.next_below(60) as usize));
+                        (key, (!rng.one_in(5)).then_some(text))
                     })
                     .collect();
-                bench.append(&records);
+                fixture.append(&records);
                 let batch = (end..).zip(records).collect::<Records>();
                 end += batch.len() as i64;
                 model.batches.push(ModelBatch {
@@ -284,54 +290,54 @@ fn of_each_key_the_newest_record_stays() {
                     horizon: None,
                 });
             }
-            bench.flush();
-            if dice.one_in(3) {
-                bench.restart_clean();
+            fixture.flush();
+            if rng.one_in(3) {
+                fixture.restart_clean();
             }
-            let stable_end = if dice.one_in(3) {
-                dice.roll(end as u64 + 1) as i64
+            let stable_end = if rng.one_in(3) {
+                rng.next_below(end as u64 + 1) as i64
             } else {
                 end
             };
-            let keys = 24 * (3 + dice.roll(40));
+            let keys = 24 * (3 + rng.next_below(40));
             let terms = CleaningTerms {
-                keys_bytes_max: if dice.one_in(2) { keys } else { 1 << 20 },
+                keys_bytes_max: if rng.one_in(2) { keys } else { 1 << 20 },
                 ..TERMS
             };
-            let segments = bench.bases();
-            if let Some(cleaned) = bench.clean(stable_end, &terms).unwrap() {
+            let segments = fixture.bases();
+            if let Some(cleaned) = fixture.clean(stable_end, &terms).unwrap() {
                 let below = cleaned.below.0;
                 assert!(below <= stable_end, "seed {seed}");
                 let copied = segments.range(below..).next().copied().unwrap_or(i64::MAX);
-                model.clean(below, copied, bench.now.wall.0, DAY);
+                model.clean(below, copied, fixture.now.wall.0, DAY);
             }
             assert!(
-                bench.records() == model.records(),
+                fixture.records() == model.records(),
                 "seed {seed}, round {round}"
             );
-            assert_eq!(bench.log().log_end_offset().0, end);
-            assert!(end == 0 || !bench.has_leftovers());
-            bench.pass(Duration::from_secs(dice.roll(40) * 3600));
-            let instant = bench.now.instant;
-            bench.log().take_removal(instant).run().unwrap();
+            assert_eq!(fixture.log().log_end_offset().0, end);
+            assert!(end == 0 || !fixture.has_leftovers());
+            fixture.pass(Duration::from_secs(rng.next_below(40) * 3600));
+            let instant = fixture.now.instant;
+            fixture.log().take_removal(instant).run().unwrap();
         }
     }
 }
 
-/// Forty versions of ten keys, all flushed.
-fn filled() -> Bench {
+/// Returns a flushed log with 40 versions of each of 10 keys.
+fn filled() -> CompactionFixture {
     filled_with(200)
 }
 
-fn filled_with(batches: u16) -> Bench {
-    let mut bench = Bench::new(config());
+fn filled_with(batches: u16) -> CompactionFixture {
+    let mut fixture = CompactionFixture::new(config());
     for number in 0..batches {
         let text = format!("{number}-{}", "x".repeat(40));
         let key = u8::try_from(number % 10).unwrap();
-        bench.append(&[(Some(key), Some(text.clone())), (Some(key), Some(text))]);
+        fixture.append(&[(Some(key), Some(text.clone())), (Some(key), Some(text))]);
     }
-    bench.flush();
-    bench
+    fixture.flush();
+    fixture
 }
 
 fn newest(records: &Records) -> BTreeMap<Option<u8>, Option<String>> {
@@ -339,127 +345,127 @@ fn newest(records: &Records) -> BTreeMap<Option<u8>, Option<String>> {
 }
 
 #[test]
-fn a_crash_after_any_change_of_the_disk_loses_nothing() {
-    let mut whole = filled_with(60);
-    let before = whole.records();
-    whole.clean(i64::MAX, &TERMS).unwrap().unwrap();
-    let clean = whole.records();
+fn crash_at_any_point_of_cleaning_loses_no_records() {
+    let mut intact = filled_with(60);
+    let before = intact.records();
+    intact.clean(i64::MAX, &TERMS).unwrap().unwrap();
+    let clean = intact.records();
     assert!(clean.len() < 40, "{}", clean.len());
     let mut crashes = 0;
     for changes in 0.. {
         for seed in [0, 1] {
-            let mut bench = filled_with(60);
-            bench.disk.die_after(changes);
-            let outcome = bench.clean(i64::MAX, &TERMS);
-            bench.disk.die_after(u64::MAX);
+            let mut fixture = filled_with(60);
+            fixture.disk.die_after(changes);
+            let outcome = fixture.clean(i64::MAX, &TERMS);
+            fixture.disk.die_after(u64::MAX);
             if outcome.is_ok() {
                 assert!(crashes > 20, "{crashes}");
                 return;
             }
             crashes += 1;
-            bench.log = None;
-            bench.directory = None;
+            fixture.log = None;
+            fixture.directory = None;
             match seed {
-                0 => bench.disk.disk.crash_process(),
-                seed => bench
+                0 => fixture.disk.disk.crash_process(),
+                seed => fixture
                     .disk
                     .disk
-                    .crash_machine(&mut Dice::new(changes * 31 + seed)),
+                    .crash_machine(&mut Rng::new(changes * 31 + seed)),
             }
-            bench.open();
+            fixture.open();
             assert!(
-                !bench.has_leftovers(),
+                !fixture.has_leftovers(),
                 "after {changes} changes: {:?}",
-                bench.names()
+                fixture.names()
             );
-            let there = bench.records();
+            let there = fixture.records();
             assert!(newest(&there) == newest(&before), "after {changes} changes");
             assert!(
                 there
                     .iter()
                     .all(|(offset, it)| before.get(offset) == Some(it))
             );
-            assert_eq!(bench.log().log_end_offset(), Offset(120));
-            bench.flush();
-            bench.clean(i64::MAX, &TERMS).unwrap();
-            assert!(bench.records() == clean, "after {changes} changes");
+            assert_eq!(fixture.log().log_end_offset(), Offset(120));
+            fixture.flush();
+            fixture.clean(i64::MAX, &TERMS).unwrap();
+            assert!(fixture.records() == clean, "after {changes} changes");
         }
     }
 }
 
 #[test]
-fn a_log_without_its_checkpoints_keeps_what_was_left_of_it() {
-    let mut bench = filled();
-    bench.clean(i64::MAX, &TERMS).unwrap().unwrap();
-    let clean = bench.records();
-    bench.log = None;
-    bench.directory = None;
-    bench.disk.disk.crash_machine(&mut Dice::new(1));
+fn compacted_log_survives_loss_of_checkpoints() {
+    let mut fixture = filled();
+    fixture.clean(i64::MAX, &TERMS).unwrap().unwrap();
+    let clean = fixture.records();
+    fixture.log = None;
+    fixture.directory = None;
+    fixture.disk.disk.crash_machine(&mut Rng::new(1));
     for name in [
         "recovery-point-offset-checkpoint",
         "cleaner-offset-checkpoint",
     ] {
-        let _ = environment::Disk::remove_file(&bench.disk.disk, &Path::new(ROOT).join(name));
+        let _ = environment::Disk::remove_file(&fixture.disk.disk, &Path::new(ROOT).join(name));
     }
-    bench.open();
-    assert!(bench.records() == clean);
-    assert_eq!(bench.log().log_end_offset(), Offset(400));
+    fixture.open();
+    assert!(fixture.records() == clean);
+    assert_eq!(fixture.log().log_end_offset(), Offset(400));
 }
 
 #[test]
-fn replaced_segments_leave_the_disk_during_the_cleaning() {
-    let mut bench = filled();
-    let cleaned = bench.clean(i64::MAX, &TERMS).unwrap().unwrap();
+fn replaced_segments_are_removed_during_cleaning() {
+    let mut fixture = filled();
+    let cleaned = fixture.clean(i64::MAX, &TERMS).unwrap().unwrap();
     assert!(cleaned.bytes_after < cleaned.bytes_before);
-    let mut deleted = bench.names();
+    let mut deleted = fixture.names();
     deleted.retain(|name| name.ends_with(".deleted"));
     assert_eq!(deleted, [""; 0]);
 }
 
 #[test]
-fn a_full_disk_ends_a_cleaning_and_changes_nothing() {
+fn full_disk_aborts_cleaning_without_data_loss() {
     for space in [0, 100, 500, 1500] {
-        let mut bench = filled();
-        let before = bench.records();
-        bench.disk.disk.limit_space(Some(space));
-        let error = bench.clean(i64::MAX, &TERMS).unwrap_err();
+        let mut fixture = filled();
+        let before = fixture.records();
+        fixture.disk.disk.limit_space(Some(space));
+        let error = fixture.clean(i64::MAX, &TERMS).unwrap_err();
         assert!(matches!(error, LogError::DiskFull { .. }), "{error}");
-        let there = bench.records();
+        let there = fixture.records();
         assert!(newest(&there) == newest(&before));
-        bench.disk.disk.limit_space(None);
-        bench.clean(i64::MAX, &TERMS).unwrap().unwrap();
-        assert!(bench.records().len() < 40 && !bench.has_leftovers());
+        fixture.disk.disk.limit_space(None);
+        fixture.clean(i64::MAX, &TERMS).unwrap().unwrap();
+        assert!(fixture.records().len() < 40 && !fixture.has_leftovers());
     }
 }
 
 #[test]
-fn a_log_that_changes_meanwhile_is_left_as_it_is() {
-    let changes: [fn(&mut Bench); 4] = [
-        |bench| {
-            let now = bench.now;
-            bench.log().truncate_to(Offset(101), now).unwrap();
+fn concurrent_log_change_is_not_overwritten_by_cleaning() {
+    let changes: [fn(&mut CompactionFixture); 4] = [
+        |fixture| {
+            let now = fixture.now;
+            fixture.log().truncate_to(Offset(101), now).unwrap();
         },
-        |bench| {
-            let now = bench.now;
-            bench.log().advance_log_start(Offset(150), now).unwrap();
+        |fixture| {
+            let now = fixture.now;
+            fixture.log().advance_log_start(Offset(150), now).unwrap();
         },
-        |bench| {
+        |fixture| {
             let config = LogConfig {
                 compacted: false,
                 ..config()
             };
-            bench.log().set_config(Arc::new(config));
+            fixture.log().set_config(Arc::new(config));
         },
-        |bench| {
-            let now = bench.now.instant;
-            bench.log().delete(now).unwrap();
+        |fixture| {
+            let now = fixture.now.instant;
+            fixture.log().delete(now).unwrap();
         },
     ];
     for (place, change) in changes.into_iter().enumerate() {
         for steps in [0, 1, 30, 60] {
-            let mut bench = filled();
-            let now = bench.now;
-            let log = bench.log();
+            let mut fixture = filled();
+            let now = fixture.now;
+            let log = fixture.log();
             let cleanable = log.cleanable(Offset::MAX, now).unwrap().unwrap();
             let cleaning = log.begin_cleaning(&cleanable, &TERMS, now).unwrap();
             cleaning.set_step_bytes(1000);
@@ -468,138 +474,142 @@ fn a_log_that_changes_meanwhile_is_left_as_it_is() {
                 let progress = log.continue_cleaning(&cleaning, now).unwrap();
                 assert!(matches!(progress, CleaningProgress::Continue(_)));
             }
-            change(&mut bench);
-            let (end, exists) = (bench.log().log_end_offset(), bench.log().exists());
+            change(&mut fixture);
+            let (end, exists) = (fixture.log().log_end_offset(), fixture.log().exists());
             let there = if exists {
-                bench.records()
+                fixture.records()
             } else {
                 Records::new()
             };
             let progress = loop {
                 cleaning.run().unwrap();
-                match bench.log().continue_cleaning(&cleaning, now).unwrap() {
+                match fixture.log().continue_cleaning(&cleaning, now).unwrap() {
                     CleaningProgress::Continue(_) => {}
                     other => break other,
                 }
             };
-            assert_eq!(bench.log().log_end_offset(), end);
-            // What was deleted may all have been in segments that were cleaned before.
+            assert_eq!(fixture.log().log_end_offset(), end);
+            // Advancing the log start offset need not abort the cleaning.
             let is_done = matches!(progress, CleaningProgress::Done(_));
             assert!(place == 1 || !is_done, "change {place} after {steps} steps");
             if exists {
-                let left = bench.records();
+                let left = fixture.records();
                 let is_same = match is_done {
                     true => newest(&left) == newest(&there),
                     false => left == there,
                 };
                 assert!(is_same, "change {place} after {steps} steps");
-                assert!(!bench.has_leftovers());
+                assert!(!fixture.has_leftovers());
             }
         }
     }
 }
 
 #[test]
-fn a_policy_that_changes_back_and_forth_loses_nothing_that_counts() {
+fn toggling_cleanup_policy_during_cleaning_keeps_latest_values() {
     for steps in [0, 1, 20, 40, 60] {
-        let mut bench = filled();
-        let (now, end) = (bench.now, bench.log().log_end_offset());
-        let cleanable = bench.log().cleanable(Offset::MAX, now).unwrap().unwrap();
-        let cleaning = bench.log().begin_cleaning(&cleanable, &TERMS, now).unwrap();
+        let mut fixture = filled();
+        let (now, end) = (fixture.now, fixture.log().log_end_offset());
+        let cleanable = fixture.log().cleanable(Offset::MAX, now).unwrap().unwrap();
+        let cleaning = fixture
+            .log()
+            .begin_cleaning(&cleanable, &TERMS, now)
+            .unwrap();
         cleaning.set_step_bytes(1000);
         for _ in 0..steps {
             cleaning.run().unwrap();
-            bench.log().continue_cleaning(&cleaning, now).unwrap();
+            fixture.log().continue_cleaning(&cleaning, now).unwrap();
         }
         let deletes = LogConfig {
             compacted: false,
             retention_bytes: Some(5000),
             ..config()
         };
-        bench.log().set_config(Arc::new(deletes));
-        bench.log().enforce_retention(end, now).unwrap();
-        let there = bench.records();
-        bench.log().set_config(Arc::new(config()));
+        fixture.log().set_config(Arc::new(deletes));
+        fixture.log().enforce_retention(end, now).unwrap();
+        let there = fixture.records();
+        fixture.log().set_config(Arc::new(config()));
         for _ in 0..1000 {
             cleaning.run().unwrap();
-            let progress = bench.log().continue_cleaning(&cleaning, now).unwrap();
+            let progress = fixture.log().continue_cleaning(&cleaning, now).unwrap();
             if !matches!(progress, CleaningProgress::Continue(_)) {
                 break;
             }
         }
-        bench.clean(i64::MAX, &TERMS).unwrap();
-        let left = bench.records();
+        fixture.clean(i64::MAX, &TERMS).unwrap();
+        let left = fixture.records();
         assert!(newest(&left) == newest(&there), "after {steps} steps");
-        assert!(left.len() < 40 && !bench.has_leftovers());
+        assert!(left.len() < 40 && !fixture.has_leftovers());
     }
 }
 
 #[test]
-fn a_key_that_is_larger_than_every_buffer_is_compacted() {
-    let mut bench = Bench::new(config());
+fn key_larger_than_all_buffers_is_compacted() {
+    let mut fixture = CompactionFixture::new(config());
     let key = vec![b'k'; 9 << 20];
     for value in ["old", "new", "newest"] {
         let mut batch = BatchBuilder::new(Offset(0));
-        batch.append(bench.now.wall, Some(&key), Some(value.as_bytes()), &[]);
-        bench.append_batch(&batch);
+        batch.append(fixture.now.wall, Some(&key), Some(value.as_bytes()), &[]);
+        fixture.append_batch(&batch);
     }
-    bench.append(&[(Some(1), Some("another key".into()))]);
-    bench.flush();
+    fixture.append(&[(Some(1), Some("another key".into()))]);
+    fixture.flush();
     let terms = CleaningTerms {
         keys_bytes_max: 24 * 3,
         ..TERMS
     };
-    bench.clean(i64::MAX, &terms).unwrap().unwrap();
-    let offsets: Vec<i64> = bench.records().into_keys().collect();
+    fixture.clean(i64::MAX, &terms).unwrap().unwrap();
+    let offsets: Vec<i64> = fixture.records().into_keys().collect();
     assert_eq!(offsets, [2, 3]);
 }
 
 #[test]
-fn a_truncation_below_what_was_cleaned_takes_everything() {
-    let mut bench = filled();
-    bench.clean(i64::MAX, &TERMS).unwrap().unwrap();
-    bench.restart_clean();
-    let now = bench.now;
-    // Key 0 had a record at 20, which only newer ones have outdated.
-    bench.log().truncate_to(Offset(100), now).unwrap();
-    assert_eq!(bench.log().log_end_offset(), Offset(0));
-    assert!(bench.records().is_empty());
+fn truncation_below_cleaned_offset_empties_log() {
+    let mut fixture = filled();
+    fixture.clean(i64::MAX, &TERMS).unwrap().unwrap();
+    fixture.restart_clean();
+    let now = fixture.now;
+    // Compaction removed the record of key 0 at offset 20 in favor of records that are now
+    // truncated.
+    fixture.log().truncate_to(Offset(100), now).unwrap();
+    assert_eq!(fixture.log().log_end_offset(), Offset(0));
+    assert!(fixture.records().is_empty());
 }
 
 #[test]
-fn a_damaged_log_is_not_cleaned() {
-    let mut bench = filled();
+fn corrupt_log_is_not_cleaned() {
+    let mut fixture = filled();
     let path = log_path().join("00000000000000000000.log");
-    let mut content = bench.disk.disk.content(&path);
+    let mut content = fixture.disk.disk.content(&path);
     content[100] ^= 1;
-    bench.disk.disk.set_content(&path, content);
-    let before = bench.names();
-    let error = bench.clean(i64::MAX, &TERMS).unwrap_err();
+    fixture.disk.disk.set_content(&path, content);
+    let before = fixture.names();
+    let error = fixture.clean(i64::MAX, &TERMS).unwrap_err();
     assert!(matches!(error, LogError::Damaged { .. }), "{error}");
-    assert_eq!(bench.names(), before);
+    assert_eq!(fixture.names(), before);
 }
 
 #[test]
-fn the_lags_and_the_end_of_what_is_committed_hold_a_cleaning_back() {
-    let mut bench = filled();
-    let now = bench.now;
-    assert!(bench.log().cleanable(Offset(3), now).unwrap().is_none());
+fn compaction_lags_and_last_stable_offset_control_cleanable_range() {
+    let mut fixture = filled();
+    let now = fixture.now;
+    assert!(fixture.log().cleanable(Offset(3), now).unwrap().is_none());
     let young = LogConfig {
         min_compaction_lag_ms: Duration::from_secs(3600),
         ..config()
     };
-    bench.log().set_config(Arc::new(young));
-    assert!(bench.log().cleanable(Offset::MAX, now).unwrap().is_none());
-    bench.pass(Duration::from_secs(3601));
-    let now = bench.now;
-    let found = bench.log().cleanable(Offset::MAX, now).unwrap().unwrap();
+    fixture.log().set_config(Arc::new(young));
+    assert!(fixture.log().cleanable(Offset::MAX, now).unwrap().is_none());
+    fixture.pass(Duration::from_secs(3601));
+    let now = fixture.now;
+    let found = fixture.log().cleanable(Offset::MAX, now).unwrap().unwrap();
     assert!(!found.is_overdue && found.is_due(0.99) && !found.is_due(1.0));
     let old = LogConfig {
         max_compaction_lag_ms: Some(Duration::from_secs(3600)),
         ..config()
     };
-    bench.log().set_config(Arc::new(old));
-    let found = bench.log().cleanable(Offset::MAX, now).unwrap().unwrap();
+    fixture.log().set_config(Arc::new(old));
+    let found = fixture.log().cleanable(Offset::MAX, now).unwrap().unwrap();
     assert!(found.is_overdue && found.is_due(1.0));
-    assert_eq!(Some(&found.below.0), bench.bases().last());
+    assert_eq!(Some(&found.below.0), fixture.bases().last());
 }

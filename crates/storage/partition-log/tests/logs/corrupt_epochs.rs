@@ -12,78 +12,81 @@ const EPOCHS: [i32; 30] = [
 ];
 const END_OF_EPOCH_FIELD: usize = 16;
 
-fn build() -> Stage {
-    let mut stage = Stage::new(small_config());
+fn build() -> Fixture {
+    let mut fixture = Fixture::new(small_config());
     for epoch in EPOCHS {
-        stage.append(epoch, &[&"x".repeat(62), "second"]);
+        fixture.append(epoch, &[&"x".repeat(62), "second"]);
     }
-    assert!(logs(&stage).len() > 2);
-    stage
+    assert!(logs(&fixture).len() > 2);
+    fixture
 }
 
 fn offset_of(batch: usize) -> Offset {
     Offset(2 * i64::try_from(batch).unwrap())
 }
 
-fn overwrite_epoch(stage: &Stage, batch: usize, epoch: i32) {
+fn overwrite_epoch(fixture: &Fixture, batch: usize, epoch: i32) {
     let offset = offset_of(batch).0;
-    let base = logs(stage).into_iter().rfind(|it| *it <= offset).unwrap();
+    let base = logs(fixture).into_iter().rfind(|it| *it <= offset).unwrap();
     let path = segment_path(base, "log");
-    let mut content = stage.disk.content(&path);
+    let mut content = fixture.disk.content(&path);
     let size = Batch::first(&content.clone().into()).unwrap().bytes().len();
     let end = usize::try_from((offset - base) / 2).unwrap() * size + END_OF_EPOCH_FIELD;
     assert_eq!(content[end - 4..end], EPOCHS[batch].to_be_bytes());
     content[end - 4..end].copy_from_slice(&epoch.to_be_bytes());
-    stage.disk.set_content(&path, content);
+    fixture.disk.set_content(&path, content);
 }
 
-fn latest_epoch(stage: &mut Stage) -> LeaderEpoch {
-    stage.log().epochs().unwrap().latest().unwrap().epoch
+fn latest_epoch(fixture: &mut Fixture) -> LeaderEpoch {
+    fixture.log().epochs().unwrap().latest().unwrap().epoch
 }
 
 #[test]
-fn epoch_above_those_of_the_following_batches_is_corrupt() {
+fn epoch_higher_than_following_batches_is_corrupt() {
     let mut intact = build();
     for (batch, epoch) in EPOCHS.into_iter().enumerate().take(EPOCHS.len() - 1) {
-        let mut stage = build();
-        stage.die();
-        overwrite_epoch(&stage, batch, epoch | 256);
-        stage.open();
-        assert_eq!(latest_epoch(&mut stage), LeaderEpoch(5), "batch {batch}");
+        let mut fixture = build();
+        fixture.crash_process();
+        overwrite_epoch(&fixture, batch, epoch | 256);
+        fixture.open();
+        assert_eq!(latest_epoch(&mut fixture), LeaderEpoch(5), "batch {batch}");
         let corrupt = offset_of(batch)..offset_of(batch + 1);
-        assert_eq!(stage.log().damaged(), [corrupt]);
-        repair_all(&mut stage, &mut intact, 1);
-        assert_eq!(stage.values(), intact.values());
+        assert_eq!(fixture.log().damaged(), [corrupt]);
+        repair_all(&mut fixture, &mut intact, 1);
+        assert_eq!(fixture.values(), intact.values());
         assert_eq!(
-            stage.log().epochs().unwrap(),
+            fixture.log().epochs().unwrap(),
             intact.log().epochs().unwrap()
         );
     }
 }
 
 #[test]
-fn epoch_of_the_last_flushed_batch_is_checked_against_the_epoch_file() {
+fn epoch_of_last_flushed_batch_is_checked_against_checkpoint() {
     let last = EPOCHS.len() - 1;
-    let mut stage = build();
-    stage.flush();
-    stage.directory().write_checkpoints().unwrap();
-    stage.crash_machine(&mut Dice::new(1));
-    overwrite_epoch(&stage, last, 261);
-    stage.open();
-    assert_eq!(latest_epoch(&mut stage), LeaderEpoch(5));
+    let mut fixture = build();
+    fixture.flush();
+    fixture.directory().write_checkpoints().unwrap();
+    fixture.crash_machine(&mut Rng::new(1));
+    overwrite_epoch(&fixture, last, 261);
+    fixture.open();
+    assert_eq!(latest_epoch(&mut fixture), LeaderEpoch(5));
     let corrupt = offset_of(last)..offset_of(last + 1);
-    assert_eq!(stage.log().damaged(), [corrupt]);
+    assert_eq!(fixture.log().damaged(), [corrupt]);
 }
 
 #[test]
-fn first_batch_of_an_epoch_is_not_blamed_for_a_lowered_epoch_after_it() {
-    let mut stage = build();
-    stage.die();
-    overwrite_epoch(&stage, 21, 4);
-    stage.open();
-    assert_eq!(stage.log().damaged(), []);
-    let epochs = stage.log().epochs().unwrap();
+fn lowered_epoch_does_not_mark_preceding_batch_corrupt() {
+    let mut fixture = build();
+    fixture.crash_process();
+    overwrite_epoch(&fixture, 21, 4);
+    fixture.open();
+    assert_eq!(fixture.log().damaged(), []);
+    let epochs = fixture.log().epochs().unwrap();
     assert_eq!(epochs.epoch_for_offset(offset_of(20)), Some(LeaderEpoch(5)));
-    stage.flush();
-    assert_eq!(scrub(&mut stage, 1 << 20).0, [offset_of(21)..offset_of(22)]);
+    fixture.flush();
+    assert_eq!(
+        scrub(&mut fixture, 1 << 20).0,
+        [offset_of(21)..offset_of(22)]
+    );
 }

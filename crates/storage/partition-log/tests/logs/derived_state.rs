@@ -8,28 +8,28 @@ use records::{Batch, BatchBuilder, EndTransactionMarker};
 use types::{LeaderEpoch, Offset, ProducerEpoch, ProducerId, Timestamp};
 
 use crate::support::scrubbing::{batches_of, logs, repair_all, scrub};
-use crate::support::{Stage, log_path, segment_path, small_config};
+use crate::support::{Fixture, log_path, segment_path, small_config};
 
 const END: i64 = 120;
 
-fn append(stage: &mut Stage, batch: &bytes::Bytes) {
-    let (batch, now) = (Batch::first(batch).unwrap(), stage.now);
+fn append(fixture: &mut Fixture, batch: &bytes::Bytes) {
+    let (batch, now) = (Batch::first(batch).unwrap(), fixture.now);
     let batches = [LeaderBatch::trusted(&batch)];
-    let log = stage.log();
+    let log = fixture.log();
     log.append_as_leader(&batches, LeaderEpoch(0), now).unwrap();
 }
 
 /// A flushed log of several segments, in which two producers interleave transactions. Each round
 /// has two data batches and then two markers, of which one aborts.
-fn transactional_log() -> Stage {
-    let mut stage = Stage::new(small_config());
+fn transactional_log() -> Fixture {
+    let mut fixture = Fixture::new(small_config());
     for round in 0..30 {
         for id in [5, 6] {
             let mut builder = BatchBuilder::new(Offset(0))
                 .producer(ProducerId(id), ProducerEpoch(0), round)
                 .transactional();
             builder.append(Timestamp(1000), None, Some(&[b'x'; 50]), &[]);
-            append(&mut stage, &builder.build());
+            append(&mut fixture, &builder.build());
         }
         for id in [5, 6] {
             let marker = EndTransactionMarker {
@@ -38,43 +38,43 @@ fn transactional_log() -> Stage {
             };
             let batch =
                 marker.to_batch(Offset(0), Timestamp(1000), ProducerId(id), ProducerEpoch(0));
-            append(&mut stage, &batch);
+            append(&mut fixture, &batch);
         }
     }
-    stage.flush();
-    assert!(stage.log().segment_count() > 3);
-    stage
+    fixture.flush();
+    assert!(fixture.log().segment_count() > 3);
+    fixture
 }
 
-fn aborted(stage: &mut Stage) -> Vec<(i64, i64, i64)> {
-    let found = stage.log().aborted_in(Offset(0)..Offset(END)).unwrap();
+fn aborted(fixture: &mut Fixture) -> Vec<(i64, i64, i64)> {
+    let found = fixture.log().aborted_in(Offset(0)..Offset(END)).unwrap();
     let found = found.iter();
     found
         .map(|it| (it.producer_id.0, it.first_offset.0, it.last_offset.0))
         .collect()
 }
 
-fn producers(stage: &mut Stage) -> Vec<ProducerView> {
-    stage.log().producers().unwrap().iter().collect()
+fn producers(fixture: &mut Fixture) -> Vec<ProducerView> {
+    fixture.log().producers().unwrap().iter().collect()
 }
 
-fn remove_files(stage: &Stage, is_lost: impl Fn(&str) -> bool) {
-    for name in stage.disk.names(&log_path()) {
+fn remove_files(fixture: &Fixture, is_lost: impl Fn(&str) -> bool) {
+    for name in fixture.disk.names(&log_path()) {
         if is_lost(&name) {
-            stage.disk.remove_file(&log_path().join(name)).unwrap();
+            fixture.disk.remove_file(&log_path().join(name)).unwrap();
         }
     }
 }
 
 /// Flips a bit in the last byte of the batch at `offset`.
-fn corrupt_batch(stage: &Stage, whole: &mut Stage, offset: i64) {
-    let base = logs(stage).into_iter().rfind(|it| *it <= offset).unwrap();
-    let batches = batches_of(whole, Offset(base), Offset(offset + 1));
+fn corrupt_batch(fixture: &Fixture, intact: &mut Fixture, offset: i64) {
+    let base = logs(fixture).into_iter().rfind(|it| *it <= offset).unwrap();
+    let batches = batches_of(intact, Offset(base), Offset(offset + 1));
     let end: usize = batches.iter().map(|batch| batch.bytes().len()).sum();
     let path = segment_path(base, "log");
-    let mut content = stage.disk.content(&path);
+    let mut content = fixture.disk.content(&path);
     content[end - 1] ^= 1;
-    stage.disk.set_content(&path, content);
+    fixture.disk.set_content(&path, content);
 }
 
 #[test]
@@ -85,18 +85,18 @@ fn lost_transaction_indexes_are_rebuilt_at_startup() {
     ];
     for is_lost in losses {
         for is_clean in [true, false] {
-            let mut stage = transactional_log();
-            let expected = aborted(&mut stage);
-            stage.directory().write_checkpoints().unwrap();
+            let mut fixture = transactional_log();
+            let expected = aborted(&mut fixture);
+            fixture.directory().write_checkpoints().unwrap();
             match is_clean {
-                true => stage.close_clean(),
-                false => stage.die(),
+                true => fixture.close_clean(),
+                false => fixture.crash_process(),
             }
-            remove_files(&stage, is_lost);
-            stage.open();
-            assert_eq!(aborted(&mut stage), expected);
-            stage.restart_clean();
-            assert_eq!(aborted(&mut stage), expected);
+            remove_files(&fixture, is_lost);
+            fixture.open();
+            assert_eq!(aborted(&mut fixture), expected);
+            fixture.restart_clean();
+            assert_eq!(aborted(&mut fixture), expected);
         }
     }
 }
@@ -110,119 +110,127 @@ fn malformed_transaction_index_is_rebuilt() {
         Vec::clear,
     ];
     for fault in faults {
-        let mut stage = transactional_log();
-        let expected = aborted(&mut stage);
-        let path = segment_path(logs(&stage)[1], "txnindex");
-        let mut content = stage.disk.content(&path);
+        let mut fixture = transactional_log();
+        let expected = aborted(&mut fixture);
+        let path = segment_path(logs(&fixture)[1], "txnindex");
+        let mut content = fixture.disk.content(&path);
         fault(&mut content);
-        stage.disk.set_content(&path, content);
-        assert_eq!(aborted(&mut stage), expected);
+        fixture.disk.set_content(&path, content);
+        assert_eq!(aborted(&mut fixture), expected);
     }
 }
 
 #[test]
-fn truncation_keeps_no_malformed_transaction_index() {
-    let mut stage = transactional_log();
-    let mut expected = aborted(&mut stage);
+fn truncation_does_not_preserve_malformed_transaction_index() {
+    let mut fixture = transactional_log();
+    let mut expected = aborted(&mut fixture);
     let path = segment_path(0, "txnindex");
-    let mut content = stage.disk.content(&path);
+    let mut content = fixture.disk.content(&path);
     content[0] = 9;
-    stage.disk.set_content(&path, content);
-    let now = stage.now;
-    stage.log().truncate_to(Offset(12), now).unwrap();
+    fixture.disk.set_content(&path, content);
+    let now = fixture.now;
+    fixture.log().truncate_to(Offset(12), now).unwrap();
     expected.retain(|(_, _, marker)| *marker < 12);
-    assert_eq!(aborted(&mut stage), expected);
+    assert_eq!(aborted(&mut fixture), expected);
 }
 
 #[test]
-fn scrubbing_rebuilds_a_transaction_index_that_contradicts_the_markers() {
+fn scrub_rebuilds_transaction_index_that_contradicts_markers() {
     let faults: [fn(&mut Vec<u8>); 5] = [
         Vec::clear,
         |content| content.truncate(34),
-        // The producer id, and the first offset in both directions.
+        // Change the producer ID, lower the first offset, and raise the first offset.
         |content| content[34 + 9] ^= 8,
         |content| content[34 + 17] = 0,
         |content| content[34 + 17] += 1,
     ];
     for fault in faults {
-        let mut stage = transactional_log();
-        let expected = aborted(&mut stage);
-        stage.close_clean();
+        let mut fixture = transactional_log();
+        let expected = aborted(&mut fixture);
+        fixture.close_clean();
         let path = segment_path(0, "txnindex");
-        let mut content = stage.disk.content(&path);
+        let mut content = fixture.disk.content(&path);
         fault(&mut content);
-        stage.disk.set_content(&path, content);
-        stage.open();
-        assert!(scrub(&mut stage, 1 << 20).0.is_empty());
-        assert_eq!(aborted(&mut stage), expected);
+        fixture.disk.set_content(&path, content);
+        fixture.open();
+        assert!(scrub(&mut fixture, 1 << 20).0.is_empty());
+        assert_eq!(aborted(&mut fixture), expected);
     }
 }
 
 #[test]
 fn repair_restores_transactions_and_producers() {
-    let mut whole = transactional_log();
-    let expected = (aborted(&mut whole), producers(&mut whole));
+    let mut intact = transactional_log();
+    let expected = (aborted(&mut intact), producers(&mut intact));
     for offset in (0..END).step_by(7) {
         // Recovery derives the state without the corrupt batches; scrubbing finds them afterwards.
         for (is_recovered, count) in [(true, 1), (true, 3), (false, 3)] {
             let case = format!("offset {offset}, {count} batches, recovered: {is_recovered}");
-            let mut stage = transactional_log();
-            stage.close_clean();
+            let mut fixture = transactional_log();
+            fixture.close_clean();
             let corrupt = [offset, offset + 1, offset + 30].into_iter().take(count);
             for offset in corrupt.filter(|offset| *offset < END) {
-                corrupt_batch(&stage, &mut whole, offset);
+                corrupt_batch(&fixture, &mut intact, offset);
             }
             if is_recovered {
                 let marker = log_path().with_file_name(".kafka_cleanshutdown");
-                stage.disk.remove_file(&marker).unwrap();
-                remove_files(&stage, |name| name.ends_with(".snapshot"));
+                fixture.disk.remove_file(&marker).unwrap();
+                remove_files(&fixture, |name| name.ends_with(".snapshot"));
             }
-            stage.open();
-            scrub(&mut stage, 1 << 20);
-            assert!(!stage.log().damaged().is_empty(), "{case}");
-            producers(&mut stage);
-            repair_all(&mut stage, &mut whole, 1);
+            fixture.open();
+            scrub(&mut fixture, 1 << 20);
+            assert!(!fixture.log().damaged().is_empty(), "{case}");
+            producers(&mut fixture);
+            repair_all(&mut fixture, &mut intact, 1);
             for _ in 0..2 {
-                let found = (aborted(&mut stage), producers(&mut stage));
+                let found = (aborted(&mut fixture), producers(&mut fixture));
                 assert_eq!(found, expected, "{case}");
-                stage.restart_clean();
+                fixture.restart_clean();
             }
         }
     }
 }
 
-/// A log that was recovered after a process crash, with a corrupt marker in its first segment.
-fn recovered_without_marker(whole: &mut Stage, offset: i64) -> Stage {
-    let mut stage = transactional_log();
-    stage.die();
-    corrupt_batch(&stage, whole, offset);
-    stage.open();
-    assert_eq!(stage.log().damaged(), [Offset(offset)..Offset(offset + 1)]);
-    stage
+/// Returns a log that was recovered after a process crash, with a corrupt marker in its first
+/// segment.
+fn recovered_without_marker(intact: &mut Fixture, offset: i64) -> Fixture {
+    let mut fixture = transactional_log();
+    fixture.crash_process();
+    corrupt_batch(&fixture, intact, offset);
+    fixture.open();
+    assert_eq!(
+        fixture.log().damaged(),
+        [Offset(offset)..Offset(offset + 1)]
+    );
+    fixture
 }
 
 #[test]
 fn repaired_commit_and_abort_markers_take_effect() {
-    let mut whole = transactional_log();
+    let mut intact = transactional_log();
     for offset in [6, 7, 18, 19] {
-        let mut stage = recovered_without_marker(&mut whole, offset);
-        repair_all(&mut stage, &mut whole, 1);
-        assert_eq!(aborted(&mut stage), aborted(&mut whole), "{offset}");
+        let mut fixture = recovered_without_marker(&mut intact, offset);
+        repair_all(&mut fixture, &mut intact, 1);
+        assert_eq!(aborted(&mut fixture), aborted(&mut intact), "{offset}");
         // Truncation loads the snapshot of the second segment.
-        let (base, now) = (Offset(logs(&stage)[1]), stage.now);
+        let (base, now) = (Offset(logs(&fixture)[1]), fixture.now);
         let mut truncated = transactional_log();
         truncated.log().truncate_to(base, now).unwrap();
-        stage.log().truncate_to(base, now).unwrap();
-        assert_eq!(producers(&mut stage), producers(&mut truncated), "{offset}");
+        fixture.log().truncate_to(base, now).unwrap();
+        assert_eq!(
+            producers(&mut fixture),
+            producers(&mut truncated),
+            "{offset}"
+        );
     }
 }
 
 #[test]
 fn transaction_whose_marker_may_be_corrupt_is_not_readable_as_committed() {
-    let mut whole = transactional_log();
-    let mut stage = recovered_without_marker(&mut whole, 7);
-    let undecided = stage.log().aborted_in(Offset(0)..Offset(6));
+    let mut intact = transactional_log();
+    let mut fixture = recovered_without_marker(&mut intact, 7);
+    let undecided = fixture.log().aborted_in(Offset(0)..Offset(6));
     assert!(matches!(undecided, Err(LogError::Damaged { .. })));
-    assert!(stage.log().aborted_in(Offset(0)..Offset(5)).is_ok());
-    assert!(stage.log().aborted_in(Offset(8)..Offset(END)).is_ok());
+    assert!(fixture.log().aborted_in(Offset(0)..Offset(5)).is_ok());
+    assert!(fixture.log().aborted_in(Offset(8)..Offset(END)).is_ok());
 }

@@ -1,6 +1,8 @@
-//! Beside a real Kafka: its tools read what is written here, it goes on with a Highwater directory, and ours with one of its.
+//! Tests file compatibility with Kafka: its tools read Highwater's files, and each broker takes
+//! over the other's log directory.
 //!
-//! Runs where `HIGHWATER_KAFKA_JARS` names the directory of Kafka's jars and `java` is on the path; else it does nothing.
+//! These tests need `java` and Kafka's jars in `HIGHWATER_KAFKA_JARS`. They do nothing if that
+//! variable is unset.
 
 use std::ffi::OsStr;
 use std::io::{BufRead, BufReader, Write};
@@ -10,7 +12,7 @@ use std::process::{Child, Command, Stdio};
 use std::sync::Arc;
 
 use crate::support::os_disk::PlainDisk;
-use crate::support::{Counting, decode};
+use crate::support::{CountingEntropy, decode};
 use partition_log::{
     ClusterIdentity, FileCache, LeaderBatch, LogConfig, LogDirectory, PartitionLog, ReadRequest,
     Restart,
@@ -99,7 +101,7 @@ fn open_directory(path: &Path, node: i32) -> LogDirectory {
         cluster_id: None,
         node_id: BrokerId(node),
     };
-    LogDirectory::open(files, &Counting::default(), path, &identity).unwrap()
+    LogDirectory::open(files, &CountingEntropy::default(), path, &identity).unwrap()
 }
 
 fn partition(topic: &str) -> TopicPartition {
@@ -180,7 +182,7 @@ fn with_suffix(files: &[PathBuf], suffix: &str) -> Vec<PathBuf> {
 }
 
 #[test]
-fn kafka_s_dump_tool_reads_every_file() {
+fn kafka_dump_log_tool_reads_all_files() {
     let home = tempfile::tempdir().unwrap();
     let Some(kafka) = Kafka::new(home.path()) else {
         return;
@@ -245,7 +247,7 @@ fn kafka_s_dump_tool_reads_every_file() {
     );
 }
 
-/// A Kafka that is one broker and controller.
+/// A Kafka process with the broker and controller roles.
 struct Broker {
     child: Child,
     port: u16,
@@ -363,7 +365,7 @@ impl Broker {
 }
 
 #[test]
-fn kafka_and_highwater_go_on_with_each_other_s_directory() {
+fn kafka_and_highwater_take_over_each_others_log_directory() {
     let home = tempfile::tempdir().unwrap();
     let Some(kafka) = Kafka::new(home.path()) else {
         return;
@@ -377,7 +379,8 @@ fn kafka_and_highwater_go_on_with_each_other_s_directory() {
     broker.produce(&kafka, "orders", &expected);
     broker.stop("-TERM");
 
-    // Clean, from Kafka: everything is there without a scan, and the log goes on.
+    // After a clean shutdown of Kafka, Highwater reads all records without recovery and appends
+    // more.
     let directory = open_directory(&root, 1);
     assert!(matches!(directory.restart(), Restart::Clean { broker_epoch } if broker_epoch.0 > 0));
     let id = directory.topic_id_of(&partition("orders")).unwrap();
@@ -392,7 +395,7 @@ fn kafka_and_highwater_go_on_with_each_other_s_directory() {
     log.close_clean().unwrap();
     assert!(directory.close_clean(BrokerEpoch(-1)).unwrap());
 
-    // Clean, from us: Kafka serves both, writes on, and dies.
+    // After a clean shutdown of Highwater, Kafka serves all records, appends more and is killed.
     let broker = Broker::start(&kafka, &root);
     assert_eq!(broker.consume(&kafka, "orders", 900), expected);
     let more: Vec<String> = (0..100).map(|number| format!("again-{number}")).collect();
@@ -400,7 +403,7 @@ fn kafka_and_highwater_go_on_with_each_other_s_directory() {
     expected.extend(more);
     broker.stop("-KILL");
 
-    // Unclean, from Kafka: its presized indexes and unflushed tail are scanned.
+    // Highwater recovers Kafka's preallocated indexes and unflushed tail.
     let directory = open_directory(&root, 1);
     assert_eq!(directory.restart(), Restart::Unclean);
     let mut log = open_log(&directory, "orders", id);
@@ -408,7 +411,7 @@ fn kafka_and_highwater_go_on_with_each_other_s_directory() {
     assert_eq!(values(&mut log), expected);
     write(&mut log, epoch + 5, "tail", 20);
     expected.extend(values(&mut log).into_iter().skip(1000));
-    // No clean stop: Kafka recovers what we left.
+    // Kafka recovers the log after an unclean shutdown of Highwater.
     drop(log);
     drop(directory);
     let broker = Broker::start(&kafka, &root);

@@ -1,6 +1,7 @@
-//! Logs that are cleaned here and by Kafka's own cleaner: the same records stay.
+//! Compares compaction with Kafka's own log cleaner: both must retain the same records.
 //!
-//! Runs where `HIGHWATER_KAFKA_JARS` names the directory of Kafka's jars and `java` is on the path; else it does nothing.
+//! This test needs `java` and Kafka's jars in `HIGHWATER_KAFKA_JARS`. It does nothing if that
+//! variable is unset.
 
 use std::io::{BufRead, BufReader, Write};
 use std::path::{Path, PathBuf};
@@ -9,7 +10,7 @@ use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
 use crate::support::os_disk::PlainDisk;
-use crate::support::{Counting, Dice};
+use crate::support::{CountingEntropy, Rng};
 use bytes::Bytes;
 use environment::Job as _;
 use partition_log::{
@@ -23,7 +24,7 @@ use types::{
 
 const RETENTION_MS: i64 = 3_600_000;
 
-/// Kafka's cleaner in a process of its own.
+/// Kafka's log cleaner, running in a child process.
 struct Cleaner {
     child: Child,
     input: ChildStdin,
@@ -56,7 +57,7 @@ impl Cleaner {
         })
     }
 
-    /// Cleans a log from `from` on; below which offset it is clean then.
+    /// Cleans a log from the first dirty offset `from`, and returns the new first dirty offset.
     fn clean(&mut self, log: &Path, from: i64, keys: u64, now: i64, segment_bytes: u64) -> i64 {
         let path = log.display();
         writeln!(
@@ -79,9 +80,9 @@ impl Drop for Cleaner {
 
 struct Writer<'a> {
     log: &'a mut PartitionLog,
-    dice: &'a mut Dice,
+    rng: &'a mut Rng,
     now: Now,
-    /// The next sequence of each producer, and whether it has a transaction open.
+    /// Each producer's next sequence number, and whether it has an open transaction.
     producers: [(i32, bool); 4],
 }
 
@@ -95,35 +96,35 @@ impl Writer<'_> {
     }
 
     fn write(&mut self, epoch: i32) {
-        let codec = Compression::ALL[self.dice.roll(5) as usize];
+        let codec = Compression::ALL[self.rng.next_below(5) as usize];
         let mut builder = BatchBuilder::new(Offset(0)).compression(codec);
-        let count = 1 + self.dice.roll(6) as i32;
-        // The first two write in transactions, the third without, and the last is none.
-        let who = self.dice.roll(4) as usize;
-        let (sequence, is_open) = self.producers[who];
-        let (id, producer_epoch) = (ProducerId(100 + who as i64), ProducerEpoch(0));
-        if who < 2 && is_open && self.dice.one_in(3) {
+        let count = 1 + self.rng.next_below(6) as i32;
+        // Producers 0 and 1 are transactional, 2 is idempotent, and 3 has no producer ID.
+        let producer = self.rng.next_below(4) as usize;
+        let (sequence, is_open) = self.producers[producer];
+        let (id, producer_epoch) = (ProducerId(100 + producer as i64), ProducerEpoch(0));
+        if producer < 2 && is_open && self.rng.one_in(3) {
             let marker = EndTransactionMarker {
-                committed: self.dice.one_in(2),
+                committed: self.rng.one_in(2),
                 coordinator_epoch: 0,
             };
             let marker = marker.to_batch(Offset(0), self.now.wall, id, producer_epoch);
-            self.producers[who].1 = false;
+            self.producers[producer].1 = false;
             return self.append(&marker, epoch);
         }
-        if who < 3 {
+        if producer < 3 {
             builder = builder.producer(id, producer_epoch, sequence);
-            self.producers[who] = (sequence + count, who < 2);
+            self.producers[producer] = (sequence + count, producer < 2);
         }
-        if who < 2 {
+        if producer < 2 {
             builder = builder.transactional();
         }
         for _ in 0..count {
             self.now.wall.0 += 1;
-            let key = format!("key-{}", self.dice.roll(25));
-            let value = "v".repeat(self.dice.roll(80) as usize);
-            let key = (!self.dice.one_in(25)).then_some(key.as_bytes());
-            let value = (!self.dice.one_in(5)).then_some(value.as_bytes());
+            let key = format!("key-{}", self.rng.next_below(25));
+            let value = "v".repeat(self.rng.next_below(80) as usize);
+            let key = (!self.rng.one_in(25)).then_some(key.as_bytes());
+            let value = (!self.rng.one_in(5)).then_some(value.as_bytes());
             builder.append(self.now.wall, key, value, &[(b"h", None)]);
         }
         self.append(&builder.build(), epoch);
@@ -136,7 +137,8 @@ fn open(root: &Path, config: &LogConfig, now: Now) -> (LogDirectory, PartitionLo
         cluster_id: None,
         node_id: BrokerId(1),
     };
-    let directory = LogDirectory::open(files, &Counting::default(), root, &identity).unwrap();
+    let directory =
+        LogDirectory::open(files, &CountingEntropy::default(), root, &identity).unwrap();
     let id = Some(TopicId::from_u128(4711));
     let opened = directory.open_log(
         &crate::support::partition(),
@@ -169,10 +171,12 @@ fn clean(log: &mut PartitionLog, keys_bytes_max: u64, now: Now) -> (i64, i64) {
     }
 }
 
-/// What a batch says beside its records: last offset, epoch, producer, sequence and delete horizon.
+/// The compared header fields: last offset, leader epoch, producer ID, base sequence and delete
+/// horizon.
+// RENAME Head HeaderFields
 type Head = (i64, i32, i64, i32, Option<Timestamp>);
 
-/// All records in the segments of a directory, with what their batch says.
+/// Returns all records in a partition directory, each with its batch's header fields.
 fn records(log: &Path) -> Vec<(Head, Record)> {
     let mut files: Vec<_> = std::fs::read_dir(log)
         .unwrap()
@@ -209,7 +213,7 @@ fn copy(from: &Path, to: &Path) {
 }
 
 #[test]
-fn the_same_records_stay_as_with_kafka_s_cleaner() {
+fn compaction_retains_same_records_as_kafka() {
     let home = tempfile::tempdir().unwrap();
     let Some(mut kafka) = Cleaner::start(home.path()) else {
         return;
@@ -221,10 +225,10 @@ fn the_same_records_stay_as_with_kafka_s_cleaner() {
         .duration_since(SystemTime::UNIX_EPOCH)
         .unwrap();
     for seed in 0..seeds.unwrap_or(10_u64) {
-        let mut dice = Dice::new(seed);
+        let mut rng = Rng::new(seed);
         let (ours, theirs) = (home.path().join("ours"), home.path().join("theirs"));
         let config = LogConfig {
-            segment_bytes: 1000 + dice.roll(8000),
+            segment_bytes: 1000 + rng.next_below(8000),
             compacted: true,
             retention_ms: None,
             delete_retention_ms: Duration::from_millis(RETENTION_MS as u64),
@@ -240,7 +244,7 @@ fn the_same_records_stay_as_with_kafka_s_cleaner() {
             let (directory, mut log) = open(&ours, &config, now);
             let mut writer = Writer {
                 log: &mut log,
-                dice: &mut dice,
+                rng: &mut rng,
                 now,
                 producers,
             };
@@ -253,12 +257,12 @@ fn the_same_records_stay_as_with_kafka_s_cleaner() {
             let copied = theirs.join("orders-0");
             let _ = std::fs::remove_dir_all(&copied);
             copy(&path, &copied);
-            let keys = if dice.one_in(2) {
-                24 * (3 + dice.roll(30))
+            let keys = if rng.one_in(2) {
+                24 * (3 + rng.next_below(30))
             } else {
                 1 << 20
             };
-            // In every other round the tombstones of the one before have expired.
+            // Every second round, the clock advances far enough for earlier tombstones to expire.
             let then = Now {
                 instant: now.instant + Duration::from_secs(1),
                 wall: Timestamp(now.wall.0 + i64::from(round / 2) * (RETENTION_MS + 10_000)),

@@ -21,38 +21,38 @@ fn read_to_end(from: i64) -> ReadRequest {
     }
 }
 
-fn fill(stage: &mut Stage, batches: usize) {
+fn fill(fixture: &mut Fixture, batches: usize) {
     for number in 0..batches {
         let (first, second) = (
             format!("a{number}-{}", "x".repeat(60)),
             format!("b{number}"),
         );
-        stage.append(0, &[&first, &second]);
+        fixture.append(0, &[&first, &second]);
     }
 }
 
 #[test]
-fn nothing_is_on_the_disk_before_the_first_append() {
-    let mut stage = Stage::new(small_config());
+fn log_has_no_directory_before_first_append() {
+    let mut fixture = Fixture::new(small_config());
     assert!(
-        !stage
+        !fixture
             .disk
             .names(Path::new(ROOT))
             .contains(&"orders-0".to_owned())
     );
-    let outcome = stage.log().read(&read_to_end(0)).unwrap();
+    let outcome = fixture.log().read(&read_to_end(0)).unwrap();
     assert!(outcome.records.is_empty() && outcome.reached_end);
-    stage.append(0, &["one"]);
-    let names = stage.disk.names(&log_path());
+    fixture.append(0, &["one"]);
+    let names = fixture.disk.names(&log_path());
     assert_eq!(names, ["00000000000000000000.log", "partition.metadata"]);
 }
 
 #[test]
-fn what_is_appended_is_read_from_every_offset() {
-    let mut stage = Stage::new(small_config());
-    fill(&mut stage, 60);
-    assert!(stage.log().segment_count() > 3);
-    let all = stage.values();
+fn appended_records_are_readable_from_every_offset() {
+    let mut fixture = Fixture::new(small_config());
+    fill(&mut fixture, 60);
+    assert!(fixture.log().segment_count() > 3);
+    let all = fixture.values();
     assert_eq!(all.len(), 120);
     assert!(
         all.iter()
@@ -61,7 +61,7 @@ fn what_is_appended_is_read_from_every_offset() {
     );
     for from in 0..120 {
         assert_eq!(
-            stage.values_in(from, 120),
+            fixture.values_in(from, 120),
             all[from as usize..],
             "from {from}"
         );
@@ -69,13 +69,13 @@ fn what_is_appended_is_read_from_every_offset() {
 }
 
 #[test]
-fn a_read_returns_whole_batches_within_its_limit() {
-    let mut stage = Stage::new(LogConfig {
+fn read_returns_whole_batches_within_size_limit() {
+    let mut fixture = Fixture::new(LogConfig {
         segment_bytes: 1 << 20,
         ..small_config()
     });
-    fill(&mut stage, 40);
-    let one = stage
+    fill(&mut fixture, 40);
+    let one = fixture
         .log()
         .header_at(Offset(0))
         .unwrap()
@@ -89,7 +89,7 @@ fn a_read_returns_whole_batches_within_its_limit() {
                 bytes_max: batches * one + extra,
                 at_least_one: false,
             };
-            let outcome = stage.log().read(&request).unwrap();
+            let outcome = fixture.log().read(&request).unwrap();
             assert_eq!(
                 outcome.first_offset,
                 Offset(10),
@@ -105,38 +105,38 @@ fn a_read_returns_whole_batches_within_its_limit() {
         bytes_max: 1,
         ..read_to_end(10)
     };
-    assert_eq!(stage.log().read(&tight).unwrap().next_offset, Offset(12));
+    assert_eq!(fixture.log().read(&tight).unwrap().next_offset, Offset(12));
     let none = ReadRequest {
         at_least_one: false,
         ..tight
     };
-    assert!(stage.log().read(&none).unwrap().records.is_empty());
+    assert!(fixture.log().read(&none).unwrap().records.is_empty());
 }
 
 #[test]
-fn a_read_ends_below_the_high_watermark() {
-    let mut stage = Stage::new(small_config());
-    fill(&mut stage, 30);
+fn read_stops_at_high_watermark() {
+    let mut fixture = Fixture::new(small_config());
+    fill(&mut fixture, 30);
     for up_to in (0..=60).step_by(2) {
-        let values = stage.values_in(0, up_to);
+        let values = fixture.values_in(0, up_to);
         assert_eq!(values.len() as i64, up_to);
     }
     let request = ReadRequest {
         up_to: Offset(4),
         ..read_to_end(8)
     };
-    assert!(stage.log().read(&request).unwrap().records.is_empty());
+    assert!(fixture.log().read(&request).unwrap().records.is_empty());
     for outside in [-1, 61] {
-        let error = stage.log().read(&read_to_end(outside)).unwrap_err();
+        let error = fixture.log().read(&read_to_end(outside)).unwrap_err();
         assert!(matches!(error, LogError::OutOfRange { .. }), "{error}");
     }
 }
 
 #[test]
-fn a_follower_s_log_has_the_leader_s_bytes() {
-    let mut leader = Stage::new(small_config());
+fn follower_segments_are_identical_to_leader_segments() {
+    let mut leader = Fixture::new(small_config());
     fill(&mut leader, 30);
-    let mut follower = Stage::new(small_config());
+    let mut follower = Fixture::new(small_config());
     while follower.log().log_end_offset() < leader.log().log_end_offset() {
         let from = follower.log().log_end_offset().0;
         let request = ReadRequest {
@@ -179,16 +179,16 @@ fn a_follower_s_log_has_the_leader_s_bytes() {
 }
 
 #[test]
-fn a_leader_patches_offset_epoch_and_time() {
-    let mut stage = Stage::new(small_config());
-    stage.append(0, &["one"]);
+fn leader_append_sets_offset_epoch_and_timestamp() {
+    let mut fixture = Fixture::new(small_config());
+    fixture.append(0, &["one"]);
     let sent = batch(0, &["two", "three"], 5);
     let validated = records::Validated {
         max_timestamp: Timestamp(77),
         timestamp_type: records::TimestampType::LogAppendTime,
     };
-    let now = stage.now;
-    let appended = stage
+    let now = fixture.now;
+    let appended = fixture
         .log()
         .append_as_leader(
             &[LeaderBatch {
@@ -204,71 +204,71 @@ fn a_leader_patches_offset_epoch_and_time() {
         (Offset(1), Offset(2))
     );
     assert_eq!(appended.log_append_time, Some(Timestamp(77)));
-    let header = stage.log().header_at(Offset(2)).unwrap().unwrap();
+    let header = fixture.log().header_at(Offset(2)).unwrap().unwrap();
     assert_eq!(
         (header.base_offset, header.leader_epoch),
         (Offset(1), LeaderEpoch(3))
     );
     assert_eq!(header.max_timestamp, Timestamp(77));
-    assert_eq!(stage.values().len(), 3, "the checksum still fits");
-    let epochs = stage.log().epochs().unwrap();
+    assert_eq!(fixture.values().len(), 3, "the CRC is still valid");
+    let epochs = fixture.log().epochs().unwrap();
     assert_eq!(epochs.epoch_for_offset(Offset(0)), Some(LeaderEpoch(0)));
     assert_eq!(epochs.epoch_for_offset(Offset(1)), Some(LeaderEpoch(3)));
 }
 
 #[test]
-fn truncation_cuts_whole_batches_and_their_epochs() {
+fn truncation_removes_whole_batches_and_their_epochs() {
     for offset in 0..=60 {
-        let mut stage = Stage::new(small_config());
-        fill(&mut stage, 30);
-        let now = stage.now;
-        stage.log().assign_epoch(LeaderEpoch(4)).unwrap();
-        stage.log().truncate_to(Offset(offset), now).unwrap();
-        let end = stage.log().log_end_offset().0;
+        let mut fixture = Fixture::new(small_config());
+        fill(&mut fixture, 30);
+        let now = fixture.now;
+        fixture.log().assign_epoch(LeaderEpoch(4)).unwrap();
+        fixture.log().truncate_to(Offset(offset), now).unwrap();
+        let end = fixture.log().log_end_offset().0;
         assert_eq!(end, offset - offset % 2, "{offset}");
-        assert_eq!(stage.values().len() as i64, end);
-        let latest = stage.log().epochs().unwrap().latest();
+        assert_eq!(fixture.values().len() as i64, end);
+        let latest = fixture.log().epochs().unwrap().latest();
         assert_eq!(
             latest.map(|latest| latest.epoch),
             (end > 0).then_some(LeaderEpoch(0))
         );
-        stage.append(5, &["after"]);
-        assert_eq!(stage.values().len() as i64, end + 1);
-        stage.restart_clean();
-        assert_eq!(stage.values().len() as i64, end + 1);
+        fixture.append(5, &["after"]);
+        assert_eq!(fixture.values().len() as i64, end + 1);
+        fixture.restart_clean();
+        assert_eq!(fixture.values().len() as i64, end + 1);
     }
 }
 
 #[test]
-fn delete_records_drops_whole_segments_and_is_remembered() {
-    let mut stage = Stage::new(small_config());
-    fill(&mut stage, 60);
-    let (now, before) = (stage.now, stage.log().segment_count());
-    stage.log().advance_log_start(Offset(51), now).unwrap();
-    assert_eq!(stage.log().log_start_offset(), Offset(51));
-    assert_eq!(stage.log().segment_count(), before - 1);
-    assert!(stage.log().read(&read_to_end(50)).is_err());
-    let deleted = |stage: &Stage| {
-        stage
+fn advancing_log_start_deletes_segments_and_survives_restart() {
+    let mut fixture = Fixture::new(small_config());
+    fill(&mut fixture, 60);
+    let (now, before) = (fixture.now, fixture.log().segment_count());
+    fixture.log().advance_log_start(Offset(51), now).unwrap();
+    assert_eq!(fixture.log().log_start_offset(), Offset(51));
+    assert_eq!(fixture.log().segment_count(), before - 1);
+    assert!(fixture.log().read(&read_to_end(50)).is_err());
+    let deleted = |fixture: &Fixture| {
+        fixture
             .disk
             .names(&log_path())
             .iter()
             .filter(|n| n.ends_with(".deleted"))
             .count()
     };
-    assert!(deleted(&stage) > 0);
-    let due = stage
+    assert!(deleted(&fixture) > 0);
+    let due = fixture
         .log()
         .take_removal(now.instant)
         .run()
         .unwrap()
         .unwrap();
-    stage.log().take_removal(due).run().unwrap();
-    assert_eq!(deleted(&stage), 0);
-    stage.restart_clean();
-    assert_eq!(stage.log().log_start_offset(), Offset(51));
+    fixture.log().take_removal(due).run().unwrap();
+    assert_eq!(deleted(&fixture), 0);
+    fixture.restart_clean();
+    assert_eq!(fixture.log().log_start_offset(), Offset(51));
     assert_eq!(
-        stage
+        fixture
             .log()
             .epochs()
             .unwrap()
@@ -277,91 +277,98 @@ fn delete_records_drops_whole_segments_and_is_remembered() {
             .start_offset,
         Offset(51)
     );
-    stage.die();
-    stage.open();
-    assert_eq!(stage.log().log_start_offset(), Offset(51));
+    fixture.crash_process();
+    fixture.open();
+    assert_eq!(fixture.log().log_start_offset(), Offset(51));
 }
 
 #[test]
-fn retention_by_size_and_time_stays_below_the_high_watermark() {
+fn retention_by_size_and_time_stops_at_high_watermark() {
     let config = LogConfig {
         retention_bytes: Some(4000),
         retention_ms: None,
         ..small_config()
     };
-    let mut stage = Stage::new(config);
-    fill(&mut stage, 100);
-    let now = stage.now;
+    let mut fixture = Fixture::new(config);
+    fill(&mut fixture, 100);
+    let now = fixture.now;
     assert_eq!(
-        stage
+        fixture
             .log()
             .enforce_retention(Offset(10), now)
             .unwrap()
             .dropped_segments,
         0
     );
-    let dropped = stage.log().enforce_retention(Offset(200), now).unwrap();
+    let dropped = fixture.log().enforce_retention(Offset(200), now).unwrap();
     assert!(dropped.dropped_segments > 3);
-    let size = stage.log().size_bytes();
+    let size = fixture.log().size_bytes();
     assert!((4000..6000).contains(&size), "{size}");
 
     let config = LogConfig {
         retention_ms: Some(Duration::from_secs(60)),
         ..small_config()
     };
-    let mut stage = Stage::new(config);
-    fill(&mut stage, 20);
+    let mut fixture = Fixture::new(config);
+    fill(&mut fixture, 20);
     for second in 1..=61 {
-        stage.now.instant = stage.now.instant + Duration::from_secs(1);
-        stage.now.wall.0 += 1000;
-        let now = stage.now;
-        let dropped = stage
+        fixture.now.instant = fixture.now.instant + Duration::from_secs(1);
+        fixture.now.wall.0 += 1000;
+        let now = fixture.now;
+        let dropped = fixture
             .log()
             .enforce_retention(Offset(40), now)
             .unwrap()
             .dropped_segments;
         assert_eq!(dropped > 0, second == 61, "{second}");
     }
-    assert_eq!(stage.log().size_bytes(), 0, "the last segment is over too");
-    assert_eq!(stage.log().log_start_offset(), Offset(40));
-    stage.append(0, &["next"]);
-    assert_eq!(stage.values(), [(40, "next".to_owned())]);
+    assert_eq!(
+        fixture.log().size_bytes(),
+        0,
+        "the last segment expired too"
+    );
+    assert_eq!(fixture.log().log_start_offset(), Offset(40));
+    fixture.append(0, &["next"]);
+    assert_eq!(fixture.values(), [(40, "next".to_owned())]);
 }
 
 #[test]
-fn segments_roll_by_time_and_by_index_space() {
+fn segment_rolls_on_age_or_full_index() {
     let config = LogConfig {
         segment_ms: Duration::from_secs(10),
         ..LogConfig::default()
     };
-    let mut stage = Stage::new(config);
-    stage.append(0, &["a"]);
-    stage.now.wall.0 += 10_000;
-    stage.append(0, &["b"]);
-    assert_eq!(stage.log().segment_count(), 1);
-    stage.now.wall.0 += 1;
-    assert!(stage.append(0, &["c"]).rolled);
+    let mut fixture = Fixture::new(config);
+    fixture.append(0, &["a"]);
+    fixture.now.wall.0 += 10_000;
+    fixture.append(0, &["b"]);
+    assert_eq!(fixture.log().segment_count(), 1);
+    fixture.now.wall.0 += 1;
+    assert!(fixture.append(0, &["c"]).rolled);
 
     let config = LogConfig {
         segment_index_bytes: 80,
         index_interval_bytes: 1,
         ..LogConfig::default()
     };
-    let mut stage = Stage::new(config);
-    fill(&mut stage, 30);
-    assert!(stage.log().segment_count() > 2);
-    assert_eq!(stage.values().len(), 60);
+    let mut fixture = Fixture::new(config);
+    fill(&mut fixture, 30);
+    assert!(fixture.log().segment_count() > 2);
+    assert_eq!(fixture.values().len(), 60);
 }
 
 #[test]
-fn records_are_found_by_time() {
-    let mut stage = Stage::new(small_config());
+fn timestamp_lookup_returns_first_matching_offset() {
+    let mut fixture = Fixture::new(small_config());
     for number in 0..50 {
-        stage.now.wall = Timestamp(1000 + 10 * number);
-        stage.append(0, &[&format!("{number}-{}", "x".repeat(100))]);
+        fixture.now.wall = Timestamp(1000 + 10 * number);
+        fixture.append(0, &[&format!("{number}-{}", "x".repeat(100))]);
     }
     for target in 990..1500 {
-        let found = stage.log().offset_for_timestamp(Timestamp(target)).unwrap();
+        let found = fixture
+            .log()
+            .offset_for_timestamp(Timestamp(target))
+            .unwrap();
         let expected = if target <= 1000 {
             0
         } else {
@@ -373,15 +380,15 @@ fn records_are_found_by_time() {
             "{target}"
         );
     }
-    let latest = stage.log().offset_of_max_timestamp().unwrap().unwrap();
+    let latest = fixture.log().offset_of_max_timestamp().unwrap().unwrap();
     assert_eq!(
         (latest.offset, latest.timestamp),
         (Offset(49), Timestamp(1490))
     );
-    stage.now.wall = Timestamp(1200);
-    stage.append(0, &["early"]);
+    fixture.now.wall = Timestamp(1200);
+    fixture.append(0, &["early"]);
     assert_eq!(
-        stage
+        fixture
             .log()
             .offset_of_max_timestamp()
             .unwrap()
@@ -389,9 +396,9 @@ fn records_are_found_by_time() {
             .offset,
         Offset(49)
     );
-    stage.restart_clean();
+    fixture.restart_clean();
     assert_eq!(
-        stage
+        fixture
             .log()
             .offset_of_max_timestamp()
             .unwrap()
@@ -400,7 +407,7 @@ fn records_are_found_by_time() {
         Offset(49)
     );
     assert_eq!(
-        stage
+        fixture
             .log()
             .offset_for_timestamp(Timestamp(1201))
             .unwrap()
@@ -411,37 +418,40 @@ fn records_are_found_by_time() {
 }
 
 #[test]
-fn read_reports_a_failure_that_occurred_while_sending() {
-    let mut stage = Stage::new(small_config());
-    fill(&mut stage, 5);
-    let has_failed = &stage.disk.has_read_failure;
+fn read_reports_earlier_send_failure() {
+    let mut fixture = Fixture::new(small_config());
+    fill(&mut fixture, 5);
+    let has_failed = &fixture.disk.has_read_failure;
     has_failed.store(true, std::sync::atomic::Ordering::Relaxed);
-    let error = stage.log().read(&read_to_end(0)).unwrap_err();
+    let error = fixture.log().read(&read_to_end(0)).unwrap_err();
     assert!(error.is_disk_failure(), "{error}");
 }
 
 #[test]
-fn a_full_disk_leaves_nothing_of_an_append() {
-    let mut stage = Stage::new(small_config());
-    fill(&mut stage, 5);
-    let before = (stage.values(), stage.disk.content(&segment_path(0, "log")));
+fn append_on_full_disk_is_rolled_back() {
+    let mut fixture = Fixture::new(small_config());
+    fill(&mut fixture, 5);
+    let before = (
+        fixture.values(),
+        fixture.disk.content(&segment_path(0, "log")),
+    );
     let big: Vec<_> = (0..8)
         .map(|n| batch(0, &[&format!("{n}{}", "y".repeat(300))], 5))
         .collect();
     let big: Vec<_> = big.iter().map(LeaderBatch::trusted).collect();
     for space in (0..3000).step_by(37) {
-        stage.disk.limit_space(Some(space));
-        let now = stage.now;
-        let error = stage
+        fixture.disk.limit_space(Some(space));
+        let now = fixture.now;
+        let error = fixture
             .log()
             .append_as_leader(&big, LeaderEpoch(0), now)
             .map(|_| ());
         if let Err(error) = error {
             assert!(matches!(error, LogError::DiskFull { .. }), "{error}");
-            stage.disk.limit_space(None);
-            assert_eq!(stage.values(), before.0, "{space}");
+            fixture.disk.limit_space(None);
+            assert_eq!(fixture.values(), before.0, "{space}");
             assert_eq!(
-                stage.disk.content(&segment_path(0, "log")),
+                fixture.disk.content(&segment_path(0, "log")),
                 before.1,
                 "{space}"
             );
@@ -453,93 +463,107 @@ fn a_full_disk_leaves_nothing_of_an_append() {
 }
 
 #[test]
-fn a_flush_takes_everything_once_and_forgets_what_is_cut() {
+fn truncation_during_flush_limits_recovery_point() {
     let config = LogConfig {
         flush_messages: Some(1),
         ..small_config()
     };
-    let mut stage = Stage::new(config);
-    fill(&mut stage, 5);
-    let now = stage.now;
-    assert_eq!(stage.log().flush_due(now.instant), Some(FlushScope::All));
-    let flush = stage.log().begin_flush(FlushScope::All).unwrap().unwrap();
-    assert_eq!(stage.log().flush_due(now.instant), None);
-    assert!(stage.log().begin_flush(FlushScope::All).unwrap().is_none());
-    stage.log().truncate_to(Offset(4), now).unwrap();
-    fill(&mut stage, 5);
-    stage.log().finish_flush(flush.up_to);
-    assert_eq!(
-        stage.log().flushed_end(),
-        Offset(0),
-        "what was appended after the cut is not flushed"
+    let mut fixture = Fixture::new(config);
+    fill(&mut fixture, 5);
+    let now = fixture.now;
+    assert_eq!(fixture.log().flush_due(now.instant), Some(FlushScope::All));
+    let flush = fixture.log().begin_flush(FlushScope::All).unwrap().unwrap();
+    assert_eq!(fixture.log().flush_due(now.instant), None);
+    assert!(
+        fixture
+            .log()
+            .begin_flush(FlushScope::All)
+            .unwrap()
+            .is_none()
     );
-    stage.flush();
-    assert_eq!(stage.log().flushed_end(), Offset(14));
-    assert_eq!(stage.log().flush_due(now.instant), None);
+    fixture.log().truncate_to(Offset(4), now).unwrap();
+    fill(&mut fixture, 5);
+    fixture.log().finish_flush(flush.up_to);
+    assert_eq!(
+        fixture.log().flushed_end(),
+        Offset(0),
+        "records appended after the truncation are not flushed"
+    );
+    fixture.flush();
+    assert_eq!(fixture.log().flushed_end(), Offset(14));
+    assert_eq!(fixture.log().flush_due(now.instant), None);
 }
 
 #[test]
-fn a_sealed_segment_is_due_for_a_flush() {
-    let mut stage = Stage::new(small_config());
-    fill(&mut stage, 5);
-    let instant = stage.now.instant;
-    assert_eq!(stage.log().flush_due(instant), None);
-    fill(&mut stage, 15);
-    assert_eq!(stage.log().flush_due(instant), Some(FlushScope::Sealed));
-    let flush = stage
+fn rolled_segment_is_due_for_flush() {
+    let mut fixture = Fixture::new(small_config());
+    fill(&mut fixture, 5);
+    let instant = fixture.now.instant;
+    assert_eq!(fixture.log().flush_due(instant), None);
+    fill(&mut fixture, 15);
+    assert_eq!(fixture.log().flush_due(instant), Some(FlushScope::Sealed));
+    let flush = fixture
         .log()
         .begin_flush(FlushScope::Sealed)
         .unwrap()
         .unwrap();
-    stage.log().finish_flush(flush.up_to);
-    let base = stage.log().active_segment_base();
-    assert_eq!(stage.log().recovery_point(), base);
+    fixture.log().finish_flush(flush.up_to);
+    let base = fixture.log().active_segment_base();
+    assert_eq!(fixture.log().recovery_point(), base);
 }
 
 #[test]
-fn a_deleted_log_goes_after_its_delay_and_leaves_nothing_to_its_successor() {
-    let mut stage = Stage::new(small_config());
-    fill(&mut stage, 40);
-    let now = stage.now;
-    stage.log().advance_log_start(Offset(30), now).unwrap();
-    stage.flush();
-    stage.directory().write_checkpoints().unwrap();
-    stage.log().delete(now.instant).unwrap();
-    assert!(!stage.log().exists());
-    assert_eq!(stage.log().log_end_offset(), Offset(0));
+fn deleted_log_is_removed_later_and_successor_starts_empty() {
+    let mut fixture = Fixture::new(small_config());
+    fill(&mut fixture, 40);
+    let now = fixture.now;
+    fixture.log().advance_log_start(Offset(30), now).unwrap();
+    fixture.flush();
+    fixture.directory().write_checkpoints().unwrap();
+    fixture.log().delete(now.instant).unwrap();
+    assert!(!fixture.log().exists());
+    assert_eq!(fixture.log().log_end_offset(), Offset(0));
     assert_eq!(
-        stage.directory().handle().delete_due(now.instant).unwrap(),
+        fixture
+            .directory()
+            .handle()
+            .delete_due(now.instant)
+            .unwrap(),
         Some(now.instant + Duration::from_secs(60))
     );
-    fill(&mut stage, 2);
-    stage.die();
-    stage.open();
-    assert_eq!(stage.log().log_start_offset(), Offset(0));
+    fill(&mut fixture, 2);
+    fixture.crash_process();
+    fixture.open();
+    assert_eq!(fixture.log().log_start_offset(), Offset(0));
     assert_eq!(
-        stage.values().len(),
+        fixture.values().len(),
         4,
-        "checkpoints of the log before say nothing about this one"
+        "the deleted log's checkpoints must not apply"
     );
-    let marked = |stage: &Stage| {
-        stage
+    let marked = |fixture: &Fixture| {
+        fixture
             .disk
             .names(Path::new(ROOT))
             .iter()
             .any(|name| name.ends_with("-delete"))
     };
-    assert!(marked(&stage));
-    stage.directory().handle().delete_due(now.instant).unwrap();
-    assert!(!marked(&stage), "a new start finishes the removal");
+    assert!(marked(&fixture));
+    fixture
+        .directory()
+        .handle()
+        .delete_due(now.instant)
+        .unwrap();
+    assert!(!marked(&fixture), "a new start finishes the removal");
 }
 
-/// A run that ended before it was registered has changed nothing of what the logs are known for.
+/// A run that ends before the broker registers has not changed the logs.
 #[test]
-fn a_clean_stop_without_a_registration_keeps_the_one_before() {
-    let mut stage = Stage::new(small_config());
-    stage.append(1, &["a"]);
-    stage.close_clean();
+fn clean_shutdown_without_registration_keeps_previous_broker_epoch() {
+    let mut fixture = Fixture::new(small_config());
+    fixture.append(1, &["a"]);
+    fixture.close_clean();
     for _ in 0..2 {
-        let directory = stage.open_directory();
+        let directory = fixture.open_directory();
         let clean = Restart::Clean {
             broker_epoch: BrokerEpoch(7),
         };
@@ -549,144 +573,172 @@ fn a_clean_stop_without_a_registration_keeps_the_one_before() {
 }
 
 #[test]
-fn a_restart_is_distinguished() {
-    let mut stage = Stage::new(small_config());
-    assert_eq!(stage.directory().restart(), Restart::New);
-    stage.directory().set_broker_epoch(BrokerEpoch(5)).unwrap();
-    fill(&mut stage, 1);
-    stage.die();
-    stage.open();
+fn new_warm_clean_and_unclean_restarts_are_detected() {
+    let mut fixture = Fixture::new(small_config());
+    assert_eq!(fixture.directory().restart(), Restart::New);
+    fixture
+        .directory()
+        .set_broker_epoch(BrokerEpoch(5))
+        .unwrap();
+    fill(&mut fixture, 1);
+    fixture.crash_process();
+    fixture.open();
     assert_eq!(
-        stage.directory().restart(),
+        fixture.directory().restart(),
         Restart::Warm {
             broker_epoch: BrokerEpoch(5)
         }
     );
-    stage.restart_clean();
+    fixture.restart_clean();
     assert_eq!(
-        stage.directory().restart(),
+        fixture.directory().restart(),
         Restart::Clean {
             broker_epoch: BrokerEpoch(7)
         }
     );
-    stage.crash_machine(&mut Dice::new(1));
-    stage.open();
-    assert_eq!(stage.directory().restart(), Restart::Unclean);
+    fixture.crash_machine(&mut Rng::new(1));
+    fixture.open();
+    assert_eq!(fixture.directory().restart(), Restart::Unclean);
 }
 
-/// What was asked for last names a run that has everything; not so once it was answered, or something may be lost.
+/// The pending registration is discarded once it has completed, or if data may have been lost.
 #[test]
-fn a_registration_that_was_not_answered_is_known_to_the_next_start() {
-    let asked = |stage: &mut Stage| stage.directory().asked().map(str::to_owned);
-    let mut stage = Stage::new(small_config());
-    stage.directory().note_asked("first").unwrap();
-    stage.die();
-    stage.open();
-    assert_eq!(asked(&mut stage), None, "there was none before");
-    stage.directory().set_broker_epoch(BrokerEpoch(5)).unwrap();
-    fill(&mut stage, 1);
-    stage.die();
-    stage.open();
-    assert_eq!(asked(&mut stage), None);
-    stage.directory().note_asked("second run=7").unwrap();
-    for restart in [Stage::die, Stage::die, |stage: &mut Stage| {
-        stage.log().close_clean().unwrap();
-        stage.log = None;
-        let directory = stage.directory.take().unwrap();
-        assert!(directory.close_clean(BrokerEpoch::NONE).unwrap());
-    }] {
-        restart(&mut stage);
-        stage.open();
-        assert_eq!(asked(&mut stage).as_deref(), Some("second run=7"));
+fn pending_registration_survives_restart_without_data_loss() {
+    let asked = |fixture: &mut Fixture| fixture.directory().asked().map(str::to_owned);
+    let mut fixture = Fixture::new(small_config());
+    fixture.directory().note_asked("first").unwrap();
+    fixture.crash_process();
+    fixture.open();
+    assert_eq!(asked(&mut fixture), None, "no previous broker epoch");
+    fixture
+        .directory()
+        .set_broker_epoch(BrokerEpoch(5))
+        .unwrap();
+    fill(&mut fixture, 1);
+    fixture.crash_process();
+    fixture.open();
+    assert_eq!(asked(&mut fixture), None);
+    fixture.directory().note_asked("second run=7").unwrap();
+    for restart in [
+        Fixture::crash_process,
+        Fixture::crash_process,
+        |fixture: &mut Fixture| {
+            fixture.log().close_clean().unwrap();
+            fixture.log = None;
+            let directory = fixture.directory.take().unwrap();
+            assert!(directory.close_clean(BrokerEpoch::NONE).unwrap());
+        },
+    ] {
+        restart(&mut fixture);
+        fixture.open();
+        assert_eq!(asked(&mut fixture).as_deref(), Some("second run=7"));
     }
-    let before = stage.disk.copy();
-    stage.directory().set_broker_epoch(BrokerEpoch(9)).unwrap();
-    stage.die();
-    stage.open();
-    assert_eq!(asked(&mut stage), None, "it was answered");
+    let before = fixture.disk.copy();
+    fixture
+        .directory()
+        .set_broker_epoch(BrokerEpoch(9))
+        .unwrap();
+    fixture.crash_process();
+    fixture.open();
+    assert_eq!(asked(&mut fixture), None, "the registration completed");
 
-    stage.die();
-    stage.disk = before;
-    stage.crash_machine(&mut Dice::new(1));
-    stage.open();
-    assert_eq!(asked(&mut stage), None, "something may be lost");
+    fixture.crash_process();
+    fixture.disk = before;
+    fixture.crash_machine(&mut Rng::new(1));
+    fixture.open();
+    assert_eq!(asked(&mut fixture), None, "data may have been lost");
 }
 
 #[test]
-fn the_newest_controller_is_known_after_a_crash_of_the_machine() {
-    let mut stage = Stage::new(small_config());
-    assert_eq!(stage.directory().controller_epoch(), ControllerEpoch::NONE);
+fn highest_controller_epoch_survives_machine_crash() {
+    let mut fixture = Fixture::new(small_config());
+    assert_eq!(
+        fixture.directory().controller_epoch(),
+        ControllerEpoch::NONE
+    );
     for epoch in [3, 12] {
         let epoch = ControllerEpoch(epoch);
-        stage.directory().set_controller_epoch(epoch).unwrap();
-        stage.crash_machine(&mut Dice::new(1));
-        stage.open();
-        assert_eq!(stage.directory().controller_epoch(), epoch);
+        fixture.directory().set_controller_epoch(epoch).unwrap();
+        fixture.crash_machine(&mut Rng::new(1));
+        fixture.open();
+        assert_eq!(fixture.directory().controller_epoch(), epoch);
     }
-    // What an older one said is taken in late.
+    // A request from an older controller is handled late.
     let older = ControllerEpoch(7);
-    stage.directory().set_controller_epoch(older).unwrap();
-    assert_eq!(stage.directory().controller_epoch(), ControllerEpoch(12));
+    fixture.directory().set_controller_epoch(older).unwrap();
+    assert_eq!(fixture.directory().controller_epoch(), ControllerEpoch(12));
 }
 
 #[test]
-fn a_crash_of_the_machine_is_remembered_until_the_logs_are_recovered() {
-    let mut stage = Stage::new(small_config());
-    stage.directory().set_broker_epoch(BrokerEpoch(5)).unwrap();
-    fill(&mut stage, 1);
-    stage.crash_machine(&mut Dice::new(1));
-    let reopen = |stage: &mut Stage| {
-        stage.directory = Some(stage.open_directory());
-        stage.directory().set_broker_epoch(BrokerEpoch(6)).unwrap();
-        let restart = stage.directory().restart();
-        stage.die();
+fn restart_stays_unclean_until_logs_are_recovered() {
+    let mut fixture = Fixture::new(small_config());
+    fixture
+        .directory()
+        .set_broker_epoch(BrokerEpoch(5))
+        .unwrap();
+    fill(&mut fixture, 1);
+    fixture.crash_machine(&mut Rng::new(1));
+    let reopen = |fixture: &mut Fixture| {
+        fixture.directory = Some(fixture.open_directory());
+        fixture
+            .directory()
+            .set_broker_epoch(BrokerEpoch(6))
+            .unwrap();
+        let restart = fixture.directory().restart();
+        fixture.crash_process();
         restart
     };
-    assert_eq!(reopen(&mut stage), Restart::Unclean);
-    assert_eq!(reopen(&mut stage), Restart::Unclean, "no log was opened");
-    stage.open();
-    stage.directory().set_broker_epoch(BrokerEpoch(7)).unwrap();
-    stage.die();
-    stage.open();
+    assert_eq!(reopen(&mut fixture), Restart::Unclean);
+    assert_eq!(reopen(&mut fixture), Restart::Unclean, "no log was opened");
+    fixture.open();
+    fixture
+        .directory()
+        .set_broker_epoch(BrokerEpoch(7))
+        .unwrap();
+    fixture.crash_process();
+    fixture.open();
     let warm = Restart::Warm {
         broker_epoch: BrokerEpoch(7),
     };
-    assert_eq!(stage.directory().restart(), warm);
+    assert_eq!(fixture.directory().restart(), warm);
 }
 
 #[test]
-fn nothing_is_written_behind_the_marker_of_a_clean_stop() {
-    let mut stage = Stage::new(small_config());
-    fill(&mut stage, 1);
-    stage.log().close_clean().unwrap();
-    let directory = stage.directory.take().unwrap();
+fn append_after_clean_shutdown_is_rejected() {
+    let mut fixture = Fixture::new(small_config());
+    fill(&mut fixture, 1);
+    fixture.log().close_clean().unwrap();
+    let directory = fixture.directory.take().unwrap();
     assert!(directory.close_clean(BrokerEpoch(7)).unwrap());
-    let end = stage.log().log_end_offset();
-    let late = stage.try_append(0, &["late"]);
+    let end = fixture.log().log_end_offset();
+    let late = fixture.try_append(0, &["late"]);
     assert!(
         matches!(late, Err(partition_log::LogError::Closed)),
         "{late:?}"
     );
-    stage.log = None;
-    stage.open();
-    assert_eq!(stage.log().log_end_offset(), end);
+    fixture.log = None;
+    fixture.open();
+    assert_eq!(fixture.log().log_end_offset(), end);
 }
 
 #[test]
-fn an_open_log_keeps_the_clean_marker_away() {
-    let mut stage = Stage::new(small_config());
-    fill(&mut stage, 1);
-    stage.log = None;
+fn open_log_prevents_clean_shutdown_marker() {
+    let mut fixture = Fixture::new(small_config());
+    fill(&mut fixture, 1);
+    fixture.log = None;
     assert!(
-        !stage
+        !fixture
             .directory
             .take()
             .unwrap()
             .close_clean(BrokerEpoch(7))
             .unwrap()
     );
-    stage.open();
-    assert!(matches!(stage.directory().restart(), Restart::Warm { .. }));
+    fixture.open();
+    assert!(matches!(
+        fixture.directory().restart(),
+        Restart::Warm { .. }
+    ));
 }
 
 #[test]
@@ -696,12 +748,12 @@ fn deletions_are_reported_with_their_cause() {
         retention_ms: Some(Duration::from_secs(60)),
         ..small_config()
     };
-    let mut stage = Stage::new(config);
-    fill(&mut stage, 100);
-    let now = stage.now;
-    stage.log().advance_log_start(Offset(60), now).unwrap();
-    stage.log().enforce_retention(Offset(200), now).unwrap();
-    let deletions = stage.log().take_deletions();
+    let mut fixture = Fixture::new(config);
+    fill(&mut fixture, 100);
+    let now = fixture.now;
+    fixture.log().advance_log_start(Offset(60), now).unwrap();
+    fixture.log().enforce_retention(Offset(200), now).unwrap();
+    let deletions = fixture.log().take_deletions();
     let [by_start, by_size] = &deletions[..] else {
         panic!("{deletions:?}");
     };
@@ -709,14 +761,14 @@ fn deletions_are_reported_with_their_cause() {
     assert!(by_start.segments > 1 && by_start.offsets.end <= Offset(60));
     assert_eq!(by_size.cause, DeletionCause::RetentionSize(4000));
     assert_eq!(by_size.offsets.start, by_start.offsets.end);
-    assert_eq!(by_size.offsets.end, stage.log().log_start_offset());
-    assert_eq!(stage.log().take_deletions(), []);
+    assert_eq!(by_size.offsets.end, fixture.log().log_start_offset());
+    assert_eq!(fixture.log().take_deletions(), []);
 
-    stage.now.instant = stage.now.instant + Duration::from_secs(90);
-    stage.now.wall.0 += 90_000;
-    let now = stage.now;
-    stage.log().enforce_retention(Offset(200), now).unwrap();
-    let [by_time] = &stage.log().take_deletions()[..] else {
+    fixture.now.instant = fixture.now.instant + Duration::from_secs(90);
+    fixture.now.wall.0 += 90_000;
+    let now = fixture.now;
+    fixture.log().enforce_retention(Offset(200), now).unwrap();
+    let [by_time] = &fixture.log().take_deletions()[..] else {
         panic!("one cause");
     };
     assert_eq!(by_time.offsets.end, Offset(200));
@@ -727,45 +779,50 @@ fn deletions_are_reported_with_their_cause() {
 }
 
 #[test]
-fn a_directory_of_another_cluster_or_process_is_refused() {
-    let stage = Stage::new(small_config());
+fn locked_or_foreign_log_directory_is_rejected() {
+    let fixture = Fixture::new(small_config());
     let open = |cluster: &str, node| {
         let files = Arc::new(partition_log::FileCache::new(
-            Arc::new(stage.disk.clone()),
+            Arc::new(fixture.disk.clone()),
             4,
         ));
         let identity = partition_log::ClusterIdentity {
             cluster_id: Some(cluster.into()),
             node_id: types::BrokerId(node),
         };
-        partition_log::LogDirectory::open(files, &Counting::default(), Path::new(ROOT), &identity)
-            .map(|_| ())
-            .map_err(|error| error.to_string())
+        partition_log::LogDirectory::open(
+            files,
+            &CountingEntropy::default(),
+            Path::new(ROOT),
+            &identity,
+        )
+        .map(|_| ())
+        .map_err(|error| error.to_string())
     };
     assert!(
         open("cluster", 1)
             .unwrap_err()
             .contains("held by another process")
     );
-    stage.disk.crash_process();
+    fixture.disk.crash_process();
     assert!(open("other", 1).unwrap_err().contains("cluster.id=cluster"));
     assert!(open("cluster", 2).unwrap_err().contains("node.id=1"));
     assert!(open("cluster", 1).is_ok());
 }
 
 #[test]
-fn another_topic_of_the_same_name_does_not_inherit_records() {
-    let mut stage = Stage::new(small_config());
-    fill(&mut stage, 3);
-    stage.close_clean();
-    let directory = stage.open_directory();
+fn recreated_topic_does_not_inherit_records() {
+    let mut fixture = Fixture::new(small_config());
+    fill(&mut fixture, 3);
+    fixture.close_clean();
+    let directory = fixture.open_directory();
     let id = Some(types::TopicId::from_u128(9999));
     let (log, _) = directory
-        .open_log(&partition(), id, Arc::clone(&stage.config), stage.now)
+        .open_log(&partition(), id, Arc::clone(&fixture.config), fixture.now)
         .unwrap();
     assert_eq!(log.log_end_offset(), Offset(0));
     assert!(
-        stage
+        fixture
             .disk
             .names(Path::new(ROOT))
             .iter()
@@ -774,17 +831,17 @@ fn another_topic_of_the_same_name_does_not_inherit_records() {
 }
 
 #[test]
-fn a_stray_log_goes_when_a_record_removed_it_and_it_was_kept() {
+fn stray_log_is_deleted_only_after_removal_record_and_retention() {
     const KEPT_MS: i64 = 7 * 86_400_000;
-    let strays = |stage: &Stage| {
-        let names = stage.disk.names(Path::new(ROOT));
+    let strays = |fixture: &Fixture| {
+        let names = fixture.disk.names(Path::new(ROOT));
         names.iter().filter(|name| name.ends_with("-stray")).count()
     };
-    let mut stage = Stage::new(small_config());
-    fill(&mut stage, 3);
-    let marked = stage.now.wall;
-    stage.log().mark_stray(marked).unwrap();
-    stage.close_clean();
+    let mut fixture = Fixture::new(small_config());
+    fill(&mut fixture, 3);
+    let marked = fixture.now.wall;
+    fixture.log().mark_stray(marked).unwrap();
+    fixture.close_clean();
     let later = |ms: i64| Timestamp(marked.0 + ms);
     let delete = |directory: &partition_log::LogDirectory, wall: Timestamp| {
         let deleted = directory.delete_strays(wall, KEPT_MS).unwrap();
@@ -795,47 +852,47 @@ fn a_stray_log_goes_when_a_record_removed_it_and_it_was_kept() {
         deleted
     };
 
-    // However long it is kept: absence deletes nothing.
-    let directory = stage.open_directory();
+    // Absence from the metadata never deletes a stray, however old it is.
+    let directory = fixture.open_directory();
     assert_eq!(delete(&directory, later(100 * KEPT_MS)), 0);
-    // Another topic, and another partition of this one.
+    // Neither does the removal of another topic or another partition.
     let (this, other) = (TopicId::from_u128(4711), TopicId::from_u128(1));
     directory.note_removed(other, None, later(1)).unwrap();
     let partition = Some(PartitionIndex(9));
     directory.note_removed(this, partition, later(1)).unwrap();
     assert_eq!(delete(&directory, later(100 * KEPT_MS)), 0);
-    // A record removes it: it is kept for as long as is said, also over a restart.
+    // After a matching removal, the stray is kept for the retention time, even across a restart.
     let partition = Some(PartitionIndex(0));
     directory.note_removed(this, partition, later(1)).unwrap();
     drop(directory);
-    let directory = stage.open_directory();
+    let directory = fixture.open_directory();
     assert_eq!(delete(&directory, later(KEPT_MS - 1)), 0);
-    assert_eq!(strays(&stage), 1);
+    assert_eq!(strays(&fixture), 1);
     assert_eq!(delete(&directory, later(KEPT_MS)), 1);
-    assert_eq!(strays(&stage), 0);
+    assert_eq!(strays(&fixture), 0);
 }
 
 #[test]
-fn a_clean_start_reads_no_segment() {
-    let mut stage = Stage::new(small_config());
-    fill(&mut stage, 60);
-    stage.close_clean();
-    stage.directory = Some(stage.open_directory());
-    let before = stage.disk.open_count();
+fn clean_start_reads_no_segment() {
+    let mut fixture = Fixture::new(small_config());
+    fill(&mut fixture, 60);
+    fixture.close_clean();
+    fixture.directory = Some(fixture.open_directory());
+    let before = fixture.disk.open_count();
     let id = Some(types::TopicId::from_u128(4711));
-    let config = Arc::clone(&stage.config);
-    let (log, recovery) = stage
+    let config = Arc::clone(&fixture.config);
+    let (log, recovery) = fixture
         .directory()
-        .open_log(&partition(), id, config, stage.now)
+        .open_log(&partition(), id, config, fixture.now)
         .unwrap();
     assert_eq!(
-        stage.disk.open_count() - before,
+        fixture.disk.open_count() - before,
         1,
         "partition.metadata only"
     );
     assert!(!recovery.scanned);
     assert_eq!(log.log_end_offset(), Offset(120));
-    stage.log = Some(log);
-    assert_eq!(stage.values().len(), 120);
-    assert_eq!(stage.append(0, &["next"]).first_offset, Offset(120));
+    fixture.log = Some(log);
+    assert_eq!(fixture.values().len(), 120);
+    assert_eq!(fixture.append(0, &["next"]).first_offset, Offset(120));
 }

@@ -1,10 +1,12 @@
-//! Logs and their directories. The tests are one program, so that their common code is compiled once.
+//! Integration tests for logs and log directories. They form one binary, so that the support code
+//! is compiled once.
 
 #![allow(clippy::unwrap_used, reason = "tests")]
 
 mod checkpoints;
 mod compaction;
 mod corrupt_epochs;
+// RENAME cuts truncation
 mod cuts;
 mod derived_state;
 mod kafka;
@@ -12,6 +14,7 @@ mod kafka_compaction;
 mod log;
 mod lost_files;
 mod lost_segments;
+// RENAME misplaced misdirected_writes
 mod misplaced;
 mod model;
 mod new_logs;
@@ -23,4 +26,5 @@ mod reservation;
 mod restored;
 mod scrub;
 mod support;
+// RENAME times time_lookup
 mod times;

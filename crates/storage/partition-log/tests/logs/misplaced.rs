@@ -1,4 +1,4 @@
-//! Bytes that were written to another place than theirs: whole batches, which no checksum tells from those that belong there.
+//! Tests misdirected writes, which leave batches with valid CRCs at the wrong position.
 
 use partition_log::{LogError, ReadRequest};
 use types::Offset;
@@ -6,7 +6,8 @@ use types::Offset;
 use crate::support::scrubbing::*;
 use crate::support::*;
 
-/// Where batches begin, and where the last one ends.
+/// Returns the start position of each batch, followed by the end of the last one.
+// RENAME batch_places batch_positions
 fn batch_places(content: &[u8]) -> Vec<usize> {
     let mut places = vec![0];
     while let Some(&last) = places.last()
@@ -19,25 +20,25 @@ fn batch_places(content: &[u8]) -> Vec<usize> {
 }
 
 #[test]
-fn bytes_of_another_place_are_damage_too() {
-    // A misdirected write: a whole and valid batch of the same log, where another was.
-    let mut stage = filled(40);
-    let path = segment_path(logs(&stage)[1], "log");
-    let mut content = stage.disk.content(&path);
+fn scrub_detects_misplaced_batch() {
+    // Overwrite one batch with a valid batch from the same log.
+    let mut fixture = filled(40);
+    let path = segment_path(logs(&fixture)[1], "log");
+    let mut content = fixture.disk.content(&path);
     let batch = content[..145].to_vec();
     content[290..435].copy_from_slice(&batch);
-    stage.disk.set_content(&path, content);
-    let (found, _) = scrub(&mut stage, 1 << 20);
+    fixture.disk.set_content(&path, content);
+    let (found, _) = scrub(&mut fixture, 1 << 20);
     assert_eq!(found.len(), 1);
     assert_eq!(found[0].end - found[0].start, 2);
 }
 
 #[test]
-fn several_batches_of_another_place_are_reported_from_those_that_belong_there() {
-    let mut whole = filled(40);
-    let values = whole.values();
+fn misdirected_write_of_several_batches_is_repaired() {
+    let mut intact = filled(40);
+    let values = intact.values();
     let path = segment_path(0, "log");
-    let content = whole.disk.content(&path);
+    let content = intact.disk.content(&path);
     assert!(content.len() > 1500);
     for from in (0..content.len() - 700).step_by(61) {
         for to in (0..content.len() - 700).step_by(53) {
@@ -48,29 +49,29 @@ fn several_batches_of_another_place_are_reported_from_those_that_belong_there() 
             let mut damaged = content.clone();
             damaged[from..from + len].fill(0);
             damaged[to..to + len].copy_from_slice(&content[from..from + len]);
-            let mut stage = filled(40);
-            stage.disk.set_content(&path, damaged);
-            scrub(&mut stage, 700);
+            let mut fixture = filled(40);
+            fixture.disk.set_content(&path, damaged);
+            scrub(&mut fixture, 700);
             if to % 2 == 0 {
-                stage.restart_clean();
+                fixture.restart_clean();
             }
-            repair_joined(&mut stage, &mut whole, (from, to, len));
+            repair_joined(&mut fixture, &mut intact, (from, to, len));
             assert!(
-                stage.disk.content(&path) == content,
+                fixture.disk.content(&path) == content,
                 "{len} bytes from {from} at {to}"
             );
-            assert_eq!(stage.values(), values);
+            assert_eq!(fixture.values(), values);
         }
     }
 }
 
-/// The same where a start meets them, and they begin and end where batches do: nothing but their offsets is out of order.
+/// The write is aligned with batch boundaries, so only the offsets reveal it.
 #[test]
-fn a_start_tells_batches_of_another_place_from_those_that_belong_there() {
-    let mut whole = filled(40);
-    let values = whole.values();
+fn recovery_detects_misplaced_batches_by_their_offsets() {
+    let mut intact = filled(40);
+    let values = intact.values();
     let path = segment_path(0, "log");
-    let content = whole.disk.content(&path);
+    let content = intact.disk.content(&path);
     let places = batch_places(&content);
     for from in 0..places.len() - 3 {
         for to in 0..places.len() - 3 {
@@ -81,82 +82,85 @@ fn a_start_tells_batches_of_another_place_from_those_that_belong_there() {
             let mut damaged = content.clone();
             damaged[range.clone()].fill(0);
             damaged[places[to]..][..range.len()].copy_from_slice(&content[range.clone()]);
-            let mut stage = filled(40);
-            stage.disk.set_content(&path, damaged);
-            stage.die();
-            stage.open();
-            scrub(&mut stage, 700);
-            repair_joined(&mut stage, &mut whole, (from, to, range.len()));
-            assert!(stage.disk.content(&path) == content, "{from} at {to}");
-            assert_eq!(stage.values(), values);
+            let mut fixture = filled(40);
+            fixture.disk.set_content(&path, damaged);
+            fixture.crash_process();
+            fixture.open();
+            scrub(&mut fixture, 700);
+            repair_joined(&mut fixture, &mut intact, (from, to, range.len()));
+            assert!(fixture.disk.content(&path) == content, "{from} at {to}");
+            assert_eq!(fixture.values(), values);
         }
     }
 }
 
-/// What was flushed last is found further ahead, so that the log seems to end there when a start after a crash scans it.
+/// The last flushed batches land earlier in the file, so the log appears to end there during
+/// recovery.
 #[test]
-fn nothing_that_was_flushed_is_cut_where_its_end_was_written_elsewhere() {
-    let mut whole = filled(38);
-    let values = whole.values();
-    let path = segment_path(logs(&whole).last().copied().unwrap(), "log");
-    let content = whole.disk.content(&path);
+fn misdirected_tail_does_not_truncate_flushed_records() {
+    let mut intact = filled(38);
+    let values = intact.values();
+    let path = segment_path(logs(&intact).last().copied().unwrap(), "log");
+    let content = intact.disk.content(&path);
     assert!(content.len() > 700, "{}", content.len());
-    let mut dice = Dice::new(7);
-    // No checksum covers the first bytes of a batch: those move with the rest of it.
+    let mut rng = Rng::new(7);
+    // The CRC does not cover the first 16 bytes of a batch, so never split them.
     let is_whole = |from: &usize| !(1..16).contains(&(from % 145));
     let starts = (content.len() / 2..content.len() - 145).step_by(11);
     for from in starts.filter(is_whole) {
         let len = content.len() - from;
         for to in (0..from - len).step_by(37) {
-            // Else it looks as if nothing had been written there.
+            // Skip cases that are indistinguishable from a write that never happened.
             if content[to + len..from].iter().all(|byte| *byte == 0) {
                 continue;
             }
             for (unflushed, is_warm) in [(0, true), (0, false), (1, false), (9, false)] {
-                let mut stage = filled(38);
-                stage.directory().write_checkpoints().unwrap();
+                let mut fixture = filled(38);
+                fixture.directory().write_checkpoints().unwrap();
                 let mut damaged = content.clone();
                 damaged[from..].fill(0);
                 damaged[to..to + len].copy_from_slice(&content[from..]);
-                stage.disk.set_content(&path, damaged);
+                fixture.disk.set_content(&path, damaged);
                 for _ in 0..unflushed {
-                    stage.append(3, &["not flushed"]);
+                    fixture.append(3, &["not flushed"]);
                 }
                 if is_warm {
-                    stage.die();
+                    fixture.crash_process();
                 } else {
-                    stage.crash_machine(&mut dice);
+                    fixture.crash_machine(&mut rng);
                 }
-                stage.open();
+                fixture.open();
                 assert!(
-                    stage.disk.content(&path).len() >= content.len(),
+                    fixture.disk.content(&path).len() >= content.len(),
                     "{from} at {to}, {unflushed} {is_warm} {:?}",
-                    stage.log().damaged()
+                    fixture.log().damaged()
                 );
-                scrub(&mut stage, 700);
-                repair_joined(&mut stage, &mut whole, (from, to, len));
-                assert_eq!(stage.values()[..values.len()], values);
-                assert!(stage.disk.content(&path).starts_with(&content));
-                stage.append(3, &["after"]);
-                stage.restart_clean();
-                assert_eq!(scrub(&mut stage, 700).0, Vec::new());
+                scrub(&mut fixture, 700);
+                repair_joined(&mut fixture, &mut intact, (from, to, len));
+                assert_eq!(fixture.values()[..values.len()], values);
+                assert!(fixture.disk.content(&path).starts_with(&content));
+                fixture.append(3, &["after"]);
+                fixture.restart_clean();
+                assert_eq!(scrub(&mut fixture, 700).0, Vec::new());
             }
         }
     }
 }
 
-/// What was written to a wrong place may be taken for the end of what was flushed: more was written behind its own place since.
+/// The misplaced batches may look like the end of the flushed data, although more was appended
+/// after their intended position.
 #[test]
-fn what_was_written_behind_damage_is_there_after_the_death_of_a_process() {
-    let mut whole = filled(38);
-    let path = segment_path(logs(&whole).last().copied().unwrap(), "log");
-    let content = whole.disk.content(&path);
-    let flushed = whole.values().len();
+fn records_after_misdirected_write_survive_process_crash() {
+    let mut intact = filled(38);
+    let path = segment_path(logs(&intact).last().copied().unwrap(), "log");
+    let content = intact.disk.content(&path);
+    let flushed = intact.values().len();
     let is_whole = |from: &usize| !(1..16).contains(&(from % 145));
     for from in (0..content.len() - 145).step_by(29).filter(is_whole) {
         for to in (0..content.len()).step_by(37) {
             let len = (content.len() - from).min(content.len() - to);
-            // A batch without its last byte, which is zero, is whole again where the first byte of another follows.
+            // Skip moves that omit only a batch's final zero byte, because the next batch's first
+            // byte would complete it.
             if from.abs_diff(to) < len || (from + len) % 145 == 144 {
                 continue;
             }
@@ -164,51 +168,52 @@ fn what_was_written_behind_damage_is_there_after_the_death_of_a_process() {
                 let mut damaged = content.clone();
                 damaged[from..from + len].fill(0);
                 damaged[to..to + len].copy_from_slice(&content[from..from + len]);
-                let (mut stage, mut whole) = (filled(38), filled(38));
-                stage.directory().write_checkpoints().unwrap();
-                stage.disk.set_content(&path, damaged);
-                for stage in [&mut stage, &mut whole] {
+                let (mut fixture, mut intact) = (filled(38), filled(38));
+                fixture.directory().write_checkpoints().unwrap();
+                fixture.disk.set_content(&path, damaged);
+                for fixture in [&mut fixture, &mut intact] {
                     for number in 0..unflushed {
-                        stage.append(3, &[&format!("not flushed {number}")]);
+                        fixture.append(3, &[&format!("not flushed {number}")]);
                     }
                 }
-                let values = whole.values();
-                let end = stage.log().log_end_offset();
-                stage.die();
-                stage.open();
-                let what = format!("{len} bytes from {from} at {to}, {unflushed}");
-                assert_eq!(stage.log().log_end_offset(), end, "{what}");
-                let behind = stage.values_in(values[flushed].0, end.0);
-                assert_eq!(behind, values[flushed..], "{what}");
-                scrub(&mut stage, 700);
-                repair_joined(&mut stage, &mut whole, (from, to, len));
-                assert_eq!(stage.values(), values, "{what}");
+                let values = intact.values();
+                let end = fixture.log().log_end_offset();
+                fixture.crash_process();
+                fixture.open();
+                let case = format!("{len} bytes from {from} at {to}, {unflushed}");
+                assert_eq!(fixture.log().log_end_offset(), end, "{case}");
+                let behind = fixture.values_in(values[flushed].0, end.0);
+                assert_eq!(behind, values[flushed..], "{case}");
+                scrub(&mut fixture, 700);
+                repair_joined(&mut fixture, &mut intact, (from, to, len));
+                assert_eq!(fixture.values(), values, "{case}");
             }
         }
     }
 }
 
-/// No checksum covers the base offset of a batch: it may stay where the rest is written over by another batch of as many records.
+/// The CRC does not cover the base offset, which may survive while the rest is overwritten by
+/// another batch with the same record count.
 #[test]
-fn a_batch_of_another_place_behind_a_base_offset_of_this_one_is_informed_from_it() {
+fn misplaced_batch_body_behind_intact_base_offset_is_repaired() {
     let filled = || {
-        let mut stage = Stage::new(small_config());
+        let mut fixture = Fixture::new(small_config());
         for number in 0..24 {
             let value = "x".repeat(40 + number * 7 % 60);
-            stage.append(3, &[&format!("{number}-{value}"), "second"]);
+            fixture.append(3, &[&format!("{number}-{value}"), "second"]);
         }
-        stage.flush();
-        stage
+        fixture.flush();
+        fixture
     };
-    let mut whole = filled();
-    let values = whole.values();
+    let mut intact = filled();
+    let values = intact.values();
     let path = segment_path(0, "log");
-    let content = whole.disk.content(&path);
+    let content = intact.disk.content(&path);
     let places = batch_places(&content);
     let size = |at: usize| places[at + 1] - places[at];
     let mut reported = 0;
     for (from, to) in (0..8).flat_map(|from| (0..8).map(move |to| (from, to))) {
-        // Nothing distinguishes it from the other, which is as long.
+        // Batches of equal size cannot be told apart.
         if size(from) == size(to) {
             continue;
         }
@@ -216,15 +221,15 @@ fn a_batch_of_another_place_behind_a_base_offset_of_this_one_is_informed_from_it
             let (source, place) = (places[from] + kept, places[to] + kept);
             let mut damaged = content.clone();
             damaged[place..place + len].copy_from_slice(&content[source..source + len]);
-            let mut stage = filled();
-            stage.disk.set_content(&path, damaged);
-            scrub(&mut stage, 700);
-            repair_joined(&mut stage, &mut whole, (source, place, len));
+            let mut fixture = filled();
+            fixture.disk.set_content(&path, damaged);
+            scrub(&mut fixture, 700);
+            repair_joined(&mut fixture, &mut intact, (source, place, len));
             assert!(
-                stage.disk.content(&path) == content,
+                fixture.disk.content(&path) == content,
                 "{len} bytes from {source} at {place}"
             );
-            assert_eq!(stage.values(), values);
+            assert_eq!(fixture.values(), values);
             reported += 1;
         }
     }
@@ -232,43 +237,43 @@ fn a_batch_of_another_place_behind_a_base_offset_of_this_one_is_informed_from_it
 }
 
 #[test]
-fn corrupt_base_offset_of_the_last_batch_of_a_segment_is_found_and_repaired() {
-    let mut whole = filled(40);
-    let ends = logs(&whole).into_iter().skip(1).chain([80]);
-    for (base, end) in logs(&whole).into_iter().zip(ends) {
+fn corrupt_base_offset_of_last_batch_in_segment_is_repaired() {
+    let mut intact = filled(40);
+    let ends = logs(&intact).into_iter().skip(1).chain([80]);
+    for (base, end) in logs(&intact).into_iter().zip(ends) {
         for raised_by in [1, 2, 16, 1000] {
-            let mut stage = filled(40);
+            let mut fixture = filled(40);
             let path = segment_path(base, "log");
-            let mut content = stage.disk.content(&path);
+            let mut content = fixture.disk.content(&path);
             let places = batch_places(&content);
             let last = places[places.len() - 2];
             content[last..last + 8].copy_from_slice(&(end - 2 + raised_by).to_be_bytes());
-            stage.disk.set_content(&path, content);
+            fixture.disk.set_content(&path, content);
             let request = ReadRequest {
                 from: Offset(end - 2),
                 up_to: Offset::MAX,
                 bytes_max: 1,
                 at_least_one: true,
             };
-            let read = stage.log().read(&request);
+            let read = fixture.log().read(&request);
             assert!(
                 matches!(read, Err(LogError::Damaged { .. })),
                 "{end}: {read:?}"
             );
-            let (found, _) = scrub(&mut stage, 1 << 20);
+            let (found, _) = scrub(&mut fixture, 1 << 20);
             assert_eq!(found, [Offset(end - 2)..Offset(end)], "{raised_by}");
-            repair_all(&mut stage, &mut whole, 1);
-            assert_eq!(stage.values(), whole.values());
+            repair_all(&mut fixture, &mut intact, 1);
+            assert_eq!(fixture.values(), intact.values());
         }
     }
 }
 
 #[test]
-fn truncation_into_a_gap_within_a_segment_ends_before_it() {
-    let mut stage = filled(2);
-    let now = stage.now;
+fn truncation_into_gap_within_segment_ends_before_gap() {
+    let mut fixture = filled(2);
+    let now = fixture.now;
     let later = batches_of(&mut filled(40), Offset(40), Offset(42));
-    stage.log().append_as_follower(&later, now).unwrap();
-    stage.log().truncate_to(Offset(10), now).unwrap();
-    assert_eq!(stage.log().log_end_offset(), Offset(4));
+    fixture.log().append_as_follower(&later, now).unwrap();
+    fixture.log().truncate_to(Offset(10), now).unwrap();
+    assert_eq!(fixture.log().log_end_offset(), Offset(4));
 }

@@ -1,4 +1,4 @@
-//! A log against a list, under random operations and crashes.
+//! Compares a log with an in-memory model under random operations and crashes.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -6,15 +6,15 @@ use crate::support::*;
 use partition_log::{FlushScope, LeaderBatch, LogConfig, LogError};
 use types::{LeaderEpoch, Offset};
 
-/// What the log should hold.
+/// The expected content of the log.
 #[derive(Default)]
 struct Model {
     start: i64,
-    /// The values, from the start on.
+    /// Record values, beginning at offset `start`.
     values: Vec<String>,
-    /// Offsets at which a batch begins, and the end.
+    /// The base offsets of all batches, and the log end offset.
     boundaries: BTreeSet<i64>,
-    /// Everything that was ever written at an offset: a crash may bring back what a truncation removed.
+    /// All values ever written at each offset, because a crash may restore truncated records.
     written: BTreeMap<i64, BTreeSet<String>>,
     epoch: i32,
 }
@@ -44,20 +44,20 @@ impl Model {
 }
 
 struct Run {
-    stage: Stage,
+    fixture: Fixture,
     model: Model,
-    dice: Dice,
+    rng: Rng,
     next_value: u64,
     flushed: i64,
 }
 
 impl Run {
     fn new(seed: u64) -> Self {
-        let mut dice = Dice::new(seed);
+        let mut rng = Rng::new(seed);
         let config = LogConfig {
-            segment_bytes: 500 + dice.roll(4000),
-            index_interval_bytes: dice.roll(600),
-            segment_index_bytes: 100 + dice.roll(1000),
+            segment_bytes: 500 + rng.next_below(4000),
+            index_interval_bytes: rng.next_below(600),
+            segment_index_bytes: 100 + rng.next_below(1000),
             retention_bytes: Some(3000),
             retention_ms: None,
             ..LogConfig::default()
@@ -65,26 +65,26 @@ impl Run {
         let mut model = Model::default();
         model.boundaries.insert(0);
         Self {
-            stage: Stage::new(config),
+            fixture: Fixture::new(config),
             model,
-            dice,
+            rng,
             next_value: 0,
             flushed: 0,
         }
     }
 
     fn batches(&mut self) -> Vec<Vec<String>> {
-        let count = 1 + self.dice.roll(4);
+        let count = 1 + self.rng.next_below(4);
         (0..count)
             .map(|_| {
-                let records = 1 + self.dice.roll(4);
+                let records = 1 + self.rng.next_below(4);
                 (0..records)
                     .map(|_| {
                         self.next_value += 1;
                         format!(
                             "{}-{}",
                             self.next_value,
-                            "x".repeat(self.dice.roll(120) as usize)
+                            "x".repeat(self.rng.next_below(120) as usize)
                         )
                     })
                     .collect()
@@ -94,9 +94,9 @@ impl Run {
 
     fn append(&mut self) {
         let values = self.batches();
-        let (now, epoch) = (self.stage.now, self.model.epoch);
+        let (now, epoch) = (self.fixture.now, self.model.epoch);
         let mut base = self.model.end();
-        let follows = self.dice.one_in(2);
+        let follows = self.rng.one_in(2);
         let mut batches = Vec::new();
         for values in &values {
             let values: Vec<&str> = values.iter().map(String::as_str).collect();
@@ -109,19 +109,21 @@ impl Run {
             });
             base += values.len() as i64;
         }
-        let full = self.dice.one_in(8);
+        let full = self.rng.one_in(8);
         if full {
-            self.stage.disk.limit_space(Some(self.dice.roll(1500)));
+            self.fixture
+                .disk
+                .limit_space(Some(self.rng.next_below(1500)));
         }
         let result = if follows {
-            self.stage.log().append_as_follower(&batches, now)
+            self.fixture.log().append_as_follower(&batches, now)
         } else {
             let leader: Vec<_> = batches.iter().map(LeaderBatch::trusted).collect();
-            self.stage
+            self.fixture
                 .log()
                 .append_as_leader(&leader, LeaderEpoch(epoch), now)
         };
-        self.stage.disk.limit_space(None);
+        self.fixture.disk.limit_space(None);
         match result {
             Ok(appended) => assert_eq!(appended.first_offset.0, self.model.end()),
             Err(LogError::DiskFull { .. }) => {
@@ -145,19 +147,21 @@ impl Run {
     }
 
     fn truncate(&mut self) {
-        let offset = self.model.start + self.dice.roll(self.model.values.len() as u64 + 1) as i64;
-        let now = self.stage.now;
-        self.stage.log().truncate_to(Offset(offset), now).unwrap();
+        let offset =
+            self.model.start + self.rng.next_below(self.model.values.len() as u64 + 1) as i64;
+        let now = self.fixture.now;
+        self.fixture.log().truncate_to(Offset(offset), now).unwrap();
         self.model.truncate(offset);
-        // A log is cut because another leader's records take the place.
+        // A truncation implies a new leader.
         self.model.epoch += 1;
         self.flushed = self.flushed.min(self.model.end());
     }
 
     fn advance_start(&mut self) {
-        let offset = self.model.start + self.dice.roll(self.model.values.len() as u64 + 1) as i64;
-        let now = self.stage.now;
-        self.stage
+        let offset =
+            self.model.start + self.rng.next_below(self.model.values.len() as u64 + 1) as i64;
+        let now = self.fixture.now;
+        self.fixture
             .log()
             .advance_log_start(Offset(offset), now)
             .unwrap();
@@ -166,56 +170,57 @@ impl Run {
 
     fn retain(&mut self) {
         let high_watermark =
-            self.model.start + self.dice.roll(self.model.values.len() as u64 + 1) as i64;
-        let now = self.stage.now;
-        self.stage
+            self.model.start + self.rng.next_below(self.model.values.len() as u64 + 1) as i64;
+        let now = self.fixture.now;
+        self.fixture
             .log()
             .enforce_retention(Offset(high_watermark), now)
             .unwrap();
-        let start = self.stage.log().log_start_offset().0;
+        let start = self.fixture.log().log_start_offset().0;
         assert!(start == self.model.start || start <= high_watermark);
         self.model.advance(start);
     }
 
     fn flush(&mut self) {
-        let scope = if self.dice.one_in(2) {
+        let scope = if self.rng.one_in(2) {
             FlushScope::All
         } else {
             FlushScope::Sealed
         };
-        let Some(flush) = self.stage.log().begin_flush(scope).unwrap() else {
+        let Some(flush) = self.fixture.log().begin_flush(scope).unwrap() else {
             return;
         };
         for file in &flush.files {
             file.sync_data().unwrap();
         }
-        if self.dice.one_in(4) {
+        if self.rng.one_in(4) {
             self.append();
             self.truncate();
         }
-        self.stage.log().finish_flush(flush.up_to);
-        self.flushed = self.stage.log().recovery_point().0;
-        if self.dice.one_in(2) {
-            self.stage.directory().write_checkpoints().unwrap();
+        self.fixture.log().finish_flush(flush.up_to);
+        self.flushed = self.fixture.log().recovery_point().0;
+        if self.rng.one_in(2) {
+            self.fixture.directory().write_checkpoints().unwrap();
         }
     }
 
     fn crash_machine(&mut self) {
-        self.stage.crash_machine(&mut self.dice);
-        self.stage.open();
+        self.fixture.crash_machine(&mut self.rng);
+        self.fixture.open();
         assert!(
-            self.stage.recovery.damaged.is_empty(),
+            self.fixture.recovery.damaged.is_empty(),
             "{:?}",
-            self.stage.recovery
+            self.fixture.recovery
         );
         let (start, end) = (
-            self.stage.log().log_start_offset().0,
-            self.stage.log().log_end_offset().0,
+            self.fixture.log().log_start_offset().0,
+            self.fixture.log().log_end_offset().0,
         );
         assert!(end >= self.flushed.max(start), "{end} {}", self.flushed);
-        // The checkpoint of log starts is not flushed with every change: more may be there again.
+        // The log start offset is not checkpointed on every change, so deleted records may
+        // reappear.
         assert!(start <= self.model.start);
-        let values = self.stage.values();
+        let values = self.fixture.values();
         for (offset, value) in &values {
             let known = usize::try_from(offset - self.model.start)
                 .ok()
@@ -238,7 +243,7 @@ impl Run {
         let mut boundaries = BTreeSet::new();
         let (mut next, end) = (self.model.start, self.model.end());
         while next < end {
-            let header = self.stage.log().header_at(Offset(next)).unwrap().unwrap();
+            let header = self.fixture.log().header_at(Offset(next)).unwrap().unwrap();
             boundaries.insert(header.base_offset.0);
             next = header.next_offset().0;
         }
@@ -247,17 +252,18 @@ impl Run {
     }
 
     fn check(&mut self) {
-        let log = self.stage.log();
+        let log = self.fixture.log();
         assert_eq!(log.log_start_offset().0, self.model.start);
         assert_eq!(log.log_end_offset().0, self.model.end());
         assert!(log.recovery_point() <= log.log_end_offset());
-        let from = self.model.start + self.dice.roll(self.model.values.len() as u64 + 1) as i64;
+        let from =
+            self.model.start + self.rng.next_below(self.model.values.len() as u64 + 1) as i64;
         let ends: Vec<_> = self.model.boundaries.range(from..).copied().collect();
         let up_to = ends
-            .get(self.dice.roll(ends.len() as u64) as usize)
+            .get(self.rng.next_below(ends.len() as u64) as usize)
             .copied()
             .unwrap_or(self.model.end());
-        let read = self.stage.values_in(from, up_to);
+        let read = self.fixture.values_in(from, up_to);
         assert_eq!(read.len() as i64, up_to - from);
         for (offset, value) in read {
             assert_eq!(
@@ -269,49 +275,49 @@ impl Run {
     }
 
     fn step(&mut self) {
-        self.stage.now.instant.0 += 1_000_000_000;
-        self.stage.now.wall.0 += 1000;
-        match self.dice.roll(24) {
+        self.fixture.now.instant.0 += 1_000_000_000;
+        self.fixture.now.wall.0 += 1000;
+        match self.rng.next_below(24) {
             0..=10 => self.append(),
             11 => self.truncate(),
             12 => self.advance_start(),
             13 => self.retain(),
             14..=16 => self.flush(),
-            17 => self.stage.log().release_memory().unwrap(),
+            17 => self.fixture.log().release_memory().unwrap(),
             18 => {
-                self.stage.restart_clean();
-                assert!(!self.stage.recovery.scanned);
+                self.fixture.restart_clean();
+                assert!(!self.fixture.recovery.scanned);
                 self.flushed = self.model.end();
             }
             19 => {
-                self.stage.directory().write_checkpoints().unwrap();
-                self.stage.die();
-                self.stage.open();
-                assert!(self.stage.recovery.damaged.is_empty());
-                assert_eq!(self.stage.recovery.cut_bytes, 0, "only the process died");
-                self.flushed = self.flushed.min(self.stage.log().recovery_point().0);
+                self.fixture.directory().write_checkpoints().unwrap();
+                self.fixture.crash_process();
+                self.fixture.open();
+                assert!(self.fixture.recovery.damaged.is_empty());
+                assert_eq!(self.fixture.recovery.cut_bytes, 0, "only the process died");
+                self.flushed = self.flushed.min(self.fixture.log().recovery_point().0);
             }
             20 => self.crash_machine(),
             21 => {
                 self.model.epoch += 1;
                 let epoch = LeaderEpoch(self.model.epoch);
-                self.stage.log().assign_epoch(epoch).unwrap();
+                self.fixture.log().assign_epoch(epoch).unwrap();
             }
             22 => {
-                let instant = self.stage.now.instant;
-                self.stage.log().take_removal(instant).run().unwrap();
+                let instant = self.fixture.now.instant;
+                self.fixture.log().take_removal(instant).run().unwrap();
             }
             _ => {
-                let now = self.stage.now;
-                let gone = self.model.end() + self.dice.roll(50) as i64;
-                if self.dice.one_in(6) {
-                    self.stage
+                let now = self.fixture.now;
+                let gone = self.model.end() + self.rng.next_below(50) as i64;
+                if self.rng.one_in(6) {
+                    self.fixture
                         .log()
                         .truncate_fully_and_start_at(Offset(gone), now)
                         .unwrap();
-                    let end = if self.stage.log().exists() { gone } else { 0 };
+                    let end = if self.fixture.log().exists() { gone } else { 0 };
                     if end == 0 {
-                        self.stage
+                        self.fixture
                             .log()
                             .truncate_fully_and_start_at(Offset(0), now)
                             .unwrap();
@@ -321,7 +327,7 @@ impl Run {
                     self.model.boundaries = BTreeSet::from([end]);
                     self.model.epoch += 1;
                     self.flushed = self.flushed.min(end);
-                    self.stage.directory().write_checkpoints().unwrap();
+                    self.fixture.directory().write_checkpoints().unwrap();
                 }
             }
         }
@@ -330,7 +336,7 @@ impl Run {
 }
 
 #[test]
-fn a_log_does_what_a_list_does() {
+fn log_matches_model_under_random_operations() {
     let seeds: u64 = std::env::var("HIGHWATER_SEEDS")
         .ok()
         .and_then(|seeds| seeds.parse().ok())

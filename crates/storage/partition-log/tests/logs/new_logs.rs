@@ -1,4 +1,4 @@
-//! Logs that are made and closed many at a time: what is flushed for all of them holds as if it were flushed for each.
+//! Tests creating and closing logs in bulk, which must be as durable as flushing each log.
 
 use std::path::Path;
 
@@ -15,109 +15,109 @@ fn numbered(partition: i32) -> TopicPartition {
     }
 }
 
-fn open(stage: &Stage, partition: i32, id: TopicId) -> PartitionLog {
-    let config = std::sync::Arc::clone(&stage.config);
-    let directory = stage.directory();
-    let opened = directory.open_log(&numbered(partition), Some(id), config, stage.now);
+fn open(fixture: &Fixture, partition: i32, id: TopicId) -> PartitionLog {
+    let config = std::sync::Arc::clone(&fixture.config);
+    let directory = fixture.directory();
+    let opened = directory.open_log(&numbered(partition), Some(id), config, fixture.now);
     opened.unwrap().0
 }
 
-fn append(stage: &Stage, log: &mut PartitionLog) {
+fn append(fixture: &Fixture, log: &mut PartitionLog) {
     let batch = batch(0, &["value"], 1000);
     let batches = [LeaderBatch::trusted(&batch)];
-    log.append_as_leader(&batches, LeaderEpoch(0), stage.now)
+    log.append_as_leader(&batches, LeaderEpoch(0), fixture.now)
         .unwrap();
 }
 
 #[test]
-fn logs_that_are_named_together_are_made_without_a_flush() {
-    let stage = Stage::new(small_config());
+fn registered_new_logs_are_created_without_flush() {
+    let fixture = Fixture::new(small_config());
     let named: Vec<_> = (1..50).map(|it| (numbered(it), ID)).collect();
-    let before = stage.disk.sync_count();
-    stage.directory().handle().name_new_logs(&named).unwrap();
-    let flushes = stage.disk.sync_count() - before;
-    assert!(flushes <= 2, "{flushes} flushes for the names");
-    let mut logs: Vec<_> = (1..50).map(|it| open(&stage, it, ID)).collect();
-    logs.iter_mut().for_each(|log| append(&stage, log));
-    assert_eq!(stage.disk.sync_count() - before, flushes);
-    let mut other = open(&stage, 50, ID);
-    append(&stage, &mut other);
+    let before = fixture.disk.sync_count();
+    fixture.directory().handle().name_new_logs(&named).unwrap();
+    let flushes = fixture.disk.sync_count() - before;
+    assert!(flushes <= 2, "{flushes} flushes to register the logs");
+    let mut logs: Vec<_> = (1..50).map(|it| open(&fixture, it, ID)).collect();
+    logs.iter_mut().for_each(|log| append(&fixture, log));
+    assert_eq!(fixture.disk.sync_count() - before, flushes);
+    let mut other = open(&fixture, 50, ID);
+    append(&fixture, &mut other);
     assert!(
-        stage.disk.sync_count() > before + flushes,
-        "nobody named it"
+        fixture.disk.sync_count() > before + flushes,
+        "an unregistered log flushes its own topic ID"
     );
 }
 
 #[test]
-fn a_crash_of_the_machine_does_not_make_a_log_forget_whose_it_is() {
+fn topic_id_of_new_log_survives_machine_crash() {
     let mut forgotten = 0;
     for seed in 0..60 {
-        let mut stage = Stage::new(small_config());
-        stage
+        let mut fixture = Fixture::new(small_config());
+        fixture
             .directory()
             .handle()
             .name_new_logs(&[(numbered(1), ID)])
             .unwrap();
-        let mut log = open(&stage, 1, ID);
-        append(&stage, &mut log);
+        let mut log = open(&fixture, 1, ID);
+        append(&fixture, &mut log);
         if seed % 3 == 0 {
-            // The process dies before the machine does.
+            // The process crashes first, and the machine later.
             drop(log);
-            stage.die();
-            stage.open();
-            log = open(&stage, 1, ID);
+            fixture.crash_process();
+            fixture.open();
+            log = open(&fixture, 1, ID);
         }
         drop(log);
-        stage.crash_machine(&mut Dice::new(seed));
+        fixture.crash_machine(&mut Rng::new(seed));
         let path = Path::new(ROOT).join("orders-1/partition.metadata");
         forgotten += usize::from(
-            !stage
+            !fixture
                 .disk
                 .content(&path)
                 .ends_with(ID.to_string().as_bytes()),
         );
-        stage.open();
-        let found = stage.directory().topic_id_of(&numbered(1)).unwrap();
+        fixture.open();
+        let found = fixture.directory().topic_id_of(&numbered(1)).unwrap();
         assert_eq!(found, Some(ID), "seed {seed}");
-        // A topic of the same name that came after it gets a log of its own.
-        let log = open(&stage, 1, TopicId::from_u128(9));
+        // A recreated topic of the same name gets a new log.
+        let log = open(&fixture, 1, TopicId::from_u128(9));
         assert!(!log.exists(), "seed {seed}");
     }
     assert!(forgotten > 10, "the file was lost {forgotten} times only");
 }
 
 #[test]
-fn what_is_flushed_by_itself_needs_no_name_any_more() {
+fn new_logs_file_is_removed_after_clean_shutdown() {
     for seed in 0..20 {
-        let mut stage = Stage::new(small_config());
-        stage
+        let mut fixture = Fixture::new(small_config());
+        fixture
             .directory()
             .handle()
             .name_new_logs(&[(numbered(1), ID)])
             .unwrap();
-        let mut log = open(&stage, 1, ID);
-        append(&stage, &mut log);
+        let mut log = open(&fixture, 1, ID);
+        append(&fixture, &mut log);
         log.close_clean().unwrap();
-        stage.close_clean();
-        stage.open();
-        let names = stage.disk.names(Path::new(ROOT));
+        fixture.close_clean();
+        fixture.open();
+        let names = fixture.disk.names(Path::new(ROOT));
         assert!(
             !names.iter().any(|name| name.contains("new-logs")),
             "{names:?}"
         );
-        stage.crash_machine(&mut Dice::new(seed));
-        stage.open();
-        let found = stage.directory().topic_id_of(&numbered(1)).unwrap();
+        fixture.crash_machine(&mut Rng::new(seed));
+        fixture.open();
+        let found = fixture.directory().topic_id_of(&numbered(1)).unwrap();
         assert_eq!(found, Some(ID), "seed {seed}");
     }
 }
 
 #[test]
-fn a_log_that_was_not_flushed_keeps_the_clean_marker_away() {
-    let mut stage = Stage::new(small_config());
-    stage.append(0, &["first"]);
-    stage.log().begin_close().unwrap();
-    stage.log = None;
-    let directory = stage.directory.take().unwrap();
+fn unflushed_log_prevents_clean_shutdown_marker() {
+    let mut fixture = Fixture::new(small_config());
+    fixture.append(0, &["first"]);
+    fixture.log().begin_close().unwrap();
+    fixture.log = None;
+    let directory = fixture.directory.take().unwrap();
     assert!(!directory.close_clean(BrokerEpoch(7)).unwrap());
 }

@@ -1,4 +1,4 @@
-//! Logs that begin with messages of format 0 or 1, as Kafka wrote them before 0.11.
+//! Tests logs that start with legacy messages (magic 0 or 1), as written by Kafka before 0.11.
 
 use crate::support::*;
 use environment::Disk as _;
@@ -6,7 +6,7 @@ use partition_log::{LogError, ReadRequest};
 use records::Batch;
 use types::{Offset, Timestamp};
 
-/// CRC-32 as in gzip, bit by bit.
+/// Computes the CRC-32 that gzip and legacy messages use.
 fn crc32(bytes: &[u8]) -> u32 {
     !bytes.iter().fold(u32::MAX, |crc, byte| {
         (0..8).fold(crc ^ u32::from(*byte), |crc, _| {
@@ -31,7 +31,7 @@ fn message(magic: u8, attributes: u8, offset: i64, time: i64, value: &[u8]) -> V
     message
 }
 
-/// Gzip that does not compress.
+/// Wraps `bytes` in a gzip stream without compressing them.
 fn gzip(bytes: &[u8]) -> Vec<u8> {
     let len = u16::try_from(bytes.len()).unwrap();
     let mut gzip = vec![0x1f, 0x8b, 8, 0, 0, 0, 0, 0, 0, 255, 1];
@@ -43,8 +43,8 @@ fn gzip(bytes: &[u8]) -> Vec<u8> {
     gzip
 }
 
-/// Two messages for each of `pairs`, compressed together where that is wanted, from offset 0 on. The time of each is a thousand times
-/// its offset.
+/// Encodes `pairs` pairs of messages from offset 0 on, optionally compressing each pair. Each
+/// timestamp is 1000 times the offset.
 fn old_messages(magic: u8, is_compressed: bool, pairs: i64) -> Vec<u8> {
     let value = |offset: i64| format!("old {offset}").into_bytes();
     let mut log = Vec::new();
@@ -55,7 +55,7 @@ fn old_messages(magic: u8, is_compressed: bool, pairs: i64) -> Vec<u8> {
             log.extend(message(magic, 0, second, second * 1000, &value(second)));
             continue;
         }
-        // Format 1 numbers them from zero.
+        // With magic 1, inner offsets are relative.
         let offset = |at| if magic == 0 { first + at } else { at };
         let time = |at| (first + at) * 1000;
         let inner = [0, 1].map(|at| message(magic, 0, offset(at), time(at), &value(first + at)));
@@ -70,33 +70,33 @@ fn old_messages(magic: u8, is_compressed: bool, pairs: i64) -> Vec<u8> {
     log
 }
 
-/// A closed log with 20 old messages and one new batch behind them.
-fn stage(magic: u8, is_compressed: bool) -> Stage {
-    let mut stage = Stage::new(small_config());
+/// Returns a closed log with 20 legacy messages followed by one v2 batch.
+fn fixture(magic: u8, is_compressed: bool) -> Fixture {
+    let mut fixture = Fixture::new(small_config());
     for number in 0..21 {
-        stage.append(0, &[&format!("new {number}")]);
+        fixture.append(0, &[&format!("new {number}")]);
     }
-    stage.close_clean();
+    fixture.close_clean();
     let mut content = old_messages(magic, is_compressed, 10);
     content.extend(batch(20, &["new 20"], 1_000_000).bytes());
-    for name in stage.disk.names(&log_path()) {
+    for name in fixture.disk.names(&log_path()) {
         if name != "partition.metadata" {
-            stage.disk.remove_file(&log_path().join(name)).unwrap();
+            fixture.disk.remove_file(&log_path().join(name)).unwrap();
         }
     }
-    stage.disk.set_content(&segment_path(0, "log"), content);
-    stage
+    fixture.disk.set_content(&segment_path(0, "log"), content);
+    fixture
 }
 
-/// All records that a reader gets from an offset on.
-fn read(stage: &mut Stage, from: i64) -> Vec<(i64, String)> {
+/// Reads all records from offset `from` on.
+fn read(fixture: &mut Fixture, from: i64) -> Vec<(i64, String)> {
     let request = ReadRequest {
         from: Offset(from),
         up_to: Offset::MAX,
         bytes_max: 1 << 20,
         at_least_one: true,
     };
-    let read = stage.log().read(&request).unwrap().records;
+    let read = fixture.log().read(&request).unwrap().records;
     let mut found = Vec::new();
     for batch in Batch::split_stored(read.into_bytes().unwrap()) {
         let batch = batch.unwrap();
@@ -111,10 +111,10 @@ fn read(stage: &mut Stage, from: i64) -> Vec<(i64, String)> {
     found
 }
 
-fn each_format(check: impl Fn(Stage, u8)) {
+fn each_format(check: impl Fn(Fixture, u8)) {
     for magic in [0, 1] {
         for is_compressed in [false, true] {
-            check(stage(magic, is_compressed), magic);
+            check(fixture(magic, is_compressed), magic);
         }
     }
 }
@@ -127,58 +127,58 @@ fn expected(from: i64, end: i64) -> Vec<(i64, String)> {
 }
 
 #[test]
-fn they_are_read_from_every_offset_and_new_batches_follow() {
-    each_format(|mut stage, _| {
-        stage.open();
-        assert!(!stage.recovery.scanned);
-        assert_eq!(stage.log().log_end_offset(), Offset(21));
+fn legacy_messages_are_readable_and_new_batches_can_follow() {
+    each_format(|mut fixture, _| {
+        fixture.open();
+        assert!(!fixture.recovery.scanned);
+        assert_eq!(fixture.log().log_end_offset(), Offset(21));
         for from in 0..21 {
-            assert_eq!(read(&mut stage, from), expected(from, 21));
+            assert_eq!(read(&mut fixture, from), expected(from, 21));
         }
-        let appended = stage.append(0, &["new 21"]);
+        let appended = fixture.append(0, &["new 21"]);
         assert_eq!(appended.first_offset, Offset(21));
-        assert_eq!(read(&mut stage, 0), expected(0, 22));
-        stage.restart_clean();
-        assert_eq!(read(&mut stage, 0), expected(0, 22));
+        assert_eq!(read(&mut fixture, 0), expected(0, 22));
+        fixture.restart_clean();
+        assert_eq!(read(&mut fixture, 0), expected(0, 22));
     });
 }
 
 #[test]
-fn a_crash_takes_nothing_of_them() {
-    each_format(|mut stage, _| {
-        stage.open();
-        stage.append(0, &["new 21"]);
-        stage.flush();
-        stage.die();
-        stage.open();
-        assert!(stage.recovery.scanned);
-        assert_eq!(stage.recovery.damaged, []);
-        assert_eq!(read(&mut stage, 0), expected(0, 22));
-        stage.crash_machine(&mut Dice::new(7));
-        stage.open();
-        assert_eq!(stage.recovery.damaged, []);
-        assert_eq!(read(&mut stage, 0), expected(0, 22));
+fn legacy_messages_survive_crashes() {
+    each_format(|mut fixture, _| {
+        fixture.open();
+        fixture.append(0, &["new 21"]);
+        fixture.flush();
+        fixture.crash_process();
+        fixture.open();
+        assert!(fixture.recovery.scanned);
+        assert_eq!(fixture.recovery.damaged, []);
+        assert_eq!(read(&mut fixture, 0), expected(0, 22));
+        fixture.crash_machine(&mut Rng::new(7));
+        fixture.open();
+        assert_eq!(fixture.recovery.damaged, []);
+        assert_eq!(read(&mut fixture, 0), expected(0, 22));
     });
 }
 
 #[test]
-fn they_are_found_by_their_times() {
-    each_format(|mut stage, magic| {
-        stage.open();
-        let found = stage.log().offset_for_timestamp(Timestamp(6500)).unwrap();
-        // Format 0 has no times.
+fn timestamp_lookup_finds_legacy_messages() {
+    each_format(|mut fixture, magic| {
+        fixture.open();
+        let found = fixture.log().offset_for_timestamp(Timestamp(6500)).unwrap();
+        // Magic 0 has no timestamps.
         let offset = if magic == 0 { 20 } else { 7 };
         assert_eq!(found.unwrap().offset, Offset(offset));
     });
 }
 
 #[test]
-fn a_follower_gets_them_byte_for_byte() {
+fn follower_appends_legacy_messages_unchanged() {
     each_format(|mut leader, _| {
         leader.open();
         let content = leader.disk.content(&segment_path(0, "log"));
         let batches: Result<Vec<_>, _> = Batch::split_stored(content.clone().into()).collect();
-        let mut follower = Stage::new(small_config());
+        let mut follower = Fixture::new(small_config());
         let now = follower.now;
         let batches = batches.unwrap();
         follower.log().append_as_follower(&batches, now).unwrap();
@@ -188,30 +188,30 @@ fn a_follower_gets_them_byte_for_byte() {
 }
 
 #[test]
-fn a_damaged_one_is_reported_and_the_others_are_read() {
-    each_format(|mut stage, _| {
-        stage.open();
-        stage.flush();
-        stage.die();
+fn corrupt_legacy_message_is_reported_and_rest_is_readable() {
+    each_format(|mut fixture, _| {
+        fixture.open();
+        fixture.flush();
+        fixture.crash_process();
         let path = segment_path(0, "log");
-        let mut content = stage.disk.content(&path);
+        let mut content = fixture.disk.content(&path);
         let first =
             12 + usize::try_from(u32::from_be_bytes(content[8..12].try_into().unwrap())).unwrap();
         content[first + 40] ^= 1;
-        stage.disk.set_content(&path, content);
-        stage.open();
-        let [damaged] = &stage.recovery.damaged[..] else {
-            panic!("{:?}", stage.recovery);
+        fixture.disk.set_content(&path, content);
+        fixture.open();
+        let [damaged] = &fixture.recovery.damaged[..] else {
+            panic!("{:?}", fixture.recovery);
         };
         let (start, end) = (damaged.start, damaged.end.0);
-        assert_eq!(read(&mut stage, end), expected(end, 21));
+        assert_eq!(read(&mut fixture, end), expected(end, 21));
         let request = ReadRequest {
             from: start,
             up_to: Offset::MAX,
             bytes_max: 1,
             at_least_one: true,
         };
-        let error = stage.log().read(&request).unwrap_err();
+        let error = fixture.log().read(&request).unwrap_err();
         assert!(matches!(error, LogError::Damaged { .. }), "{error}");
     });
 }

@@ -1,4 +1,4 @@
-//! What is left of a log after a crash, a torn write, a lost file or a damaged disk.
+//! Tests log recovery after crashes, torn writes, lost files and corruption.
 
 use crate::support::*;
 use environment::Disk as _;
@@ -7,8 +7,8 @@ use partition_log::{LeaderBatch, LogError, ReadRequest};
 use records::{Batch, BatchBuilder};
 use types::{LeaderEpoch, Offset, ProducerEpoch, ProducerId, Timestamp};
 
-fn log_files(stage: &Stage) -> Vec<String> {
-    stage
+fn log_files(fixture: &Fixture) -> Vec<String> {
+    fixture
         .disk
         .names(&log_path())
         .into_iter()
@@ -17,30 +17,30 @@ fn log_files(stage: &Stage) -> Vec<String> {
 }
 
 #[test]
-fn a_tail_torn_at_any_byte_is_cut_to_whole_batches() {
-    let mut stage = Stage::new(small_config());
-    fill_with_pairs(&mut stage, 20);
-    let whole = stage.values();
-    let last = log_path().join(log_files(&stage).pop().unwrap());
-    let content = stage.disk.content(&last);
-    stage.die();
+fn torn_tail_is_truncated_to_batch_boundary() {
+    let mut fixture = Fixture::new(small_config());
+    fill_with_pairs(&mut fixture, 20);
+    let intact = fixture.values();
+    let last = log_path().join(log_files(&fixture).pop().unwrap());
+    let content = fixture.disk.content(&last);
+    fixture.crash_process();
     let batch = content.len() / 7;
     for cut in 0..=batch {
-        let mut torn = Stage {
-            disk: stage.disk.copy(),
-            ..Stage::new(small_config())
+        let mut torn = Fixture {
+            disk: fixture.disk.copy(),
+            ..Fixture::new(small_config())
         };
         torn.directory = None;
         torn.disk
             .set_content(&last, content[..content.len() - cut].to_vec());
         torn.open();
         let left = torn.values();
-        assert_eq!(left, whole[..left.len()]);
+        assert_eq!(left, intact[..left.len()]);
         let lost = usize::from(cut > 0) + usize::from(cut > 145);
-        assert!(whole.len() - left.len() <= 2 * lost, "{cut}");
+        assert!(intact.len() - left.len() <= 2 * lost, "{cut}");
         assert_eq!(
             torn.recovery.cut_bytes > 0,
-            cut > 0 && cut % 145 != 0 && left.len() < whole.len()
+            cut > 0 && cut % 145 != 0 && left.len() < intact.len()
         );
         torn.append(1, &["after"]);
         torn.restart_clean();
@@ -48,38 +48,43 @@ fn a_tail_torn_at_any_byte_is_cut_to_whole_batches() {
     }
 }
 
-fn damage(stage: &Stage, segment: i64, at: usize) {
+// RENAME damage flip_bit
+fn damage(fixture: &Fixture, segment: i64, at: usize) {
     let path = segment_path(segment, "log");
-    let mut content = stage.disk.content(&path);
+    let mut content = fixture.disk.content(&path);
     content[at] ^= 0x40;
-    stage.disk.set_content(&path, content);
+    fixture.disk.set_content(&path, content);
 }
 
 #[test]
-fn damage_below_the_recovery_point_is_reported_and_never_cut() {
+fn corruption_below_recovery_point_is_reported_not_truncated() {
     let size = {
-        let mut stage = Stage::new(small_config());
-        fill_with_pairs(&mut stage, 1);
-        stage.log().size_bytes() as usize
+        let mut fixture = Fixture::new(small_config());
+        fill_with_pairs(&mut fixture, 1);
+        fixture.log().size_bytes() as usize
     };
-    // In the records, the checksum, the magic byte, the length, the base offset.
+    // Positions in the records, the CRC, the magic byte, the length and the base offset.
     for place in [100, 18, 16, 10, 2, 6, 7] {
-        let mut stage = Stage::new(partition_log::LogConfig {
+        let mut fixture = Fixture::new(partition_log::LogConfig {
             segment_bytes: 1 << 20,
             ..small_config()
         });
-        fill_with_pairs(&mut stage, 30);
-        let whole = stage.values();
-        stage.flush();
-        stage.directory().write_checkpoints().unwrap();
-        fill_with_pairs(&mut stage, 3);
-        stage.crash_machine(&mut Dice::new(3));
-        damage(&stage, 0, 5 * size + place);
-        stage.open();
-        assert_eq!(stage.recovery.damaged, [Offset(10)..Offset(12)], "{place}");
-        assert!(stage.log().log_end_offset() >= Offset(60));
-        assert_eq!(stage.values_in(0, 10), whole[..10], "{place}");
-        assert_eq!(stage.values_in(12, 60), whole[12..60], "{place}");
+        fill_with_pairs(&mut fixture, 30);
+        let intact = fixture.values();
+        fixture.flush();
+        fixture.directory().write_checkpoints().unwrap();
+        fill_with_pairs(&mut fixture, 3);
+        fixture.crash_machine(&mut Rng::new(3));
+        damage(&fixture, 0, 5 * size + place);
+        fixture.open();
+        assert_eq!(
+            fixture.recovery.damaged,
+            [Offset(10)..Offset(12)],
+            "{place}"
+        );
+        assert!(fixture.log().log_end_offset() >= Offset(60));
+        assert_eq!(fixture.values_in(0, 10), intact[..10], "{place}");
+        assert_eq!(fixture.values_in(12, 60), intact[12..60], "{place}");
         for offset in [10, 11] {
             let request = ReadRequest {
                 from: Offset(offset),
@@ -87,7 +92,7 @@ fn damage_below_the_recovery_point_is_reported_and_never_cut() {
                 bytes_max: 1000,
                 at_least_one: true,
             };
-            let error = stage.log().read(&request).unwrap_err();
+            let error = fixture.log().read(&request).unwrap_err();
             assert!(matches!(error, LogError::Damaged { .. }), "{error}");
         }
         let request = ReadRequest {
@@ -96,77 +101,78 @@ fn damage_below_the_recovery_point_is_reported_and_never_cut() {
             bytes_max: 1 << 20,
             at_least_one: true,
         };
-        let outcome = stage.log().read(&request).unwrap();
+        let outcome = fixture.log().read(&request).unwrap();
         assert_eq!(
             (outcome.next_offset, outcome.reached_end),
             (Offset(10), false)
         );
-        stage.append(1, &["after"]);
-        stage.restart_clean();
+        fixture.append(1, &["after"]);
+        fixture.restart_clean();
         assert_eq!(
-            stage.recovery.damaged,
+            fixture.recovery.damaged,
             [Offset(10)..Offset(12)],
-            "remembered over a clean restart"
+            "after a clean restart"
         );
-        let end = stage.log().log_end_offset().0;
-        assert_eq!(stage.values_in(12, end).len() as i64, end - 12);
-        stage.die();
-        stage.open();
+        let end = fixture.log().log_end_offset().0;
+        assert_eq!(fixture.values_in(12, end).len() as i64, end - 12);
+        fixture.crash_process();
+        fixture.open();
         assert_eq!(
-            stage.recovery.damaged,
+            fixture.recovery.damaged,
             [Offset(10)..Offset(12)],
-            "and over a scan"
+            "after recovery"
         );
     }
 }
 
 #[test]
-fn damage_before_what_is_scanned_is_found_where_the_snapshots_of_producers_are_gone() {
-    let mut stage = Stage::new(small_config());
-    fill_with_pairs(&mut stage, 60);
-    stage.flush();
-    stage.directory().write_checkpoints().unwrap();
-    let end = stage.log().log_end_offset();
-    stage.die();
-    // The length of the first batch: what is behind it is not found by its header.
-    damage(&stage, 0, 10);
-    let names = stage.disk.names(&log_path());
+fn corruption_in_older_segment_is_found_when_snapshots_are_lost() {
+    let mut fixture = Fixture::new(small_config());
+    fill_with_pairs(&mut fixture, 60);
+    fixture.flush();
+    fixture.directory().write_checkpoints().unwrap();
+    let end = fixture.log().log_end_offset();
+    fixture.crash_process();
+    // Corrupt the first batch's length, so that the next batch cannot be found from its header.
+    damage(&fixture, 0, 10);
+    let names = fixture.disk.names(&log_path());
     let snapshots = names.iter().filter(|name| name.ends_with(".snapshot"));
     assert!(snapshots.clone().count() > 1, "{names:?}");
     for name in snapshots {
-        stage.disk.remove_file(&log_path().join(name)).unwrap();
+        fixture.disk.remove_file(&log_path().join(name)).unwrap();
     }
-    stage.disk.crash_machine(&mut Dice::new(3));
-    stage.open();
-    assert_eq!(stage.log().log_end_offset(), end);
-    let damaged = stage.log().damaged();
+    fixture.disk.crash_machine(&mut Rng::new(3));
+    fixture.open();
+    assert_eq!(fixture.log().log_end_offset(), end);
+    let damaged = fixture.log().damaged();
     assert_eq!(damaged.len(), 1, "{damaged:?}");
     assert_eq!(damaged[0].start, Offset(0));
 }
 
-/// A clean start looks at no batch, so damage is met by who reads.
+/// A clean start reads no batches, so a fetch is the first to hit the corruption.
 #[test]
-fn what_lies_before_damage_is_read() {
+fn records_before_unknown_corruption_are_readable() {
     let size = {
-        let mut stage = Stage::new(small_config());
-        fill_with_pairs(&mut stage, 1);
-        stage.log().size_bytes() as usize
+        let mut fixture = Fixture::new(small_config());
+        fill_with_pairs(&mut fixture, 1);
+        fixture.log().size_bytes() as usize
     };
-    let mut stage = Stage::new(small_config());
-    fill_with_pairs(&mut stage, 40);
-    let second = log_files(&stage)[1].clone();
+    let mut fixture = Fixture::new(small_config());
+    fill_with_pairs(&mut fixture, 40);
+    let second = log_files(&fixture)[1].clone();
     let base: i64 = second.trim_end_matches(".log").parse().unwrap();
-    stage.close_clean();
-    // The length of a batch in the middle of the first segment, and of the first of the second.
-    damage(&stage, 0, 3 * size + 10);
-    damage(&stage, base, 10);
-    stage.open();
+    fixture.close_clean();
+    // Corrupt the length of a batch in the middle of the first segment, and of the first batch of
+    // the second.
+    damage(&fixture, 0, 3 * size + 10);
+    damage(&fixture, base, 10);
+    fixture.open();
     for (from, end, up_to, bytes_max) in [
-        // No space for all, and the damage within the space.
+        // The corruption lies within the size limit, which is smaller than the segment.
         (2, 6, 80, 700),
-        // The end of what may be read lies behind the damage.
+        // The end offset of the read lies after the corruption.
         (0, 6, 8, 1 << 20),
-        // The damage is in the segment after.
+        // The corruption is in the next segment.
         (base - 2, base, 80, 1 << 20),
     ] {
         let request = ReadRequest {
@@ -175,7 +181,7 @@ fn what_lies_before_damage_is_read() {
             bytes_max,
             at_least_one: true,
         };
-        let outcome = stage.log().read(&request).unwrap();
+        let outcome = fixture.log().read(&request).unwrap();
         let batches = records::Batch::split_lenient(outcome.records.into_bytes().unwrap());
         let next = batches
             .map(|batch| batch.unwrap().header().next_offset())
@@ -185,68 +191,68 @@ fn what_lies_before_damage_is_read() {
 }
 
 #[test]
-fn a_flushed_end_that_is_gone_is_damage_and_the_log_goes_on_above_it() {
+fn lost_flushed_tail_is_reported_and_its_offsets_are_not_reused() {
     for keep in [0, 1, 300, 700] {
-        let mut stage = Stage::new(small_config());
-        fill_with_pairs(&mut stage, 10);
-        let whole = stage.values();
-        stage.flush();
-        stage.directory().write_checkpoints().unwrap();
-        stage.die();
+        let mut fixture = Fixture::new(small_config());
+        fill_with_pairs(&mut fixture, 10);
+        let intact = fixture.values();
+        fixture.flush();
+        fixture.directory().write_checkpoints().unwrap();
+        fixture.crash_process();
         let path = segment_path(0, "log");
-        let content = stage.disk.content(&path);
-        stage.disk.set_content(&path, content[..keep].to_vec());
-        stage.open();
-        let start = stage.recovery.damaged[0].start.0;
-        assert_eq!(stage.recovery.damaged, [Offset(start)..Offset(20)]);
-        assert_eq!(stage.log().log_end_offset(), Offset(20));
-        assert_eq!(stage.values_in(0, start), whole[..start as usize]);
-        assert_eq!(stage.append(1, &["after"]).first_offset, Offset(20));
-        assert_eq!(stage.values_in(20, 21), [(20, "after".to_owned())]);
-        stage.restart_clean();
-        assert_eq!(stage.append(1, &["again"]).first_offset, Offset(21));
-        assert_eq!(stage.values_in(20, 22).len(), 2);
+        let content = fixture.disk.content(&path);
+        fixture.disk.set_content(&path, content[..keep].to_vec());
+        fixture.open();
+        let start = fixture.recovery.damaged[0].start.0;
+        assert_eq!(fixture.recovery.damaged, [Offset(start)..Offset(20)]);
+        assert_eq!(fixture.log().log_end_offset(), Offset(20));
+        assert_eq!(fixture.values_in(0, start), intact[..start as usize]);
+        assert_eq!(fixture.append(1, &["after"]).first_offset, Offset(20));
+        assert_eq!(fixture.values_in(20, 21), [(20, "after".to_owned())]);
+        fixture.restart_clean();
+        assert_eq!(fixture.append(1, &["again"]).first_offset, Offset(21));
+        assert_eq!(fixture.values_in(20, 22).len(), 2);
     }
 }
 
 #[test]
-fn after_a_warm_restart_bad_bytes_before_good_batches_are_damage() {
-    let mut stage = Stage::new(small_config());
-    fill_with_pairs(&mut stage, 30);
-    let whole = stage.values();
-    stage.die();
-    damage(&stage, 0, 350);
-    stage.open();
-    assert_eq!(stage.recovery.damaged, [Offset(4)..Offset(6)]);
-    assert_eq!(stage.values_in(6, 60), whole[6..]);
+fn warm_restart_treats_invalid_bytes_mid_log_as_corruption() {
+    let mut fixture = Fixture::new(small_config());
+    fill_with_pairs(&mut fixture, 30);
+    let intact = fixture.values();
+    fixture.crash_process();
+    damage(&fixture, 0, 350);
+    fixture.open();
+    assert_eq!(fixture.recovery.damaged, [Offset(4)..Offset(6)]);
+    assert_eq!(fixture.values_in(6, 60), intact[6..]);
 
-    let mut stage = Stage::new(small_config());
-    fill_with_pairs(&mut stage, 30);
-    stage.crash_machine(&mut Dice::new(1));
-    // Whatever the crash left, nothing of it was flushed: the log ends at the first bad byte.
-    stage.open();
-    assert!(stage.recovery.damaged.is_empty());
+    let mut fixture = Fixture::new(small_config());
+    fill_with_pairs(&mut fixture, 30);
+    fixture.crash_machine(&mut Rng::new(1));
+    // Nothing was flushed before the machine crash, so the log ends at the first invalid byte.
+    fixture.open();
+    assert!(fixture.recovery.damaged.is_empty());
 }
 
 #[test]
-fn an_epoch_that_began_where_damage_is_keeps_its_start() {
+fn epoch_starting_in_corrupt_batch_keeps_its_start_offset() {
     for first_of_segment in [false, true] {
-        let mut stage = Stage::new(small_config());
-        fill_with_pairs(&mut stage, if first_of_segment { 13 } else { 4 });
-        let start = stage.log().log_end_offset();
+        let mut fixture = Fixture::new(small_config());
+        fill_with_pairs(&mut fixture, if first_of_segment { 13 } else { 4 });
+        let start = fixture.log().log_end_offset();
         for number in 0..4 {
-            stage.append(3, &[&format!("{number}-{}", "y".repeat(60)), "second"]);
+            fixture.append(3, &[&format!("{number}-{}", "y".repeat(60)), "second"]);
         }
-        let segment = stage.log().active_segment_base();
+        let segment = fixture.log().active_segment_base();
         assert_eq!(segment == start, first_of_segment);
-        stage.flush();
-        stage.directory().write_checkpoints().unwrap();
-        stage.die();
+        fixture.flush();
+        fixture.directory().write_checkpoints().unwrap();
+        fixture.crash_process();
         let at = usize::try_from((start - segment) / 2 * 145).unwrap();
-        damage(&stage, segment.0, at + 100);
-        stage.open();
-        assert_eq!(stage.recovery.damaged, [start..Offset(start.0 + 2)]);
-        let epochs = stage.log().epochs().unwrap();
+        damage(&fixture, segment.0, at + 100);
+        fixture.open();
+        assert_eq!(fixture.recovery.damaged, [start..Offset(start.0 + 2)]);
+        let epochs = fixture.log().epochs().unwrap();
         assert_eq!(epochs.epoch_for_offset(start), Some(LeaderEpoch(3)));
         assert_eq!(
             epochs.epoch_for_offset(Offset(start.0 - 1)),
@@ -255,25 +261,25 @@ fn an_epoch_that_began_where_damage_is_keeps_its_start() {
     }
 }
 
-/// The log start is written down now and then, the epochs when the log is flushed.
+/// The log start offset is checkpointed periodically, but the epochs are written on every flush.
 #[test]
-fn records_that_a_crash_brings_back_have_their_epochs() {
-    let mut stage = Stage::new(small_config());
+fn deleted_records_restored_by_crash_have_leader_epochs() {
+    let mut fixture = Fixture::new(small_config());
     for epoch in [0, 2, 5] {
         for _ in 0..4 {
-            stage.append(epoch, &[&"x".repeat(60), "second"]);
+            fixture.append(epoch, &[&"x".repeat(60), "second"]);
         }
     }
-    stage.flush();
-    stage.directory().write_checkpoints().unwrap();
-    let now = stage.now;
-    stage.log().advance_log_start(Offset(18), now).unwrap();
-    stage.flush();
-    stage.die();
-    stage.open();
-    let start = stage.log().log_start_offset();
+    fixture.flush();
+    fixture.directory().write_checkpoints().unwrap();
+    let now = fixture.now;
+    fixture.log().advance_log_start(Offset(18), now).unwrap();
+    fixture.flush();
+    fixture.crash_process();
+    fixture.open();
+    let start = fixture.log().log_start_offset();
     assert!(start < Offset(18), "{start}");
-    let epochs = stage.log().epochs().unwrap();
+    let epochs = fixture.log().epochs().unwrap();
     for offset in start.0..24 {
         let epoch = [0, 2, 5][usize::try_from(offset / 8).unwrap()];
         let known = epochs.epoch_for_offset(Offset(offset));
@@ -282,27 +288,27 @@ fn records_that_a_crash_brings_back_have_their_epochs() {
 }
 
 #[test]
-fn what_was_not_flushed_is_vouched_for_only_while_the_machine_ran_on() {
-    let mut stage = Stage::new(small_config());
-    stage.append(0, &["flushed"]);
-    stage.flush();
-    stage.directory().write_checkpoints().unwrap();
-    stage.append(0, &["not flushed"]);
-    stage.die();
-    stage.open();
-    assert!(stage.recovery.scanned);
-    assert_eq!(stage.recovery.flushed_end, None);
-    let mut stage = Stage::new(small_config());
-    stage.append(0, &["flushed"]);
-    stage.flush();
-    stage.directory().write_checkpoints().unwrap();
-    stage.append(0, &["not flushed"]);
-    stage.crash_machine(&mut Dice::new(1));
-    stage.open();
-    assert_eq!(stage.recovery.flushed_end, Some(Offset(1)));
+fn recovery_reports_flushed_end_only_after_machine_crash() {
+    let mut fixture = Fixture::new(small_config());
+    fixture.append(0, &["flushed"]);
+    fixture.flush();
+    fixture.directory().write_checkpoints().unwrap();
+    fixture.append(0, &["not flushed"]);
+    fixture.crash_process();
+    fixture.open();
+    assert!(fixture.recovery.scanned);
+    assert_eq!(fixture.recovery.flushed_end, None);
+    let mut fixture = Fixture::new(small_config());
+    fixture.append(0, &["flushed"]);
+    fixture.flush();
+    fixture.directory().write_checkpoints().unwrap();
+    fixture.append(0, &["not flushed"]);
+    fixture.crash_machine(&mut Rng::new(1));
+    fixture.open();
+    assert_eq!(fixture.recovery.flushed_end, Some(Offset(1)));
 }
 
-fn outcome(stage: &mut Stage, sequence: i32, id: i64) -> Option<SequenceOutcome> {
+fn outcome(fixture: &mut Fixture, sequence: i32, id: i64) -> Option<SequenceOutcome> {
     let append = ProducerAppend {
         producer_id: ProducerId(id),
         producer_epoch: ProducerEpoch(0),
@@ -312,7 +318,7 @@ fn outcome(stage: &mut Stage, sequence: i32, id: i64) -> Option<SequenceOutcome>
         max_timestamp: Timestamp(1000),
         transactional: false,
     };
-    stage
+    fixture
         .log()
         .producers()
         .unwrap()
@@ -321,7 +327,7 @@ fn outcome(stage: &mut Stage, sequence: i32, id: i64) -> Option<SequenceOutcome>
 }
 
 #[test]
-fn the_window_of_five_batches_outlives_every_kind_of_restart() {
+fn duplicate_detection_window_survives_all_restart_kinds() {
     let duplicate = |sequence: i32| {
         let offset = Offset(i64::from(sequence));
         Some(SequenceOutcome::Duplicate {
@@ -330,23 +336,23 @@ fn the_window_of_five_batches_outlives_every_kind_of_restart() {
             timestamp: Timestamp(1000),
         })
     };
-    let check = |stage: &mut Stage, last: i32| {
+    let check = |fixture: &mut Fixture, last: i32| {
         for sequence in last - 4..=last {
             assert_eq!(
-                outcome(stage, sequence, 9),
+                outcome(fixture, sequence, 9),
                 duplicate(sequence),
                 "{sequence}"
             );
         }
-        assert_eq!(outcome(stage, last - 5, 9), None);
-        assert_eq!(outcome(stage, last + 1, 9), Some(SequenceOutcome::New));
+        assert_eq!(outcome(fixture, last - 5, 9), None);
+        assert_eq!(outcome(fixture, last + 1, 9), Some(SequenceOutcome::New));
     };
-    let mut stage = Stage::new(small_config());
-    let mut dice = Dice::new(7);
+    let mut fixture = Fixture::new(small_config());
+    let mut rng = Rng::new(7);
     for sequence in 0..200 {
         let batch = producer_batch(sequence, 9);
-        let now = stage.now;
-        stage
+        let now = fixture.now;
+        fixture
             .log()
             .append_as_leader(&[LeaderBatch::trusted(&batch)], LeaderEpoch(0), now)
             .unwrap();
@@ -354,37 +360,39 @@ fn the_window_of_five_batches_outlives_every_kind_of_restart() {
             continue;
         }
         match sequence % 4 {
-            0 => stage.restart_clean(),
+            0 => fixture.restart_clean(),
             1 => {
-                stage.die();
-                stage.open();
+                fixture.crash_process();
+                fixture.open();
             }
             2 => {
-                stage.flush();
-                stage.crash_machine(&mut dice);
-                stage.open();
+                fixture.flush();
+                fixture.crash_machine(&mut rng);
+                fixture.open();
             }
-            _ => stage.log().release_memory().unwrap(),
+            _ => fixture.log().release_memory().unwrap(),
         }
-        check(&mut stage, sequence);
+        check(&mut fixture, sequence);
     }
-    let now = stage.now;
-    stage.log().truncate_to(Offset(150), now).unwrap();
-    assert_eq!(outcome(&mut stage, 149, 9), duplicate(149));
-    assert_eq!(outcome(&mut stage, 150, 9), Some(SequenceOutcome::New));
+    let now = fixture.now;
+    fixture.log().truncate_to(Offset(150), now).unwrap();
+    assert_eq!(outcome(&mut fixture, 149, 9), duplicate(149));
+    assert_eq!(outcome(&mut fixture, 150, 9), Some(SequenceOutcome::New));
 }
 
-/// Writes transactions, half of which are aborted; these, from their first record to their marker.
-fn write_transactions(stage: &mut Stage, flushes: bool) -> Vec<(Offset, Offset)> {
-    let append = |stage: &mut Stage, batch: &Batch| {
-        let now = stage.now;
-        let appended = stage
+/// Writes transactions and aborts half of them. Returns the first offset and the marker offset of
+/// each aborted one.
+fn write_transactions(
+    fixture: &mut Fixture,
+    after_append: fn(&mut Fixture),
+) -> Vec<(Offset, Offset)> {
+    let append = |fixture: &mut Fixture, batch: &Batch| {
+        let now = fixture.now;
+        let appended = fixture
             .log()
             .append_as_leader(&[LeaderBatch::trusted(batch)], LeaderEpoch(0), now)
             .unwrap();
-        if flushes {
-            stage.flush();
-        }
+        after_append(fixture);
         appended.first_offset
     };
     let mut aborted = Vec::new();
@@ -393,9 +401,9 @@ fn write_transactions(stage: &mut Stage, flushes: bool) -> Vec<(Offset, Offset)>
             .producer(ProducerId(5), ProducerEpoch(0), 2 * round)
             .transactional();
         builder.append(Timestamp(1000), None, Some(&[b'x'; 50]), &[]);
-        let first = append(stage, &Batch::first(&builder.build()).unwrap());
+        let first = append(fixture, &Batch::first(&builder.build()).unwrap());
         assert_eq!(
-            stage.log().producers().unwrap().first_unstable_offset(),
+            fixture.log().producers().unwrap().first_unstable_offset(),
             Some(first)
         );
         let marker = records::EndTransactionMarker {
@@ -403,11 +411,11 @@ fn write_transactions(stage: &mut Stage, flushes: bool) -> Vec<(Offset, Offset)>
             coordinator_epoch: 1,
         };
         let marker = marker.to_batch(Offset(0), Timestamp(1000), ProducerId(5), ProducerEpoch(0));
-        let last = append(stage, &Batch::first(&marker).unwrap());
+        let last = append(fixture, &Batch::first(&marker).unwrap());
         if round % 2 == 1 {
             aborted.push((first, last));
         }
-        stage
+        fixture
             .log()
             .producers_mut()
             .unwrap()
@@ -416,9 +424,9 @@ fn write_transactions(stage: &mut Stage, flushes: bool) -> Vec<(Offset, Offset)>
     aborted
 }
 
-/// The aborted transactions that a reader of the whole log receives.
-fn aborted_in_all(stage: &mut Stage) -> Vec<(Offset, Offset)> {
-    let found = stage.log().aborted_in(Offset(0)..Offset(1000)).unwrap();
+/// Returns the aborted transactions of the whole log.
+fn aborted_in_all(fixture: &mut Fixture) -> Vec<(Offset, Offset)> {
+    let found = fixture.log().aborted_in(Offset(0)..Offset(1000)).unwrap();
     let found = found.iter();
     found
         .map(|found| (found.first_offset, found.last_offset))
@@ -426,21 +434,21 @@ fn aborted_in_all(stage: &mut Stage) -> Vec<(Offset, Offset)> {
 }
 
 #[test]
-fn aborted_transactions_are_found_after_restarts_and_cuts() {
-    let mut stage = Stage::new(small_config());
-    let aborted = write_transactions(&mut stage, false);
-    assert_eq!(aborted_in_all(&mut stage), aborted);
-    assert!(stage.log().segment_count() > 2);
-    stage.restart_clean();
-    assert_eq!(aborted_in_all(&mut stage), aborted);
-    stage.die();
-    stage.open();
-    assert_eq!(aborted_in_all(&mut stage), aborted);
-    let now = stage.now;
-    stage.log().truncate_to(Offset(41), now).unwrap();
-    assert_eq!(aborted_in_all(&mut stage), aborted[..10]);
+fn aborted_transactions_survive_restart_and_truncation() {
+    let mut fixture = Fixture::new(small_config());
+    let aborted = write_transactions(&mut fixture, |_| {});
+    assert_eq!(aborted_in_all(&mut fixture), aborted);
+    assert!(fixture.log().segment_count() > 2);
+    fixture.restart_clean();
+    assert_eq!(aborted_in_all(&mut fixture), aborted);
+    fixture.crash_process();
+    fixture.open();
+    assert_eq!(aborted_in_all(&mut fixture), aborted);
+    let now = fixture.now;
+    fixture.log().truncate_to(Offset(41), now).unwrap();
+    assert_eq!(aborted_in_all(&mut fixture), aborted[..10]);
     assert_eq!(
-        stage
+        fixture
             .log()
             .aborted_in(Offset(10)..Offset(12))
             .unwrap()
@@ -449,51 +457,51 @@ fn aborted_transactions_are_found_after_restarts_and_cuts() {
     );
 }
 
-/// A segment may have been flushed to its end before the next one began: no recovery looks into it again.
+/// A segment may be flushed to its end before the next roll, and recovery then never scans it.
 #[test]
-fn aborted_transactions_that_were_flushed_are_found_after_a_crash_of_the_machine() {
+fn flushed_aborted_transactions_survive_machine_crash() {
     for seed in 0..10 {
-        let mut stage = Stage::new(small_config());
-        let aborted = write_transactions(&mut stage, true);
-        let mut dice = Dice::new(seed);
+        let mut fixture = Fixture::new(small_config());
+        let aborted = write_transactions(&mut fixture, Fixture::flush);
+        let mut rng = Rng::new(seed);
         for crash in 1..5 {
-            stage.directory().write_checkpoints().unwrap();
-            stage.crash_machine(&mut dice);
-            stage.open();
-            let found = aborted_in_all(&mut stage);
+            fixture.directory().write_checkpoints().unwrap();
+            fixture.crash_machine(&mut rng);
+            fixture.open();
+            let found = aborted_in_all(&mut fixture);
             assert_eq!(found, aborted, "seed {seed}, crash {crash}");
-            // What recovery has made again is in the last segment until now.
-            stage.append(0, &["x".repeat(1000).as_str()]);
-            stage.flush();
+            // Move the recovery point past the segment whose index recovery has just rebuilt.
+            fixture.append(0, &["x".repeat(1000).as_str()]);
+            fixture.flush();
         }
     }
 }
 
 #[test]
-fn an_interrupted_compaction_is_finished_or_undone() {
-    let mut stage = Stage::new(small_config());
-    fill_with_pairs(&mut stage, 40);
-    let whole = stage.values();
-    stage.close_clean();
+fn interrupted_compaction_is_completed_or_rolled_back() {
+    let mut fixture = Fixture::new(small_config());
+    fill_with_pairs(&mut fixture, 40);
+    let intact = fixture.values();
+    fixture.close_clean();
     let path = segment_path(0, "log");
-    let content = stage.disk.content(&path);
+    let content = fixture.disk.content(&path);
     let mark = |suffix: &str| {
         path.with_file_name(format!(
             "{}{suffix}",
             path.file_name().unwrap().to_string_lossy()
         ))
     };
-    stage
+    fixture
         .disk
         .set_content(&mark(".cleaned"), content[..100].to_vec());
-    stage.open();
-    assert_eq!(stage.values(), whole);
-    stage.close_clean();
-    stage.disk.set_content(&mark(".swap"), content);
-    stage.open();
-    assert_eq!(stage.values(), whole);
+    fixture.open();
+    assert_eq!(fixture.values(), intact);
+    fixture.close_clean();
+    fixture.disk.set_content(&mark(".swap"), content);
+    fixture.open();
+    assert_eq!(fixture.values(), intact);
     assert!(
-        !stage
+        !fixture
             .disk
             .names(&log_path())
             .iter()
@@ -502,22 +510,22 @@ fn an_interrupted_compaction_is_finished_or_undone() {
 }
 
 #[test]
-fn a_log_that_was_closed_is_opened_again_without_a_scan() {
-    let mut stage = Stage::new(small_config());
-    fill_with_pairs(&mut stage, 30);
-    let whole = stage.values();
-    stage.log().close_clean().unwrap();
+fn closed_log_reopens_without_recovery() {
+    let mut fixture = Fixture::new(small_config());
+    fill_with_pairs(&mut fixture, 30);
+    let intact = fixture.values();
+    fixture.log().close_clean().unwrap();
     let id = Some(types::TopicId::from_u128(4711));
-    let config = std::sync::Arc::clone(&stage.config);
-    let now = stage.now;
-    let (log, recovery) = stage
+    let config = std::sync::Arc::clone(&fixture.config);
+    let now = fixture.now;
+    let (log, recovery) = fixture
         .directory()
         .open_log(&partition(), id, config, now)
         .unwrap();
     assert!(!recovery.scanned);
-    stage.log = Some(log);
-    assert_eq!(stage.values(), whole);
-    stage.append(0, &["after"]);
-    stage.restart_clean();
-    assert_eq!(stage.values().len(), 61);
+    fixture.log = Some(log);
+    assert_eq!(fixture.values(), intact);
+    fixture.append(0, &["after"]);
+    fixture.restart_clean();
+    assert_eq!(fixture.values().len(), 61);
 }

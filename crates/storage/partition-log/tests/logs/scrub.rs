@@ -1,4 +1,4 @@
-//! Damage that no start has met: found by scrubbing, kept apart, and repaired from another replica.
+//! Tests that scrubbing finds and isolates corruption, and that another replica can repair it.
 
 use crate::support::scrubbing::*;
 use crate::support::*;
@@ -8,38 +8,40 @@ use records::Batch;
 use types::Offset;
 
 #[test]
-fn a_whole_log_is_read_once_and_nothing_is_found() {
-    let mut stage = filled(40);
-    let size = stage.log().size_bytes();
+fn scrub_reads_intact_log_once_and_finds_nothing() {
+    let mut fixture = filled(40);
+    let size = fixture.log().size_bytes();
     for bytes in [1, 500, 1 << 20] {
-        assert_eq!(scrub(&mut stage, bytes), (Vec::new(), size));
+        assert_eq!(scrub(&mut fixture, bytes), (Vec::new(), size));
     }
-    // What is not flushed may be torn, and is not looked at.
-    stage.append(3, &["not flushed"]);
-    assert_eq!(scrub(&mut stage, 1 << 20), (Vec::new(), size));
+    // Unflushed data may be torn, and is skipped.
+    fixture.append(3, &["not flushed"]);
+    assert_eq!(scrub(&mut fixture, 1 << 20), (Vec::new(), size));
 }
 
 #[test]
-fn any_damaged_byte_is_found_kept_apart_and_repaired() {
-    let mut whole = filled(40);
-    let values = whole.values();
-    let bases = logs(&whole);
+fn any_corrupt_byte_is_found_isolated_and_repaired() {
+    let mut intact = filled(40);
+    let values = intact.values();
+    let bases = logs(&intact);
     assert!(bases.len() > 3);
     for &base in &bases {
-        let content = whole.disk.content(&segment_path(base, "log"));
+        let content = intact.disk.content(&segment_path(base, "log"));
         for at in (0..content.len()).step_by(13) {
-            let mut stage = filled(40);
+            let mut fixture = filled(40);
             let mut damaged = content.clone();
             damaged[at] ^= 0x10;
-            stage.disk.set_content(&segment_path(base, "log"), damaged);
-            let (found, _) = scrub(&mut stage, 700);
+            fixture
+                .disk
+                .set_content(&segment_path(base, "log"), damaged);
+            let (found, _) = scrub(&mut fixture, 700);
             assert!(!found.is_empty(), "byte {at} of segment {base}");
             let known: Vec<_> = found
                 .iter()
                 .flat_map(|range| range.start.0..range.end.0)
                 .collect();
             for offset in 0..80 {
-                let read = stage.log().header_at(Offset(offset));
+                let read = fixture.log().header_at(Offset(offset));
                 let is_damaged = matches!(read, Err(LogError::Damaged { .. }));
                 assert_eq!(
                     is_damaged,
@@ -47,71 +49,71 @@ fn any_damaged_byte_is_found_kept_apart_and_repaired() {
                     "byte {at} of segment {base}, offset {offset}"
                 );
             }
-            assert_eq!(scrub(&mut stage, 700).0, Vec::new(), "found once");
+            assert_eq!(scrub(&mut fixture, 700).0, Vec::new(), "found once");
             if at % 2 == 0 {
-                stage.restart_clean();
-                assert_eq!(stage.log().damaged(), found);
+                fixture.restart_clean();
+                assert_eq!(fixture.log().damaged(), found);
             }
-            repair_all(&mut stage, &mut whole, if at % 3 == 0 { 1 } else { 100 });
-            assert_eq!(stage.disk.content(&segment_path(base, "log")), content);
-            assert_eq!(stage.values(), values);
-            assert_eq!(scrub(&mut stage, 700).0, Vec::new());
-            stage.append(3, &["after"]);
-            stage.restart_clean();
-            assert_eq!(stage.values().len(), values.len() + 1);
+            repair_all(&mut fixture, &mut intact, if at % 3 == 0 { 1 } else { 100 });
+            assert_eq!(fixture.disk.content(&segment_path(base, "log")), content);
+            assert_eq!(fixture.values(), values);
+            assert_eq!(scrub(&mut fixture, 700).0, Vec::new());
+            fixture.append(3, &["after"]);
+            fixture.restart_clean();
+            assert_eq!(fixture.values().len(), values.len() + 1);
         }
     }
 }
 
-/// Where there is no space to write down what is damaged, it is repaired all the same.
+/// The repair must work even if the corrupt range cannot be saved.
 #[test]
-fn damage_that_is_found_on_a_full_disk_is_repaired() {
-    let (mut stage, mut whole) = (filled(12), filled(12));
-    let path = segment_path(logs(&stage)[0], "log");
-    let mut content = stage.disk.content(&path);
+fn corruption_found_on_full_disk_is_repaired() {
+    let (mut fixture, mut intact) = (filled(12), filled(12));
+    let path = segment_path(logs(&fixture)[0], "log");
+    let mut content = fixture.disk.content(&path);
     content[80] ^= 1;
-    stage.disk.set_content(&path, content);
-    stage.disk.limit_space(Some(0));
-    let (found, _) = scrub(&mut stage, 1 << 20);
+    fixture.disk.set_content(&path, content);
+    fixture.disk.limit_space(Some(0));
+    let (found, _) = scrub(&mut fixture, 1 << 20);
     assert_eq!(found.len(), 1);
-    assert_eq!(stage.log().damaged(), found);
-    repair_all(&mut stage, &mut whole, 100);
-    assert_eq!(stage.log().damaged(), []);
+    assert_eq!(fixture.log().damaged(), found);
+    repair_all(&mut fixture, &mut intact, 100);
+    assert_eq!(fixture.log().damaged(), []);
 }
 
 #[test]
-fn a_file_that_lost_its_end_gets_it_back() {
-    let mut whole = filled(40);
-    let values = whole.values();
-    for &base in &logs(&whole)[1..3] {
-        let content = whole.disk.content(&segment_path(base, "log"));
+fn segment_with_lost_tail_is_repaired() {
+    let mut intact = filled(40);
+    let values = intact.values();
+    for &base in &logs(&intact)[1..3] {
+        let content = intact.disk.content(&segment_path(base, "log"));
         for cut in [1, 100, 145, 145 * 2, content.len()] {
-            let mut stage = filled(40);
+            let mut fixture = filled(40);
             let short = content[..content.len() - cut.min(content.len())].to_vec();
-            stage.disk.set_content(&segment_path(base, "log"), short);
+            fixture.disk.set_content(&segment_path(base, "log"), short);
             assert!(
-                !scrub(&mut stage, 700).0.is_empty(),
+                !scrub(&mut fixture, 700).0.is_empty(),
                 "{cut} bytes of {base}"
             );
-            repair_all(&mut stage, &mut whole, 2);
-            assert_eq!(stage.disk.content(&segment_path(base, "log")), content);
-            assert_eq!(stage.values(), values);
+            repair_all(&mut fixture, &mut intact, 2);
+            assert_eq!(fixture.disk.content(&segment_path(base, "log")), content);
+            assert_eq!(fixture.values(), values);
         }
     }
 }
 
 #[test]
-fn nothing_but_what_was_there_is_repaired() {
-    let mut whole = filled(40);
-    let mut stage = filled(40);
+fn repair_rejects_batches_that_differ_from_original() {
+    let mut intact = filled(40);
+    let mut fixture = filled(40);
     let path = segment_path(0, "log");
-    let content = stage.disk.content(&path);
+    let content = fixture.disk.content(&path);
     let mut damaged = content.clone();
     damaged[200] ^= 1;
-    stage.disk.set_content(&path, damaged.clone());
-    let (found, _) = scrub(&mut stage, 1 << 20);
+    fixture.disk.set_content(&path, damaged.clone());
+    let (found, _) = scrub(&mut fixture, 1 << 20);
     let range = found[0].clone();
-    let right = batches_of(&mut whole, range.start, range.end);
+    let right = batches_of(&mut intact, range.start, range.end);
     let header = *right[0].header();
     let other_epoch = right[0].with_header(records::BatchHeader {
         leader_epoch: types::LeaderEpoch(2),
@@ -129,7 +131,7 @@ fn nothing_but_what_was_there_is_repaired() {
         leader_epoch: header.leader_epoch,
         ..*longer.header()
     });
-    let elsewhere = batches_of(&mut whole, range.end, range.end + 2);
+    let elsewhere = batches_of(&mut intact, range.end, range.end + 2);
     let mut broken = right[0].bytes().to_vec();
     broken[100] ^= 1;
     let broken = Batch::first(&broken.into()).unwrap();
@@ -140,97 +142,97 @@ fn nothing_but_what_was_there_is_repaired() {
         vec![broken],
         Vec::new(),
     ] {
-        let refused = stage.log().repair(range.start, &wrong);
+        let refused = fixture.log().repair(range.start, &wrong);
         assert!(
             matches!(refused, Err(LogError::InvalidBatch(_))),
             "{refused:?}"
         );
-        assert_eq!(stage.disk.content(&path), damaged);
+        assert_eq!(fixture.disk.content(&path), damaged);
     }
-    assert!(stage.log().repair(range.start.next(), &right).is_err());
-    repair_all(&mut stage, &mut whole, 1);
-    assert_eq!(stage.disk.content(&path), content);
+    assert!(fixture.log().repair(range.start.next(), &right).is_err());
+    repair_all(&mut fixture, &mut intact, 1);
+    assert_eq!(fixture.disk.content(&path), content);
 }
 
 #[test]
-fn a_log_that_was_cut_meanwhile_is_not_called_damaged_or_whole() {
-    let mut stage = filled(40);
-    let path = segment_path(*logs(&stage).last().unwrap(), "log");
-    let mut content = stage.disk.content(&path);
+fn concurrent_truncation_invalidates_scrub_and_repair() {
+    let mut fixture = filled(40);
+    let path = segment_path(*logs(&fixture).last().unwrap(), "log");
+    let mut content = fixture.disk.content(&path);
     let at = content.len() - 100;
     content[at] ^= 1;
-    stage.disk.set_content(&path, content.clone());
+    fixture.disk.set_content(&path, content.clone());
     let mut place = None;
-    while let Some(slice) = stage.log().begin_scrub(place, 700).unwrap() {
+    while let Some(slice) = fixture.log().begin_scrub(place, 700).unwrap() {
         slice.run().unwrap();
-        let now = stage.now;
-        if place.is_some() && stage.log().log_end_offset() == Offset(80) {
-            stage.log().truncate_to(Offset(60), now).unwrap();
+        let now = fixture.now;
+        if place.is_some() && fixture.log().log_end_offset() == Offset(80) {
+            fixture.log().truncate_to(Offset(60), now).unwrap();
         }
-        let scrubbed = stage.log().finish_scrub(&slice).unwrap();
+        let scrubbed = fixture.log().finish_scrub(&slice).unwrap();
         assert_eq!(scrubbed.found, None);
         place = scrubbed.next;
     }
-    // And what was being repaired is gone with the rest.
-    let mut whole = filled(40);
-    let mut stage = filled(40);
-    stage.disk.set_content(&path, content);
-    let range = scrub(&mut stage, 1 << 20).0[0].clone();
-    let batches = batches_of(&mut whole, range.start, range.end);
-    let repair = stage.log().repair(range.start, &batches).unwrap();
-    let now = stage.now;
-    stage.log().truncate_to(Offset(60), now).unwrap();
-    assert!(!stage.log().finish_repair(&repair).unwrap());
-    assert_eq!(stage.values().len(), 60);
+    // The truncation also removes the range that is being repaired.
+    let mut intact = filled(40);
+    let mut fixture = filled(40);
+    fixture.disk.set_content(&path, content);
+    let range = scrub(&mut fixture, 1 << 20).0[0].clone();
+    let batches = batches_of(&mut intact, range.start, range.end);
+    let repair = fixture.log().repair(range.start, &batches).unwrap();
+    let now = fixture.now;
+    fixture.log().truncate_to(Offset(60), now).unwrap();
+    assert!(!fixture.log().finish_repair(&repair).unwrap());
+    assert_eq!(fixture.values().len(), 60);
 }
 
-/// The leader cuts what is not committed, and the damage begins in what is.
+/// The truncation offset lies within a corrupt range that starts in committed records.
 #[test]
-fn what_stays_of_damage_that_is_cut_is_repaired() {
-    let mut whole = filled(38);
-    let base = logs(&whole).last().copied().unwrap();
+fn partially_truncated_corrupt_range_is_repaired() {
+    let mut intact = filled(38);
+    let base = logs(&intact).last().copied().unwrap();
     let path = segment_path(base, "log");
-    let content = whole.disk.content(&path);
+    let content = intact.disk.content(&path);
     for (from, end) in (0..8).flat_map(|from| (from + 1..9).map(move |end| (from, end))) {
         for restarts in [false, true] {
-            let mut stage = filled(38);
+            let mut fixture = filled(38);
             let mut damaged = content.clone();
             damaged[145 * from..145 * 9].fill(0);
-            stage.disk.set_content(&path, damaged);
-            scrub(&mut stage, 700);
+            fixture.disk.set_content(&path, damaged);
+            scrub(&mut fixture, 700);
             let cut = base + 2 * i64::try_from(end).unwrap();
-            let now = stage.now;
-            stage.log().truncate_to(Offset(cut), now).unwrap();
-            assert_eq!(stage.log().log_end_offset(), Offset(cut));
+            let now = fixture.now;
+            fixture.log().truncate_to(Offset(cut), now).unwrap();
+            assert_eq!(fixture.log().log_end_offset(), Offset(cut));
             assert!(
-                stage.disk.content(&path).len() >= 145 * end,
+                fixture.disk.content(&path).len() >= 145 * end,
                 "{from} to {end}"
             );
-            stage.append(7, &["after", "second"]);
+            fixture.append(7, &["after", "second"]);
             if restarts {
-                stage.restart_clean();
+                fixture.restart_clean();
             }
-            repair_joined(&mut stage, &mut whole, (from, end, 0));
-            assert_eq!(stage.disk.content(&path), content[..145 * end]);
-            assert_eq!(scrub(&mut stage, 700).0, Vec::new());
-            assert_eq!(stage.values().len(), usize::try_from(cut).unwrap() + 2);
+            repair_joined(&mut fixture, &mut intact, (from, end, 0));
+            assert_eq!(fixture.disk.content(&path), content[..145 * end]);
+            assert_eq!(scrub(&mut fixture, 700).0, Vec::new());
+            assert_eq!(fixture.values().len(), usize::try_from(cut).unwrap() + 2);
         }
     }
 }
 
 #[test]
-fn a_read_does_not_take_a_damaged_base_offset_for_a_gap() {
+fn read_does_not_mistake_corrupt_base_offset_for_gap() {
     for byte in 4..8 {
-        let mut stage = Stage::new(partition_log::LogConfig::default());
+        let mut fixture = Fixture::new(partition_log::LogConfig::default());
         for number in 0..20 {
-            stage.append(0, &[&format!("{number}-{}", "x".repeat(60)), "second"]);
+            fixture.append(0, &[&format!("{number}-{}", "x".repeat(60)), "second"]);
         }
-        stage.flush();
+        fixture.flush();
         let path = segment_path(0, "log");
-        let mut content = stage.disk.content(&path);
+        let mut content = fixture.disk.content(&path);
         content[144 * 10 + byte] |= 0x40;
-        stage.restart_clean();
-        stage.disk.set_content(&path, content);
+        fixture.restart_clean();
+        fixture.disk.set_content(&path, content);
         for (from, up_to) in [(20, 40), (20, 22), (0, 30)] {
             let request = ReadRequest {
                 from: Offset(from),
@@ -238,7 +240,7 @@ fn a_read_does_not_take_a_damaged_base_offset_for_a_gap() {
                 bytes_max: 100,
                 at_least_one: true,
             };
-            let read = stage.log().read(&request);
+            let read = fixture.log().read(&request);
             let begins_before = from < 20;
             let is_right = match &read {
                 Err(LogError::Damaged { .. }) => true,
@@ -247,49 +249,52 @@ fn a_read_does_not_take_a_damaged_base_offset_for_a_gap() {
             };
             assert!(is_right, "byte {byte}, {from} to {up_to}: {read:?}");
         }
-        assert_eq!(scrub(&mut stage, 1 << 20).0, [Offset(20)..Offset(22)]);
+        assert_eq!(scrub(&mut fixture, 1 << 20).0, [Offset(20)..Offset(22)]);
     }
 }
 
 #[test]
-fn a_log_that_grows_is_read_to_where_it_ended_at_the_start() {
-    let mut stage = filled(40);
-    let size = stage.log().size_bytes();
+fn scrub_pass_ends_although_log_keeps_growing() {
+    let mut fixture = filled(40);
+    let size = fixture.log().size_bytes();
     let mut place = None;
     let mut read = 0;
     for _ in 0..1000 {
-        let Some(slice) = stage.log().begin_scrub(place, 300).unwrap() else {
+        let Some(slice) = fixture.log().begin_scrub(place, 300).unwrap() else {
             assert!((size..size + 400).contains(&read), "{read} of {size} bytes");
             return;
         };
         slice.run().unwrap();
-        let scrubbed = stage.log().finish_scrub(&slice).unwrap();
+        let scrubbed = fixture.log().finish_scrub(&slice).unwrap();
         (place, read) = (scrubbed.next, read + scrubbed.bytes);
-        stage.append(3, &[&"x".repeat(300)]);
-        stage.flush();
+        fixture.append(3, &[&"x".repeat(300)]);
+        fixture.flush();
     }
-    panic!("it never ends");
+    panic!("the scrub pass did not finish");
 }
 
 #[test]
-fn repair_restores_the_start_of_an_epoch_that_was_not_checkpointed() {
+fn repair_restores_start_of_uncheckpointed_epoch() {
     let build = || {
-        let mut stage = Stage::new(small_config());
+        let mut fixture = Fixture::new(small_config());
         for epoch in [2, 5, 5] {
-            stage.append(epoch, &["value"]);
+            fixture.append(epoch, &["value"]);
         }
-        stage
+        fixture
     };
-    let (mut whole, mut stage) = (build(), build());
-    stage.die();
+    let (mut intact, mut fixture) = (build(), build());
+    fixture.crash_process();
     let path = segment_path(0, "log");
-    let mut content = stage.disk.content(&path);
+    let mut content = fixture.disk.content(&path);
     let end_of_second = content.len() / 3 * 2;
     content[end_of_second - 1] ^= 1;
-    stage.disk.set_content(&path, content);
-    stage.open();
-    assert_eq!(stage.log().damaged(), [Offset(1)..Offset(2)]);
-    repair_all(&mut stage, &mut whole, 1);
-    stage.restart_clean();
-    assert_eq!(stage.log().epochs().unwrap(), whole.log().epochs().unwrap());
+    fixture.disk.set_content(&path, content);
+    fixture.open();
+    assert_eq!(fixture.log().damaged(), [Offset(1)..Offset(2)]);
+    repair_all(&mut fixture, &mut intact, 1);
+    fixture.restart_clean();
+    assert_eq!(
+        fixture.log().epochs().unwrap(),
+        intact.log().epochs().unwrap()
+    );
 }

@@ -1,37 +1,37 @@
-//! Finding records by their time, on a disk in memory.
+//! Tests timestamp lookups.
 
 use crate::support::*;
 use partition_log::LeaderBatch;
 use records::{Batch, BatchBuilder};
 use types::{LeaderEpoch, Offset, Timestamp};
 
-/// Appends a batch with one record for each time.
-fn append(stage: &mut Stage, times: &[i64]) {
+/// Appends a batch with one record per timestamp.
+fn append(fixture: &mut Fixture, times: &[i64]) {
     let mut batch = BatchBuilder::new(Offset(0));
     for time in times {
         batch.append(Timestamp(*time), None, Some(&[b'v'; 300]), &[]);
     }
-    let (batch, now) = (Batch::first(&batch.build()).unwrap(), stage.now);
+    let (batch, now) = (Batch::first(&batch.build()).unwrap(), fixture.now);
     let batches = [LeaderBatch::trusted(&batch)];
-    stage
+    fixture
         .log()
         .append_as_leader(&batches, LeaderEpoch(0), now)
         .unwrap();
 }
 
-/// Offset and time of the record with the latest time.
-fn latest(stage: &mut Stage) -> Option<(i64, i64)> {
-    let found = stage.log().offset_of_max_timestamp().unwrap();
+/// Returns the offset and the timestamp of the record with the largest timestamp.
+fn latest(fixture: &mut Fixture) -> Option<(i64, i64)> {
+    let found = fixture.log().offset_of_max_timestamp().unwrap();
     found.map(|found| (found.offset.0, found.timestamp.0))
 }
 
 #[test]
-fn the_latest_record_is_one_that_was_not_deleted() {
-    let mut stage = Stage::new(small_config());
-    append(&mut stage, &[10, 90, 20, 40]);
-    append(&mut stage, &[30, 30]);
-    append(&mut stage, &[15]);
-    assert_eq!(stage.log().segment_count(), 2);
+fn max_timestamp_lookup_ignores_deleted_records() {
+    let mut fixture = Fixture::new(small_config());
+    append(&mut fixture, &[10, 90, 20, 40]);
+    append(&mut fixture, &[30, 30]);
+    append(&mut fixture, &[15]);
+    assert_eq!(fixture.log().segment_count(), 2);
     let after = [
         (0, Some((1, 90))),
         (2, Some((3, 40))),
@@ -41,8 +41,8 @@ fn the_latest_record_is_one_that_was_not_deleted() {
         (7, None),
     ];
     for (start, wanted) in after {
-        let now = stage.now;
-        stage.log().advance_log_start(Offset(start), now).unwrap();
-        assert_eq!(latest(&mut stage), wanted, "from {start}");
+        let now = fixture.now;
+        fixture.log().advance_log_start(Offset(start), now).unwrap();
+        assert_eq!(latest(&mut fixture), wanted, "from {start}");
     }
 }

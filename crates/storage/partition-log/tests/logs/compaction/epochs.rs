@@ -4,35 +4,35 @@ use partition_log::ReadRequest;
 use records::Batch;
 use types::{LeaderEpoch, Offset};
 
-use super::{Bench, TERMS, config};
+use super::{CompactionFixture, TERMS, config};
 
-/// Twenty updates of one key in each of the epochs 2, 5 and 7.
-fn written() -> Bench {
-    let mut bench = Bench::new(config());
+/// Returns a log with 20 updates of one key in each of the epochs 2, 5 and 7.
+fn written() -> CompactionFixture {
+    let mut fixture = CompactionFixture::new(config());
     for epoch in [2, 5, 7] {
-        bench.epoch = epoch;
+        fixture.epoch = epoch;
         for update in 0..20 {
-            bench.append(&[(Some(1), Some(update.to_string()))]);
+            fixture.append(&[(Some(1), Some(update.to_string()))]);
         }
     }
-    bench.flush();
-    bench
+    fixture.flush();
+    fixture
 }
 
-fn compacted(mut bench: Bench) -> Bench {
-    bench.clean(i64::MAX, &TERMS).unwrap().unwrap();
-    assert!(bench.records().keys().all(|offset| *offset > 40));
-    bench
+fn compacted(mut fixture: CompactionFixture) -> CompactionFixture {
+    fixture.clean(i64::MAX, &TERMS).unwrap().unwrap();
+    assert!(fixture.records().keys().all(|offset| *offset > 40));
+    fixture
 }
 
-fn copy_of(leader: &mut Bench, start: Offset) -> Bench {
-    let mut copy = Bench::new(config());
+fn copy_of(leader: &mut CompactionFixture, start: Offset) -> CompactionFixture {
+    let mut copy = CompactionFixture::new(config());
     let now = copy.now;
     copy.log().truncate_fully_and_start_at(start, now).unwrap();
     caught_up(copy, leader)
 }
 
-fn caught_up(mut copy: Bench, leader: &mut Bench) -> Bench {
+fn caught_up(mut copy: CompactionFixture, leader: &mut CompactionFixture) -> CompactionFixture {
     let (now, up_to) = (copy.now, leader.log().log_end_offset());
     while copy.log().log_end_offset() < up_to {
         let request = ReadRequest {
@@ -50,7 +50,7 @@ fn caught_up(mut copy: Bench, leader: &mut Bench) -> Bench {
 }
 
 #[test]
-fn a_copy_knows_where_each_epoch_ends_wherever_it_starts() {
+fn copy_of_compacted_log_has_correct_epoch_end_offsets() {
     let mut leader = compacted(written());
     for start in 0..60 {
         let mut copy = copy_of(&mut leader, Offset(start));
@@ -66,11 +66,11 @@ fn a_copy_knows_where_each_epoch_ends_wherever_it_starts() {
 }
 
 #[test]
-fn a_follower_learns_an_epoch_that_begins_at_the_log_start_of_its_leader() {
+fn follower_learns_epoch_that_starts_at_leader_log_start() {
     let mut leader = written();
     let now = leader.now;
     leader.log().advance_log_start(Offset(20), now).unwrap();
-    let mut follower = Bench::new(config());
+    let mut follower = CompactionFixture::new(config());
     follower.epoch = 2;
     for update in 0..20 {
         follower.append(&[(Some(1), Some(update.to_string()))]);

@@ -4,53 +4,53 @@ use partition_log::{LogError, ReadRequest};
 use records::Batch;
 use types::Offset;
 
-use super::{Bench, TERMS, filled};
+use super::{CompactionFixture, TERMS, filled};
 use crate::support::segment_path;
 
-/// Cuts the end off the first segment, and returns the offset at which the lost range begins.
-fn lose_tail(bench: &mut Bench, bytes: usize) -> Offset {
+/// Truncates the first segment's file, and returns the first lost offset.
+fn lose_tail(fixture: &mut CompactionFixture, bytes: usize) -> Offset {
     let path = segment_path(0, "log");
-    let content = bench.disk.disk.content(&path);
+    let content = fixture.disk.disk.content(&path);
     let short = content[..content.len() - bytes].to_vec();
-    bench.disk.disk.set_content(&path, short);
-    let scrub = bench.log().begin_scrub(None, u64::MAX).unwrap().unwrap();
+    fixture.disk.disk.set_content(&path, short);
+    let scrub = fixture.log().begin_scrub(None, u64::MAX).unwrap().unwrap();
     environment::Job::run(&scrub).unwrap();
-    let scrubbed = bench.log().finish_scrub(&scrub).unwrap();
+    let scrubbed = fixture.log().finish_scrub(&scrub).unwrap();
     scrubbed.found.unwrap().start
 }
 
-fn read(bench: &mut Bench, from: Offset) -> Vec<Batch> {
+fn read(fixture: &mut CompactionFixture, from: Offset) -> Vec<Batch> {
     let request = ReadRequest {
         from,
         up_to: Offset::MAX,
         bytes_max: 1 << 20,
         at_least_one: true,
     };
-    let records = bench.log().read(&request).unwrap().records;
+    let records = fixture.log().read(&request).unwrap().records;
     let batches = Batch::split_stored(records.into_bytes().unwrap());
     batches.map(Result::unwrap).collect()
 }
 
-fn assert_rejected(bench: &mut Bench, batches: impl Fn(Offset) -> Vec<Batch>) {
-    let before = bench.log().damaged();
+fn assert_rejected(fixture: &mut CompactionFixture, batches: impl Fn(Offset) -> Vec<Batch>) {
+    let before = fixture.log().damaged();
     let from = before[0].start;
-    let repair = bench.log().repair(from, &batches(from));
+    let repair = fixture.log().repair(from, &batches(from));
     assert!(
         matches!(repair, Err(LogError::InvalidBatch(_))),
         "{repair:?}"
     );
     assert_eq!(
-        bench.log().damaged(),
+        fixture.log().damaged(),
         before,
         "intact records stay readable"
     );
 }
 
 #[test]
-fn emptied_batch_does_not_replace_records_that_were_not_compacted_here() {
-    let mut bench = filled();
-    let lost = lose_tail(&mut bench, 1);
-    assert_rejected(&mut bench, |from| {
+fn emptied_batch_does_not_replace_uncompacted_records() {
+    let mut fixture = filled();
+    let lost = lose_tail(&mut fixture, 1);
+    assert_rejected(&mut fixture, |from| {
         let mut batches = read(&mut filled(), from);
         for batch in &mut batches {
             if batch.header().base_offset == lost {
@@ -63,8 +63,8 @@ fn emptied_batch_does_not_replace_records_that_were_not_compacted_here() {
 
 #[test]
 fn original_batches_do_not_replace_compacted_ones() {
-    let mut bench = filled();
-    bench.clean(i64::MAX, &TERMS).unwrap();
-    lose_tail(&mut bench, 1);
-    assert_rejected(&mut bench, |from| read(&mut filled(), from));
+    let mut fixture = filled();
+    fixture.clean(i64::MAX, &TERMS).unwrap();
+    lose_tail(&mut fixture, 1);
+    assert_rejected(&mut fixture, |from| read(&mut filled(), from));
 }

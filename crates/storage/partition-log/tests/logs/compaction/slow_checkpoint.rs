@@ -6,36 +6,36 @@ use records::{Batch, BatchBuilder};
 use types::LeaderEpoch;
 
 use super::ownership::{begin, step};
-use super::{Bench, filled_with};
+use super::{CompactionFixture, filled_with};
 
-fn append_after_a_gap(bench: &mut Bench) {
-    let (now, base) = (bench.now, bench.log().log_end_offset() + 5);
-    let mut builder = BatchBuilder::new(base).leader_epoch(LeaderEpoch(bench.epoch));
+fn append_after_a_gap(fixture: &mut CompactionFixture) {
+    let (now, base) = (fixture.now, fixture.log().log_end_offset() + 5);
+    let mut builder = BatchBuilder::new(base).leader_epoch(LeaderEpoch(fixture.epoch));
     builder.append(now.wall, Some(b"k"), Some(b"v"), &[]);
     let batch = Batch::first(&builder.build()).unwrap();
-    bench.log().append_as_follower(&[batch], now).unwrap();
+    fixture.log().append_as_follower(&[batch], now).unwrap();
 }
 
 #[test]
-fn a_follower_does_not_wait_for_the_cleaner_checkpoint() {
+fn follower_append_does_not_wait_for_cleaner_checkpoint() {
     let mut steps = 0;
     let mut counted = filled_with(20);
     let cleaning = begin(&mut counted);
     while matches!(step(&mut counted, &cleaning), CleaningProgress::Continue(_)) {
         steps += 1;
     }
-    let mut bench = filled_with(20);
-    let cleaning = begin(&mut bench);
+    let mut fixture = filled_with(20);
+    let cleaning = begin(&mut fixture);
     for _ in 0..steps {
-        step(&mut bench, &cleaning);
+        step(&mut fixture, &cleaning);
     }
-    append_after_a_gap(&mut bench);
-    let gate = bench.disk.disk.gate.clone();
+    append_after_a_gap(&mut fixture);
+    let gate = fixture.disk.disk.gate.clone();
     gate.during(
         || cleaning.run().unwrap(),
         |_| {
-            assert!(bench.log().was_cleaned());
-            append_after_a_gap(&mut bench);
+            assert!(fixture.log().was_cleaned());
+            append_after_a_gap(&mut fixture);
         },
     );
 }

@@ -1,4 +1,4 @@
-//! A disk that stops working after so many changes, as if the process had died there.
+//! A disk that fails all writes after a set number of them, to simulate a crash at that point.
 
 use std::any::Any;
 use std::io;
@@ -23,7 +23,7 @@ impl DyingDisk {
         Self { disk, left }
     }
 
-    /// It takes so many more changes.
+    /// Allows `changes` more modifications before failing.
     pub(crate) fn die_after(&self, changes: u64) {
         self.left.store(changes, Ordering::Relaxed);
     }

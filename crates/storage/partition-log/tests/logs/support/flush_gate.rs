@@ -8,10 +8,10 @@ use std::time::Duration;
 
 use super::ROOT;
 
-/// Turns a deadlock into a failure. A test that passes never waits for it.
+/// Turns a deadlock into a test failure. A passing test never waits this long.
 const DEADLOCK_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// Reports that a flush has arrived, and receives the permission to continue.
+/// Holds the channels that signal a blocked flush and release it.
 #[derive(Default)]
 pub struct FlushGate(Mutex<Option<(Sender<()>, Receiver<()>)>>);
 

@@ -1,6 +1,6 @@
-//! A disk in memory that can lose what was not flushed, run full, and come back as after a crash.
+//! The test fixture, and an in-memory disk that can fill up and lose unflushed data in a crash.
 
-#![allow(dead_code, reason = "each test uses a part of it")]
+#![allow(dead_code, reason = "each test uses only some helpers")]
 #![allow(unreachable_pub, clippy::unwrap_used, reason = "shared by tests")]
 
 pub mod dying_disk;
@@ -24,9 +24,9 @@ const PAGE: usize = 512;
 #[derive(Default)]
 struct Content {
     data: Vec<u8>,
-    /// What a crash of the machine leaves for certain.
+    /// The content as of the last flush.
     flushed: Vec<u8>,
-    /// Where reserved space ends.
+    /// End position of the preallocated space.
     reserved: u64,
 }
 
@@ -38,15 +38,15 @@ struct State {
     boot: u64,
 }
 
-/// What open files share: each of them has a clone.
+/// Counts open files: each one holds a clone of the `Arc`.
 #[derive(Default, Debug)]
 struct Descriptors(Arc<()>);
 
-/// The disk. Clones are the same disk.
+/// An in-memory disk. Clones share the same state.
 #[derive(Clone, Default)]
 pub struct MemoryDisk {
     state: Arc<Mutex<State>>,
-    /// Bytes that may still be written.
+    /// Remaining free bytes, if `limited` is set.
     space: Arc<AtomicU64>,
     limited: Arc<AtomicBool>,
     syncs: Arc<AtomicU64>,
@@ -55,9 +55,8 @@ pub struct MemoryDisk {
     /// Can block the flush of a directory.
     pub gate: Arc<flush_gate::FlushGate>,
     opens: Arc<AtomicU64>,
-    /// Files that may be open at a time; zero for any number.
+    /// Maximum number of open files, or zero for no limit.
     descriptors_max: Arc<AtomicU64>,
-    /// The inner one is held once by each open file.
     descriptors: Arc<Descriptors>,
 }
 
@@ -67,16 +66,16 @@ impl fmt::Debug for MemoryDisk {
     }
 }
 
-/// A seeded generator (xorshift).
+/// A seeded xorshift random number generator.
 #[derive(Clone, Debug)]
-pub struct Dice(pub u64);
+pub struct Rng(pub u64);
 
-impl Dice {
+impl Rng {
     pub fn new(seed: u64) -> Self {
         Self(seed.wrapping_mul(0x9e37_79b9_7f4a_7c15) | 1)
     }
 
-    pub fn roll(&mut self, below: u64) -> u64 {
+    pub fn next_below(&mut self, below: u64) -> u64 {
         self.0 ^= self.0 << 13;
         self.0 ^= self.0 >> 7;
         self.0 ^= self.0 << 17;
@@ -84,15 +83,15 @@ impl Dice {
     }
 
     pub fn one_in(&mut self, n: u64) -> bool {
-        self.roll(n) == 0
+        self.next_below(n) == 0
     }
 }
 
-/// Entropy that counts.
+/// A deterministic entropy source based on a counter.
 #[derive(Default)]
-pub struct Counting(AtomicU64);
+pub struct CountingEntropy(AtomicU64);
 
-impl Entropy for Counting {
+impl Entropy for CountingEntropy {
     fn fill(&self, buffer: &mut [u8]) {
         for byte in buffer {
             *byte = self.0.fetch_add(37, Ordering::Relaxed).to_le_bytes()[0];
@@ -101,9 +100,10 @@ impl Entropy for Counting {
 }
 
 impl MemoryDisk {
-    /// The machine stops: of what was not flushed, each page is there or not, and each file is as long as it may be.
-    /// Names are kept: a test of lost names is the simulator's.
-    pub fn crash_machine(&self, dice: &mut Dice) {
+    /// Simulates a machine crash. Each unflushed page survives or not, and each file gets a length
+    /// between its flushed and its current one. Directory entries always survive; the simulator
+    /// tests their loss.
+    pub fn crash_machine(&self, rng: &mut Rng) {
         let mut state = self.state.lock().unwrap();
         state.boot += 1;
         state.locked.clear();
@@ -114,17 +114,18 @@ impl MemoryDisk {
                 continue;
             }
             let (old, new) = (content.flushed.len(), content.data.len());
-            let len = match dice.roll(3) {
+            let len = match rng.next_below(3) {
                 0 => old,
                 1 => new,
                 _ => {
-                    old.min(new) + usize::try_from(dice.roll(old.abs_diff(new) as u64 + 1)).unwrap()
+                    old.min(new)
+                        + usize::try_from(rng.next_below(old.abs_diff(new) as u64 + 1)).unwrap()
                 }
             };
             let mut left = vec![0; len];
             for start in (0..len).step_by(PAGE) {
                 let end = (start + PAGE).min(len);
-                let source = if dice.one_in(2) {
+                let source = if rng.one_in(2) {
                     &content.data
                 } else {
                     &content.flushed
@@ -139,12 +140,12 @@ impl MemoryDisk {
         }
     }
 
-    /// The process dies: what it wrote is there.
+    /// Simulates a process crash, which releases locks and loses no data.
     pub fn crash_process(&self) {
         self.state.lock().unwrap().locked.clear();
     }
 
-    /// A copy that nothing of the original reaches.
+    /// Returns an independent deep copy.
     pub fn copy(&self) -> Self {
         let state = self.state.lock().unwrap();
         let files = state.files.iter().map(|(path, content)| {
@@ -173,7 +174,7 @@ impl MemoryDisk {
         self.space.store(bytes.unwrap_or(0), Ordering::Relaxed);
     }
 
-    /// Bytes that files have reserved behind their ends.
+    /// Returns the total bytes preallocated beyond the ends of all files.
     pub fn reserved(&self) -> u64 {
         let state = self.state.lock().unwrap();
         let behind_end = |content: &Arc<Mutex<Content>>| {
@@ -183,7 +184,7 @@ impl MemoryDisk {
         state.files.values().map(behind_end).sum()
     }
 
-    /// As `ulimit -n`, for files alone.
+    /// Limits the number of open files, like `ulimit -n`.
     pub fn limit_descriptors(&self, files: u64) {
         self.descriptors_max.store(files, Ordering::Relaxed);
     }
@@ -200,7 +201,7 @@ impl MemoryDisk {
             .clone()
     }
 
-    /// A reader that has the file open sees it too.
+    /// Replaces a file's content, including for handles that are already open.
     pub fn set_content(&self, path: &Path, data: Vec<u8>) {
         let flushed = data.clone();
         let content = Content {
@@ -494,15 +495,15 @@ impl File for MemoryFile {
     }
 }
 
-/// One log in one directory on a memory disk, opened and closed at will.
-pub struct Stage {
+/// One log in a log directory on a [`MemoryDisk`], which tests can close, crash and reopen.
+pub struct Fixture {
     pub disk: MemoryDisk,
     pub directory: Option<partition_log::LogDirectory>,
     pub log: Option<partition_log::PartitionLog>,
     pub recovery: partition_log::Recovery,
     pub config: Arc<partition_log::LogConfig>,
     pub now: types::Now,
-    /// How many files the next cache keeps open.
+    /// Capacity of the file cache after the next open.
     pub open_files_max: usize,
 }
 
@@ -531,7 +532,7 @@ pub fn small_config() -> partition_log::LogConfig {
     }
 }
 
-impl Stage {
+impl Fixture {
     pub fn new(config: partition_log::LogConfig) -> Self {
         Self::on(MemoryDisk::default(), config)
     }
@@ -541,7 +542,7 @@ impl Stage {
             instant: types::Instant(1),
             wall: types::Timestamp(1_000_000),
         };
-        let mut stage = Self {
+        let mut fixture = Self {
             disk,
             directory: None,
             log: None,
@@ -550,8 +551,8 @@ impl Stage {
             now,
             open_files_max: 4,
         };
-        stage.open();
-        stage
+        fixture.open();
+        fixture
     }
 
     pub fn open_directory(&self) -> partition_log::LogDirectory {
@@ -563,8 +564,13 @@ impl Stage {
             cluster_id: Some("cluster".into()),
             node_id: types::BrokerId(1),
         };
-        partition_log::LogDirectory::open(files, &Counting::default(), Path::new(ROOT), &identity)
-            .unwrap()
+        partition_log::LogDirectory::open(
+            files,
+            &CountingEntropy::default(),
+            Path::new(ROOT),
+            &identity,
+        )
+        .unwrap()
     }
 
     pub fn open(&mut self) {
@@ -586,7 +592,7 @@ impl Stage {
         self.directory.as_ref().unwrap()
     }
 
-    /// Flushes everything and raises the recovery point.
+    /// Flushes the log and advances the recovery point.
     pub fn flush(&mut self) {
         if let Some(flush) = self
             .log()
@@ -617,19 +623,19 @@ impl Stage {
         self.open();
     }
 
-    pub fn die(&mut self) {
+    pub fn crash_process(&mut self) {
         self.log = None;
         self.directory = None;
         self.disk.crash_process();
     }
 
-    pub fn crash_machine(&mut self, dice: &mut Dice) {
+    pub fn crash_machine(&mut self, rng: &mut Rng) {
         self.log = None;
         self.directory = None;
-        self.disk.crash_machine(dice);
+        self.disk.crash_machine(rng);
     }
 
-    /// Appends one batch of one record for each value, as leader of `epoch`.
+    /// Appends one batch with a record for each value, as the leader of `epoch`.
     pub fn append(&mut self, epoch: i32, values: &[&str]) -> partition_log::Appended {
         self.try_append(epoch, values).unwrap()
     }
@@ -651,7 +657,7 @@ impl Stage {
         self.values_in(from.0, up_to.0)
     }
 
-    /// All records from `from` to below `up_to`, read in small steps.
+    /// Reads the records in `from..up_to`, using small fetches.
     pub fn values_in(&mut self, from: i64, up_to: i64) -> Vec<(i64, String)> {
         let mut values = Vec::new();
         let mut next = types::Offset(from);
@@ -671,20 +677,20 @@ impl Stage {
             if outcome.reached_end {
                 return values;
             }
-            assert!(outcome.next_offset > next, "a read that does not move on");
+            assert!(outcome.next_offset > next, "the read made no progress");
             next = outcome.next_offset;
         }
     }
 }
 
-/// Appends so many batches of two records.
-pub fn fill_with_pairs(stage: &mut Stage, batches: usize) {
+/// Appends the given number of two-record batches.
+pub fn fill_with_pairs(fixture: &mut Fixture, batches: usize) {
     for number in 0..batches {
-        stage.append(0, &[&format!("{number}-{}", "x".repeat(60)), "second"]);
+        fixture.append(0, &[&format!("{number}-{}", "x".repeat(60)), "second"]);
     }
 }
 
-/// A batch of one record of an idempotent producer.
+/// Returns a one-record batch from an idempotent producer.
 pub fn producer_batch(sequence: i32, id: i64) -> records::Batch {
     let mut builder = records::BatchBuilder::new(types::Offset(0)).producer(
         types::ProducerId(id),
@@ -708,7 +714,7 @@ pub fn batch(base: i64, values: &[&str], timestamp: i64) -> records::Batch {
     records::Batch::first(&builder.build()).unwrap()
 }
 
-/// Offsets and values of all records; every batch must be whole and valid.
+/// Returns the offsets and values of all records. Panics on an incomplete or corrupt batch.
 pub fn decode(bytes: bytes::Bytes) -> Vec<(i64, String)> {
     let mut values = Vec::new();
     for batch in records::Batch::split(bytes) {

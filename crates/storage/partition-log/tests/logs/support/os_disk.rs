@@ -1,4 +1,4 @@
-//! The real disk, as plainly as may be, for tests beside a real Kafka.
+//! A minimal `Disk` on the real file system, for tests that share files with Kafka.
 
 #![allow(unreachable_pub, reason = "shared by tests")]
 
