@@ -1,4 +1,4 @@
-//! Tests that truncations are durable and that a crash does not restore truncated data.
+//! Tests truncation, and that a crash does not restore truncated data.
 
 use crate::support::scrubbing::*;
 use crate::support::*;
@@ -336,5 +336,28 @@ fn log_recreated_on_full_disk_inherits_no_checkpoint() {
             .directory()
             .checkpointed_high_watermark(&partition());
         assert_eq!(high_watermark, None, "{space} bytes");
+    }
+}
+
+#[test]
+fn truncation_removes_whole_batches_and_their_epochs() {
+    for offset in 0..=60 {
+        let mut fixture = Fixture::new(small_config());
+        fill(&mut fixture, 30);
+        let now = fixture.now;
+        fixture.log().assign_epoch(LeaderEpoch(4)).unwrap();
+        fixture.log().truncate_to(Offset(offset), now).unwrap();
+        let end = fixture.log().log_end_offset().0;
+        assert_eq!(end, offset - offset % 2, "{offset}");
+        assert_eq!(fixture.values().len() as i64, end);
+        let latest = fixture.log().epochs().unwrap().latest();
+        assert_eq!(
+            latest.map(|latest| latest.epoch),
+            (end > 0).then_some(LeaderEpoch(0))
+        );
+        fixture.append(5, &["after"]);
+        assert_eq!(fixture.values().len() as i64, end + 1);
+        fixture.restart_clean();
+        assert_eq!(fixture.values().len() as i64, end + 1);
     }
 }

@@ -46,3 +46,63 @@ fn max_timestamp_lookup_ignores_deleted_records() {
         assert_eq!(latest(&mut fixture), wanted, "from {start}");
     }
 }
+
+#[test]
+fn timestamp_lookup_returns_first_matching_offset() {
+    let mut fixture = Fixture::new(small_config());
+    for number in 0..50 {
+        fixture.now.wall = Timestamp(1000 + 10 * number);
+        fixture.append(0, &[&format!("{number}-{}", "x".repeat(100))]);
+    }
+    for target in 990..1500 {
+        let found = fixture
+            .log()
+            .offset_for_timestamp(Timestamp(target))
+            .unwrap();
+        let expected = if target <= 1000 {
+            0
+        } else {
+            (target - 1000 + 9) / 10
+        };
+        assert_eq!(
+            found.map(|found| found.offset.0),
+            (expected < 50).then_some(expected),
+            "{target}"
+        );
+    }
+    let latest = fixture.log().offset_of_max_timestamp().unwrap().unwrap();
+    assert_eq!(
+        (latest.offset, latest.timestamp),
+        (Offset(49), Timestamp(1490))
+    );
+    fixture.now.wall = Timestamp(1200);
+    fixture.append(0, &["early"]);
+    assert_eq!(
+        fixture
+            .log()
+            .offset_of_max_timestamp()
+            .unwrap()
+            .unwrap()
+            .offset,
+        Offset(49)
+    );
+    fixture.restart_clean();
+    assert_eq!(
+        fixture
+            .log()
+            .offset_of_max_timestamp()
+            .unwrap()
+            .unwrap()
+            .offset,
+        Offset(49)
+    );
+    assert_eq!(
+        fixture
+            .log()
+            .offset_for_timestamp(Timestamp(1201))
+            .unwrap()
+            .unwrap()
+            .offset,
+        Offset(21)
+    );
+}

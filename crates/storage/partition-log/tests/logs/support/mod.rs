@@ -683,6 +683,26 @@ impl Fixture {
     }
 }
 
+pub fn read_to_end(from: i64) -> partition_log::ReadRequest {
+    partition_log::ReadRequest {
+        from: types::Offset(from),
+        up_to: types::Offset::MAX,
+        bytes_max: 1 << 20,
+        at_least_one: true,
+    }
+}
+
+/// Appends the given number of two-record batches, with a distinct value in every record.
+pub fn fill(fixture: &mut Fixture, batches: usize) {
+    for number in 0..batches {
+        let (first, second) = (
+            format!("a{number}-{}", "x".repeat(60)),
+            format!("b{number}"),
+        );
+        fixture.append(0, &[&first, &second]);
+    }
+}
+
 /// Appends the given number of two-record batches.
 pub fn fill_with_pairs(fixture: &mut Fixture, batches: usize) {
     for number in 0..batches {

@@ -1,0 +1,147 @@
+//! Tests the ownership of a log directory, and deleted and stray logs.
+
+use std::path::Path;
+use std::sync::Arc;
+use std::time::Duration;
+
+use types::{Instant, Offset, PartitionIndex, Timestamp, TopicId};
+
+use crate::support::*;
+
+#[test]
+fn locked_or_foreign_log_directory_is_rejected() {
+    let fixture = Fixture::new(small_config());
+    let open = |cluster: &str, node| {
+        let files = Arc::new(partition_log::FileCache::new(
+            Arc::new(fixture.disk.clone()),
+            4,
+        ));
+        let identity = partition_log::ClusterIdentity {
+            cluster_id: Some(cluster.into()),
+            node_id: types::BrokerId(node),
+        };
+        partition_log::LogDirectory::open(
+            files,
+            &CountingEntropy::default(),
+            Path::new(ROOT),
+            &identity,
+        )
+        .map(|_| ())
+        .map_err(|error| error.to_string())
+    };
+    assert!(
+        open("cluster", 1)
+            .unwrap_err()
+            .contains("held by another process")
+    );
+    fixture.disk.crash_process();
+    assert!(open("other", 1).unwrap_err().contains("cluster.id=cluster"));
+    assert!(open("cluster", 2).unwrap_err().contains("node.id=1"));
+    assert!(open("cluster", 1).is_ok());
+}
+
+#[test]
+fn deleted_log_is_removed_later_and_successor_starts_empty() {
+    let mut fixture = Fixture::new(small_config());
+    fill(&mut fixture, 40);
+    let now = fixture.now;
+    fixture.log().advance_log_start(Offset(30), now).unwrap();
+    fixture.flush();
+    fixture.directory().write_checkpoints().unwrap();
+    fixture.log().delete(now.instant).unwrap();
+    assert!(!fixture.log().exists());
+    assert_eq!(fixture.log().log_end_offset(), Offset(0));
+    assert_eq!(
+        fixture
+            .directory()
+            .handle()
+            .delete_due(now.instant)
+            .unwrap(),
+        Some(now.instant + Duration::from_secs(60))
+    );
+    fill(&mut fixture, 2);
+    fixture.crash_process();
+    fixture.open();
+    assert_eq!(fixture.log().log_start_offset(), Offset(0));
+    assert_eq!(
+        fixture.values().len(),
+        4,
+        "the deleted log's checkpoints must not apply"
+    );
+    let marked = |fixture: &Fixture| {
+        fixture
+            .disk
+            .names(Path::new(ROOT))
+            .iter()
+            .any(|name| name.ends_with("-delete"))
+    };
+    assert!(marked(&fixture));
+    fixture
+        .directory()
+        .handle()
+        .delete_due(now.instant)
+        .unwrap();
+    assert!(!marked(&fixture), "a new start finishes the removal");
+}
+
+#[test]
+fn recreated_topic_does_not_inherit_records() {
+    let mut fixture = Fixture::new(small_config());
+    fill(&mut fixture, 3);
+    fixture.close_clean();
+    let directory = fixture.open_directory();
+    let id = Some(types::TopicId::from_u128(9999));
+    let (log, _) = directory
+        .open_log(&partition(), id, Arc::clone(&fixture.config), fixture.now)
+        .unwrap();
+    assert_eq!(log.log_end_offset(), Offset(0));
+    assert!(
+        fixture
+            .disk
+            .names(Path::new(ROOT))
+            .iter()
+            .any(|name| name.ends_with("-stray"))
+    );
+}
+
+#[test]
+fn stray_log_is_deleted_only_after_removal_record_and_retention() {
+    const KEPT_MS: i64 = 7 * 86_400_000;
+    let strays = |fixture: &Fixture| {
+        let names = fixture.disk.names(Path::new(ROOT));
+        names.iter().filter(|name| name.ends_with("-stray")).count()
+    };
+    let mut fixture = Fixture::new(small_config());
+    fill(&mut fixture, 3);
+    let marked = fixture.now.wall;
+    fixture.log().mark_stray(marked).unwrap();
+    fixture.close_clean();
+    let later = |ms: i64| Timestamp(marked.0 + ms);
+    let delete = |directory: &partition_log::LogDirectory, wall: Timestamp| {
+        let deleted = directory.delete_strays(wall, KEPT_MS).unwrap();
+        directory
+            .handle()
+            .delete_due(Instant(u64::MAX - 1))
+            .unwrap();
+        deleted
+    };
+
+    // Absence from the metadata never deletes a stray, however old it is.
+    let directory = fixture.open_directory();
+    assert_eq!(delete(&directory, later(100 * KEPT_MS)), 0);
+    // Neither does the removal of another topic or another partition.
+    let (this, other) = (TopicId::from_u128(4711), TopicId::from_u128(1));
+    directory.note_removed(other, None, later(1)).unwrap();
+    let partition = Some(PartitionIndex(9));
+    directory.note_removed(this, partition, later(1)).unwrap();
+    assert_eq!(delete(&directory, later(100 * KEPT_MS)), 0);
+    // After a matching removal, the stray is kept for the retention time, even across a restart.
+    let partition = Some(PartitionIndex(0));
+    directory.note_removed(this, partition, later(1)).unwrap();
+    drop(directory);
+    let directory = fixture.open_directory();
+    assert_eq!(delete(&directory, later(KEPT_MS - 1)), 0);
+    assert_eq!(strays(&fixture), 1);
+    assert_eq!(delete(&directory, later(KEPT_MS)), 1);
+    assert_eq!(strays(&fixture), 0);
+}

@@ -1,0 +1,56 @@
+//! Tests when flushes are due and how they advance the recovery point.
+
+use partition_log::{FlushScope, LogConfig};
+use types::Offset;
+
+use crate::support::*;
+
+#[test]
+fn truncation_during_flush_limits_recovery_point() {
+    let config = LogConfig {
+        flush_messages: Some(1),
+        ..small_config()
+    };
+    let mut fixture = Fixture::new(config);
+    fill(&mut fixture, 5);
+    let now = fixture.now;
+    assert_eq!(fixture.log().flush_due(now.instant), Some(FlushScope::All));
+    let flush = fixture.log().begin_flush(FlushScope::All).unwrap().unwrap();
+    assert_eq!(fixture.log().flush_due(now.instant), None);
+    assert!(
+        fixture
+            .log()
+            .begin_flush(FlushScope::All)
+            .unwrap()
+            .is_none()
+    );
+    fixture.log().truncate_to(Offset(4), now).unwrap();
+    fill(&mut fixture, 5);
+    fixture.log().finish_flush(flush.up_to);
+    assert_eq!(
+        fixture.log().flushed_end(),
+        Offset(0),
+        "records appended after the truncation are not flushed"
+    );
+    fixture.flush();
+    assert_eq!(fixture.log().flushed_end(), Offset(14));
+    assert_eq!(fixture.log().flush_due(now.instant), None);
+}
+
+#[test]
+fn rolled_segment_is_due_for_flush() {
+    let mut fixture = Fixture::new(small_config());
+    fill(&mut fixture, 5);
+    let instant = fixture.now.instant;
+    assert_eq!(fixture.log().flush_due(instant), None);
+    fill(&mut fixture, 15);
+    assert_eq!(fixture.log().flush_due(instant), Some(FlushScope::Sealed));
+    let flush = fixture
+        .log()
+        .begin_flush(FlushScope::Sealed)
+        .unwrap()
+        .unwrap();
+    fixture.log().finish_flush(flush.up_to);
+    let base = fixture.log().active_segment_base();
+    assert_eq!(fixture.log().recovery_point(), base);
+}
