@@ -1,6 +1,5 @@
-//! From settings and ports to the broker and the controller that the roles ask for.
+//! Creates the broker and the controller that the node's roles require.
 
-use std::fmt;
 use std::sync::Arc;
 
 use broker::{Broker, StartError};
@@ -17,67 +16,37 @@ use crate::parts::{
     ControllerParts, make_broker, make_controller, make_controller_on_zookeeper, voters,
 };
 
-/// The parts of a node. Where there are both, the broker is stopped first: it hands its leaderships over to a controller.
+/// The components of a node. The broker must be stopped first, because it needs a controller to
+/// transfer its leaderships.
+// RENAME Assembled NodeComponents
 pub struct Assembled {
-    /// Keeps partitions.
     pub broker: Option<Arc<Broker>>,
-    /// Votes, and may lead; with what it wanted done when it was made.
+    /// The controller and its initial outputs.
     pub controller: Option<ControllerParts>,
-    /// Both as one node, where the controller is reached on the broker's listeners.
+    /// The broker and controller as one node, if they share listeners (ZooKeeper mode).
     pub combined: Option<Arc<Combined>>,
-    /// Directories that are no broker's: to be let go of after all else.
+    /// Directories that the broker does not own. Drop them last, because that releases their locks.
+    // RENAME kept held_directories
     pub kept: Vec<LogDirectory>,
-    /// The log directories.
+    /// The state of each log directory at startup.
     pub log_dirs: Vec<FoundDirectory>,
-    /// What was found on the disk in need of a person's eye.
+    /// Problems found on disk that need an operator's attention.
     pub warnings: Vec<String>,
 }
 
-/// Why a node cannot start.
-#[derive(Debug)]
+/// An error that prevents a node from starting.
+#[derive(Debug, thiserror::Error)]
 pub enum AssemblyError {
-    /// A log directory is held, damaged, or another's.
-    Log(LogError),
-    /// The controller cannot.
-    Controller(ControllerError),
-    /// The broker cannot.
-    Broker(StartError),
+    /// A log directory is locked, is corrupt, or belongs to another node or cluster.
+    #[error(transparent)]
+    Log(#[from] LogError),
+    #[error(transparent)]
+    Controller(#[from] ControllerError),
+    #[error(transparent)]
+    Broker(#[from] StartError),
 }
 
-impl fmt::Display for AssemblyError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Log(error) => error.fmt(f),
-            Self::Controller(error) => error.fmt(f),
-            Self::Broker(error) => error.fmt(f),
-        }
-    }
-}
-
-impl std::error::Error for AssemblyError {}
-
-impl From<LogError> for AssemblyError {
-    fn from(error: LogError) -> Self {
-        Self::Log(error)
-    }
-}
-
-impl From<ControllerError> for AssemblyError {
-    fn from(error: ControllerError) -> Self {
-        Self::Controller(error)
-    }
-}
-
-impl From<StartError> for AssemblyError {
-    fn from(error: StartError) -> Self {
-        Self::Broker(error)
-    }
-}
-
-/// Opens the directories and makes what the roles ask for.
-///
-/// # Errors
-/// What the process is to say before it ends.
+/// Opens the log directories and creates the components that the node's roles require.
 pub fn assemble(config: BrokerConfig, ports: &Ports) -> Result<Assembled, AssemblyError> {
     let directories = Directories::open(&config, ports)?;
     directories.log_recovery();
@@ -87,9 +56,8 @@ pub fn assemble(config: BrokerConfig, ports: &Ports) -> Result<Assembled, Assemb
     let on_zookeeper = config.zookeeper.as_ref();
     let controller = match (on_zookeeper, config.roles.controller) {
         (Some(zookeeper), _) => {
-            let known = (cluster_id.clone(), directories.controller_epoch());
             let controller =
-                make_controller_on_zookeeper(&config, zookeeper, ports, &voters, known)?;
+                make_controller_on_zookeeper(&config, zookeeper, ports, &voters, &directories)?;
             let open = directories.log_dirs.open.iter();
             let paths = open.map(|directory| directory.path().to_owned()).collect();
             controller
@@ -128,10 +96,7 @@ pub fn assemble(config: BrokerConfig, ports: &Ports) -> Result<Assembled, Assemb
     })
 }
 
-/// Opens the log directories as [`assemble`] does. Returns what was found in need of a person's eye.
-///
-/// # Errors
-/// What keeps the node from starting.
+/// Opens the log directories as [`assemble`] does, and returns the warnings for the operator.
 pub fn open_directories(
     config: &BrokerConfig,
     ports: &Ports,
@@ -139,7 +104,7 @@ pub fn open_directories(
     Ok(Directories::open(config, ports)?.warnings())
 }
 
-/// A random id, none of those that are reserved.
+/// Returns a random UUID that is not one of the reserved values.
 pub(crate) fn random_id(entropy: &dyn Entropy) -> Uuid {
     Uuid::random(|id| entropy.fill(id))
 }

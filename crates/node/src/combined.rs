@@ -1,4 +1,4 @@
-//! A broker and a controller behind the same listeners, as in a cluster that is kept in ZooKeeper.
+//! A broker and a controller that share listeners, as in ZooKeeper mode.
 
 use std::sync::{Arc, Mutex, PoisonError};
 
@@ -11,15 +11,17 @@ use environment::{
 use metadata::Image;
 use types::{BrokerId, ControllerEpoch, Now};
 
-/// Both as one node. What each wants done is the node's; events go to whom they concern. The broker stops first: it hands its
-/// leaderships over to a controller.
+/// Routes requests and events to a broker or a controller and merges their outputs. The broker
+/// stops first, because it needs a controller to transfer its leaderships.
 ///
-/// The controller hears first who is the active one. The broker, which may be waiting for the answer of an earlier one, learns it too.
+/// The controller is the first to learn of a new active controller. The change is passed on to the
+/// broker, which may still be waiting for a response from the previous one.
 #[derive(Debug)]
+// RENAME Combined CombinedNode
 pub struct Combined {
     broker: Arc<Broker>,
     controller: Arc<Controller>,
-    /// The active controller that the broker knows of. A leaf lock.
+    /// The active controller last reported to the broker. No other lock is taken under this one.
     reported: Mutex<(ControllerEpoch, Option<BrokerId>)>,
 }
 
@@ -32,7 +34,7 @@ impl Combined {
         }
     }
 
-    /// Enters the broker; when it has stopped, the controller stops.
+    /// Calls the broker, and stops the controller once the broker has stopped.
     fn with_broker<T>(
         &self,
         now: Now,
@@ -54,7 +56,7 @@ impl Combined {
         result
     }
 
-    /// Enters the controller; what it knows of the active one after is the broker's too.
+    /// Calls the controller, and notifies the broker if the active controller has changed.
     fn with_controller<T>(
         &self,
         now: Now,
@@ -82,12 +84,14 @@ impl Combined {
         result
     }
 
-    /// Whether brokers may send their requests by the listener of a connection. A broker that begins to use another listener
-    /// between brokers is not registered under it yet: its session with ZooKeeper names it.
+    /// Returns whether the connection's listener accepts inter-broker requests. A broker that is
+    /// switching its inter-broker listener is not registered under the new one yet, but its
+    /// ZooKeeper session already names it.
     fn is_for_brokers(&self, from: &ConnectionInfo) -> bool {
         self.broker.is_for_brokers(from) || self.controller.is_for_brokers(&from.listener)
     }
 
+    // RENAME called on_call_completed
     fn called(
         &self,
         now: Now,
@@ -104,10 +108,12 @@ impl Combined {
     }
 }
 
-/// Most topics of which a new controller warns.
+/// Maximum number of out-of-range topic settings that a new controller logs individually.
 const WARNINGS_MAX: usize = 20;
 
-/// Settings of topics that Kafka 3 accepted and that are out of range today, with what applies instead.
+/// Describes each topic setting that Kafka 3 accepted but is now out of range, with the value that
+/// applies instead.
+// RENAME corrections describe_corrections
 fn corrections(image: &Image) -> Vec<String> {
     let mut found = Vec::new();
     for topic in image.topics().iter() {
@@ -130,7 +136,7 @@ fn warn_of_corrections(image: &Image) {
     }
     if let Some(more) = found.len().checked_sub(WARNINGS_MAX + 1) {
         tracing::warn!(
-            "{} more settings of topics are out of range, and the nearest valid values apply",
+            "{} more topic settings are out of range, and the nearest valid values apply",
             more + 1
         );
     }
@@ -145,7 +151,7 @@ impl Node for Combined {
         request: Bytes,
         out: &mut Vec<Output>,
     ) -> Reply {
-        // What comes before a login is no request yet, whatever its bytes look like.
+        // Before authentication, the bytes may be a SASL token that only looks like a request.
         let has_login = from.login != LoginState::Missing;
         // If the broker forwarded its own request, the controller would authorize it as an anonymous client.
         let is_own_creation = from.login == LoginState::OwnProcess && creates_topics(&request);
@@ -173,7 +179,7 @@ impl Node for Combined {
             Event::Ensemble(_) => {
                 self.with_controller(now, out, |controller, out| controller.on(now, event, out));
             }
-            // A controller that is kept in an ensemble runs no jobs on disks.
+            // In ZooKeeper mode the controller runs no disk jobs.
             Event::Ran(..) | Event::Stop => {
                 self.with_broker(now, out, |broker, out| broker.on(now, event, out));
             }
@@ -202,7 +208,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_setting_of_kafka_3_that_is_out_of_range_is_named_with_what_applies() {
+    fn out_of_range_kafka_3_setting_is_reported_with_applied_value() {
         let topic = TopicRecord {
             name: "audit".into(),
             topic_id: Uuid::from_u128(7),

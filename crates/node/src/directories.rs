@@ -1,4 +1,4 @@
-//! The log directories of a node, opened, and the cluster that they belong to.
+//! Opens a node's log directories and determines their cluster ID.
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -14,25 +14,29 @@ use crate::Ports;
 use crate::assembly::random_id;
 use crate::parts::metadata_partition;
 
-/// A log directory as the start has found it.
+/// The state of a log directory at startup.
 #[derive(Clone, PartialEq, Eq, Debug)]
+// RENAME FoundDirectory DirectorySummary
 pub struct FoundDirectory {
-    /// Where it is.
     pub path: PathBuf,
-    /// How many partitions it has, without the metadata log; or how its disk failed.
+    /// Number of partitions, excluding the metadata log, or the error that took the directory
+    /// offline.
     pub partitions: Result<usize, String>,
 }
 
-/// The directories, held by this process for as long as the value lives.
+/// A node's directories, which stay locked until they are dropped.
 pub(crate) struct Directories {
-    /// Those of `log.dirs`: some may be offline.
+    /// The directories in `log.dirs`. Some may be offline.
     pub(crate) log_dirs: OpenedDirectories,
-    /// `metadata.log.dir` where it is none of them.
+    /// `metadata.log.dir`, if it is not in `log.dirs`.
+    // RENAME apart separate_metadata_dir
     pub(crate) apart: Option<LogDirectory>,
+    // RENAME of_metadata metadata_path
     of_metadata: PathBuf,
-    /// The cluster that all of them belong to; none where they are new, and the node has to learn it from others.
+    /// The cluster ID of the directories. `None` if they are new and the node must learn the ID
+    /// from other nodes.
     pub(crate) cluster_id: Option<String>,
-    /// Closes cached log files for operations that find no free file descriptor.
+    /// A disk wrapper that closes cached log files when an operation runs out of file descriptors.
     pub(crate) disk: Arc<dyn Disk>,
 }
 
@@ -63,7 +67,7 @@ impl Directories {
         })
     }
 
-    /// The newest controller that was heard of.
+    /// Returns the highest controller epoch recorded in any directory.
     pub(crate) fn controller_epoch(&self) -> ControllerEpoch {
         let written = self
             .log_dirs
@@ -73,13 +77,14 @@ impl Directories {
         written.max().unwrap_or(ControllerEpoch::NONE)
     }
 
-    /// What was found in need of a person's eye.
+    /// Returns the problems found on disk that need an operator's attention.
     pub(crate) fn warnings(&self) -> Vec<String> {
         let all = self.log_dirs.open.iter().chain(&self.apart);
         all.flat_map(LogDirectory::warnings).cloned().collect()
     }
 
-    /// All of them, with what is in them.
+    /// Returns a summary of each directory, including offline ones.
+    // RENAME found summaries
     pub(crate) fn found(&self) -> Vec<FoundDirectory> {
         let metadata = metadata_partition();
         let open = self.log_dirs.open.iter().chain(&self.apart);
@@ -108,7 +113,7 @@ impl Directories {
         }
     }
 
-    /// The directory of some partition that is kept here, other than the metadata log's.
+    /// Returns the path of any partition on this node other than the metadata log.
     pub(crate) fn any_partition(&self) -> Option<PathBuf> {
         let metadata = metadata_partition();
         let all = self.log_dirs.open.iter().chain(&self.apart);
@@ -121,7 +126,8 @@ impl Directories {
         Some(path.join(&found.name))
     }
 
-    /// The directory of the metadata log.
+    /// Returns the directory that holds the metadata log.
+    // RENAME of_metadata metadata_directory
     pub(crate) fn of_metadata(&self) -> Result<&LogDirectory, LogError> {
         match &self.apart {
             Some(apart) => Ok(apart),
@@ -130,7 +136,8 @@ impl Directories {
     }
 }
 
-/// The id of a new cluster that has one voter, this node: there is nobody to agree with.
+/// Generates a cluster ID if this node is the only voter and therefore needs no agreement.
+// RENAME founded_alone new_single_voter_cluster_id
 fn founded_alone(config: &BrokerConfig, ports: &Ports) -> Option<String> {
     let votes_alone = config.roles.controller && config.quorum.voters.len() == 1;
     let alone = votes_alone && config.zookeeper.is_none();

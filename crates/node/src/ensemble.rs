@@ -1,4 +1,4 @@
-//! How a node reaches its ensemble, out of its settings.
+//! Derives the ZooKeeper client settings from a node's configuration.
 
 use std::time::Duration;
 
@@ -6,12 +6,15 @@ use environment::{Access, Endpoint, EnsembleSettings, EnsembleTls, Login};
 use metadata_store::secure_access;
 use settings::ZookeeperConfig;
 
-/// A node waits so long at least for an ensemble that starts at the same time, and gives up before its broker does, whose message
-/// would not name ZooKeeper.
+/// Minimum timeout of the first connection. It is long enough for ZooKeeper servers that start
+/// together with the node, but expires before the broker's own timeout, whose error would not
+/// mention ZooKeeper.
 const FIRST_CONNECTION_MIN: Duration = Duration::from_secs(50);
 
-/// The driver's settings for the ensemble of `zookeeper.connect`: the same for a node, and for a command that looks into it.
+/// Returns the client settings for the servers in `zookeeper.connect`. Used by nodes and by
+/// commands that read ZooKeeper.
 #[must_use]
+// RENAME ensemble_settings zookeeper_client_settings
 pub fn ensemble_settings(config: &ZookeeperConfig) -> EnsembleSettings {
     let servers = config.servers.iter();
     let servers = servers.map(|(host, port)| Endpoint {

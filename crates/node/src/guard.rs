@@ -1,4 +1,5 @@
-//! Logins of a node: before it where its listeners have SASL, and its own at others.
+//! Sets up SASL for a node: authentication on its listeners, and the credentials for its outgoing
+//! connections.
 
 use std::collections::BTreeMap;
 use std::fmt::Display;
@@ -16,7 +17,7 @@ use settings::{BrokerConfig, SaslConfig, Secret, SigningKeys};
 
 use crate::{KeyServers, Ports};
 
-/// Writes a login into the audit log.
+/// Writes an authentication attempt to the audit log.
 fn audit(report: LoginReport<'_>) {
     let client = Client {
         principal: Arc::new(report.principal.clone()),
@@ -43,6 +44,7 @@ fn audit(report: LoginReport<'_>) {
     tracing::info!(target: AUDIT, "{line}");
 }
 
+// RENAME OfBroker BrokerCredentialSource
 struct OfBroker(Arc<Broker>, Arc<dyn KeyServers>);
 
 impl Knows for OfBroker {
@@ -58,7 +60,8 @@ impl Knows for OfBroker {
         false
     }
 
-    /// The guard holds a broker's logins until the broker is ready, which implies that it has caught up.
+    /// The guard delays authentication until the broker is ready, which implies that it has caught
+    /// up.
     fn is_caught_up(&self) -> bool {
         true
     }
@@ -88,6 +91,7 @@ enum ControllerSasl {
     Dynamic(Arc<ListenerSecurity>),
 }
 
+// RENAME OfController ControllerCredentialSource
 struct OfController(Arc<Controller>, ControllerSasl, Arc<dyn KeyServers>);
 
 impl Knows for OfController {
@@ -127,8 +131,10 @@ impl Knows for OfController {
     }
 }
 
-/// With what a node logs in at others. In ZooKeeper mode the controller is reached like a broker.
+/// Returns the credentials with which this node authenticates to other nodes. In ZooKeeper mode the
+/// controller is reached on the inter-broker listener.
 #[must_use]
+// RENAME node_logins node_credentials
 pub fn node_logins(config: &BrokerConfig) -> NodeLogins {
     let at = |listener: &String| config.sasl.get(listener)?.own.clone();
     let brokers = at(&config.inter_broker_listener_name);
@@ -139,11 +145,13 @@ pub fn node_logins(config: &BrokerConfig) -> NodeLogins {
     }
 }
 
+// RENAME has_logins has_sasl_listener
 fn has_logins(listeners: &BTreeMap<String, SaslConfig>) -> bool {
     listeners.values().any(|sasl| sasl.uses.accepts)
 }
 
-/// `node` is the broker, or what it is a part of.
+/// Wraps `node` in a SASL guard if any listener needs one. `node` is `broker` itself or the
+/// combined node that contains it.
 #[must_use]
 pub fn guard_broker(node: Arc<dyn Node>, broker: &Arc<Broker>, ports: &Ports) -> Arc<dyn Node> {
     if !has_logins(&broker.listener_security().config().sasl) {
@@ -153,7 +161,8 @@ pub fn guard_broker(node: Arc<dyn Node>, broker: &Arc<Broker>, ports: &Ports) ->
     Arc::new(Guard::new(node, Arc::clone(&ports.entropy), true, knows))
 }
 
-/// A controller with listeners of its own. `broker` is the broker of the same node, if there is one.
+/// Wraps a controller in a SASL guard if any of its own listeners needs one. `broker` is the broker
+/// of the same node, if there is one.
 #[must_use]
 pub fn guard_controller(
     controller: Arc<Controller>,

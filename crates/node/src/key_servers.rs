@@ -7,17 +7,16 @@ use settings::SigningKeys;
 
 /// Caches the key sets of authorization servers and files, and refreshes them in the background.
 pub trait KeyServers: Send + Sync {
-    /// Returns the cached keys. Never waits for a server.
-    ///
-    /// # Errors
-    /// Why there are no keys.
+    /// Returns the cached keys, or the reason why there are none. Never waits for a server.
+    // RENAME newest cached_keys
     fn newest(&self, source: &SigningKeys) -> Result<Arc<KeySet>, String>;
 
     /// Requests an early refresh, because a token names an unknown key.
+    // RENAME fetch_soon request_refresh
     fn fetch_soon(&self, source: &SigningKeys);
 }
 
-/// For nodes that never verify tokens.
+/// A stub for nodes that never verify tokens.
 #[derive(Clone, Copy, Debug)]
 pub struct NoKeyServers;
 

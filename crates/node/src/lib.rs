@@ -1,11 +1,13 @@
-//! Puts a node together: log directories, controller and broker, from typed settings and the ports of its environment.
+//! Builds a node (log directories, controller and broker) from its configuration and environment.
 //!
-//! Used by the binary and the simulator, so that a simulated start is the real one. The crate opens what is on the
-//! disk and hands each part what it stands on; it builds no port, listens nowhere and decides nothing about a cluster.
+//! Both the binary and the simulator use this crate, so a simulated node starts exactly like a real
+//! one. It opens the log directories and passes each component its dependencies. The caller
+//! provides the environment and binds the listeners.
 
 mod assembly;
 mod combined;
 mod directories;
+// RENAME ensemble zookeeper
 mod ensemble;
 mod guard;
 mod key_servers;
@@ -25,18 +27,19 @@ pub use key_servers::{KeyServers, NoKeyServers};
 pub use parts::{ControllerParts, controller_settings, in_memory_controller};
 pub use peers::NodeLogins;
 
-/// What a node stands on.
+/// The environment that a node runs in.
 #[derive(Clone)]
+// RENAME Ports NodeEnvironment
 pub struct Ports {
-    /// Where its directories are.
+    /// The file system that holds the node's directories.
     pub disk: Arc<dyn Disk>,
-    /// Where its ids come from: another run, other ids.
+    /// The source of random IDs, which must differ between runs.
     pub entropy: Arc<dyn Entropy>,
-    /// For what is measured while the node works.
+    /// The clock for latency measurements.
     pub clock: Arc<dyn Clock>,
-    /// The moment of the start.
+    /// The startup time.
     pub now: Now,
-    /// Authorization servers.
+    /// The source of OAuth signing keys.
     pub key_servers: Arc<dyn KeyServers>,
     /// Key stores and config providers, for dynamic security settings.
     pub security: Arc<dyn broker::SecurityPlatform>,

@@ -1,4 +1,5 @@
-//! The parts of a node's settings that its controller and its broker get.
+//! Derives the controller's and the broker's settings from the node configuration, and creates
+//! both.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -11,25 +12,27 @@ use metadata::internal_topics::{CLUSTER_METADATA, CLUSTER_METADATA_ID};
 use metadata_store::{BrokerAddress, ZookeeperSettings};
 use partition_log::{LogConfig, OpenedDirectories};
 use settings::{BrokerConfig, Listener, SecurityProtocol, ZookeeperConfig};
-use types::{BrokerId, ControllerEpoch, PartitionIndex, TopicName, TopicPartition};
+use types::{BrokerId, PartitionIndex, TopicName, TopicPartition};
 
 use crate::Ports;
 use crate::assembly::{AssemblyError, random_id};
 use crate::directories::Directories;
 use crate::ensemble::ensemble_settings;
 
-/// A port that refuses answers at once: without a pause the quorum would do nothing but dial it.
+/// Minimum retry backoff. A refused connection fails immediately, so without a backoff the quorum
+/// would reconnect in a busy loop.
 const RETRY_BACKOFF_MIN: Duration = Duration::from_millis(1);
 
-/// A controller, and what it wanted done when it was made.
+/// A new controller and its initial outputs.
 pub struct ControllerParts {
-    /// The controller.
     pub node: Arc<Controller>,
-    /// To be carried out before anything else.
+    /// Outputs that the driver must execute before anything else.
+    // RENAME first initial_outputs
     pub first: Vec<Output>,
 }
 
-/// Where the broker of this process reaches the controller, if that is alone and has no listener of its own: through memory.
+/// Returns the in-memory endpoint at which the broker reaches a controller in the same process, if
+/// that controller has no listener of its own.
 #[must_use]
 pub fn in_memory_controller(config: &BrokerConfig) -> Option<Endpoint> {
     let mut listeners = config.listeners.iter();
@@ -41,7 +44,7 @@ pub fn in_memory_controller(config: &BrokerConfig) -> Option<Endpoint> {
     })
 }
 
-/// The controllers and where they are reached.
+/// Returns the endpoint of each quorum voter.
 pub(crate) fn voters(config: &BrokerConfig) -> BTreeMap<BrokerId, Endpoint> {
     if let Some(endpoint) = in_memory_controller(config) {
         return BTreeMap::from([(config.node_id, endpoint)]);
@@ -54,7 +57,6 @@ pub(crate) fn voters(config: &BrokerConfig) -> BTreeMap<BrokerId, Endpoint> {
     voters.map(|voter| (voter.id, endpoint(voter))).collect()
 }
 
-/// The metadata log's.
 pub(crate) fn metadata_partition() -> TopicPartition {
     TopicPartition {
         topic: TopicName::trusted(CLUSTER_METADATA),
@@ -106,7 +108,8 @@ pub(crate) fn make_controller(
     })
 }
 
-/// What the node tells others of its listeners.
+/// Returns the node's advertised listeners.
+// RENAME reported advertised_endpoints
 fn reported(config: &BrokerConfig) -> Vec<metadata::Endpoint> {
     let endpoint = |listener: &Listener| metadata::Endpoint {
         name: listener.name.as_str().into(),
@@ -126,7 +129,9 @@ fn security_protocol(protocol: SecurityProtocol) -> metadata::SecurityProtocol {
     }
 }
 
-/// What a broker registers: the listener that it uses between brokers comes first, as in Kafka, so that the others know it.
+/// Returns the endpoints that a broker registers. As in Kafka, the inter-broker listener comes
+/// first so that other brokers can identify it.
+// RENAME registered registration_endpoints
 fn registered(config: &BrokerConfig) -> Vec<metadata::Endpoint> {
     let mut endpoints = reported(config);
     endpoints.sort_by_key(|endpoint| *endpoint.name != *config.inter_broker_listener_name);
@@ -138,8 +143,9 @@ pub(crate) fn make_controller_on_zookeeper(
     zookeeper: &ZookeeperConfig,
     ports: &Ports,
     voters: &BTreeMap<BrokerId, Endpoint>,
-    (cluster_id, epoch_seen): (Option<String>, ControllerEpoch),
+    directories: &Directories,
 ) -> Result<ControllerParts, AssemblyError> {
+    let cluster_id = directories.cluster_id.clone();
     let proposed = random_id(&*ports.entropy).to_string();
     let store = ZookeeperSettings {
         node: config.node_id,
@@ -151,7 +157,7 @@ pub(crate) fn make_controller_on_zookeeper(
         },
         cluster_id: cluster_id.clone(),
         proposed_cluster_id: proposed.clone(),
-        epoch_seen,
+        epoch_seen: directories.controller_epoch(),
     };
     let defaults = ControllerSettings::new(
         config.node_id,
@@ -174,7 +180,7 @@ pub(crate) fn make_controller_on_zookeeper(
     })
 }
 
-/// What the settings of a node tell its controller, whatever store that stands on; the rest is as in `defaults`.
+/// Returns `defaults`, overridden with the configured settings that apply to every metadata store.
 #[must_use]
 pub fn controller_settings(
     config: &BrokerConfig,
@@ -212,7 +218,7 @@ pub fn controller_settings(
     }
 }
 
-/// The protocol of the controllers' listener, which may be only at other nodes.
+/// Returns the security protocol of the controller listener, which this node may not have itself.
 fn protocol_of(config: &BrokerConfig, listener: Option<&String>) -> metadata::SecurityProtocol {
     let has_tls = listener.is_some_and(|name| config.tls.contains_key(name));
     let has_sasl = listener.is_some_and(|name| config.sasl.contains_key(name));

@@ -1,7 +1,8 @@
-//! The driver with almost nothing behind it: what its own share of a request costs. A request whose ninth byte is `a` is
-//! appended to a preallocated file and answered briefly; with `f` the first megabyte of the file is sent.
+//! A minimal node for measuring the driver's overhead per request. If the ninth byte of a request
+//! is `a`, the request is appended to a preallocated file and gets a short response. If it is `f`,
+//! the response is the first megabyte of the file.
 //!
-//! `append_and_send FILE` prints the port and serves until it is killed.
+//! `append_and_send FILE` prints its port and serves until it is killed.
 
 use std::path::Path;
 use std::sync::Arc;

@@ -10,10 +10,9 @@ const INITIAL_BACKLOG: i32 = 128;
 
 /// Opens a non-blocking listener whose connections have TCP keepalive enabled.
 ///
-/// An empty host and `0.0.0.0` accept both IPv4 and IPv6, as in Java, or IPv4 alone if the port is not available for IPv6.
-///
-/// # Errors
-/// The host does not resolve, is not an address of this machine, or the port is in use.
+/// An empty host and `0.0.0.0` accept both IPv4 and IPv6, as in Java, or IPv4 alone if the port is
+/// not available for IPv6. Fails if the host does not resolve to a local address or the port is in
+/// use.
 pub fn bind_listener(host: &str, port: u16) -> io::Result<TcpListener> {
     let listener = if is_wildcard(host) {
         bind_dual_stack(port).or_else(|_| TcpListener::bind((Ipv4Addr::UNSPECIFIED, port)))?

@@ -1,18 +1,20 @@
-//! Reading buffers that connections of one thread share: the last one used is still in its cache, and a connection that
-//! waits holds none.
+//! A per-thread pool of read buffers. Idle connections hold no buffer, and the most recently used
+//! buffer is likely still in the CPU cache.
 
 use std::cell::RefCell;
 
 use bytes::BytesMut;
 
-/// What one thread keeps, in bytes.
+/// Maximum total capacity of a thread's pooled buffers, in bytes.
+// RENAME KEPT_BYTES_MAX POOLED_BYTES_MAX
 const KEPT_BYTES_MAX: usize = 2 << 20;
 
 thread_local! {
     static BUFFERS: RefCell<Vec<BytesMut>> = const { RefCell::new(Vec::new()) };
 }
 
-/// An empty buffer of at least `bytes`.
+/// Returns an empty buffer with a capacity of at least `bytes`.
+// RENAME take acquire
 pub(crate) fn take(bytes: usize) -> BytesMut {
     BUFFERS
         .with_borrow_mut(|buffers| {
@@ -24,7 +26,8 @@ pub(crate) fn take(bytes: usize) -> BytesMut {
         .unwrap_or_else(|| BytesMut::with_capacity(bytes))
 }
 
-/// Takes a buffer back. The one that was used longest ago makes space.
+/// Returns a buffer to the pool, evicting the least recently used buffers if the pool is full.
+// RENAME give release
 pub(crate) fn give(buffer: BytesMut) {
     BUFFERS.with_borrow_mut(|buffers| {
         buffers.push(buffer);

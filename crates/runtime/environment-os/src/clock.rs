@@ -1,11 +1,12 @@
-//! The machine's clocks and its entropy.
+//! The operating system's clocks and random number generator.
 
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use environment::{Clock, Entropy};
 use types::{Instant, Now, Timestamp};
 
-/// Both clocks of the machine. Monotonic time starts at one second when the clock is made.
+/// The system's monotonic and wall clocks. Monotonic time starts at one second when the clock is
+/// created.
 #[derive(Clone, Copy, Debug)]
 pub struct OsClock {
     start: std::time::Instant,
@@ -22,7 +23,6 @@ impl Default for OsClock {
 }
 
 impl OsClock {
-    /// A clock that starts now.
     #[must_use]
     pub fn new() -> Self {
         Self::default()
@@ -42,16 +42,16 @@ impl Clock for OsClock {
     }
 }
 
-/// The operating system's random bytes.
+/// The operating system's random number generator.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct OsEntropy;
 
 impl Entropy for OsEntropy {
-    /// # Panics
-    /// When the operating system has none: ids that are not unique would destroy data.
+    /// Panics if the operating system provides no random bytes, because duplicate IDs could destroy
+    /// data.
     fn fill(&self, buffer: &mut [u8]) {
         if let Err(error) = getrandom::fill(buffer) {
-            panic!("the operating system gives no random bytes: {error}");
+            panic!("cannot get random bytes from the operating system: {error}");
         }
     }
 }

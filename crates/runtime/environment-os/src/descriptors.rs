@@ -1,15 +1,16 @@
-//! The file descriptors of this process: how many it may have, and how many of them connections leave to files.
+//! The process's file descriptor limit, and the reserve that keeps connections from using it up.
 
 use std::os::fd::{AsFd, AsRawFd as _};
 
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 
-/// The part of all descriptors that clients leave to logs and to connections between nodes.
+/// One in this many descriptors is reserved for log files and inter-node connections.
 const RESERVED_SHARE: u64 = 8;
-/// The most that are reserved.
+/// Maximum number of reserved descriptors.
 const RESERVED_MAX: u64 = 512;
 
-/// Raises the soft limit of open files to the hard limit, as a Java process does at its start. Returns the limit that holds.
+/// Raises the soft limit on open files to the hard limit, as the JVM does at startup. Returns the
+/// limit in effect.
 pub fn raise_open_files_limit() -> u64 {
     let Rlimit { current, maximum } = getrlimit(Resource::Nofile);
     if current != maximum {
@@ -19,7 +20,7 @@ pub fn raise_open_files_limit() -> u64 {
         };
         if let Err(error) = setrlimit(Resource::Nofile, raised) {
             tracing::warn!(
-                "the limit of open files stays at {}, because it cannot be raised: {error}. Set it before the start (ulimit -n, \
+                "cannot raise the open file limit above {}: {error}. Set it before starting Highwater (ulimit -n, \
                  LimitNOFILE of systemd)",
                 limit()
             );
@@ -28,19 +29,19 @@ pub fn raise_open_files_limit() -> u64 {
     limit()
 }
 
-/// How many descriptors this process may have.
+/// Returns the soft limit on open files.
 pub(crate) fn limit() -> u64 {
     getrlimit(Resource::Nofile).current.unwrap_or(u64::MAX)
 }
 
-/// Whether a new connection has a descriptor that is reserved. The system gives out the lowest number that is free, so all lower
-/// ones were in use.
+/// Returns whether a new connection's descriptor is in the reserved range. The kernel always
+/// allocates the lowest free number, so all lower descriptors were in use.
 pub(crate) fn is_reserved(connection: &impl AsFd, privileged: bool) -> bool {
     let number = u64::try_from(connection.as_fd().as_raw_fd()).unwrap_or(0);
     number >= first_reserved(limit(), privileged)
 }
 
-/// Brokers and controllers may use half of what clients may not.
+/// Returns the lowest reserved descriptor. Privileged listeners may use half of the reserve.
 fn first_reserved(limit: u64, privileged: bool) -> u64 {
     let reserved = (limit / RESERVED_SHARE).min(RESERVED_MAX);
     limit - if privileged { reserved / 2 } else { reserved }
@@ -51,7 +52,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_soft_limit_is_raised_to_the_hard_one() {
+    fn soft_limit_is_raised_to_hard_limit() {
         let maximum = getrlimit(Resource::Nofile).maximum;
         let lower = maximum.map_or(1000, |maximum| maximum - 1);
         let lowered = Rlimit {
@@ -64,7 +65,7 @@ mod tests {
     }
 
     #[test]
-    fn clients_leave_an_eighth_of_the_descriptors_and_nodes_a_sixteenth() {
+    fn reserve_is_one_eighth_for_clients_and_one_sixteenth_for_nodes() {
         assert_eq!(first_reserved(1024, false), 896);
         assert_eq!(first_reserved(1024, true), 960);
         assert_eq!(first_reserved(1_000_000, false), 999_488);

@@ -1,4 +1,4 @@
-//! The file system, and open files of it.
+//! Implements [`Disk`] and [`File`] on the local file system.
 
 mod blocking;
 mod mount_id;
@@ -19,10 +19,11 @@ use rustix::io::{Errno, ReadWriteFlags};
 
 use crate::locks::FileLock;
 
-/// Slices in one `pwritev`; the system's own limit is 1024.
+/// Maximum number of slices per `pwritev`. The kernel's limit is 1024.
 const SLICES_MAX: usize = 64;
 
-/// Read errors that come from the storage, and not from a socket or a lack of resources.
+/// Read errors that indicate a storage failure, as opposed to a socket error or a lack of
+/// resources.
 const STORAGE_ERRORS: [Errno; 7] = [
     Errno::IO,
     Errno::BADMSG,
@@ -33,7 +34,7 @@ const STORAGE_ERRORS: [Errno; 7] = [
     Errno::STALE,
 ];
 
-/// The file system of this machine.
+/// The local file system.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct OsDisk;
 
@@ -72,7 +73,7 @@ impl Disk for OsDisk {
             } else {
                 match entry.metadata() {
                     Ok(metadata) => metadata.len(),
-                    // Removed since it was listed.
+                    // The file was removed after it was listed.
                     Err(error) if error.kind() == io::ErrorKind::NotFound => continue,
                     Err(error) => return Err(error),
                 }
@@ -142,25 +143,25 @@ impl Disk for OsDisk {
 #[derive(Debug)]
 pub struct OsFile {
     file: fs::File,
-    /// Device of the file system: what is flushed in parallel is limited for each.
+    /// The device number. Flush parallelism is limited per device.
     device: OnceLock<u64>,
-    /// End of the furthest write through this handle.
+    /// The highest end position written through this handle.
     written_end: AtomicU64,
     /// The first storage error of a read.
     read_failure: OnceLock<Errno>,
 }
 
-/// What was written so shortly before the end of a file is still in memory.
+/// Data within this many bytes of the last written position is assumed to be in the page cache.
 const RECENT_BYTES: u64 = 16 << 20;
 
 impl OsFile {
-    /// Whether the bytes from `position` on are among the last that this process wrote.
+    /// Returns whether `position` is within the last [`RECENT_BYTES`] written through this handle.
     pub(crate) fn is_recent(&self, position: u64) -> bool {
         let written_end = self.written_end.load(Ordering::Relaxed);
         position < written_end && position + RECENT_BYTES >= written_end
     }
 
-    /// Whether reading the range would not wait for the disk, as far as its first and last byte tell.
+    /// Returns whether the range is in the page cache, judging by its first and last byte.
     pub(crate) fn is_in_memory(&self, position: u64, len: u64) -> bool {
         if self.is_recent(position) {
             return true;
@@ -172,12 +173,14 @@ impl OsFile {
                 let mut slices = [IoSliceMut::new(&mut byte)];
                 let read =
                     rustix::io::preadv2(&self.file, &mut slices, position, ReadWriteFlags::NOWAIT);
-                // Where the file system cannot tell, the range is sent and may wait.
+                // If the file system does not support `RWF_NOWAIT`, send the range and risk
+                // blocking.
                 !matches!(read, Err(Errno::AGAIN))
             })
     }
 
     /// Records and logs the error of a read or of `sendfile`, if it is the first storage error.
+    // RENAME note_read_error record_read_error
     pub(crate) fn note_read_error(&self, error: &io::Error) {
         let errno = Errno::from_io_error(error).filter(|errno| STORAGE_ERRORS.contains(errno));
         if errno.is_some_and(|errno| self.read_failure.set(errno).is_ok()) {
@@ -188,7 +191,7 @@ impl OsFile {
     }
 
     pub(crate) fn device(&self) -> u64 {
-        // A file that cannot be examined fails again when it is used.
+        // If `fstat` fails, the next operation on the file will report the error.
         *self
             .device
             .get_or_init(|| self.file.metadata().map_or(0, |found| found.dev()))
@@ -275,7 +278,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_written_in_parts_is_read_back_and_space_is_no_length() {
+    fn vectored_write_is_read_back_and_preallocation_keeps_length() {
         let dir = tempfile::tempdir().expect("a directory");
         let disk = OsDisk;
         let path = dir.path().join("a/b");
@@ -322,7 +325,7 @@ mod tests {
     }
 
     #[test]
-    fn a_lock_is_held_once() {
+    fn lock_is_exclusive_until_dropped() {
         let dir = tempfile::tempdir().expect("a directory");
         let path = dir.path().join(".lock");
         let held = OsDisk.lock(&path).expect("free");

@@ -1,4 +1,5 @@
-//! The file system for a dry run: changes are checked and kept in memory, and the disk stays as it is.
+//! A file system for dry runs, which checks changes and keeps them in memory without touching the
+//! disk.
 
 use std::any::Any;
 use std::collections::{BTreeMap, BTreeSet};
@@ -14,26 +15,27 @@ use rustix::fs::{Access, AtFlags, CWD};
 use crate::OsDisk;
 use crate::locks::{held, holder};
 
-/// Shows the files of this machine as they would be after the changes. A change fails where this process may not make it, or
-/// the volume is full.
+/// An in-memory overlay on the local file system. A change fails if the process lacks permission
+/// for it or the volume is full.
 #[derive(Debug, Default)]
 pub struct DryRunDisk {
     changes: Mutex<BTreeMap<PathBuf, Change>>,
     ignores_locks: bool,
-    /// Processes that hold a lock that was ignored.
+    /// IDs of the processes whose locks were ignored.
     holders: Mutex<BTreeSet<u32>>,
 }
 
-/// What would be at a path.
+/// The overlay's entry for a path.
 #[derive(Clone, Debug)]
 enum Change {
+    // RENAME Nothing Removed
     Nothing,
     Directory,
     File(Arc<DryRunFile>),
 }
 
 impl DryRunDisk {
-    /// The same for a directory that another process may use at the moment.
+    /// Creates an overlay that accepts directories locked by another process.
     #[must_use]
     pub fn ignoring_locks() -> Self {
         Self {
@@ -42,7 +44,7 @@ impl DryRunDisk {
         }
     }
 
-    /// Processes that use directories of which the lock was ignored.
+    /// Returns the IDs of the processes whose locks were ignored.
     pub fn holders(&self) -> BTreeSet<u32> {
         lock(&self.holders).clone()
     }
@@ -51,11 +53,13 @@ impl DryRunDisk {
         lock(&self.changes)
     }
 
+    // RENAME change record_change
     fn change(&self, path: &Path, change: Change) {
         self.changes().insert(path.to_owned(), change);
     }
 
-    /// What a change has put at a path; none where the disk says what is there.
+    /// Returns the overlay's entry for `path`, or `None` if the path is unchanged.
+    // RENAME changed change_at
     fn changed(&self, path: &Path) -> Option<Change> {
         let changes = self.changes();
         let is_removed = |parent| matches!(changes.get(parent), Some(Change::Nothing));
@@ -90,8 +94,8 @@ impl DryRunDisk {
     }
 }
 
-/// Whether a volume has no space for this process. The last blocks are reserved for root; a file system without a size is not
-/// full.
+/// Returns whether a volume has no space left for this process. The last blocks are reserved for
+/// root. A file system that reports no size is never full.
 fn is_full(path: &Path) -> io::Result<bool> {
     let volume = rustix::fs::statvfs(path)?;
     let free = match rustix::process::geteuid().is_root() {
@@ -105,7 +109,8 @@ fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// The directory of a path without one is the current directory.
+/// Maps an empty path to the current directory.
+// RENAME or_here or_current_dir
 fn or_here(path: &Path) -> &Path {
     match path.as_os_str().is_empty() {
         true => Path::new("."),
@@ -113,6 +118,7 @@ fn or_here(path: &Path) -> &Path {
     }
 }
 
+// RENAME may_write check_access
 fn may_write(path: &Path, access: Access) -> io::Result<()> {
     Ok(rustix::fs::accessat(CWD, path, access, AtFlags::EACCESS)?)
 }
@@ -270,13 +276,13 @@ impl Disk for DryRunDisk {
     }
 }
 
-/// A file of which changes are kept in memory.
+/// A file whose changes are kept in memory.
 #[derive(Debug)]
 struct DryRunFile(Mutex<Content>);
 
 #[derive(Debug)]
 enum Content {
-    /// The first bytes of a file that nothing was written to.
+    /// The first `len` bytes of a real file that has not been written to.
     Stored {
         file: Arc<dyn File>,
         len: u64,
@@ -285,6 +291,7 @@ enum Content {
 }
 
 impl Content {
+    // RENAME written make_writable
     fn written(&mut self) -> io::Result<&mut Vec<u8>> {
         if let Self::Stored { file, len } = self {
             let mut bytes = vec![0; size(*len)?];
@@ -372,7 +379,8 @@ impl File for DryRunFile {
 mod tests {
     use super::*;
 
-    /// Whatever is done in a folder that has the file `a/old`.
+    /// Applies every kind of change to a directory that contains `a/old` and `a/kept`.
+    // RENAME change apply_changes
     fn change(disk: &dyn Disk, folder: &Path) -> io::Result<()> {
         let (old, new) = (folder.join("a/old"), folder.join("b/c/new"));
         disk.write_atomically(&old, b"changed")?;
@@ -387,7 +395,7 @@ mod tests {
         kept.set_len(3)
     }
 
-    /// Names and contents below a folder.
+    /// Returns the paths and contents of everything under a directory.
     fn content(disk: &dyn Disk, folder: &Path) -> Vec<(PathBuf, Vec<u8>)> {
         let mut found = Vec::new();
         for entry in disk.list(folder).expect("listed") {
@@ -405,7 +413,7 @@ mod tests {
     }
 
     #[test]
-    fn a_dry_run_sees_its_changes_and_the_disk_has_none() {
+    fn dry_run_sees_its_changes_without_modifying_disk() {
         let folder = tempfile::tempdir().expect("a folder");
         let folder = folder.path();
         fs::create_dir(folder.join("a")).expect("created");
@@ -421,7 +429,7 @@ mod tests {
     }
 
     #[test]
-    fn a_dry_run_fails_as_a_real_one_does() {
+    fn dry_run_fails_with_same_errors_as_real_disk() {
         let folder = tempfile::tempdir().expect("a folder");
         let file = folder.path().join("file");
         fs::write(&file, "").expect("written");

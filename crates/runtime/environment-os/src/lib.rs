@@ -1,8 +1,11 @@
-//! The real environment: files, sockets, clock and threads.
+//! The production environment: files, sockets, clocks and threads.
 //!
-//! [`Driver`] runs the nodes of one process: it accepts and dials, calls [`environment::Node`], and carries out what comes back.
-//! It decides nothing. The data path has no queue and no hand-off: the task of a connection reads, calls the node, and
-//! writes. Controllers, and calls on the control lanes, run on a thread of their own, so that no disk can hold them up.
+//! [`Driver`] runs the nodes of a process. It accepts and opens connections, calls
+//! [`environment::Node`] and executes the outputs, but makes no decisions itself.
+//!
+//! There is no request queue: a connection's task reads a request, calls the node and writes the
+//! response. Controllers and calls on control lanes run on a separate thread, so that a slow disk
+//! cannot delay them.
 
 mod bind;
 mod buffers;
@@ -14,6 +17,7 @@ mod dry_run;
 mod locks;
 mod read_ahead;
 mod text_file;
+// RENAME tls_rules reloadable_tls
 mod tls_rules;
 
 pub use bind::bind_listener;

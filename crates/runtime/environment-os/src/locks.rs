@@ -67,7 +67,8 @@ impl Drop for FileLock {
     }
 }
 
-/// Returns whether both kinds of lock are now excluded for other processes.
+/// Locks the file against both `flock` and `fcntl`. Returns `false` if another process holds
+/// either.
 fn lock_both(file: &File) -> io::Result<bool> {
     if !is_granted(flock(file, NonBlockingLockExclusive))? {
         return Ok(false);
@@ -94,8 +95,8 @@ fn is_granted(result: Result<(), Errno>) -> io::Result<bool> {
     }
 }
 
-/// The process that holds a lock on a file. None if no process does, or the system does not say which: it may run in another
-/// container.
+/// Returns the ID of the process that has locked the file. `None` if there is none, or if it is not
+/// visible, for example from another container.
 pub(crate) fn holder(file: &Metadata) -> Option<u32> {
     let locks = fs::read_to_string("/proc/locks").unwrap_or_default();
     let device = file.dev();
@@ -111,7 +112,8 @@ pub(crate) fn holder(file: &Metadata) -> Option<u32> {
     })
 }
 
-/// The error of a lock that another process holds.
+/// Returns the error for a lock that is already held.
+// RENAME held lock_held_error
 pub(crate) fn held(process: Option<u32>) -> io::Error {
     let holder = process.map_or_else(
         || "another process".to_owned(),

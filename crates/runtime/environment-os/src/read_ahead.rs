@@ -1,4 +1,5 @@
-//! A socket below TLS. The TLS library asks for 4 KB at a time, and each would be a system call.
+//! Read buffering for TLS sockets. rustls reads 4 KB at a time, which would otherwise cost one
+//! system call each.
 
 use std::io::{self, IoSlice};
 use std::pin::{Pin, pin};
@@ -10,17 +11,18 @@ use tokio::net::TcpStream;
 
 use crate::buffers;
 
-/// Bytes of one read from the socket, at most.
+/// Maximum number of bytes per read from the socket.
 const READ_BYTES: usize = 128 << 10;
 
-/// A socket that holds a buffer only while there are unread bytes in it.
+/// A buffered socket that holds a buffer only while it has unread bytes.
 #[derive(Debug)]
 pub(crate) struct ReadAhead {
     socket: TcpStream,
     buffer: BytesMut,
-    /// How much of the buffer was passed on.
+    /// Number of buffered bytes already returned to the reader.
+    // RENAME taken consumed
     taken: usize,
-    /// Bytes that arrived so far. A client must send as much as a buffer holds before it can occupy one.
+    /// Bytes received so far. A client gets no buffer until it has sent enough data to fill one.
     received: usize,
 }
 
@@ -105,7 +107,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn small_reads_get_all_bytes_in_order_and_leave_no_buffer() {
+    async fn small_reads_return_all_bytes_in_order_and_release_buffer() {
         let listener = tokio::net::TcpListener::bind("127.0.0.1:0")
             .await
             .expect("a port");

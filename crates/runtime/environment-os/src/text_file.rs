@@ -1,4 +1,4 @@
-//! Text files that people write, in whatever encoding their editor saves them.
+//! Reads hand-edited text files in any encoding that editors commonly use.
 
 use std::fs;
 use std::io;
@@ -6,20 +6,18 @@ use std::path::Path;
 
 const BYTE_ORDER_MARK: char = '\u{feff}';
 
-/// The text of a file in UTF-8, in UTF-16, or else in ISO-8859-1, which Java reads properties files as. A byte order mark is
-/// no part of the text.
-///
-/// # Errors
-/// When the file cannot be read.
+/// Reads a text file as UTF-8 or UTF-16, falling back to ISO-8859-1, which Java uses for properties
+/// files. Strips a byte order mark.
 pub fn read_text(path: &Path) -> io::Result<String> {
     fs::read(path).map(decoded)
 }
 
+// RENAME decoded decode
 fn decoded(bytes: Vec<u8>) -> String {
     match *bytes.as_slice() {
         [0xff, 0xfe, ref rest @ ..] => utf16(rest, u16::from_le_bytes),
         [0xfe, 0xff, ref rest @ ..] => utf16(rest, u16::from_be_bytes),
-        // Without a mark: text in another encoding has no zero byte.
+        // UTF-16 without a byte order mark. Text in the other encodings has no zero bytes.
         [first, 0, ..] if first != 0 => utf16(&bytes, u16::from_le_bytes),
         [0, second, ..] if second != 0 => utf16(&bytes, u16::from_be_bytes),
         _ => match String::from_utf8(bytes) {
@@ -48,7 +46,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_encoding_of_a_text_is_the_same_text() {
+    fn all_supported_encodings_decode_to_same_text() {
         let text = "# für\r\nnode.id=3\n";
         let units: Vec<u16> = text.encode_utf16().collect();
         let little: Vec<u8> = units.iter().flat_map(|unit| unit.to_le_bytes()).collect();

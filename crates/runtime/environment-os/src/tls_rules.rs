@@ -1,4 +1,4 @@
-//! TLS of connections: certificates and rules that can be replaced while a node runs.
+//! TLS handshakes, with a configuration that can be replaced at runtime.
 
 use std::fmt;
 use std::io;
@@ -13,24 +13,26 @@ use tokio_rustls::{TlsAcceptor, TlsConnector, TlsStream};
 
 use crate::read_ahead::ReadAhead;
 
-/// How long a client may take for its handshake.
+/// Timeout for a client's handshake.
+// RENAME HANDSHAKE_MAX HANDSHAKE_TIMEOUT
 const HANDSHAKE_MAX: Duration = Duration::from_secs(30);
 
-/// Certificates and rules of connections that are accepted (`ServerConfig`) or made (`ClientConfig`). New ones count for
-/// connections that begin from then on.
+/// The TLS configuration of incoming (`ServerConfig`) or outgoing (`ClientConfig`) connections.
+/// Replacing it affects only new connections.
+// RENAME TlsRules ReloadableTls
 pub struct TlsRules<T> {
     current: Arc<RwLock<Arc<T>>>,
     admission: watch::Sender<Admission>,
 }
 
-/// Whether a listener begins handshakes.
+/// Whether a listener may start TLS handshakes.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Admission {
-    /// Its settings are not known yet, and connections wait.
+    /// The listener's settings are not known yet, so connections wait.
     Pending,
-    /// It accepts connections.
+    /// Connections are accepted.
     Open,
-    /// Its settings are unusable, and connections are closed.
+    /// The listener's settings are invalid, so connections are closed.
     Closed,
 }
 
@@ -50,7 +52,6 @@ impl<T> fmt::Debug for TlsRules<T> {
 }
 
 impl<T> TlsRules<T> {
-    /// The rules to begin with.
     #[must_use]
     pub fn new(rules: Arc<T>) -> Self {
         Self {
@@ -59,7 +60,7 @@ impl<T> TlsRules<T> {
         }
     }
 
-    /// Uses others from now on.
+    /// Replaces the configuration for new connections.
     pub fn replace(&self, rules: Arc<T>) {
         *self.current.write().unwrap_or_else(PoisonError::into_inner) = rules;
     }
@@ -69,12 +70,12 @@ impl<T> TlsRules<T> {
     }
 }
 
-/// Why a client did not come in.
+/// The reason why a client's handshake failed.
 #[derive(Debug)]
 pub(crate) struct FailedHandshake {
-    /// For the log.
+    // RENAME why reason
     pub(crate) why: String,
-    /// Whether it is because of the client's certificate, or because it has none.
+    /// Whether the client's certificate was untrusted or missing.
     pub(crate) is_untrusted: bool,
 }
 
@@ -98,7 +99,7 @@ impl TlsRules<ServerConfig> {
         })
     }
 
-    /// Does the handshake of an accepted connection, or says why it failed.
+    /// Performs the server side of the handshake.
     pub(crate) async fn accept(
         &self,
         stream: TcpStream,
@@ -120,7 +121,7 @@ impl TlsRules<ServerConfig> {
 }
 
 impl TlsRules<ClientConfig> {
-    /// Does the handshake with the node `host`, or says why it failed.
+    /// Performs the client side of the handshake with `host`.
     pub(crate) async fn connect(
         &self,
         host: &str,

@@ -1,4 +1,4 @@
-//! The identity that a node receives for a connection.
+//! Tests the principal that a node receives for a connection.
 
 use std::io::{Read, Write};
 use std::net::TcpStream;
@@ -17,7 +17,8 @@ use tls::rustls::{ClientConnection, StreamOwned};
 use tls::{ClientTls, Identity, Offered, ServerTls, client_config, server_config};
 use types::Now;
 
-/// Answers every request with the name of who asks.
+/// Responds to every request with the client's principal.
+// RENAME Tells PrincipalEcho
 struct Tells;
 
 impl Node for Tells {
@@ -61,13 +62,14 @@ fn signed(ca: &Ca, name: &str) -> Identity {
     tls::identity(text.as_bytes(), None, None).expect("an identity")
 }
 
+// RENAME ask request_principal
 fn ask(stream: &mut (impl Read + Write)) -> String {
     let request = [0, 0, 0, 9, 0, 0, 0, 2, 0, 0, 0, 0, 1];
     stream.write_all(&request).expect("sent");
     let mut len = [0; 4];
-    stream.read_exact(&mut len).expect("an answer");
+    stream.read_exact(&mut len).expect("a response");
     let mut text = vec![0; u32::from_be_bytes(len) as usize];
-    stream.read_exact(&mut text).expect("an answer");
+    stream.read_exact(&mut text).expect("a response");
     String::from_utf8(text).expect("text")
 }
 
@@ -85,7 +87,7 @@ fn listener(tls: Option<ServerTls>) -> Bound {
 }
 
 #[test]
-fn the_certificate_of_a_client_names_it_and_nobody_else_has_a_name() {
+fn principal_comes_from_client_certificate_or_is_anonymous() {
     let ca = ca();
     let trusted: Vec<CertificateDer<'static>> = vec![ca.der().clone()];
     let plain = listener(None);

@@ -1,4 +1,4 @@
-//! The lock of a log directory against other processes: Kafka uses `fcntl`, and earlier Highwater
+//! Tests the log directory lock against other processes. Kafka uses `fcntl`, and earlier Highwater
 //! releases use `flock`.
 
 #![allow(clippy::unwrap_used, reason = "tests")]
@@ -59,7 +59,7 @@ impl Drop for Contender {
     }
 }
 
-/// One test, because a child that another thread forks would briefly share this thread's `flock`.
+/// This is a single test because a child forked by a parallel test would briefly share its `flock`.
 #[test]
 fn lock_excludes_fcntl_and_flock_in_both_directions() {
     if let Ok(kind) = env::var(KIND) {

@@ -1,4 +1,4 @@
-//! The identity of a mount, which decides whether unflushed writes can have survived a restart.
+//! Tests the mount ID, which determines whether unflushed writes can have survived a restart.
 
 #![allow(clippy::unwrap_used, reason = "tests")]
 

@@ -1,4 +1,4 @@
-//! The threads on which the driver delivers events to a node.
+//! Tests on which threads the driver delivers events to a node.
 
 use std::sync::Arc;
 use std::sync::mpsc::{Receiver, Sender, channel};

@@ -1,4 +1,5 @@
-//! A client that is throttled gets its answer at once, and is served again after its time.
+//! Tests that a throttled client gets its response immediately and is served again after the
+//! throttle time.
 
 use std::io::{Read, Write};
 use std::net::TcpStream;
@@ -13,7 +14,8 @@ use environment_os::{
 };
 use types::Now;
 
-/// Answers every request, and throttles the client for a moment.
+/// Echoes every request and briefly throttles the client.
+// RENAME Throttles ThrottlingNode
 struct Throttles;
 
 impl Node for Throttles {
@@ -38,16 +40,17 @@ impl Node for Throttles {
     fn tick(&self, _: Now, _: &mut Vec<Output>) {}
 }
 
+// RENAME ask round_trip
 fn ask(stream: &mut TcpStream) {
     let request = [0, 0, 0, 9, 0, 0, 0, 2, 0, 0, 0, 0, 1];
     stream.write_all(&request).expect("sent");
     let mut answer = [0; 13];
-    stream.read_exact(&mut answer).expect("an answer");
+    stream.read_exact(&mut answer).expect("a response");
     assert_eq!(answer, request);
 }
 
 #[test]
-fn a_throttled_client_is_served_again() {
+fn throttled_client_is_served_again() {
     let spec = ListenerSpec {
         name: "CLIENTS".into(),
         host: "127.0.0.1".into(),

@@ -1,4 +1,4 @@
-//! Requests that a node makes of other nodes.
+//! Calls: the requests that a node sends to other nodes.
 
 use std::fmt;
 use std::sync::Arc;
@@ -9,12 +9,11 @@ use types::{BrokerId, Instant};
 
 use crate::Lane;
 
-/// Where to dial.
+/// A host and port to connect to.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct Endpoint {
-    /// Host name or address.
+    /// Host name or IP address.
     pub host: String,
-    /// TCP port.
     pub port: u16,
 }
 
@@ -30,7 +29,8 @@ impl fmt::Display for Endpoint {
     }
 }
 
-/// As what another node is asked. Brokers and controllers have listeners of their own, with their own encryption.
+/// The role in which a peer is called. Brokers and controllers have separate listeners, each with
+/// its own security settings.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum Role {
     /// A broker, at its inter-broker listener.
@@ -39,30 +39,29 @@ pub enum Role {
     Controller,
 }
 
-/// One request that the node makes, counted by the node.
+/// Identifies a call. Assigned by the calling node.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct CallId(pub u64);
 
-/// The versions in which a request can be sent.
+/// The API versions in which a request can be sent.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Versions {
-    /// In this one, whatever the other node has.
+    /// This version, regardless of what the peer supports.
     Exactly(i16),
-    /// In the highest that both nodes have.
+    /// The highest version that both nodes support.
     Between {
-        /// The lowest that this node has.
         lowest: i16,
-        /// The highest that this node has.
         highest: i16,
-        /// A version that the other node has for certain: the request does not wait until it has said which it has.
+        /// A version that the peer is known to support. It lets the request be sent before the
+        /// ApiVersions response arrives.
         guaranteed: Option<i16>,
-        /// The version where the other node has the API and does not list it.
+        /// The version to use if the peer supports the API without advertising it.
         unlisted: Option<i16>,
     },
 }
 
 impl Versions {
-    /// The version in which a request is sent to a node of the same release.
+    /// Returns the version used with a peer of the same release.
     #[must_use]
     pub fn highest(self) -> i16 {
         match self {
@@ -72,22 +71,20 @@ impl Versions {
     }
 }
 
-/// A request that is encoded when its connection knows the versions of the other node.
+/// A request that is encoded once its connection knows the peer's API versions.
+// RENAME Question OutgoingRequest
 pub trait Question: Send + Sync + fmt::Debug {
-    /// The number of its API.
+    // RENAME api api_key
     fn api(&self) -> i16;
 
-    /// The versions in which it can be sent.
     fn versions(&self) -> Versions;
 
-    /// Header and body. The correlation id in the header may be another one that is unique on the lane.
-    ///
-    /// # Errors
-    /// When it says something that the version has no field for.
+    /// Encodes the header and body. An implementation may use its own correlation ID if that is
+    /// unique on the lane. Fails if the request sets a field that `version` does not have.
     fn encode(&self, version: i16, correlation_id: i32) -> Result<Frame, EncodeError>;
 }
 
-/// A request that is encoded already.
+/// A request that is already encoded.
 impl Question for Frame {
     fn api(&self) -> i16 {
         number_at(self, 0)
@@ -102,7 +99,10 @@ impl Question for Frame {
     }
 }
 
-/// The number in the two bytes from a place on, which may lie in several pieces; 0 where there are none.
+/// Reads the big-endian `i16` at byte offset `position`, which may span pieces. Missing bytes count
+/// as zero.
+// RENAME number_at read_i16_at
+// RENAME place position
 fn number_at(frame: &Frame, place: usize) -> i16 {
     let bytes = frame.pieces.iter().flat_map(|piece| match piece {
         Piece::Bytes(bytes) => &bytes[..],
@@ -113,31 +113,29 @@ fn number_at(frame: &Frame, place: usize) -> i16 {
     i16::from_be_bytes([next(), next()])
 }
 
-/// The response to a request.
+/// The response to a call.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Response {
-    /// The version of the request, which is that of the response too.
+    /// The API version of the request and the response.
     pub version: i16,
     /// Header and body.
     pub frame: Bytes,
 }
 
-/// A request to another node (or to the other half of this process).
+/// A request to another node, or to the other role in this process.
 ///
-/// Calls of one `lane` to one peer share a connection and arrive in order; a lane whose answer is waited for holds up no other.
+/// Calls on one lane to one peer share a connection and arrive in order. A slow response delays
+/// only its own lane.
 #[derive(Clone, Debug)]
 pub struct Call {
-    /// Comes back with the answer.
+    /// Returned with the response.
     pub id: CallId,
-    /// Whom to ask.
     pub peer: BrokerId,
-    /// Where it listens.
     pub endpoint: Endpoint,
-    /// As what it is asked.
     pub role: Role,
-    /// Keeps long polls apart from short requests.
+    /// Separates long polls from short requests.
     pub lane: Lane,
-    /// What to ask.
+    // RENAME question request
     pub question: Arc<dyn Question>,
     /// When to report [`CallError::TimedOut`] if the call makes no progress.
     ///
@@ -146,15 +144,16 @@ pub struct Call {
     pub deadline: Instant,
 }
 
-/// Why a call has no answer. Whether the other side acted on it is unknown, except after `Refused` and `Unsupported`.
+/// The reason why a call has no response. Except after `Refused` and `Unsupported`, the peer may
+/// have processed the request.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum CallError {
-    /// Nobody listens there.
+    /// The connection was refused.
     Refused,
-    /// The connection could not be made, or ended before the answer.
+    /// The connection could not be established, or closed before the response arrived.
     Disconnected,
     /// The deadline passed.
     TimedOut,
-    /// The other node has no version of the API in which this can be asked.
+    /// The peer supports no API version that can express the request.
     Unsupported,
 }

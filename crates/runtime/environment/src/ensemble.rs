@@ -1,9 +1,11 @@
-//! A ZooKeeper ensemble as a node sees it: a session, and operations on a tree of znodes.
+//! The ZooKeeper interface of a node: a session, and operations on znodes.
 //!
-//! The driver owns connections, pings and the search for a server that answers. A node opens a session and asks; operations of
-//! one session take effect in the order in which they were asked for, and their answers come in that order too. What a watch
-//! sees is reported before the answer to any operation that sees it. A watch ends with the connection: what changes before the
-//! session is connected again is not reported, so a node watches and reads again after each new connection.
+//! The driver manages connections, pings and failover between servers. A node opens a session and
+//! submits operations, which take effect and complete in submission order. A watch event is
+//! delivered before the result of any operation that observes the same change.
+//!
+//! Watches do not survive a disconnect, and changes made while disconnected are not reported. After
+//! every reconnect, a node must set its watches and read again.
 
 use std::fmt;
 use std::path::PathBuf;
@@ -14,45 +16,52 @@ use types::Instant;
 
 use crate::Endpoint;
 
-/// One session of a node, counted by the node. Events of an earlier one no longer matter.
+/// Identifies a session. Assigned by the node, which ignores events of earlier sessions.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
 pub struct SessionNumber(pub u64);
 
-/// One operation, counted by the node from one on and without a gap, over all its sessions: operations are made in the order of
-/// their numbers.
+/// Identifies an operation. A node numbers its operations consecutively from 1, across all
+/// sessions, and they are executed in that order.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct OperationId(pub u64);
 
-/// Who may read and change the znodes that a session creates.
+/// The ACL policy for the znodes that a session creates.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
+// RENAME Access AclPolicy
 pub enum Access {
-    /// Everybody: ZooKeeper's `world:anyone:cdrwa`.
+    /// Unrestricted access: ZooKeeper's `world:anyone:cdrwa`.
     #[default]
     Open,
-    /// The creator may do everything and everybody may read, but for some paths: Kafka's `zookeeper.set.acl`. The creator is
-    /// the identity that the session has proved to be; a session that has proved nothing cannot create anything.
+    /// Kafka's `zookeeper.set.acl`: the creator has full access and everyone else can read, except
+    /// on the listed paths. The creator is the session's authenticated identity, so an
+    /// unauthenticated session cannot create znodes.
     Secure {
-        /// Znodes that everybody may change.
+        /// Paths that anyone can modify.
         open: Vec<String>,
-        /// What the paths begin with of znodes that nobody else may even read.
+        /// Path prefixes of znodes that only the creator can read.
         secret: Vec<String>,
     },
 }
 
-/// Who may do what with one znode.
+/// The ACL of a znode.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+// RENAME Grant ZnodeAcl
 pub enum Grant {
-    /// Everybody everything.
+    /// Everyone has full access.
+    // RENAME Everybody Open
     Everybody,
-    /// The creator everything, the others read.
+    /// The creator has full access, and everyone else can read.
+    // RENAME Readers WorldReadable
     Readers,
-    /// The creator everything, the others nothing.
+    /// Only the creator has access.
+    // RENAME Creator CreatorOnly
     Creator,
 }
 
 impl Access {
-    /// Who may do what with a znode of this path.
+    /// Returns the ACL for a znode at `path`.
     #[must_use]
+    // RENAME grant acl_for
     pub fn grant(&self, path: &str) -> Grant {
         match self {
             Self::Open => Grant::Everybody,
@@ -65,8 +74,9 @@ impl Access {
     }
 }
 
-/// A name, and what proves it.
+/// SASL credentials for ZooKeeper.
 #[derive(Clone, PartialEq, Eq)]
+// RENAME Login ZookeeperCredentials
 pub struct Login {
     /// `highwater.zookeeper.sasl.username`.
     pub user: String,
@@ -82,42 +92,46 @@ impl fmt::Debug for Login {
     }
 }
 
-/// How connections to an ensemble are encrypted.
+/// TLS settings for ZooKeeper connections.
 #[derive(Clone, PartialEq, Eq, Debug)]
+// RENAME EnsembleTls ZookeeperClientTls
 pub struct EnsembleTls {
-    /// `zookeeper.ssl.truststore.location`: a PEM file of the certificates that sign those of the servers.
+    /// `zookeeper.ssl.truststore.location`: a PEM file with the trusted CA certificates.
     pub trust: PathBuf,
-    /// `zookeeper.ssl.keystore.location`: a PEM file of this node's certificate and its private key. Servers that ask for one
-    /// know the node by it.
+    /// `zookeeper.ssl.keystore.location`: a PEM file with this node's certificate and private key,
+    /// for servers that require client authentication.
     pub identity: Option<PathBuf>,
-    /// Whether a server's certificate must name the host that was connected to:
-    /// `zookeeper.ssl.endpoint.identification.algorithm`.
+    /// `zookeeper.ssl.endpoint.identification.algorithm`: whether the server's certificate must
+    /// match its host name.
     pub verifies_host: bool,
-    /// Whether version 1.2 will do: `zookeeper.ssl.enabled.protocols`.
+    /// Whether `zookeeper.ssl.enabled.protocols` includes TLS 1.2.
     pub allows_1_2: bool,
-    /// Whether version 1.3 will do.
+    /// Whether it includes TLS 1.3.
     pub allows_1_3: bool,
 }
 
-/// How to reach an ensemble.
+/// The settings of the ZooKeeper client.
 #[derive(Clone, PartialEq, Eq, Debug)]
+// RENAME EnsembleSettings ZookeeperClientSettings
 pub struct EnsembleSettings {
     /// `zookeeper.connect`, without the chroot.
     pub servers: Vec<Endpoint>,
-    /// `zookeeper.session.timeout.ms`: what to ask for; the ensemble has the last word.
+    /// `zookeeper.session.timeout.ms`: the requested timeout. The server may negotiate a different
+    /// one.
     pub session_timeout: Duration,
-    /// `zookeeper.connection.timeout.ms`: how long the first connection may take, whatever number of servers is tried.
+    /// `zookeeper.connection.timeout.ms`: the time limit for the first connection, across all
+    /// servers.
     pub connection_timeout: Duration,
     /// `zookeeper.set.acl`.
     pub access: Access,
-    /// Who the session is, by SASL with DIGEST-MD5; without it, nobody.
+    /// Credentials for SASL DIGEST-MD5, or `None` for an unauthenticated session.
     pub login: Option<Login>,
-    /// How connections are encrypted; without it they are plain.
+    /// `None` for plaintext connections.
     pub tls: Option<EnsembleTls>,
 }
 
 impl EnsembleSettings {
-    /// For servers that ask nobody who they are, and znodes that everybody may change.
+    /// Returns settings without authentication, TLS or ACLs.
     #[must_use]
     pub fn open(
         servers: Vec<Endpoint>,
@@ -135,90 +149,85 @@ impl EnsembleSettings {
     }
 }
 
-/// What a node wants of its ensemble.
+/// A request from a node to the driver's ZooKeeper client.
 #[derive(Clone, PartialEq, Eq, Debug)]
+// RENAME EnsembleRequest ZookeeperRequest
 pub enum EnsembleRequest {
-    /// Begins a session. One that the node had before is closed; operations that wait in it end as disconnected.
+    /// Opens a session. Any previous session is closed, and its pending operations fail as
+    /// disconnected.
     Open(SessionNumber, EnsembleSettings),
-    /// Ends the session, and with it its ephemeral znodes. No more events of it follow.
+    /// Closes the session, which deletes its ephemeral znodes. No further events are delivered for
+    /// it.
     Close(SessionNumber),
-    /// Asks for an operation in the session that is open. Ends with exactly one [`EnsembleEvent::Done`].
+    /// Submits an operation in the open session. Completes with exactly one
+    /// [`ZookeeperEvent::Done`].
+    // RENAME Do Submit
     Do(OperationId, Operation),
 }
 
-/// An operation. Paths are absolute.
+/// A ZooKeeper operation. Paths are absolute.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Operation {
-    /// Reads a znode. A read may be answered by a server that is behind, but never behind what this session has seen.
+    /// Reads a znode. The result may be stale, but is never older than what this session has
+    /// already seen.
     Get(String),
-    /// Lists the names of the children of a znode.
+    /// Lists the names of a znode's children.
     Children(String),
-    /// Changes the tree: all of it or nothing.
+    /// Applies several changes atomically.
     Write(Vec<Write>),
-    /// Waits until the server has everything that was committed before.
+    /// Waits until the connected server has caught up with all earlier commits.
     Sync,
-    /// Begins to tell of every change to a znode, or to all below it too, until the connection ends.
+    /// Reports every change to a znode until the connection closes.
     Watch {
-        /// The znode, which need not exist.
+        /// The znode does not have to exist.
         path: String,
-        /// Whether everything below is watched too.
+        /// Whether descendants are watched too.
         recursive: bool,
     },
-    /// Ends a watch.
+    /// Removes a watch.
     Unwatch {
-        /// The path of the watch.
         path: String,
-        /// Which of the two it was.
+        /// Must match the watch being removed.
         recursive: bool,
     },
 }
 
-/// One change within a [`Operation::Write`].
+/// One change in an [`Operation::Write`].
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Write {
-    /// Makes a znode, whose parent must exist.
+    /// Creates a znode. Its parent must exist.
     Create {
-        /// Where.
         path: String,
-        /// Its content.
         data: Bytes,
-        /// Whether it ends with the session.
+        /// Whether the znode is deleted when the session ends.
         ephemeral: bool,
     },
-    /// Makes a persistent znode whose name ends with a number of ten digits: ZooKeeper counts them for each parent.
+    /// Creates a persistent sequential znode. ZooKeeper appends a ten-digit counter, kept per
+    /// parent, to the name.
+    // RENAME CreateNumbered CreateSequential
     CreateNumbered {
-        /// Where, without the number.
+        /// The path without the counter.
         path: String,
-        /// Its content.
         data: Bytes,
     },
-    /// Replaces the content of a znode.
+    /// Replaces the data of a znode.
     Set {
-        /// Where.
         path: String,
-        /// Its content.
         data: Bytes,
-        /// The version that it must have, if that matters.
+        /// The expected version, or `None` for any.
         version: Option<i32>,
     },
-    /// Removes a znode, which must have no children.
+    /// Deletes a znode, which must have no children.
     Delete {
-        /// Where.
         path: String,
-        /// The version that it must have, if that matters.
+        /// The expected version, or `None` for any.
         version: Option<i32>,
     },
-    /// Changes nothing, and fails the whole if the version differs.
-    Check {
-        /// Where.
-        path: String,
-        /// The version that it must have.
-        version: i32,
-    },
+    /// Fails the whole write unless the znode has this version.
+    Check { path: String, version: i32 },
 }
 
 impl Write {
-    /// What it is about.
     #[must_use]
     pub fn path(&self) -> &str {
         match self {
@@ -230,7 +239,8 @@ impl Write {
         }
     }
 
-    /// The same below a chroot.
+    /// Prefixes the path with `chroot`.
+    // RENAME move_below prepend_chroot
     pub fn move_below(&mut self, chroot: &str) {
         match self {
             Self::Create { path, .. }
@@ -242,130 +252,128 @@ impl Write {
     }
 }
 
-/// What ZooKeeper says of a znode beside its content.
+/// The metadata of a znode.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct Stat {
-    /// The transaction that created it.
+    /// The zxid of the transaction that created the znode.
     pub created: i64,
-    /// The transaction that changed its content last.
+    /// The zxid of the last transaction that changed its data.
     pub modified: i64,
-    /// How often its content was replaced.
+    /// Number of changes to its data.
     pub version: i32,
-    /// The session that it ends with; zero for one that is persistent.
+    /// The session ID of an ephemeral znode's owner; zero for a persistent znode.
     pub owner: i64,
-    /// How many children it has.
+    /// Number of children.
     pub children: i32,
 }
 
-/// The answer to an operation that succeeded.
+/// The result of a successful operation.
 #[derive(Clone, PartialEq, Eq, Debug)]
+// RENAME Answer OperationResponse
 pub enum Answer {
-    /// To [`Operation::Get`].
+    /// The result of [`Operation::Get`].
     Node(Bytes, Stat),
-    /// To [`Operation::Children`], sorted.
+    /// The sorted result of [`Operation::Children`].
     Children(Vec<String>),
-    /// To [`Operation::Write`]: for each change in order the stat of the znode after it; none for a deletion or check.
+    /// The result of [`Operation::Write`]: the znode's stat after each change, or `None` for a
+    /// deletion or check.
     Written(Vec<Option<Stat>>),
-    /// To the others.
+    /// The result of any other operation.
     Done,
 }
 
-/// Why an operation did not succeed.
-#[derive(Clone, PartialEq, Eq, Debug)]
+/// The error of a failed operation.
+#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
+// RENAME EnsembleError ZookeeperError
 pub enum EnsembleError {
-    /// There is no such znode, or no parent for a new one.
+    /// The znode, or the parent of a new znode, does not exist.
+    #[error("there is no such znode")]
     NoNode,
-    /// There is one already.
+    #[error("the znode exists already")]
     NodeExists,
-    /// Its version is another one.
+    /// The znode does not have the expected version.
+    #[error("the znode has another version")]
     BadVersion,
-    /// It has children.
+    #[error("the znode has children")]
     NotEmpty,
-    /// One of the changes of a write failed, so none was made.
+    /// One change in a write failed, so none was applied.
+    #[error("change {index} of a write: {error}")]
+    // RENAME Refused WriteFailed
     Refused {
-        /// Its place in the write.
+        /// The index of the failed change.
         index: usize,
-        /// Why.
         error: Box<EnsembleError>,
     },
-    /// The connection ended first: whether a write was made is unknown. Once the session is connected again it is decided, and
-    /// after [`Operation::Sync`] it can be seen.
+    /// The connection was lost, so the outcome of a write is unknown. It is final once the session
+    /// has reconnected, and visible after an [`Operation::Sync`].
+    #[error("the connection to ZooKeeper ended")]
     Disconnected,
-    /// The session has ended; nothing was done in it since.
+    /// The session has expired, and the operation was not executed.
+    #[error("the ZooKeeper session has expired")]
     Expired,
-    /// Anything else that ZooKeeper refuses, by its code.
+    /// Any other ZooKeeper error code.
+    #[error("{}", describe_error_code(*.0))]
     Other(i32),
 }
 
-impl fmt::Display for EnsembleError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::NoNode => f.write_str("there is no such znode"),
-            Self::NodeExists => f.write_str("the znode exists already"),
-            Self::BadVersion => f.write_str("the znode has another version"),
-            Self::NotEmpty => f.write_str("the znode has children"),
-            Self::Refused { index, error } => write!(f, "change {index} of a write: {error}"),
-            Self::Disconnected => f.write_str("the connection to ZooKeeper ended"),
-            Self::Expired => f.write_str("the ZooKeeper session has expired"),
-            Self::Other(-102) => {
-                f.write_str("ZooKeeper refuses access (-102): check the ACLs of the znode and zookeeper.set.acl")
-            }
-            Self::Other(-114) => f.write_str(
-                "ZooKeeper does not know who this session is, which zookeeper.set.acl needs (-114): set \
+fn describe_error_code(code: i32) -> String {
+    let message = match code {
+        -102 => "ZooKeeper denied access (-102): check the ACLs of the znode and zookeeper.set.acl",
+        -114 => {
+            "the ZooKeeper session is not authenticated, which zookeeper.set.acl requires (-114): set \
                  highwater.zookeeper.sasl.username and highwater.zookeeper.sasl.password, and in the servers' zoo.cfg \
-                 authProvider.sasl=org.apache.zookeeper.server.auth.SASLAuthenticationProvider",
-            ),
-            Self::Other(-124) => f.write_str(
-                "ZooKeeper asks for SASL (-124): set highwater.zookeeper.sasl.username and highwater.zookeeper.sasl.password",
-            ),
-            Self::Other(code) => write!(f, "ZooKeeper's error {code}"),
+                 authProvider.sasl=org.apache.zookeeper.server.auth.SASLAuthenticationProvider"
         }
-    }
+        -124 => {
+            "ZooKeeper requires SASL (-124): set highwater.zookeeper.sasl.username and highwater.zookeeper.sasl.password"
+        }
+        _ => return format!("ZooKeeper's error {code}"),
+    };
+    message.to_owned()
 }
 
-impl std::error::Error for EnsembleError {}
-
-/// What became of a session.
+/// The state of a session.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum SessionState {
-    /// It is there, on some server, and nothing is watched. Reported again after each time without a connection.
+    /// The session is connected and has no watches. Reported again after every reconnect.
     Connected {
-        /// The ensemble's id of it, which is the `owner` of its ephemeral znodes.
+        /// ZooKeeper's session ID, which is the `owner` of the session's ephemeral znodes.
         id: i64,
-        /// The time-out that was negotiated.
+        /// The negotiated session timeout.
         timeout: Duration,
     },
-    /// No server answers, and operations that are asked for now end at once. The session goes on, or ends unheard.
+    /// No server is reachable, and new operations fail immediately. The session may survive, or
+    /// expire without notice.
     Disconnected {
-        /// When a server was last heard: the session may have ended a time-out after that.
+        /// When a server last responded. The session may expire one session timeout after this.
         last_heard: Instant,
     },
-    /// It has ended, and its ephemeral znodes with it. The driver opens no other by itself.
+    /// The session has expired and its ephemeral znodes are gone. The driver does not open a new
+    /// one automatically.
     Expired,
-    /// It cannot be had: the reason names setting and remedy.
+    /// The session cannot be established. The message names the setting and the remedy.
     Failed(String),
 }
 
-/// How a watched znode changed.
+/// A change to a watched znode.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Change {
-    /// It was created.
     Created,
-    /// It was removed.
     Deleted,
-    /// Its content was replaced.
+    /// Its data was replaced.
     Data,
-    /// It has other children; reported by a watch that is not recursive.
+    /// Its list of children changed. Reported only by non-recursive watches.
     Children,
 }
 
-/// What a node learns of its ensemble.
+/// An event from the driver's ZooKeeper client.
 #[derive(Clone, PartialEq, Eq, Debug)]
+// RENAME EnsembleEvent ZookeeperEvent
 pub enum EnsembleEvent {
-    /// The state of a session.
+    /// A session changed state.
     Session(SessionNumber, SessionState),
-    /// An operation ended.
+    /// An operation completed.
     Done(OperationId, Result<Answer, EnsembleError>),
-    /// A watch of a session saw a change.
+    /// A watch fired for the given path.
     Changed(SessionNumber, String, Change),
 }

@@ -1,11 +1,14 @@
-//! The ports to the outside: clock, disk, entropy, ensemble, and the node that a driver runs.
+//! The interfaces between a node and the outside world: clock, disk, entropy, network and
+//! ZooKeeper.
 //!
-//! No implementation lives here. A driver (real or simulated) owns sockets, threads and time; a [`Node`] owns decisions
-//! and state. The driver calls the node, the node answers with a [`Reply`] and with [`Output`]s, and the driver carries
-//! those out and reports back with [`Event`]s.
+//! A driver, real or simulated, owns sockets, threads and time, while a [`Node`] owns state and
+//! makes decisions. The driver calls the node, which returns a [`Reply`] and [`Output`]s. The
+//! driver executes the outputs and reports their results as [`Event`]s. This crate contains no
+//! implementations, so the same node code runs in production and in the simulator.
 
 mod call;
 mod disk;
+// RENAME ensemble zookeeper
 mod ensemble;
 mod lane;
 mod node;
@@ -24,14 +27,13 @@ pub use node::{
 
 use types::Now;
 
-/// Reads both clocks. Only a driver calls it, once per event.
+/// A source of monotonic and wall-clock time. The driver reads it once per event.
 pub trait Clock: Send + Sync {
-    /// The moment of the event that is about to be handled.
+    /// Returns the current time.
     fn now(&self) -> Now;
 }
 
-/// Where unpredictable bytes come from: incarnation ids, topic ids, member ids, seeds of cores.
+/// A source of random bytes for incarnation IDs, topic IDs, member IDs and seeds.
 pub trait Entropy: Send + Sync {
-    /// Fills `buffer`.
     fn fill(&self, buffer: &mut [u8]);
 }

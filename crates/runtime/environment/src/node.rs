@@ -1,4 +1,5 @@
-//! What a driver runs: a node takes requests, events and time, and answers with replies and outputs.
+//! The [`Node`] trait, and the requests, events and outputs that pass between a node and its
+//! driver.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -14,39 +15,36 @@ use crate::{
     Call, CallError, CallId, EnsembleEvent, EnsembleRequest, File, Job, Lane, Response, Role,
 };
 
-/// One accepted connection, never used again in the life of the process.
+/// Identifies an accepted connection. IDs are never reused within a process.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct ConnectionId(pub u64);
 
-/// One request: the connection that it came on and its place there. Replies leave in the order of `sequence`.
+/// Identifies a request. A connection sends its responses in `sequence` order.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct RequestId {
-    /// Where it came from.
     pub connection: ConnectionId,
-    /// Counted from zero for each connection.
+    /// The request's position on its connection, starting at zero.
     pub sequence: u64,
 }
 
-/// What is known of the other end of an accepted connection.
+/// Describes the client of an accepted connection.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct ConnectionInfo {
-    /// The connection.
     pub id: ConnectionId,
     /// Name of the listener that accepted it, such as `PLAINTEXT`.
     pub listener: Arc<str>,
-    /// Whether requests that only brokers and controllers may send are accepted here: true on the inter-broker and controller
-    /// listeners.
+    /// Whether requests reserved for brokers and controllers are accepted. True on the inter-broker
+    /// and controller listeners.
     pub privileged: bool,
-    /// Address of the other end, without the port.
+    /// The client's address, without the port.
     pub host: Arc<str>,
-    /// Who the other end is.
     pub principal: Arc<Principal>,
-    /// What proves it.
+    /// How the principal was established.
     pub login: LoginState,
 }
 
 impl ConnectionInfo {
-    /// Somebody who has not said who it is, at a listener that does not ask.
+    /// Describes an anonymous client on a listener without SASL.
     #[must_use]
     pub fn anonymous(
         id: ConnectionId,
@@ -64,8 +62,10 @@ impl ConnectionInfo {
         }
     }
 
-    /// Whether the other end may ask for delegation tokens: it logged in or showed a certificate, and has not used a token for that.
+    /// Returns whether the client may send delegation token requests. It must have authenticated
+    /// with SASL or a certificate, and not with a token.
     #[must_use]
+    // RENAME may_ask_for_tokens may_request_tokens
     pub fn may_ask_for_tokens(&self) -> bool {
         let is_identified = match self.login {
             LoginState::Proven { .. } => true,
@@ -76,34 +76,42 @@ impl ConnectionInfo {
     }
 }
 
-/// What proves who the other end of a connection is.
+/// The authentication state of a connection.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+// RENAME LoginState AuthenticationState
 pub enum LoginState {
-    /// The listener asks for no login. Who shows a certificate has its name, and everybody else is anonymous.
+    /// The listener does not use SASL. The principal comes from the client certificate, or is
+    /// anonymous.
     NotNeeded,
-    /// The other end is in this process.
+    /// The client is in this process.
     OwnProcess,
-    /// The listener has SASL, and nobody has logged in. Only a login and the question for versions are allowed.
+    /// The listener uses SASL and the client has not authenticated yet. Only SASL and ApiVersions
+    /// requests are allowed.
+    // RENAME Missing Pending
     Missing,
-    /// It logged in by SASL.
+    /// The client has authenticated with SASL.
+    // RENAME Proven Authenticated
     Proven {
-        /// The mechanism, by its name.
+        /// The name of the SASL mechanism.
         mechanism: &'static str,
-        /// When it has to log in again.
+        /// The deadline for re-authentication.
         until: Instant,
     },
 }
 
-/// What becomes of a request at once.
+/// The immediate result of handling a request.
 #[derive(Debug)]
 pub enum Reply {
-    /// The answer.
+    /// Send this response.
     Now(Frame),
-    /// The answer to a login, and who the other end is from now on.
+    /// Authentication succeeded. Send the response and use this principal for later requests.
+    // RENAME Identified Authenticated
     Identified(Frame, Arc<Principal>, LoginState),
-    /// The answer to a login that failed, and why. The connection ends behind it, after a moment that makes guessing slow.
+    /// Authentication failed for the given reason. Send the response and close the connection,
+    /// after a delay that slows down password guessing.
+    // RENAME Refused AuthenticationFailed
     Refused(Frame, String),
-    /// The answer follows as [`Output::Reply`].
+    /// The response will follow as an [`Output::Reply`].
     Later,
     /// Like [`Reply::Later`], but the node has dropped the request's buffer. It may also be sent as
     /// an [`Output::Reply`] ahead of the response.
@@ -111,39 +119,39 @@ pub enum Reply {
         /// The memory that the waiting request still uses.
         held_bytes: usize,
     },
-    /// There will be none, as for `acks=0`.
+    /// The request has no response, as with `acks=0`.
     Never,
-    /// The answer, if there is one, to a client that is above a quota: nothing more is taken from it for this time.
+    /// The client has exceeded a quota. Send the response, if any, and mute the connection for this
+    /// duration.
     Throttled(Option<Frame>, Duration),
-    /// The connection is to be closed: what arrived is not the protocol, or not allowed.
+    /// Close the connection, because the request is malformed or not allowed.
     Close(String),
 }
 
-/// One flush or other job on a disk, counted by the node.
+/// Identifies a flush or another disk job. Assigned by the node.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct JobId(pub u64);
 
-/// How many connections a node accepts in a second; none for no limit.
+/// Limits on new connections per second. `None` means unlimited.
 #[derive(Clone, PartialEq, Debug, Default)]
 pub struct ConnectionRates {
-    /// `quota.window.num`: how many windows the rates are measured over.
+    /// `quota.window.num`: the number of windows over which rates are measured.
     pub window_count: u32,
-    /// `quota.window.size.seconds`: how long each is.
+    /// `quota.window.size.seconds`: the length of each window.
     pub window: Duration,
-    /// `max.connection.creation.rate`, over all listeners.
+    /// `max.connection.creation.rate`, across all listeners.
     pub all: Option<f64>,
-    /// The same of single listeners, by their names.
+    /// `max.connection.creation.rate` overrides, by listener name.
     pub by_listener: BTreeMap<String, f64>,
-    /// `connection_creation_rate` of single addresses.
+    /// `connection_creation_rate` quotas for specific addresses.
     pub by_address: BTreeMap<IpAddr, f64>,
-    /// `connection_creation_rate` of each other address.
+    /// The default `connection_creation_rate` for every other address.
     pub per_address: Option<f64>,
 }
 
 /// Selects outgoing connections to one peer, at any of its endpoints.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Connections {
-    /// The peer's node id.
     pub peer: BrokerId,
     /// The role in which the peer is called.
     pub role: Role,
@@ -159,71 +167,79 @@ impl Connections {
     }
 }
 
-/// What a node wants done.
+/// An action that a node requests from its driver.
 #[derive(Debug)]
 pub enum Output {
-    /// Answer a request that was left with [`Reply::Later`]; `Reply::Later` must not be used for it.
+    /// Complete a request that returned [`Reply::Later`]. The reply must not be `Reply::Later`
+    /// again.
     Reply(RequestId, Reply),
-    /// Ask another node. Ends with exactly one [`Event::Called`].
+    /// Send a request to another node. Completes with exactly one [`Event::CallCompleted`].
     Call(Call),
     /// Close outgoing connections. Their calls end with [`CallError::Disconnected`], and later calls
     /// open new connections.
     Disconnect(Connections),
     /// Look up a host name in the background, so that a later call does not depend on a name server.
     Resolve(String),
-    /// Flush these files off the calling thread. Ends with exactly one [`Event::Ran`].
+    /// Flush these files on another thread. Completes with exactly one [`Event::JobCompleted`].
     Flush(JobId, Vec<Arc<dyn File>>),
-    /// Run a job off the calling thread; no flush waits for it. Ends with exactly one [`Event::Ran`],
-    /// which is delivered on the thread of the job.
+    /// Run a job on another thread, without delaying flushes. Completes with exactly one
+    /// [`Event::JobCompleted`], which is delivered on that thread.
     Run(JobId, Arc<dyn Job>),
-    /// Continue on the node's background thread, which serves no connection, timer or flush. Ends
-    /// with exactly one successful [`Event::Ran`], which is delivered on that thread.
+    /// Continue on the node's background thread, which serves no connection, timer or flush.
+    /// Completes with exactly one successful [`Event::JobCompleted`], which is delivered on that
+    /// thread.
     Defer(JobId),
-    /// Ask the ZooKeeper ensemble that the cluster is kept in.
+    /// Send a request to the ZooKeeper client.
+    // RENAME Ensemble Zookeeper
     Ensemble(EnsembleRequest),
-    /// Accept no more connections than these, over all listeners of the node.
+    /// Limit the number of open connections across all of the node's listeners.
     LimitConnections {
         /// `max.connections`.
         total: usize,
         /// `max.connections.per.ip`.
         per_ip: usize,
-        /// `max.connections.per.ip.overrides`: other limits, by address or host name.
+        /// `max.connections.per.ip.overrides`, by address or host name.
         per_ip_overrides: BTreeMap<String, usize>,
     },
-    /// Accept connections no faster than this.
+    /// Limit the rate of new connections.
     LimitConnectionRates(ConnectionRates),
     /// Call [`Node::tick`] no later than this.
     WakeAt(Instant),
-    /// Clients are served from now on. A broker says so once.
+    /// The node has started to serve clients. A broker emits this once.
     Ready,
-    /// End the process with this message: it cannot go on.
+    /// Exit the process with this fatal error message.
     Exit(String),
-    /// The answer to [`Event::Stop`]: nothing is left to do, the process may end.
+    /// The shutdown requested by [`Event::Stop`] is complete, and the process may exit.
     Stopped,
 }
 
-/// What happened outside.
+/// A notification from the driver to a node.
 #[derive(Debug)]
 pub enum Event {
-    /// A call ended: the response, or why there is none.
+    /// A call received its response or failed.
+    // RENAME Called CallCompleted
     Called(CallId, Result<Response, CallError>),
-    /// A flush or another job ended.
+    /// A flush or another job finished.
+    // RENAME Ran JobCompleted
     Ran(JobId, io::Result<()>),
-    /// An accepted connection ended: nobody waits for its answers.
+    /// An accepted connection closed, so its pending responses are no longer needed.
     Disconnected(ConnectionId),
-    /// The ZooKeeper ensemble says something.
+    // RENAME Ensemble Zookeeper
     Ensemble(EnsembleEvent),
-    /// The process is asked to end: transfer leadership, flush, mark the stop clean, then answer [`Output::Stopped`]. Requests and
-    /// calls go on until then.
+    /// Begin a graceful shutdown: transfer leadership, flush, write the clean shutdown marker, then
+    /// emit [`Output::Stopped`]. Requests and calls continue until then.
     Stop,
 }
 
-/// A broker or controller as its driver sees it: runtime-free, shared between threads.
+/// A broker, controller or client that a driver runs. It is shared between threads and does not
+/// depend on an async runtime.
 ///
-/// A node never waits: it may write to and read from the disk port, everything else is an [`Output`]. The driver calls
-/// [`Node::tick`] when a `WakeAt` is due; the requests of one connection come in their order, from one thread at a time.
+/// A node may read and write files directly, but requests anything else that could block through an
+/// [`Output`]. The driver calls [`Node::tick`] when a `WakeAt` is due. The requests of a connection
+/// arrive in order, on one thread at a time.
 pub trait Node: Send + Sync {
-    /// Handles one request: header and body, without the length prefix. A client's node takes none, and closes the connection.
+    /// Handles a request (header and body, without the length prefix). The default implementation,
+    /// meant for clients, closes the connection.
     fn handle(
         &self,
         _now: Now,
@@ -235,9 +251,9 @@ pub trait Node: Send + Sync {
         Reply::Close("clients take no requests".into())
     }
 
-    /// Takes in one event.
+    /// Handles an event.
     fn on(&self, now: Now, event: Event, out: &mut Vec<Output>);
 
-    /// Does what is due. Called once at the start, before any request.
+    /// Runs the timers that are due. Also called once at startup, before any request.
     fn tick(&self, now: Now, out: &mut Vec<Output>);
 }

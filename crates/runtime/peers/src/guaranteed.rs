@@ -1,15 +1,17 @@
-//! The versions that every node of a cluster has, as its `metadata.version` proves it.
+//! The API versions that a cluster's `metadata.version` guarantees on every node.
 //!
-//! A node joins only if its release knows the cluster's level, and a release that knows a level has at least these versions. So the
-//! first request to a node can leave before that node has said which versions it has.
+//! A node can join only if its release supports the cluster's level, and every such release
+//! supports at least the versions listed here. The first request to a node can therefore be sent
+//! before its ApiVersions response arrives.
 
 use metadata::Level;
 use protocol::ApiKey;
 
-/// The level that all nodes of the first release of Highwater have.
+/// The metadata version level of the first Highwater release.
 const FIRST_RELEASE: Level = Level(30);
 
-/// For each API that nodes use among themselves: the highest version that all nodes have from a level on.
+/// For each inter-node API, the highest version that all nodes support at or above each level.
+// RENAME TABLE GUARANTEED_VERSIONS
 const TABLE: [(ApiKey, &[(Level, i16)]); 15] = [
     (
         ApiKey::Fetch,
@@ -48,15 +50,17 @@ const TABLE: [(ApiKey, &[(Level, i16)]); 15] = [
     (ApiKey::AssignReplicasToDirs, &[(Level(17), 0)]),
 ];
 
-/// The highest version of an API that every node has in a cluster of this level; none where that is not known.
+/// Returns the highest version of `api` that every node supports at `level`, or `None` if unknown.
+// RENAME guaranteed guaranteed_version
 pub(crate) fn guaranteed(api: ApiKey, level: Level) -> Option<i16> {
     let (_, versions) = TABLE.iter().find(|(known, _)| *known == api)?;
     let reached = versions.iter().rev().find(|(from, _)| *from <= level);
     reached.map(|(_, version)| *version)
 }
 
-/// The version in which an API is requested that a node has and does not list: on the listeners of brokers in a cluster that is kept
-/// in ZooKeeper, the first release lists only what clients may request.
+/// Returns the version to use for an API that a node supports without advertising it. In ZooKeeper
+/// mode, the first Highwater release advertises only client APIs on its broker listeners.
+// RENAME unlisted unlisted_version
 pub(crate) fn unlisted(api: ApiKey) -> Option<i16> {
     guaranteed(api, FIRST_RELEASE)
 }
@@ -66,7 +70,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_table_ends_with_the_versions_of_this_release() {
+    fn latest_level_guarantees_highest_supported_versions() {
         for (api, _) in TABLE {
             let versions = api.versions();
             assert_eq!(
@@ -78,7 +82,7 @@ mod tests {
     }
 
     #[test]
-    fn a_cluster_of_kafka_4_2_guarantees_what_that_release_has() {
+    fn kafka_4_2_level_guarantees_versions_of_that_release() {
         assert_eq!(guaranteed(ApiKey::BrokerHeartbeat, Level(29)), Some(1));
         assert_eq!(guaranteed(ApiKey::Fetch, Level(29)), Some(18));
         assert_eq!(guaranteed(ApiKey::Fetch, Level(7)), None);

@@ -1,12 +1,16 @@
-//! Outbound connection machine: calls in, bytes out; no sockets.
+//! The state machine of an outgoing connection. It turns calls into bytes and does no I/O itself.
 //!
-//! A [`Peer`] is one connection to one other node on one lane: made when the first call wants it, kept while it is used. It
-//! asks the other node which versions it has, and sends each request in the highest version that both have. It
-//! gives every call exactly one outcome: the response, or why there is none. It repeats only calls that the other node has
-//! refused to read; the code that made a call knows whether repeating it is safe.
+//! A [`Peer`] is one connection to one node on one lane. It is opened by the first call and closed
+//! when idle. It fetches the peer's API versions and sends each request in the highest version that
+//! both sides support.
+//!
+//! Every call gets exactly one outcome: a response or an error. A call is retried only if it was
+//! sent in a version that the peer cannot parse, because otherwise only the caller knows whether a
+//! retry is safe.
 
 mod credentials;
 mod guaranteed;
+// RENAME login sasl
 mod login;
 mod lookup;
 mod peer;

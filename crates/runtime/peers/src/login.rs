@@ -1,4 +1,4 @@
-//! How this node logs in at another one by SASL, before its first call.
+//! The SaslHandshake and SaslAuthenticate requests with which a node authenticates to a peer.
 
 use authentication::Attempt;
 use bytes::Bytes;
@@ -7,26 +7,31 @@ use protocol::messages::sasl_authenticate::SaslAuthenticateRequest;
 use protocol::messages::sasl_handshake::SaslHandshakeRequest;
 use protocol::{ErrorCode, Request, decode_response, encode_request};
 
-/// The versions that every node has which can be a member of a cluster.
+/// Versions that every possible cluster member supports.
+// RENAME HANDSHAKE HANDSHAKE_VERSION
 const HANDSHAKE: i16 = 1;
+// RENAME AUTHENTICATE AUTHENTICATE_VERSION
 const AUTHENTICATE: i16 = 1;
 
-/// A login that is under way: its next request was sent, or is to be sent.
+/// A SASL exchange in progress.
 #[derive(Debug)]
+// RENAME Login SaslExchange
 pub(crate) struct Login {
     attempt: Attempt,
-    /// None until the other node has agreed to the mechanism.
+    /// The next SASL token, or `None` until the peer has accepted the mechanism.
     message: Option<Vec<u8>>,
 }
 
-/// What follows from an answer of the other node.
+/// The state of the exchange after a response.
 #[derive(Debug, PartialEq, Eq)]
+// RENAME Answered SaslStep
 pub(crate) enum Answered {
-    /// The next request is to be sent.
+    /// Another request must be sent.
     Continue,
-    /// This node is let in, for so many milliseconds; zero for ever.
+    /// Authentication succeeded, with this session lifetime in milliseconds (zero for unlimited).
     Done(u64),
-    /// It is not, for this reason: the end of a sentence.
+    /// Authentication failed. The reason is worded to complete a log message.
+    // RENAME Refused Failed
     Refused(String),
 }
 
@@ -38,7 +43,8 @@ impl Login {
         }
     }
 
-    /// The next request.
+    /// Encodes the next request.
+    // RENAME question next_request
     pub(crate) fn question(&self, correlation_id: i32) -> Option<Frame> {
         match &self.message {
             None => {
@@ -56,15 +62,22 @@ impl Login {
         }
     }
 
-    /// Takes in the answer to the last request.
+    /// Handles the response to the last request.
+    // RENAME on_answer on_response
+    // RENAME answer response
     pub(crate) fn on_answer(&mut self, answer: Bytes) -> Answered {
-        let unreadable = || Answered::Refused("its answer cannot be read".to_owned());
+        let unreadable = || Answered::Refused("its response cannot be parsed".to_owned());
         if self.message.is_none() {
-            let Ok((_, answer)) = decode_response::<SaslHandshakeRequest>(HANDSHAKE, answer) else {
+            let Ok((_, response)) = decode_response::<SaslHandshakeRequest>(HANDSHAKE, answer)
+            else {
                 return unreadable();
             };
-            if answer.error_code != ErrorCode::None.code() {
-                let names: Vec<&str> = answer.mechanisms.iter().map(|name| name.as_str()).collect();
+            if response.error_code != ErrorCode::None.code() {
+                let names: Vec<&str> = response
+                    .mechanisms
+                    .iter()
+                    .map(|name| name.as_str())
+                    .collect();
                 return Answered::Refused(match names.is_empty() {
                     true => "its listener has no SASL".to_owned(),
                     false => format!(
@@ -77,20 +90,20 @@ impl Login {
             self.message = Some(self.attempt.first());
             return Answered::Continue;
         }
-        let Ok((_, answer)) = decode_response::<SaslAuthenticateRequest>(AUTHENTICATE, answer)
+        let Ok((_, response)) = decode_response::<SaslAuthenticateRequest>(AUTHENTICATE, answer)
         else {
             return unreadable();
         };
-        if answer.error_code != ErrorCode::None.code() {
-            let reported = answer.error_message.unwrap_or_default();
+        if response.error_code != ErrorCode::None.code() {
+            let reported = response.error_message.unwrap_or_default();
             return Answered::Refused(format!("it says \"{reported}\""));
         }
-        match self.attempt.next(&answer.auth_bytes) {
+        match self.attempt.next(&response.auth_bytes) {
             Ok(Some(message)) => {
                 self.message = Some(message);
                 Answered::Continue
             }
-            Ok(None) => Answered::Done(u64::try_from(answer.session_lifetime_ms).unwrap_or(0)),
+            Ok(None) => Answered::Done(u64::try_from(response.session_lifetime_ms).unwrap_or(0)),
             Err(failed) => Answered::Refused(failed.0),
         }
     }

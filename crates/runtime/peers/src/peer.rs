@@ -1,4 +1,4 @@
-//! One connection to another node.
+//! [`Peer`], the state machine of one connection to another node.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -18,21 +18,24 @@ use crate::versions::{KnownVersions, Offered, question};
 /// How often a driver repeats a connection attempt that gets no response, until [`Limits::dial_max`] has passed.
 pub const CONNECT_RETRY_INTERVAL: Duration = Duration::from_millis(500);
 
-/// What a connection to another node may do.
+/// Limits for an outgoing connection.
 #[derive(Clone, Debug)]
 pub struct Limits {
-    /// Largest response, in bytes.
+    /// Maximum response size in bytes.
     pub response_bytes_max: usize,
-    /// How long a dial may take. It continues after the calls that wait for it have timed out.
+    /// Timeout of a dial. The dial continues even if the calls waiting for it have timed out.
+    // RENAME dial_max dial_timeout
     pub dial_max: Duration,
-    /// From one dial to the next, at least.
+    /// Minimum time between the starts of two dials.
+    // RENAME redial_after reconnect_backoff
     pub redial_after: Duration,
-    /// How long it is kept without a call.
+    /// Time after which an unused connection is closed.
+    // RENAME idle_max idle_timeout
     pub idle_max: Duration,
 }
 
 impl Default for Limits {
-    /// Kafka closes its outgoing connections a minute before the other side would.
+    /// As in Kafka, an idle connection is closed a minute before the other side would close it.
     fn default() -> Self {
         Self {
             response_bytes_max: i32::MAX as usize,
@@ -43,21 +46,18 @@ impl Default for Limits {
     }
 }
 
-/// Names one connection. A peer that moved is another one: calls to its old address end as they end there.
+/// Identifies a connection. A peer that moves gets a new connection, and calls to its old address
+/// are unaffected.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct PeerKey {
-    /// Whom it is meant to reach.
     pub peer: BrokerId,
-    /// Where.
     pub endpoint: Endpoint,
-    /// Keeps long polls apart from short requests.
     pub lane: Lane,
-    /// As what it is asked.
     pub role: Role,
 }
 
 impl PeerKey {
-    /// The connection that a call takes.
+    /// Returns the key of the connection that `call` uses.
     #[must_use]
     pub fn of(call: &Call) -> Self {
         Self {
@@ -69,16 +69,19 @@ impl PeerKey {
     }
 }
 
-/// What the driver has to do for a connection.
+/// The action that a connection needs from its driver.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+// RENAME Want PeerAction
 pub enum Want {
-    /// Nothing but what the socket brings and the deadline.
+    /// Wait for I/O or the deadline.
     Wait,
-    /// Dial, and say how it went.
+    /// Open a connection and report the result.
     Dial,
-    /// Close the socket, or stop dialling.
+    /// Close the socket or cancel the dial.
+    // RENAME Hang Close
     Hang,
-    /// Begin a login, because the last one is about to expire.
+    /// Re-authenticate, because the SASL session is about to expire.
+    // RENAME LogIn Reauthenticate
     LogIn,
 }
 
@@ -89,13 +92,15 @@ enum State {
         until: Instant,
     },
     Up,
-    /// Was given up; the driver has not heard of it yet.
+    /// The connection has been abandoned, but the driver has not been told to close it yet.
     Broken,
 }
 
 #[derive(Debug)]
+// RENAME Waiting PendingCall
 struct Waiting {
     id: CallId,
+    // RENAME question request
     question: Arc<dyn Question>,
     lane: Lane,
     /// How long the call may go without progress.
@@ -106,19 +111,23 @@ struct Waiting {
 
 #[derive(Debug)]
 struct InFlight {
+    // RENAME asked kind
     asked: Asked,
     version: i16,
     correlation_id: i32,
     deadline: Instant,
 }
 
-/// What a request is for.
+/// The purpose of an in-flight request.
 #[derive(Debug)]
+// RENAME Asked RequestKind
 enum Asked {
     Call(Waiting),
-    /// The versions of the other node.
+    /// The connection's own ApiVersions request.
+    // RENAME Versions ApiVersions
     Versions,
-    /// The login of this node.
+    /// One of the connection's own SASL requests.
+    // RENAME Login Sasl
     Login,
 }
 
@@ -138,19 +147,23 @@ impl Asked {
     }
 }
 
-/// In which version a call is sent now.
+/// The result of choosing the API version for a call.
+// RENAME Choice VersionChoice
 enum Choice {
+    // RENAME In Version
     In(i16),
-    /// The other node has not said yet what it has.
+    /// The peer's versions are not known yet.
+    // RENAME Later Unknown
     Later,
     /// The nodes have no version in common.
+    // RENAME Never Unsupported
     Never,
 }
 
 /// The state of one outgoing connection.
 ///
-/// The driver hands in calls, does what [`Peer::want`] says, reads into [`Peer::read_buffer`], sends what [`Peer::writer`] holds,
-/// and takes outcomes until there is none.
+/// The driver submits calls, performs the action that [`Peer::next_action`] returns, reads into
+/// [`Peer::read_buffer`], sends the contents of [`Peer::writer`], and drains the outcomes.
 #[derive(Debug)]
 pub struct Peer {
     limits: Arc<Limits>,
@@ -158,35 +171,43 @@ pub struct Peer {
     reader: FrameReader,
     writer: FrameWriter,
     endpoint: Endpoint,
+    // RENAME known version_cache
     known: KnownVersions,
-    /// What the other node has: as it says on this connection, or as it said on an earlier one.
+    /// The peer's API versions, from this connection or an earlier one.
+    // RENAME offered peer_versions
     offered: Option<Arc<Offered>>,
-    /// Whether it was asked on this connection.
+    /// Whether ApiVersions has been requested on this connection.
+    // RENAME asked has_requested_versions
     asked: bool,
     next_correlation_id: i32,
-    /// The login that is under way: calls wait for it.
+    /// The SASL exchange in progress. Calls wait until it completes.
+    // RENAME login sasl
     login: Option<Login>,
-    /// When the next login has to begin.
+    /// When re-authentication must start.
+    // RENAME login_again_at reauthenticate_at
     login_again_at: Instant,
-    /// Why the last login failed, until somebody asks.
+    /// The reason for the last authentication failure, until the driver takes it.
+    // RENAME refused authentication_error
     refused: Option<String>,
-    /// Calls that wait for the connection, for its login, or for the versions of the other node.
+    /// Calls that are waiting for the connection, for authentication, or for the peer's versions.
     queued: VecDeque<Waiting>,
-    /// Requests that were written (or queued to be), in order.
+    /// Requests that have been passed to the writer, in order.
     in_flight: VecDeque<InFlight>,
     outcomes: VecDeque<(CallId, Result<Response, CallError>)>,
     dial_not_before: Instant,
     last_used: Instant,
-    /// Bytes transferred since the last progress.
+    /// Bytes transferred since the timeouts were last restarted.
     transferred: u64,
 }
 
 impl Peer {
-    /// A connection that is not made yet. `known` is shared by all connections of the process.
+    /// Creates a peer that is not connected yet. `version_cache` is shared by all connections of
+    /// the process.
     #[must_use]
     pub fn new(
         limits: Arc<Limits>,
         endpoint: Endpoint,
+        // RENAME known version_cache
         known: KnownVersions,
         now: Instant,
     ) -> Self {
@@ -212,7 +233,7 @@ impl Peer {
         }
     }
 
-    /// Takes a call.
+    /// Queues a call, and sends it if the connection is ready.
     pub fn call(&mut self, now: Instant, call: Call) {
         self.last_used = now;
         self.queued.push_back(Waiting {
@@ -225,7 +246,7 @@ impl Peer {
         self.send_queued(now);
     }
 
-    /// Sends the calls that wait, in their order, up to the first whose version is not known yet.
+    /// Sends queued calls in order, stopping at the first whose version cannot be chosen yet.
     fn send_queued(&mut self, now: Instant) {
         while self.state == State::Up
             && self.login.is_none()
@@ -239,8 +260,9 @@ impl Peer {
         }
     }
 
-    /// Chooses the version of a call. The first call that depends on it has the other node asked for its versions: a node that was
-    /// restarted may be of another release.
+    /// Chooses the API version for a call. The first negotiated call on each connection triggers an
+    /// ApiVersions request, because the peer may have restarted with a different release.
+    // RENAME choose choose_version
     fn choose(&mut self, call: &Waiting) -> Choice {
         let (api, versions) = (call.question.api(), call.question.versions());
         let guaranteed = match versions {
@@ -258,6 +280,7 @@ impl Peer {
         }
     }
 
+    // RENAME ask_versions request_versions
     fn ask_versions(&mut self, deadline: Instant) {
         let correlation_id = self.correlation_id();
         self.ask(
@@ -268,7 +291,9 @@ impl Peer {
         );
     }
 
-    /// Sends a request of the connection's own.
+    /// Sends an ApiVersions or SASL request.
+    // RENAME ask send_internal
+    // RENAME asked kind
     fn ask(&mut self, asked: Asked, frame: Option<Frame>, correlation_id: i32, deadline: Instant) {
         let is_sent = frame.is_some_and(|frame| self.writer.push(frame).is_ok());
         assert!(is_sent, "a connection's own requests are short");
@@ -302,12 +327,16 @@ impl Peer {
         }
     }
 
+    // RENAME end complete_call
     fn end(&mut self, id: CallId, outcome: Result<Response, CallError>) {
         self.outcomes.push_back((id, outcome));
     }
 
-    /// The other node has said which versions it has. What it cannot read was sent in a version that an earlier release of it
-    /// had: it closes the connection there, so those calls are sent again on the next one.
+    /// Handles the ApiVersions response. A request may already be in flight in a cached version
+    /// that the peer no longer supports. The peer closes the connection on such a request, so those
+    /// calls are retried on a new one.
+    // RENAME take_versions on_versions_response
+    // RENAME answer response
     fn take_versions(&mut self, now: Instant, answer: Bytes) {
         let offered = self.known.remember(&self.endpoint, Offered::read(answer));
         let is_refused = |sent: &InFlight| {
@@ -331,7 +360,9 @@ impl Peer {
         self.send_queued(now);
     }
 
-    /// What the driver has to do now. [`Want::Dial`] and [`Want::Hang`] are said once.
+    /// Returns the action that the driver must take now. [`PeerAction::Dial`] and
+    /// [`PeerAction::Close`] are returned only once.
+    // RENAME want next_action
     pub fn want(&mut self, now: Instant) -> Want {
         match self.state {
             State::Broken => {
@@ -353,7 +384,7 @@ impl Peer {
         }
     }
 
-    /// The dial succeeded. `login` is for a listener that has SASL.
+    /// Handles a successful dial. `login` is required if the peer's listener uses SASL.
     pub fn on_connected(&mut self, now: Instant, login: Option<Attempt>) {
         self.state = State::Up;
         self.last_used = now;
@@ -369,7 +400,8 @@ impl Peer {
         }
     }
 
-    /// The dial failed: with [`CallError::Refused`] when nobody listens there.
+    /// Fails the queued calls with `error`, which is [`CallError::Refused`] if nothing is
+    /// listening.
     pub fn on_dial_failed(&mut self, error: &CallError) {
         self.state = State::Down;
         for call in std::mem::take(&mut self.queued) {
@@ -377,7 +409,8 @@ impl Peer {
         }
     }
 
-    /// The connection ended, also for the calls that waited for the versions of the other node.
+    /// Handles a closed connection. Fails the calls in flight and those waiting for the peer's
+    /// versions.
     pub fn on_disconnected(&mut self) {
         self.fail();
         if self.state == State::Up {
@@ -392,6 +425,7 @@ impl Peer {
         }
     }
 
+    // RENAME fail fail_in_flight
     fn fail(&mut self) {
         self.reader = FrameReader::new(self.limits.response_bytes_max);
         self.writer = FrameWriter::default();
@@ -401,12 +435,13 @@ impl Peer {
         }
     }
 
-    /// Where to read into.
+    /// Returns the buffer to read into.
     pub fn read_buffer(&mut self) -> Limit<&mut BytesMut> {
         self.reader.read_buffer(None)
     }
 
-    /// Notes that `bytes` were read into [`Peer::read_buffer`], and takes the responses in them.
+    /// Records that `bytes` were read into [`Peer::read_buffer`], and handles all complete
+    /// responses.
     pub fn on_read(&mut self, now: Instant, bytes: usize) {
         self.last_used = now;
         self.record_transfer(now, bytes as u64);
@@ -415,7 +450,8 @@ impl Peer {
                 Ok(None) => return,
                 Ok(Some(response)) => {
                     let correlation_id = response.first_chunk().map(|id| i32::from_be_bytes(*id));
-                    // A server answers in order: any other response is out of step, and so is all that follows.
+                    // Responses arrive in request order. After a mismatch, the rest of the stream
+                    // cannot be trusted.
                     let is_next =
                         |first: &mut InFlight| Some(first.correlation_id) == correlation_id;
                     let Some(InFlight { asked, version, .. }) =
@@ -442,18 +478,18 @@ impl Peer {
         self.state = State::Broken;
     }
 
-    /// The next outcome of a call.
+    /// Removes and returns the next completed call.
     pub fn next_outcome(&mut self) -> Option<(CallId, Result<Response, CallError>)> {
         self.outcomes.pop_front()
     }
 
-    /// What is to be sent.
+    /// Returns the data to send.
     #[must_use]
     pub fn writer(&self) -> &FrameWriter {
         &self.writer
     }
 
-    /// Notes that `bytes` of [`Peer::writer`] were sent.
+    /// Records that `bytes` of [`Peer::writer`] were sent.
     pub fn on_written(&mut self, now: Instant, bytes: u64) {
         self.last_used = now;
         self.writer.advance(bytes);
@@ -463,23 +499,23 @@ impl Peer {
         }
     }
 
-    /// The capacity that a reading buffer should have; `None` when one is held.
+    /// Returns the capacity of the read buffer that the connection needs, or `None` if it has one.
     #[must_use]
     pub fn buffer_bytes_wanted(&self) -> Option<usize> {
         (!self.reader.holds_buffer()).then(|| self.reader.buffer_bytes_wanted())
     }
 
-    /// Hands out the reading buffer of a connection that waits with nothing in it.
+    /// Gives up the read buffer if it is empty, so that other connections can use it.
     pub fn take_buffer(&mut self) -> Option<BytesMut> {
         self.reader.take_buffer()
     }
 
-    /// Lends a reading buffer.
+    /// Provides a read buffer.
     pub fn give_buffer(&mut self, buffer: BytesMut) {
         self.reader.give_buffer(buffer);
     }
 
-    /// Copies `bytes` in: for drivers whose network is memory.
+    /// Receives a copy of `bytes`. Used by drivers with an in-memory network.
     pub fn feed(&mut self, now: Instant, mut bytes: &[u8]) {
         while self.state == State::Up && !bytes.is_empty() {
             let mut space = self.read_buffer();
@@ -491,7 +527,7 @@ impl Peer {
     }
 }
 
-/// Bytes 4 to 8 of a request, which may lie in several pieces.
+/// Returns the correlation ID from bytes 4 to 8 of a request, which may span pieces.
 fn correlation_id(frame: &Frame) -> Option<i32> {
     let mut head = [0_u8; 8];
     let mut filled = 0;
@@ -508,6 +544,7 @@ fn correlation_id(frame: &Frame) -> Option<i32> {
     (filled == 8).then(|| i32::from_be_bytes([a, b, c, d]))
 }
 
+// RENAME logging_in authenticate
 mod logging_in;
 mod timeouts;
 

@@ -1,4 +1,4 @@
-//! Requests of Kafka's protocol, encoded in a version that the other node has.
+//! Kafka requests that are encoded in a version negotiated with the peer.
 
 use std::fmt::Debug;
 use std::sync::Arc;
@@ -11,6 +11,7 @@ use protocol::{Request, decode_response, encode_request};
 use crate::guaranteed::{guaranteed, unlisted};
 
 #[derive(Debug)]
+// RENAME Negotiated NegotiatedRequest
 struct Negotiated<R> {
     request: R,
     client_id: &'static str,
@@ -31,8 +32,10 @@ impl<R: Request + Debug + Send + Sync> Question for Negotiated<R> {
     }
 }
 
-/// A request that is sent in the highest version that both nodes have. `level` is that of the cluster, where known: it
-/// guarantees versions until the other node has said which it has.
+/// Wraps a request so that it is sent in the highest version that both nodes support. `level` is
+/// the cluster's metadata version, if known. It determines the version to use until the peer has
+/// reported its own.
+// RENAME question negotiated_request
 pub fn question<R>(request: R, client_id: &'static str, level: Option<Level>) -> Arc<dyn Question>
 where
     R: Request + Debug + Send + Sync + 'static,
@@ -50,10 +53,9 @@ where
     })
 }
 
-/// Reads the answer to a request of this kind.
-///
-/// # Errors
-/// When the bytes are no such answer.
+/// Decodes the response to a request of type `R`.
+// RENAME read_answer parse_response
+// RENAME answer response
 pub fn read_answer<R: Request>(answer: Response) -> Result<R::Response, DecodeError> {
     decode_response::<R>(answer.version, answer.frame).map(|(_, response)| response)
 }

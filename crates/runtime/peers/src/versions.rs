@@ -1,4 +1,4 @@
-//! Which versions of each API other nodes have.
+//! Requests and caches the API versions that other nodes support.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -9,10 +9,12 @@ use environment::{Endpoint, Versions};
 use protocol::messages::api_versions::ApiVersionsRequest;
 use protocol::{decode_response, encode_request};
 
-/// The version of ApiVersions that is sent first: every node that can be a member of a cluster has it.
+/// The version of the ApiVersions request. Every possible cluster member supports it.
+// RENAME ASKED_IN API_VERSIONS_VERSION
 const ASKED_IN: i16 = 3;
 
-/// The request for the versions of another node.
+/// Encodes an ApiVersions request.
+// RENAME question api_versions_request
 pub(crate) fn question(correlation_id: i32) -> Option<Frame> {
     let request = ApiVersionsRequest {
         client_software_name: "highwater".into(),
@@ -22,12 +24,14 @@ pub(crate) fn question(correlation_id: i32) -> Option<Frame> {
     encode_request(ASKED_IN, correlation_id, Some("highwater"), &request).ok()
 }
 
-/// What one node has: the lowest and highest version of each API, sorted by its number.
+/// The API key, lowest version and highest version of each API that a node supports, sorted by key.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
+// RENAME Offered SupportedVersions
 pub(crate) struct Offered(Vec<(i16, i16, i16)>);
 
 impl Offered {
-    /// What an answer says. One that cannot be read says nothing of any API.
+    /// Parses an ApiVersions response. A malformed or error response yields no APIs.
+    // RENAME answer frame
     pub(crate) fn read(answer: Bytes) -> Self {
         let response = decode_response::<ApiVersionsRequest>(ASKED_IN, answer);
         let response = response.ok().map(|(_, response)| response);
@@ -47,13 +51,15 @@ impl Offered {
             .map(|(_, lowest, highest)| (*lowest, *highest))
     }
 
-    /// Whether a request of this version can be answered, as far as the node says.
+    /// Returns whether the node supports this version. An API that it does not list is assumed to
+    /// be supported.
+    // RENAME has supports
     pub(crate) fn has(&self, api: i16, version: i16) -> bool {
         let range = self.range(api);
         range.is_none_or(|(lowest, highest)| lowest <= version && version <= highest)
     }
 
-    /// The highest version that both nodes have.
+    /// Returns the highest version that both nodes support.
     pub(crate) fn choose(&self, api: i16, versions: &Versions) -> Option<i16> {
         match (versions, self.range(api)) {
             (Versions::Exactly(version), _) => Some(*version),
@@ -71,9 +77,10 @@ impl Offered {
     }
 }
 
-/// What the nodes have said on earlier connections, for all connections of one process: the first request on a new connection does
-/// not wait for the versions.
+/// The versions that peers reported on earlier connections. The cache is shared across the process,
+/// so that the first request on a new connection does not wait for ApiVersions.
 #[derive(Clone, Debug, Default)]
+// RENAME KnownVersions VersionCache
 pub struct KnownVersions(Arc<Mutex<BTreeMap<Endpoint, Arc<Offered>>>>);
 
 impl KnownVersions {
@@ -81,10 +88,12 @@ impl KnownVersions {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
+    // RENAME of get
     pub(crate) fn of(&self, endpoint: &Endpoint) -> Option<Arc<Offered>> {
         self.lock().get(endpoint).cloned()
     }
 
+    // RENAME remember insert
     pub(crate) fn remember(&self, endpoint: &Endpoint, offered: Offered) -> Arc<Offered> {
         let offered = Arc::new(offered);
         self.lock().insert(endpoint.clone(), Arc::clone(&offered));

@@ -12,7 +12,7 @@ use std::task::Waker;
 
 use crate::traffic::Traffic;
 
-/// What a connection may always hold, in bytes.
+/// Number of bytes that a connection may hold even when the budget is exhausted.
 pub const SMALL_BYTES_MAX: usize = 16 << 10;
 
 /// Permission to read one request although the budget is exhausted.
@@ -38,19 +38,19 @@ impl Reserve {
     }
 }
 
-/// Bytes that received requests hold, over all connections.
+/// The memory limit for received requests, shared by all connections.
 #[derive(Debug)]
 pub struct Budget {
     bytes_max: u64,
     used_bytes: AtomicU64,
     client_reserve: Reserve,
     cluster_reserve: Reserve,
+    // RENAME anyone_waits has_waiters
     anyone_waits: AtomicBool,
     waiting: Mutex<Vec<Waker>>,
 }
 
 impl Budget {
-    /// A budget of `bytes_max` bytes.
     #[must_use]
     pub fn new(bytes_max: u64) -> Self {
         Self {
@@ -64,14 +64,15 @@ impl Budget {
         }
     }
 
-    /// Bytes in flight.
+    /// Returns the number of bytes that requests currently hold.
     #[must_use]
     pub fn used_bytes(&self) -> u64 {
         self.used_bytes.load(Ordering::SeqCst)
     }
 
-    /// Whether no more than small requests are admitted.
+    /// Returns whether the limit has been reached, so that only small requests are admitted.
     #[must_use]
+    // RENAME is_used_up is_exhausted
     pub fn is_used_up(&self) -> bool {
         self.used_bytes() >= self.bytes_max
     }
@@ -118,7 +119,9 @@ impl Budget {
         self.wake();
     }
 
-    /// Wakes `waker` when there may be space again, once. To be called before looking again whether there is.
+    /// Wakes `waker` once when memory may be available again. To avoid a lost wakeup, check for
+    /// memory again after calling this.
+    // RENAME wake_later register_waker
     pub fn wake_later(&self, waker: &Waker) {
         self.waiting
             .lock()

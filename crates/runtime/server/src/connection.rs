@@ -1,4 +1,4 @@
-//! One accepted connection, from its first byte to its last.
+//! [`Connection`], the state machine of one accepted connection.
 
 use std::collections::VecDeque;
 use std::fmt;
@@ -15,30 +15,36 @@ use crate::budget::Overdraft;
 use crate::turns::{Turn, Turns};
 use crate::{Budget, ForeignProtocol, SMALL_BYTES_MAX};
 
-/// How long a frame that holds much memory may stand still while the budget is used up.
+/// How long a large, partly received request may stall while the budget is exhausted.
+// RENAME STALLED_MAX STALL_TIMEOUT
 const STALLED_MAX: Duration = Duration::from_secs(30);
-/// How long a client may take to log in.
+/// How long a client may take to authenticate.
+// RENAME LOGIN_MAX AUTHENTICATION_TIMEOUT
 const LOGIN_MAX: Duration = Duration::from_secs(30);
 
-/// What a connection may do.
+/// Limits for an accepted connection.
 #[derive(Clone, Debug)]
 pub struct Limits {
-    /// `socket.request.max.bytes`: largest request, in bytes.
+    /// `socket.request.max.bytes`: the maximum request size in bytes.
     pub request_bytes_max: usize,
-    /// `connections.max.idle.ms`: how long nothing may be sent or received while no reply is owed.
+    /// `connections.max.idle.ms`: how long a connection without pending requests may be idle.
+    // RENAME idle_max idle_timeout
     pub idle_max: Duration,
-    /// Requests that are taken in ahead of their replies.
+    /// Maximum number of requests awaiting a response.
     pub pipelined_requests_max: usize,
-    /// Bytes of replies that wait for the client to read them before no more requests are taken.
+    /// Number of unsent response bytes above which no more requests are read.
     pub outgoing_bytes_max: u64,
-    /// `sasl.server.max.receive.size`: largest request of a client that has not logged in, in bytes.
+    /// `sasl.server.max.receive.size`: the maximum request size before authentication, in bytes.
+    // RENAME login_bytes_max unauthenticated_bytes_max
     pub login_bytes_max: usize,
-    /// `connection.failed.authentication.delay.ms`: how long a client waits to hear that its login failed.
+    /// `connection.failed.authentication.delay.ms`: the delay of the response to a failed
+    /// authentication.
+    // RENAME refusal_delay failed_authentication_delay
     pub refusal_delay: Duration,
 }
 
 impl Default for Limits {
-    /// Kafka's defaults where Kafka has the setting.
+    /// Uses Kafka's defaults for the settings that Kafka has.
     fn default() -> Self {
         Self {
             request_bytes_max: 100 << 20,
@@ -51,24 +57,26 @@ impl Default for Limits {
     }
 }
 
-/// Why a connection is closed from this side.
+/// The reason why the server closes a connection.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum CloseReason {
-    /// A length that is not allowed.
+    /// A request has an invalid length.
     Frame(FrameError),
-    /// The client speaks another protocol.
+    /// The client uses another protocol.
     Foreign(ForeignProtocol),
-    /// The node refused to go on.
+    /// The node requested the close.
     Node(String),
-    /// A reply is longer than a length can say.
+    /// A response is too large for its length prefix.
     ReplyTooLong(u64),
-    /// Nothing happened for `connections.max.idle.ms`.
+    /// The connection was idle for `connections.max.idle.ms`.
     Idle(Duration),
-    /// A large request stood still half sent while others wait for its memory.
+    /// A large, partly received request stalled while others were waiting for its memory.
     Stalled,
-    /// A client that has not logged in sent a length that is not allowed.
+    /// An unauthenticated client sent a request with an invalid length.
+    // RENAME FrameBeforeLogin FrameBeforeAuthentication
     FrameBeforeLogin(FrameError),
-    /// Nobody logged in.
+    /// The client did not authenticate in time.
+    // RENAME NoLogin AuthenticationTimeout
     NoLogin,
 }
 
@@ -116,26 +124,35 @@ impl fmt::Display for CloseReason {
     }
 }
 
-/// A request whose turn to be answered has not come.
+/// A request that has started but whose response has not been written yet.
 #[derive(Debug)]
 struct Slot {
     charged: usize,
     turn: Turn,
-    /// `None` until it is known.
+    /// `None` until the request completes.
     reply: Option<Reply>,
 }
 
-/// A whole request whose turn to begin has not come.
+/// A received request that must wait for earlier ones to complete.
 #[derive(Debug)]
+// RENAME Held BlockedRequest
 struct Held {
     charged: usize,
     frame: Bytes,
 }
 
+#[derive(Debug)]
+struct FailedAuthentication {
+    response: Frame,
+    reason: String,
+    send_at: Instant,
+}
+
 /// The state of one accepted connection.
 ///
-/// The driver reads into [`Connection::read_buffer`] and reports it, takes requests until there is none, completes them in any
-/// order, and sends what [`Connection::writer`] holds. After each of these, [`Connection::closing`] may have a reason.
+/// The driver reads into [`Connection::read_buffer`] and calls [`Connection::on_read`], drains the
+/// requests, completes them in any order, and sends the contents of [`Connection::writer`]. After
+/// each step it checks [`Connection::closing`].
 #[derive(Debug)]
 pub struct Connection {
     info: ConnectionInfo,
@@ -144,31 +161,36 @@ pub struct Connection {
     reader: FrameReader,
     writer: FrameWriter,
     slots: VecDeque<Slot>,
+    // RENAME turns pipeline
     turns: Turns,
+    // RENAME held blocked
     held: Option<Held>,
-    /// Whether the first bytes were looked at, and are not those of another protocol.
+    /// Whether the first bytes have been checked and do not belong to another protocol.
     speaks_kafka: bool,
     /// Sequence number of the first slot.
     first_sequence: u64,
+    // RENAME charged_unanswered charged_pending
     charged_unanswered: usize,
     overdraft: Option<Overdraft>,
     /// The last read was denied for lack of memory, so the client is not the cause of a stall.
     was_denied_memory: bool,
     last_progress: Instant,
+    // RENAME stall_looked_at last_stall_check
     stall_looked_at: Instant,
-    /// When the client must have logged in; never once it has.
+    /// The deadline for authentication; `NEVER` once the client has authenticated.
+    // RENAME login_until authentication_deadline
     login_until: Instant,
-    /// The answer to a login that failed, why, and when it leaves.
-    refusal: Option<(Frame, String, Instant)>,
-    /// For how long nothing more is taken from the client, counted from now on.
+    /// The delayed response to a failed authentication.
+    // RENAME refusal failed_authentication
+    refusal: Option<FailedAuthentication>,
+    /// A throttle time that has not started yet. It starts in the next `on_deadline`.
     throttle_time: Duration,
-    /// Nothing more is taken from the client before this.
+    /// The connection is muted until this time.
     throttled_until: Instant,
     closing: Option<CloseReason>,
 }
 
 impl Connection {
-    /// A fresh connection.
     #[must_use]
     pub fn new(
         info: ConnectionInfo,
@@ -202,19 +224,19 @@ impl Connection {
         connection
     }
 
-    /// Its id.
     #[must_use]
     pub fn id(&self) -> ConnectionId {
         self.info.id
     }
 
-    /// What is known of the other end now.
+    /// Returns the client's current identity.
     #[must_use]
     pub fn info(&self) -> &ConnectionInfo {
         &self.info
     }
 
-    /// Who has not logged in may send little, and not for long.
+    /// Applies the size limit and deadline for the current authentication state.
+    // RENAME follow_login apply_authentication_limits
     fn follow_login(&mut self) {
         let is_missing = self.info.login == LoginState::Missing;
         let (bytes, until) = match is_missing {
@@ -225,25 +247,28 @@ impl Connection {
         self.login_until = until;
     }
 
-    /// Why it is to be closed: nothing is read, taken or answered any more. What [`Connection::writer`] holds may be sent
-    /// if that needs no waiting.
+    /// Returns the reason if the connection must be closed. No more requests are read or completed
+    /// then, but the contents of [`Connection::writer`] may still be sent if that does not block.
     #[must_use]
     pub fn closing(&self) -> Option<&CloseReason> {
         self.closing.as_ref()
     }
 
-    /// Ends it from this side.
+    /// Marks the connection for closing. The first reason wins.
     pub fn close(&mut self, reason: CloseReason) {
         self.closing.get_or_insert(reason);
     }
 
     /// Returns whether reading is paused until this connection makes progress.
     #[must_use]
+    // RENAME pauses is_paused
     pub fn pauses(&self) -> bool {
         self.held.is_some() || self.is_ahead()
     }
 
-    /// Whether the client is ahead of its replies, so that neither reading nor taking requests goes on.
+    /// Returns whether no more requests may be read or started, because of backpressure, throttling
+    /// or a pending close.
+    // RENAME is_ahead is_muted
     fn is_ahead(&self) -> bool {
         self.closing.is_some()
             || self.refusal.is_some()
@@ -252,13 +277,14 @@ impl Connection {
             || self.writer.len() > self.limits.outgoing_bytes_max
     }
 
-    /// Whether nothing more is taken from the client because it is above a quota.
+    /// Returns whether the connection is muted because the client exceeded a quota.
     #[must_use]
     pub fn is_throttled(&self) -> bool {
         !self.throttle_time.is_zero() || self.throttled_until > Instant::default()
     }
 
-    /// A throttle time begins when its answer is on its way.
+    /// Starts a pending throttle time, or ends one that has elapsed.
+    // RENAME follow_throttle_time update_throttle
     fn follow_throttle_time(&mut self, now: Instant) {
         let time = std::mem::take(&mut self.throttle_time);
         if !time.is_zero() {
@@ -268,14 +294,14 @@ impl Connection {
         }
     }
 
-    /// Notes that `bytes` were read into [`Connection::read_buffer`].
+    /// Records that `bytes` were read into [`Connection::read_buffer`].
     pub fn on_read(&mut self, now: Instant, bytes: usize) {
         self.budget.charge(bytes);
         self.last_progress = now;
     }
 
-    /// The next request, when one is there, the client is not too far ahead, and nothing is under way that the request must
-    /// see.
+    /// Returns the next request, unless the connection is muted or the request must wait for
+    /// earlier ones.
     pub fn next_request(&mut self) -> Option<(RequestId, Bytes)> {
         if self.is_ahead() {
             return None;
@@ -302,7 +328,8 @@ impl Connection {
         ))
     }
 
-    /// Cuts the next whole request out of what arrived.
+    /// Splits the next complete request off the read buffer.
+    // RENAME cut split_request
     fn cut(&mut self) -> Option<Held> {
         if !self.speaks_kafka {
             let first = *self.reader.read_buffer(Some(1)).get_ref().first_chunk()?;
@@ -329,8 +356,8 @@ impl Connection {
         }
     }
 
-    /// Takes the reply to a request. It is sent after all earlier ones. [`Reply::Later`] changes
-    /// nothing, [`Reply::Parked`] only releases memory, and a second reply to a request is dropped.
+    /// Completes a request. Its response is sent after all earlier ones. [`Reply::Later`] has no
+    /// effect, [`Reply::Parked`] only releases memory, and a second reply to a request is dropped.
     pub fn complete(&mut self, sequence: u64, reply: Reply) {
         let index = sequence.checked_sub(self.first_sequence);
         let Some(index) = index.and_then(|index| usize::try_from(index).ok()) else {
@@ -345,7 +372,8 @@ impl Connection {
         if matches!(reply, Reply::Later) || slot.reply.is_some() {
             return;
         }
-        // What follows is asked by whom the answer names, even if it still waits for its turn to leave.
+        // The new principal applies to later requests immediately, even if this response is still
+        // queued.
         let (reply, identity) = match reply {
             Reply::Identified(frame, principal, login) => {
                 (Reply::Now(frame), Some((principal, login)))
@@ -367,9 +395,13 @@ impl Connection {
             self.first_sequence += 1;
             match reply {
                 Some(Reply::Now(frame)) => self.write(frame),
-                Some(Reply::Refused(frame, why)) => {
-                    let at = self.last_progress + self.limits.refusal_delay;
-                    self.refusal = Some((frame, why, at));
+                Some(Reply::Refused(response, reason)) => {
+                    let send_at = self.last_progress + self.limits.refusal_delay;
+                    self.refusal = Some(FailedAuthentication {
+                        response,
+                        reason,
+                        send_at,
+                    });
                 }
                 Some(Reply::Close(reason)) => self.close(CloseReason::Node(reason)),
                 Some(Reply::Throttled(frame, time)) => {
@@ -392,33 +424,38 @@ impl Connection {
         }
     }
 
-    /// What is to be sent.
+    /// Returns the data to send.
     #[must_use]
     pub fn writer(&self) -> &FrameWriter {
         &self.writer
     }
 
-    /// Notes that `bytes` of [`Connection::writer`] were sent.
+    /// Records that `bytes` of [`Connection::writer`] were sent.
     pub fn on_written(&mut self, now: Instant, bytes: u64) {
         self.writer.advance(bytes);
         self.last_progress = now;
     }
 
-    /// Whether all that arrived was taken in and answered, and the answers were sent.
+    /// Returns whether all received requests have completed and their responses have been sent.
     #[must_use]
+    // RENAME is_quiet is_drained
     pub fn is_quiet(&self) -> bool {
         self.slots.is_empty() && self.held.is_none() && self.writer.is_empty()
     }
 
+    // RENAME holds_much_unfinished has_large_partial_request
     fn holds_much_unfinished(&self) -> bool {
         self.reader.buffered() > SMALL_BYTES_MAX
     }
 
-    /// When [`Connection::on_deadline`] is to be called next. It moves on with every progress: a driver may look only when
-    /// the one that it knows is due.
+    /// Returns when [`Connection::on_deadline`] must next be called. Reads and writes postpone the
+    /// deadline, so a driver can keep an earlier timer and check again when it fires.
     #[must_use]
     pub fn deadline(&self) -> Instant {
-        let refusal = self.refusal.as_ref().map_or(Instant::NEVER, |it| it.2);
+        let refusal = self
+            .refusal
+            .as_ref()
+            .map_or(Instant::NEVER, |it| it.send_at);
         let idle = self.last_progress + self.limits.idle_max;
         let throttled = match (self.is_throttled(), self.throttle_time.is_zero()) {
             (false, _) => Instant::NEVER,
@@ -437,18 +474,19 @@ impl Connection {
         self.last_progress.max(self.stall_looked_at) + STALLED_MAX
     }
 
-    /// Closes the connection when it stood still too long.
+    /// Handles due timers: throttling, the delay after a failed authentication, and the
+    /// authentication, stall and idle timeouts.
     pub fn on_deadline(&mut self, now: Instant) {
         self.follow_throttle_time(now);
-        if let Some((frame, why, _)) = self.refusal.take_if(|(.., at)| *at <= now) {
-            self.write(frame);
-            return self.close(CloseReason::Node(why));
+        if let Some(failed) = self.refusal.take_if(|failed| failed.send_at <= now) {
+            self.write(failed.response);
+            return self.close(CloseReason::Node(failed.reason));
         }
         if self.login_until <= now {
             if self.slots.is_empty() {
                 return self.close(CloseReason::NoLogin);
             }
-            // This end owes an answer.
+            // The client is waiting for the server, so extend the deadline.
             self.login_until = now + LOGIN_MAX;
         }
         if self.holds_much_unfinished() && now >= self.stall_deadline() {
@@ -460,7 +498,7 @@ impl Connection {
         }
         if now >= self.last_progress + self.limits.idle_max {
             if !self.slots.is_empty() && self.writer.is_empty() {
-                // Replies are owed, and not by the client: that is no idleness.
+                // A client that is waiting for a response is not idle.
                 self.last_progress = now;
             } else {
                 self.close(CloseReason::Idle(self.limits.idle_max));
@@ -468,23 +506,24 @@ impl Connection {
         }
     }
 
-    /// The capacity that a reading buffer should have; `None` when one is held.
+    /// Returns the capacity of the read buffer that the connection needs, or `None` if it has one.
     #[must_use]
     pub fn buffer_bytes_wanted(&self) -> Option<usize> {
         (!self.reader.holds_buffer()).then(|| self.reader.buffer_bytes_wanted())
     }
 
-    /// Hands out the reading buffer of a connection that waits with nothing in it.
+    /// Gives up the read buffer if it is empty, so that other connections can use it.
     pub fn take_buffer(&mut self) -> Option<BytesMut> {
         self.reader.take_buffer()
     }
 
-    /// Lends a reading buffer.
+    /// Provides a read buffer.
     pub fn give_buffer(&mut self, buffer: BytesMut) {
         self.reader.give_buffer(buffer);
     }
 
-    /// Copies `bytes` in, as far as there is space, and says how many: for drivers whose network is memory.
+    /// Receives as much of `bytes` as fits and returns the number of bytes copied. Used by drivers
+    /// with an in-memory network.
     pub fn feed(&mut self, now: Instant, bytes: &[u8]) -> usize {
         let Some(mut space) = self.read_buffer() else {
             return 0;

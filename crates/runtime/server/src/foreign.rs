@@ -1,15 +1,14 @@
-//! Other protocols that clients speak by mistake, by the first bytes of a connection.
+//! Detects clients that use the wrong protocol from the first bytes of a connection.
 
 use std::fmt;
 
-/// A protocol that is not Kafka's.
+/// A protocol other than Kafka's.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum ForeignProtocol {
-    /// An encrypted connection.
     Tls,
-    /// A browser, a health check, or a scraper of metrics.
+    /// A browser, a health check or a metrics scraper.
     Http,
-    /// A load balancer that says first whom it connects.
+    /// The PROXY protocol header of a load balancer.
     Proxy,
 }
 
@@ -19,8 +18,9 @@ const HTTP: [&[u8; 4]; 10] = [
 ];
 
 impl ForeignProtocol {
-    /// What a connection speaks that begins with these bytes; none where it may be Kafka's protocol. As the length of a
-    /// first request these bytes would mean more than 200 MB.
+    /// Identifies the protocol from a connection's first four bytes, or returns `None` if it may be
+    /// Kafka's. As a Kafka length prefix, each of these patterns would mean more than 200 MB.
+    // RENAME of detect
     pub(crate) fn of(first: [u8; 4]) -> Option<Self> {
         match &first {
             // A handshake record of SSL 3.0 to TLS 1.3.

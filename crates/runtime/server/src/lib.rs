@@ -1,15 +1,19 @@
-//! Inbound connection machine: bytes in, bytes and file ranges out; no sockets.
+//! The state machine of an accepted connection. It turns bytes into requests and responses into
+//! bytes and file ranges; the driver provides the socket and the time.
 //!
-//! A [`Connection`] cuts what arrives into requests, counts them, and lets replies leave in the order of the requests
-//! whenever they become known. A request begins when those before it are answered, unless they cannot see each other
-//! (`turns`). The connection stops reading where a client does not read its replies, sends too far ahead, or where the
-//! memory for requests in flight (a [`Budget`] that all connections share) is used up. It knows no more of a request than
-//! its API key. Drivers own the socket and the time.
+//! A [`Connection`] splits its input into numbered requests and sends the responses in request
+//! order, whenever they complete. A request starts only after the earlier ones have completed,
+//! unless they are safe to overlap (see `pipelining`). The connection parses nothing but the API
+//! key.
+//!
+//! Reading pauses if the client does not read its responses, if it pipelines too many requests, or
+//! if the request memory that all connections share (the [`Budget`]) is exhausted.
 
 mod budget;
 mod connection;
 mod foreign;
 mod traffic;
+// RENAME turns pipelining
 mod turns;
 
 pub use budget::{Budget, SMALL_BYTES_MAX};

@@ -1,24 +1,30 @@
-//! Which requests of one connection may be under way at the same time.
+//! Decides which requests of a connection may be in flight at the same time.
 //!
-//! A request must see what those before it on its connection did, as in Kafka, which takes the next one when the last one is
-//! answered. Only requests that cannot see each other overlap, so that a producer that sends ahead loses no time.
+//! A request must observe the effects of earlier requests on its connection. Kafka guarantees this
+//! by handling one request at a time. Highwater overlaps requests where that cannot be observed, so
+//! that a pipelining producer does not wait.
 
 use protocol::{ApiKey, Listener};
 
-/// How a request waits for its turn.
+/// The other requests with which a request may overlap.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+// RENAME Turn Concurrency
 pub(crate) enum Turn {
-    /// It begins when nothing before it is under way.
+    /// Starts only when no earlier request is in flight.
+    // RENAME Alone Exclusive
     Alone,
-    /// It begins while only requests of the same API are under way: Produce appends in the order of arrival, and a Fetch
-    /// ends an earlier one of its session.
+    /// May overlap with requests of the same API. Produce appends in arrival order, and a Fetch
+    /// completes an earlier one in its session.
+    // RENAME Among SameApi
     Among(ApiKey),
-    /// It neither waits nor is waited for: nodes send it to each other, and the controller decides in the order of arrival.
+    /// Never waits for or blocks another request. Used for controller APIs, which the controller
+    /// processes in arrival order.
+    // RENAME Free Unrestricted
     Free,
 }
 
 impl Turn {
-    /// The turn of a request, by the API key at the front of its header.
+    /// Classifies a request by the API key at the start of its header.
     pub(crate) fn of(request: &[u8]) -> Self {
         let key = request.first_chunk().map(|key| i16::from_be_bytes(*key));
         match key.and_then(ApiKey::from_code) {
@@ -29,16 +35,20 @@ impl Turn {
     }
 }
 
-/// The requests of one connection that began and are not answered, without those that are [`Turn::Free`].
+/// The in-flight requests of a connection, excluding [`Concurrency::Unrestricted`] ones.
 #[derive(Debug, Default)]
+// RENAME Turns Pipeline
 pub(crate) struct Turns {
+    // RENAME under_way in_flight
     under_way: usize,
-    /// All of them have this turn.
+    /// The class that all in-flight requests share.
+    // RENAME turn concurrency
     turn: Option<Turn>,
 }
 
 impl Turns {
-    /// Begins a request if it is its turn, and says whether it is.
+    /// Starts a request and returns `true`, unless it must wait.
+    // RENAME begin try_start
     pub(crate) fn begin(&mut self, turn: Turn) -> bool {
         if turn == Turn::Free {
             return true;
@@ -52,7 +62,8 @@ impl Turns {
         true
     }
 
-    /// Notes that a request which began is answered.
+    /// Records that a started request has completed.
+    // RENAME end finish
     pub(crate) fn end(&mut self, turn: Turn) {
         if turn != Turn::Free {
             self.under_way -= 1;
@@ -69,7 +80,7 @@ mod tests {
     }
 
     #[test]
-    fn only_requests_that_cannot_see_each_other_overlap() {
+    fn only_independent_requests_overlap() {
         for (first, second, overlap) in [
             (ApiKey::Produce, ApiKey::Produce, true),
             (ApiKey::Fetch, ApiKey::Fetch, true),
@@ -97,7 +108,7 @@ mod tests {
     }
 
     #[test]
-    fn a_request_without_a_known_api_key_waits() {
+    fn request_with_unknown_api_key_is_exclusive() {
         assert_eq!(Turn::of(&[0]), Turn::Alone);
         assert_eq!(Turn::of(&i16::MAX.to_be_bytes()), Turn::Alone);
     }

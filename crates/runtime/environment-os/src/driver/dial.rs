@@ -1,4 +1,4 @@
-//! Sets up a connection to another node or to a node of this process, and logs why that failed.
+//! Opens a connection to another node, over TCP or within this process, and logs failures.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -18,10 +18,11 @@ use super::shared::{Shared, lock};
 use super::stream::Stream;
 use crate::TlsRules;
 
-/// Bytes that a connection within the process holds in each direction.
+/// Buffer size of an in-process connection, in bytes per direction.
 const MEMORY_STREAM_BYTES: usize = 64 << 10;
 
 /// Minimum time between two warnings about the same phase and endpoint.
+// RENAME WARN_AGAIN_AFTER WARNING_INTERVAL
 const WARN_AGAIN_AFTER: Duration = Duration::from_secs(60);
 
 /// The phase of connection setup that failed.
@@ -46,19 +47,21 @@ impl Connector {
         }
     }
 
-    /// A connection ended. With TLS 1.3 the other node checks the certificate of this one after the handshake.
+    /// Warns if a connection closed because the peer rejected this node's certificate. With TLS
+    /// 1.3, that happens after the handshake.
+    // RENAME on_ended on_closed
     pub(super) fn on_ended(&self, endpoint: &Endpoint, error: &io::Error) {
         if tls::is_refusal(error) {
             self.warn(endpoint, Phase::Tls, &tls::why_server_failed(error));
         }
     }
 
-    /// A login failed.
+    // RENAME on_refused_login on_authentication_failure
     pub(super) fn on_refused_login(&self, endpoint: &Endpoint, why: &str) {
         self.warn(endpoint, Phase::Login, &why);
     }
 
-    /// A dial was cancelled after `timeout`.
+    /// Warns that a dial was cancelled after `timeout`.
     pub(super) fn on_timeout(&self, endpoint: &Endpoint, timeout: Duration) {
         let cause = self.dialer.describe_timeout(&endpoint.host, timeout);
         self.warn(endpoint, Phase::Connect, &cause);

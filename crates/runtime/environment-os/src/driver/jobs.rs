@@ -1,4 +1,5 @@
-//! Flushes and other jobs, on threads of their disks. A lack of file descriptors delays them, and never fails them.
+//! Runs flushes and other jobs in per-disk thread pools. A job that runs out of file descriptors is
+//! retried instead of failed.
 
 use std::collections::VecDeque;
 use std::io;
@@ -11,23 +12,27 @@ use tracing::warn;
 use super::shared::{Shared, lock};
 use crate::{OsFile, descriptors};
 
-/// How long a job waits that found no free file descriptor.
+/// Delay before retrying a job that ran out of file descriptors.
+// RENAME AGAIN_AFTER RETRY_BACKOFF
 const AGAIN_AFTER: Duration = Duration::from_millis(100);
-/// How often waiting jobs are logged.
+/// Minimum time between two warnings about delayed jobs.
+// RENAME WARN_AGAIN_AFTER WARNING_INTERVAL
 const WARN_AGAIN_AFTER: Duration = Duration::from_secs(60);
 
-/// When waiting jobs were last logged: the limit of open files is that of the process.
+/// When the last warning was logged. Global, because the open file limit applies to the whole
+/// process.
+// RENAME WARNED LAST_WARNING
 static WARNED: Mutex<Option<Instant>> = Mutex::new(None);
 
-/// What is left to do.
+/// The remaining work of a job.
 pub(super) enum DiskWork {
-    /// Files to flush, in their order.
+    /// Files to flush, in order.
     Flush(VecDeque<Arc<dyn File>>),
     Job(Arc<dyn Job>),
 }
 
 impl DiskWork {
-    /// The device number of the disk.
+    /// Returns the device number of the disk.
     fn device(&self) -> u64 {
         let of = |file: &Arc<dyn File>| file.as_any().downcast_ref().map(OsFile::device);
         match self {
@@ -42,7 +47,8 @@ impl DiskWork {
             Self::Flush(files) => {
                 while let Some(file) = files.front() {
                     file.sync_data()?;
-                    // Closes the file where nothing else uses it, so that the next one can have its descriptor.
+                    // If this was the last reference, the file is closed and the next one can reuse
+                    // its descriptor.
                     files.pop_front();
                 }
                 Ok(())
@@ -53,8 +59,8 @@ impl DiskWork {
 }
 
 impl Shared {
-    /// Does disk work when its turn comes, and reports the end to the node. Flushes have threads of their own: answers to clients
-    /// wait for them.
+    /// Queues disk work and notifies the node when it completes. Flushes have their own threads,
+    /// because client responses wait for them.
     pub(super) fn run_on_disk(self: &Arc<Self>, node: usize, id: JobId, work: DiskWork) {
         let (pools, key) = match &work {
             DiskWork::Flush(_) => (self.flushers(), work.device()),
@@ -76,7 +82,8 @@ impl Shared {
         self.on(node, Event::Ran(id, result), None);
     }
 
-    /// Goes on after a pause in which other files may be closed. No thread waits meanwhile.
+    /// Retries the work after a backoff, during which other files may be closed. Does not block a
+    /// thread.
     fn run_later(self: &Arc<Self>, node: usize, id: JobId, work: DiskWork) {
         warn_of_waiting();
         let shared = self.clone();
@@ -87,6 +94,7 @@ impl Shared {
     }
 }
 
+// RENAME warn_of_waiting warn_out_of_descriptors
 fn warn_of_waiting() {
     let mut warned = lock(&WARNED);
     if warned.is_some_and(|at| at.elapsed() < WARN_AGAIN_AFTER) {

@@ -1,4 +1,5 @@
-//! Listeners: bound before the nodes are made, so that they can learn their ports.
+//! Listeners and their accept loops. Listeners are bound before the nodes are created, so that a
+//! node can learn its ports.
 
 use std::fmt;
 use std::io;
@@ -21,46 +22,47 @@ use super::shared::Shared;
 use super::stream::Stream;
 use crate::{TlsRules, bind_listener, descriptors};
 
-/// How long accepting pauses when the process has no file descriptor left for connections.
+/// Delay before accepting again when the process has run out of file descriptors.
+// RENAME ACCEPT_AGAIN_AFTER ACCEPT_BACKOFF
 const ACCEPT_AGAIN_AFTER: Duration = Duration::from_millis(100);
-/// How often a listener that accepts nothing says so.
+/// Minimum time between two warnings that a listener cannot accept connections.
+// RENAME WARN_AGAIN_AFTER WARNING_INTERVAL
 const WARN_AGAIN_AFTER: Duration = Duration::from_secs(60);
 
-/// Where to listen.
+/// The configuration of a listener.
 #[derive(Clone, Debug)]
 pub struct ListenerSpec {
     /// Name of the listener, such as `PLAINTEXT`.
     pub name: Arc<str>,
     /// Host name or address to bind; empty or `0.0.0.0` for all IPv4 and IPv6 addresses.
     pub host: String,
-    /// Port; zero for any.
+    /// The port, or zero for an ephemeral port.
     pub port: u16,
-    /// Whether requests that only brokers and controllers may send are accepted.
+    /// Whether requests reserved for brokers and controllers are accepted.
     pub privileged: bool,
-    /// TLS of its connections; none for plain ones.
+    /// `None` for a plaintext listener.
     pub tls: Option<TlsRules<ServerConfig>>,
-    /// Whether clients have to log in by SASL.
+    /// Whether clients must authenticate with SASL.
     pub has_sasl: bool,
-    /// The names of clients, from those in their certificates.
+    /// Rules that map certificate subjects to principal names.
     pub names: Arc<NameRules>,
 }
 
-/// A bound listener that does not accept yet.
+/// A listener that is bound but not yet accepting connections.
 #[derive(Debug)]
+// RENAME Bound BoundListener
 pub struct Bound {
     spec: ListenerSpec,
-    /// None when only this process may come in.
+    /// `None` for an in-memory listener.
     listener: Option<TcpListener>,
     address: SocketAddr,
+    // RENAME known_as aliases
     known_as: Vec<Endpoint>,
     failures: Arc<FailureLimits>,
 }
 
 impl Bound {
-    /// Binds.
-    ///
-    /// # Errors
-    /// When the host is not known or the port is taken.
+    /// Binds the listener. Fails if the host does not resolve or the port is in use.
     pub fn bind(spec: ListenerSpec) -> io::Result<Self> {
         let listener = bind_listener(&spec.host, spec.port)?;
         let address = listener.local_addr()?;
@@ -73,7 +75,7 @@ impl Bound {
         })
     }
 
-    /// A listener without a socket: only calls of this process to `endpoint` reach it.
+    /// Creates a listener without a socket, reachable only by this process's calls to `endpoint`.
     #[must_use]
     pub fn in_memory(name: Arc<str>, endpoint: Endpoint) -> Self {
         let spec = ListenerSpec {
@@ -95,13 +97,14 @@ impl Bound {
         }
     }
 
-    /// The address that was bound, with the port that it got.
+    /// Returns the bound address, including the assigned port.
     #[must_use]
     pub fn address(&self) -> SocketAddr {
         self.address
     }
 
-    /// Calls of this process to `endpoint` reach this listener through memory.
+    /// Routes this process's calls to `endpoint` to this listener through memory.
+    // RENAME also_known_as add_alias
     pub fn also_known_as(&mut self, endpoint: Endpoint) {
         self.known_as.push(endpoint);
     }
@@ -129,7 +132,7 @@ impl Bound {
     }
 }
 
-/// What a connection inherits from its listener.
+/// The listener properties that its connections need.
 #[derive(Clone, Debug)]
 pub(super) struct ListenerInfo {
     pub(super) name: Arc<str>,
@@ -140,7 +143,7 @@ pub(super) struct ListenerInfo {
     pub(super) failures: Arc<FailureLimits>,
 }
 
-/// A listener and the node behind it.
+/// A listener and the index of its node.
 pub(super) struct NodeListener {
     pub(super) node: usize,
     pub(super) bound: Bound,
@@ -191,7 +194,7 @@ async fn accept(
                 };
                 let host: Arc<str> = address.to_string().into();
                 if let Err(error) = stream.set_nodelay(true) {
-                    debug!(%address, %error, "a connection ended before it began");
+                    debug!(%address, %error, "a connection closed during setup");
                 } else {
                     serve::start(shared, node, info.clone(), host, Stream::from(stream));
                 }
@@ -204,8 +207,10 @@ async fn accept(
     }
 }
 
-/// Returns a connection when the rates of its listener and of the node allow one more. Those behind it wait too. If its address
-/// opens them too fast, it is closed a moment later.
+/// Waits until the listener's and the node's connection rates allow another connection, which also
+/// delays the accept loop. If the client's address exceeds its own rate, returns `None` and closes
+/// the connection after a delay.
+// RENAME keep_to_rates enforce_connection_rates
 async fn keep_to_rates(
     shared: &Arc<Shared>,
     node: usize,
@@ -237,8 +242,9 @@ async fn keep_to_rates(
     None
 }
 
-/// Returns a connection when its file descriptor is none of those that are reserved for files. Until then it waits, and so do all
-/// that come after it.
+/// Waits until the connection can be moved to a file descriptor outside the reserved range. This
+/// also delays the accept loop.
+// RENAME leave_descriptors_to_files wait_for_unreserved_descriptor
 async fn leave_descriptors_to_files(
     stream: TcpStream,
     info: &ListenerInfo,
@@ -262,6 +268,7 @@ async fn leave_descriptors_to_files(
     }
 }
 
+// RENAME warn_of_waiting warn_cannot_accept
 fn warn_of_waiting(info: &ListenerInfo, warned: &mut Option<Instant>, why: &dyn fmt::Display) {
     if warned.is_some_and(|at| at.elapsed() < WARN_AGAIN_AFTER) {
         return;
@@ -275,8 +282,8 @@ fn warn_of_waiting(info: &ListenerInfo, warned: &mut Option<Instant>, why: &dyn 
     );
 }
 
-/// Sets how many connections may wait, and the buffers, which accepted connections inherit: a receive buffer that is set
-/// later than this would not reach the clients that connect.
+/// Sets the backlog and the socket buffer sizes, which accepted connections inherit. The receive
+/// buffer must be set on the listener to take effect in the TCP handshake.
 fn configure(listener: &TcpListener, settings: &DriverSettings) -> io::Result<()> {
     if let Some(bytes) = settings.send_buffer_bytes {
         sockopt::set_socket_send_buffer_size(listener, bytes as usize)?;
@@ -295,7 +302,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn accepted_connections_have_the_buffers_of_the_settings() {
+    fn accepted_connections_inherit_configured_buffer_sizes() {
         let listener = TcpListener::bind("127.0.0.1:0").expect("bound");
         let settings = DriverSettings {
             send_buffer_bytes: Some(30_000),
@@ -306,13 +313,13 @@ mod tests {
         let address = listener.local_addr().expect("an address");
         let _client = TcpStream::connect(address).expect("connected");
         let (accepted, _) = listener.accept().expect("accepted");
-        // Linux doubles what is asked for, for its own accounts.
+        // Linux doubles the requested size to allow for bookkeeping overhead.
         assert_eq!(sockopt::socket_send_buffer_size(&accepted), Ok(60_000));
         assert_eq!(sockopt::socket_recv_buffer_size(&accepted), Ok(80_000));
     }
 
     #[test]
-    fn no_more_connections_wait_than_the_backlog_has_space_for() {
+    fn backlog_limits_pending_connections() {
         let listener = TcpListener::bind("127.0.0.1:0").expect("bound");
         let settings = DriverSettings {
             listen_backlog: 2,
@@ -320,7 +327,7 @@ mod tests {
         };
         configure(&listener, &settings).expect("configured");
         let address = listener.local_addr().expect("an address");
-        // Linux lets in one more than the limit. Who does not get in is not refused, but tries in silence.
+        // Linux queues one more than the backlog. Further attempts are dropped rather than refused.
         let in_time = |_| TcpStream::connect_timeout(&address, Duration::from_millis(200)).ok();
         let waiting: Vec<TcpStream> = (0..6).map_while(in_time).collect();
         assert_eq!(waiting.len(), 3);

@@ -1,4 +1,5 @@
-//! Logs the connections that fail before authentication, and audits logins by certificate. SASL logins are audited by the node.
+//! Logs connections that fail before authentication, and audits certificate authentication. The
+//! node audits SASL authentication.
 
 use std::fmt::Display;
 use std::sync::Arc;
@@ -28,7 +29,7 @@ impl<'a> NewClient<'a> {
         Self { listener, host }
     }
 
-    /// Logs why the connection ends, unless the rate limit suppresses the line.
+    /// Logs why the connection is being closed, unless the rate limit suppresses the line.
     pub(super) fn log_failure(&self, now: Instant, message: &dyn Display) {
         let Self { listener, host } = self;
         if let Some(count) = listener.failures.log.admit(now, host) {

@@ -1,10 +1,16 @@
-//! Runs nodes on threads and sockets.
+//! Runs nodes on real threads and sockets.
+//!
+//! Connections are tasks on one of two tokio runtimes: a multi-threaded one for data, and a
+//! single-threaded one for controllers, control lanes and ZooKeeper. Each node also has a timer
+//! thread, and blocking disk I/O runs in per-disk thread pools.
 
 mod dial;
 mod dialer;
+// RENAME ensemble zookeeper
 mod ensemble;
 mod jobs;
 mod listen;
+// RENAME login_log authentication_log
 mod login_log;
 mod peer;
 mod pool;
@@ -33,32 +39,33 @@ use shared::Shared;
 
 use crate::{OsClock, TlsRules};
 
-/// How the driver runs.
 #[derive(Clone, Debug)]
 pub struct DriverSettings {
-    /// Threads that serve clients; they may block while writing to a file.
+    /// Number of threads that serve clients. They may block on file writes.
     pub data_workers: usize,
-    /// What an accepted connection may do.
+    /// Limits for each accepted connection.
     pub connection_limits: server::Limits,
     /// `queued.max.request.bytes`: memory for the buffers of received requests.
     pub request_bytes_in_flight_max: u64,
-    /// `max.connections`: accepted connections of a node at a time, until the node says otherwise; one more waits.
+    /// `max.connections`: the initial limit on each node's accepted connections. Further
+    /// connections wait.
     pub connections_max: usize,
-    /// `max.connections.per.ip`: the same for each address of clients; one more is closed at once.
+    /// `max.connections.per.ip`: the initial limit per client address. Further connections are
+    /// closed.
     pub connections_per_ip_max: usize,
-    /// `socket.send.buffer.bytes`; none leaves it to the operating system, which grows it as it is needed.
+    /// `socket.send.buffer.bytes`, or `None` to let the operating system tune the size.
     pub send_buffer_bytes: Option<u32>,
-    /// `socket.receive.buffer.bytes`; none leaves it to the operating system.
+    /// `socket.receive.buffer.bytes`, or `None` to let the operating system tune the size.
     pub receive_buffer_bytes: Option<u32>,
-    /// `socket.listen.backlog.size`: connections that wait to be accepted.
+    /// `socket.listen.backlog.size`: the maximum number of connections waiting to be accepted.
     pub listen_backlog: u32,
-    /// What a connection to another node may do.
+    /// Limits for each outgoing connection.
     pub peer_limits: peers::Limits,
     /// Host names to resolve at startup, so that a failover to one of them does not wait for a name server.
     pub prefetched_hosts: Vec<String>,
-    /// `highwater.flush.parallelism`: flushes at a time for each disk.
+    /// `highwater.flush.parallelism`: the maximum number of concurrent flushes per disk.
     pub flush_parallelism: usize,
-    /// Reads of what is not in memory, at a time for each disk.
+    /// Maximum number of concurrent reads of uncached data per disk.
     pub read_parallelism: usize,
     /// Whether SIGTERM, SIGINT and SIGHUP end [`Driver::wait`].
     pub catch_signals: bool,
@@ -68,7 +75,7 @@ impl Default for DriverSettings {
     fn default() -> Self {
         let cores = std::thread::available_parallelism().map_or(2, usize::from);
         Self {
-            // Further threads would only wake each other.
+            // More threads than CPUs would only add wakeups.
             data_workers: cores.max(2),
             connection_limits: server::Limits::default(),
             request_bytes_in_flight_max: 256 << 20,
@@ -86,33 +93,34 @@ impl Default for DriverSettings {
     }
 }
 
-/// TLS of the connections that a node makes to others; none for plain ones.
+/// The TLS configuration of a node's outgoing connections. `None` means plaintext.
 #[derive(Clone, Debug, Default)]
 pub struct NodeTls {
-    /// To controllers.
     pub controllers: Option<TlsRules<ClientConfig>>,
-    /// To brokers.
     pub brokers: Option<TlsRules<ClientConfig>>,
 }
 
-/// Tells with what a node logs in at others, as its settings are now.
+/// Returns the credentials with which a node currently authenticates to other nodes.
+// RENAME AskLogins CredentialsProvider
 pub type AskLogins = Arc<dyn Fn() -> NodeLogins + Send + Sync>;
 
-/// One node with its listeners.
+/// A node for the driver to run, with its listeners.
+// RENAME Hosted HostedNodeSpec
 pub struct Hosted {
-    /// What it is called in the log, such as `broker`.
+    /// The node's name in log messages, such as `broker`.
     pub name: &'static str,
-    /// The node.
     pub node: Arc<dyn Node>,
-    /// What it wanted done when it was made.
+    /// The outputs produced while the node was created.
+    // RENAME first initial_outputs
     pub first: Vec<Output>,
-    /// Where it is reached.
     pub listeners: Vec<Bound>,
-    /// Whether it runs on the control thread, as a controller does: nothing in it may block for long.
+    /// Whether the node runs on the control thread, as a controller does. If so, it must never
+    /// block for long.
+    // RENAME control uses_control_thread
     pub control: bool,
-    /// How it connects to other nodes.
     pub tls: NodeTls,
-    /// Tells with what it logs in at others. Asked for each connection.
+    /// Called for each outgoing connection.
+    // RENAME logins credentials
     pub logins: AskLogins,
 }
 
@@ -123,7 +131,7 @@ pub struct Driver {
     control: ControlThread,
 }
 
-/// A runtime of one thread.
+/// The thread of the single-threaded control runtime.
 struct ControlThread {
     stop: tokio::sync::oneshot::Sender<()>,
     thread: std::thread::JoinHandle<()>,
@@ -143,10 +151,8 @@ fn control_runtime() -> io::Result<(tokio::runtime::Handle, ControlThread)> {
 }
 
 impl Driver {
-    /// Starts the nodes: each gets its first tick, then connections are accepted.
-    ///
-    /// # Errors
-    /// When threads or sockets cannot be made.
+    /// Gives each node its first tick, then starts accepting connections. Fails if a thread or
+    /// socket cannot be set up.
     pub fn start(
         mut hosted: Vec<Hosted>,
         clock: OsClock,
@@ -194,31 +200,32 @@ impl Driver {
         })
     }
 
-    /// The moment, on the clock that the nodes see.
+    /// Returns the current time on the nodes' clock.
     #[must_use]
     pub fn now(&self) -> Now {
         self.shared.clock().now()
     }
 
-    /// Waits until a node has said [`Output::Ready`]. False if the process is to end before that.
+    /// Waits until a node emits [`Output::Ready`]. Returns `false` if an exit is requested first.
     #[must_use]
     pub fn wait_for_ready(&self) -> bool {
         self.shared.wait_for_ready()
     }
 
-    /// Waits until a node, or a signal, wants the process to end.
+    /// Waits until a node or a signal requests an exit.
     #[must_use]
     pub fn wait(&self) -> Ended {
         self.shared.wait_for_end()
     }
 
-    /// Carries out what a node returned from a call that did not come from the driver.
+    /// Executes outputs that a node produced when it was called from outside the driver.
     pub fn execute(&self, node: usize, mut out: Vec<Output>) {
         self.shared.execute(node, &mut out, None);
     }
 
-    /// Stops the nodes in their order, each when the one before has said [`Output::Stopped`]; then the connections, once
-    /// their replies are sent. After `grace` the rest is cut off; says whether all of it stopped by itself.
+    /// Stops the nodes in order, waiting for [`Output::Stopped`] from each, then closes the
+    /// connections once their responses are sent. Anything still running after `grace` is aborted.
+    /// Returns whether the shutdown was clean.
     pub fn stop(self, grace: Duration) -> bool {
         let deadline = std::time::Instant::now() + grace;
         let mut clean = true;

@@ -1,4 +1,5 @@
-//! The task of one connection to another node.
+//! The task that drives one outgoing connection. It connects a [`Peer`] state machine to a socket
+//! and a timer.
 
 use std::future::Future;
 use std::io;
@@ -18,10 +19,10 @@ use super::shared::{Shared, lock};
 use super::stream::Stream;
 use crate::buffers;
 
-/// Furthest that a timer is set; it looks again then.
+/// Maximum timer duration. Later deadlines take several rounds.
 const SLEEP_MAX: Duration = Duration::from_secs(3600);
 
-/// How calls reach the task of their connection.
+/// Passes calls to the task of their connection.
 #[derive(Debug, Default)]
 pub(super) struct PeerMailbox {
     state: Mutex<MailboxState>,
@@ -36,12 +37,12 @@ struct MailboxState {
     waker: Option<Waker>,
 }
 
-/// Hands a call to the task of its connection, which is made when there is none.
+/// Passes a call to the task of its connection, spawning the task if necessary.
 pub(super) fn call(shared: &Arc<Shared>, node: usize, call: Call) {
     let key = PeerKey::of(&call);
     let mut peers = lock(&shared.node(node).peers);
     if let Some(mailbox) = peers.get(&key) {
-        // Still under the lock of the table: a task that ends looks for calls under it.
+        // Keep the table locked: an exiting task checks for new calls under the same lock.
         let mut state = lock(&mailbox.state);
         state.calls.push(call);
         let waker = state.waker.take();
@@ -98,8 +99,10 @@ pub(super) fn disconnect(shared: &Shared, node: usize, connections: Connections)
     }
 }
 
+// RENAME Dialling DialFuture
 type Dialling = Pin<Box<dyn Future<Output = Result<(Stream, AddressChange), CallError>> + Send>>;
 
+// RENAME Calling PeerTask
 struct Calling {
     shared: Arc<Shared>,
     node: usize,
@@ -139,6 +142,7 @@ impl Calling {
         any
     }
 
+    // RENAME obey poll_actions
     fn obey(&mut self, cx: &mut Context<'_>) -> bool {
         let mut any = false;
         loop {
@@ -191,6 +195,7 @@ impl Calling {
         any
     }
 
+    // RENAME report deliver_outcomes
     fn report(&mut self) -> bool {
         let mut any = false;
         if let Some(why) = self.machine.take_refusal() {
@@ -201,7 +206,7 @@ impl Calling {
             any = true;
             let (now, out) = (self.shared.now(), &mut self.out);
             let hosted = self.shared.node(self.node);
-            hosted.enter("the answer to a call", |node| {
+            hosted.enter("the response to a call", |node| {
                 node.on(now, Event::Called(id, outcome), out);
             });
             self.shared.execute(self.node, &mut self.out, None);
@@ -209,6 +214,7 @@ impl Calling {
         any
     }
 
+    // RENAME exchange poll_io
     fn exchange(&mut self, cx: &mut Context<'_>) -> io::Result<bool> {
         let Some((stream, address_change)) = &mut self.stream else {
             return Ok(false);
@@ -224,7 +230,7 @@ impl Calling {
             }
             any = true;
         }
-        // What an encrypted connection keeps is sent on when the socket takes it.
+        // Flush any data that TLS has buffered.
         let _ = stream.poll_flush(cx)?;
         if stream.poll_readable(cx).is_pending() {
             return Ok(any);
@@ -244,16 +250,19 @@ impl Calling {
         }
     }
 
+    // RENAME keep_time poll_deadline
     fn keep_time(&mut self, cx: &mut Context<'_>) -> bool {
         let now = self.shared.now().instant;
         let wait = self.machine.deadline().since(now).min(SLEEP_MAX);
         if wait.is_zero() && !self.machine.is_forgettable(now) {
-            // A timer that is set to this moment is always one tick late, and would be set again and again.
+            // A timer set to the current time always fires one tick late and would be reset
+            // forever.
             self.machine.on_deadline(now);
             return true;
         }
         let until = tokio::time::Instant::now() + wait;
-        // Later calls have later deadlines, as a rule: the timer that is set is early enough, and looks again.
+        // New calls usually have later deadlines, so keep the earlier timer and check again when it
+        // fires.
         if self.sleep.is_elapsed() || until < self.sleep.deadline() {
             self.sleep.as_mut().reset(until);
         }
@@ -264,7 +273,9 @@ impl Calling {
         true
     }
 
-    /// Takes the connection out of the table, unless a call has just come for it.
+    /// Removes the connection from the table and returns `true`, unless a new call has just
+    /// arrived.
+    // RENAME forget try_unregister
     fn forget(&self) -> bool {
         let mut peers = lock(&self.shared.node(self.node).peers);
         let unused = lock(&self.mailbox.state).calls.is_empty();

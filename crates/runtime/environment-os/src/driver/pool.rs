@@ -1,4 +1,4 @@
-//! Threads that wait for disks in place of those that serve: a bounded number for each disk.
+//! Bounded per-disk thread pools, which keep blocking disk I/O off the request threads.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::{Arc, Condvar, Mutex, PoisonError};
@@ -7,7 +7,8 @@ use std::time::Duration;
 
 use super::shared::lock;
 
-/// How long a thread waits for the next job before it ends.
+/// Time after which an idle thread exits.
+// RENAME IDLE_MAX IDLE_TIMEOUT
 const IDLE_MAX: Duration = Duration::from_secs(10);
 
 type Job = Box<dyn FnOnce() + Send>;
@@ -27,7 +28,7 @@ struct Pool {
     arrived: Condvar,
 }
 
-/// The threads of all disks, for one kind of work.
+/// One pool per disk, for one kind of work.
 pub(super) struct Pools {
     name: &'static str,
     parallelism: usize,
@@ -43,7 +44,7 @@ impl Pools {
         }
     }
 
-    /// Runs a job when its turn comes on the disk of that device number.
+    /// Queues a job in the pool of `device`.
     pub(super) fn run(&self, device: u64, job: impl FnOnce() + Send + 'static) {
         let pool = lock(&self.pools).entry(device).or_default().clone();
         let mut queue = lock(&pool.queue);
@@ -59,7 +60,7 @@ impl Pools {
             if started.is_err() {
                 queue.threads -= 1;
                 if queue.threads == 0 {
-                    // No thread can be had: late is better than never.
+                    // No thread could be spawned, so run the job on the calling thread.
                     let job = queue.jobs.pop_front();
                     drop(queue);
                     job.into_iter().for_each(|job| job());
@@ -115,7 +116,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn no_more_jobs_run_at_once_than_the_parallelism() {
+    fn concurrent_jobs_are_limited_to_parallelism() {
         let pools = Pools::new("test", 2);
         let (started, starts) = channel();
         let (release, released) = channel::<()>();
@@ -124,7 +125,7 @@ mod tests {
             let (started, released) = (started.clone(), Arc::clone(&released));
             pools.run(7, move || {
                 started.send(()).expect("awaited");
-                // An error is the end of the test.
+                // This fails when the test ends and drops the sender.
                 lock(&released).recv().ok();
             });
         }

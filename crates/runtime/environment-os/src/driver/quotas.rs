@@ -1,6 +1,8 @@
-//! How many connections clients may open, counted for each node as Kafka does: above `max.connections` they wait until
-//! another one ends, above `max.connections.per.ip` they are closed. Brokers are let in above `max.connections` where they
-//! have a listener of their own; clients that were silent longest make place for them.
+//! Enforces each node's connection limits as Kafka does.
+//!
+//! Above `max.connections`, new connections wait until another one closes. Above
+//! `max.connections.per.ip`, they are closed. A dedicated inter-broker listener is exempt from
+//! `max.connections`; the least recently used client connections are closed to make room.
 
 use std::collections::{BTreeMap, HashMap};
 use std::net::IpAddr;
@@ -15,17 +17,17 @@ use tracing::warn;
 
 use super::shared::{Mailbox, lock};
 
-/// Clients that are refused try again and again: one line in this time says it.
+/// Minimum time between repeated warnings, since rejected clients keep retrying.
 const LOG_INTERVAL: Duration = Duration::from_secs(60);
 
-/// How many connections a node accepts, over all of its listeners.
+/// A node's connection limits, across all listeners.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) struct Quota {
     /// `max.connections`.
     pub(super) total: usize,
     /// `max.connections.per.ip`.
     pub(super) per_ip: usize,
-    /// `max.connections.per.ip.overrides`: other limits, by address or host name.
+    /// `max.connections.per.ip.overrides`, by address or host name.
     pub(super) per_ip_overrides: BTreeMap<String, usize>,
 }
 
@@ -40,15 +42,17 @@ impl Default for Quota {
     }
 }
 
-/// The open connections of one node.
+/// Counts a node's open connections against its limits.
 #[derive(Debug, Default)]
 pub(super) struct Quotas {
-    /// The listener that brokers have for themselves.
+    /// The dedicated inter-broker listener, if there is one.
+    // RENAME spared protected_listener
     spared: Option<Arc<str>>,
-    /// `socket.listen.backlog.size`: how many connections wait; one more is closed at once.
+    /// `socket.listen.backlog.size`: the maximum number of waiting connections. Further ones are
+    /// closed.
     queue_max: usize,
     counts: Mutex<Counts>,
-    /// A connection ended, or the quota changed.
+    /// Notified when a connection closes or the limits change.
     changed: Notify,
 }
 
@@ -58,24 +62,30 @@ struct Counts {
     overrides: HashMap<IpAddr, usize>,
     open: usize,
     queued: usize,
-    /// Open connections of an address. The brokers' own listener is counted apart: clients on a broker's machine must not
-    /// keep that broker out.
+    /// Open connections per address. The inter-broker listener is counted separately, so that
+    /// clients on a broker's host cannot lock that broker out.
     by_address: HashMap<(IpAddr, bool), usize>,
-    /// The connections that end when too many are open.
+    /// The connections that may be closed when the total limit is exceeded.
     clients: HashMap<ConnectionId, Arc<Mailbox>>,
+    // RENAME waiting waiting_log
     waiting: Rarely,
+    // RENAME refused rejection_log
     refused: Rarely,
 }
 
-/// Lets one of many equal lines into the log, and counts the others.
+/// Allows one log line per [`LOG_INTERVAL`] and counts the suppressed ones.
 #[derive(Debug, Default)]
+// RENAME Rarely LogRateLimiter
 struct Rarely {
     next: Option<Instant>,
+    // RENAME left_out suppressed
     left_out: u64,
 }
 
 impl Rarely {
-    /// How many lines were left out since the last one; none where this one is left out too.
+    /// Returns the number of lines suppressed since the last one, or `None` if this line must be
+    /// suppressed too.
+    // RENAME pass try_log
     fn pass(&mut self, now: Instant) -> Option<u64> {
         if self.next.is_some_and(|next| now < next) {
             self.left_out += 1;
@@ -86,17 +96,19 @@ impl Rarely {
     }
 }
 
-/// An open connection as it is counted; it no longer is when this is dropped.
+/// Counts as one open connection until it is dropped.
 #[derive(Debug)]
 pub(super) struct Slot {
     quotas: Arc<Quotas>,
     address: IpAddr,
+    // RENAME spared is_protected
     spared: bool,
     connection: Option<ConnectionId>,
 }
 
 impl Slot {
-    /// Names the connection that is counted here.
+    /// Associates the slot with its connection, so that the connection can be evicted.
+    // RENAME is_for attach
     pub(super) fn is_for(&mut self, id: ConnectionId, mailbox: &Arc<Mailbox>) {
         self.connection = Some(id);
         if !self.spared {
@@ -127,7 +139,8 @@ impl Drop for Slot {
 }
 
 impl Quotas {
-    /// `spared` is the listener that brokers have for themselves, if there is one.
+    /// `protected_listener` is the dedicated inter-broker listener, if there is one.
+    // RENAME spared protected_listener
     pub(super) fn new(quota: Quota, spared: Option<Arc<str>>, queue_max: usize) -> Arc<Self> {
         let quotas = Self {
             spared,
@@ -138,12 +151,15 @@ impl Quotas {
         Arc::new(quotas)
     }
 
-    /// Whether brokers have a listener for themselves.
+    /// Returns whether `listener` is the dedicated inter-broker listener.
+    // RENAME is_for_brokers is_protected_listener
     pub(super) fn is_for_brokers(&self, listener: &Arc<str>) -> bool {
         self.spared.as_ref() == Some(listener)
     }
 
-    /// Puts a quota in force, and looks up the host names in it. Clients above the limit of all lose their connections.
+    /// Applies new limits and resolves the host names in them. Closes client connections that
+    /// exceed the total limit.
+    // RENAME limit update_limits
     pub(super) fn limit(self: &Arc<Self>, quota: &Quota, runtime: &Handle) {
         self.set(quota.clone());
         let hosts = quota.per_ip_overrides.keys();
@@ -178,7 +194,9 @@ impl Quotas {
         self.changed.notify_waiters();
     }
 
-    /// Adds the addresses of a host that the quota names, unless the quota has changed meanwhile.
+    /// Records the resolved addresses of an override, unless the limits have changed in the
+    /// meantime.
+    // RENAME resolved add_resolved_override
     fn resolved(&self, quota: &Quota, host: &str, addresses: &[IpAddr]) {
         let mut counts = lock(&self.counts);
         if let Some(&limit) = quota.per_ip_overrides.get(host)
@@ -191,7 +209,9 @@ impl Quotas {
         }
     }
 
-    /// Waits until one more connection may be open; none where too many wait already, or are open from its address.
+    /// Waits for a free slot. Returns `None` if too many connections are already waiting, or if the
+    /// address has reached its limit.
+    // RENAME enter acquire_slot
     pub(super) async fn enter(
         self: &Arc<Self>,
         listener: &Arc<str>,
@@ -218,7 +238,7 @@ impl Quotas {
             match entry {
                 Entry::Open(slot) => return Some(slot),
                 Entry::Refused => {
-                    // Its place is the next one's.
+                    // Pass the wakeup on to the next waiting connection.
                     self.changed.notify_one();
                     return None;
                 }
@@ -227,6 +247,7 @@ impl Quotas {
         }
     }
 
+    // RENAME try_enter try_acquire_slot
     fn try_enter(self: &Arc<Self>, listener: &Arc<str>, address: IpAddr) -> Entry {
         let mut counts = lock(&self.counts);
         let (now, spared) = (Instant::now(), self.is_for_brokers(listener));
@@ -267,7 +288,7 @@ impl Quotas {
 }
 
 impl Counts {
-    /// Ends the connections of clients that were silent longest, as many as are open above the limit of all.
+    /// Closes the least recently used client connections until the total limit is met.
     fn close_excess(&self) {
         let excess = self.open.saturating_sub(self.quota.total);
         if excess == 0 {
@@ -285,9 +306,11 @@ impl Counts {
     }
 }
 
+// RENAME Entry SlotResult
 enum Entry {
     Open(Slot),
     Full,
+    // RENAME Refused Rejected
     Refused,
 }
 
@@ -295,7 +318,7 @@ enum Entry {
 mod tests {
     use super::*;
 
-    /// The one that clients use, or the one that brokers have for themselves.
+    /// Returns the name of the inter-broker listener or the client listener.
     fn listener(spared: bool) -> Arc<str> {
         if spared { "INTERNAL" } else { "PLAINTEXT" }.into()
     }
@@ -311,13 +334,13 @@ mod tests {
     fn opened(quotas: &Arc<Quotas>, spared: bool, last: u8) -> Slot {
         match quotas.try_enter(&listener(spared), address(last)) {
             Entry::Open(slot) => slot,
-            Entry::Full => panic!("it waits"),
-            Entry::Refused => panic!("it is refused"),
+            Entry::Full => panic!("the connection has to wait"),
+            Entry::Refused => panic!("the connection was rejected"),
         }
     }
 
     #[test]
-    fn clients_wait_above_the_limit_of_all_and_brokers_do_not() {
+    fn max_connections_blocks_clients_but_not_brokers() {
         let quotas = quotas(Quota {
             total: 2,
             ..Quota::default()
@@ -334,7 +357,7 @@ mod tests {
     }
 
     #[test]
-    fn clients_that_were_silent_longest_make_place_for_a_broker_and_for_a_lower_limit() {
+    fn idlest_clients_are_evicted_for_broker_or_lowered_limit() {
         let quotas = quotas(Quota {
             total: 3,
             ..Quota::default()
@@ -359,7 +382,7 @@ mod tests {
     }
 
     #[test]
-    fn an_address_has_its_own_limit_and_the_brokers_listener_its_own_count() {
+    fn per_ip_limit_honors_overrides_and_counts_brokers_separately() {
         let quota = Quota {
             per_ip: 1,
             per_ip_overrides: [("127.0.0.2".to_owned(), 2), ("broker2".to_owned(), 0)].into(),
@@ -386,7 +409,7 @@ mod tests {
     }
 
     #[test]
-    fn equal_lines_are_logged_once_in_a_while() {
+    fn repeated_log_lines_are_rate_limited() {
         let (mut rarely, start) = (Rarely::default(), Instant::now());
         assert_eq!(rarely.pass(start), Some(0));
         assert_eq!(rarely.pass(start), None);

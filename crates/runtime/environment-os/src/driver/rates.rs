@@ -1,4 +1,4 @@
-//! How fast connections may come to a node: over all listeners, to one of them, and from an address.
+//! Limits the rate of new connections per node, per listener and per client address.
 
 use std::net::IpAddr;
 use std::sync::Mutex;
@@ -11,15 +11,17 @@ use types::Instant;
 
 use super::shared::lock;
 
-/// The rates of one node.
+/// The connection rate limiter of one node.
 #[derive(Debug, Default)]
+// RENAME Rates ConnectionRateLimiter
 pub(super) struct Rates {
-    /// Without a limit a connection costs no lock.
+    /// Avoids taking the lock when no limit is set.
     is_limited: AtomicBool,
     quota: Mutex<ConnectionQuota>,
 }
 
 impl Rates {
+    // RENAME limit update_limits
     pub(super) fn limit(&self, rates: ConnectionRates) {
         let windows = Windows {
             count: rates.window_count,
@@ -42,12 +44,13 @@ impl Rates {
         self.is_limited.load(Ordering::Relaxed)
     }
 
-    /// How long a listener waits before it takes in a connection.
+    /// Returns how long the listener must wait before it accepts another connection.
     pub(super) fn delay(&self, listener: &str, is_for_brokers: bool, now: Instant) -> Duration {
         lock(&self.quota).delay(listener, is_for_brokers, now)
     }
 
-    /// After which time a connection is closed because its address opens them too fast; none if it may stay.
+    /// If the address exceeds its rate, returns the delay after which to close the connection.
+    // RENAME refusal rejection_delay
     pub(super) fn refusal(
         &self,
         listener: &str,

@@ -1,4 +1,5 @@
-//! The task of one accepted connection: it reads, calls the node, and writes, on one thread, without handing on.
+//! The task that serves one accepted connection. It reads requests, calls the node and writes
+//! responses without handing work to another thread.
 
 use std::future::Future;
 use std::io;
@@ -21,10 +22,11 @@ use super::warm::Warming;
 use crate::buffers;
 use crate::tls_rules::FailedHandshake;
 
-/// Furthest that a timer is set; it looks again then.
+/// Maximum timer duration. Later deadlines take several rounds.
 const SLEEP_MAX: Duration = Duration::from_secs(24 * 3600);
 
-/// Serves a connection in a task of its own; one from outside begins when the quota of the node allows it.
+/// Spawns the task for a connection. A TCP connection first waits for a slot under the node's
+/// connection limits.
 pub(super) fn start(
     shared: &Arc<Shared>,
     node: usize,
@@ -94,7 +96,9 @@ pub(super) fn start(
     });
 }
 
-/// The principal from the client's certificate. Returns `None`, and logs why, if the certificate maps to no name.
+/// Returns the principal of the client's certificate. Logs the reason and returns `None` if the
+/// certificate maps to no name.
+// RENAME identified identify_client
 fn identified(shared: &Shared, client: &NewClient<'_>, stream: &Stream) -> Option<Principal> {
     let principal = stream.principal(&client.listener.names);
     match &principal {
@@ -103,13 +107,14 @@ fn identified(shared: &Shared, client: &NewClient<'_>, stream: &Stream) -> Optio
             client.audit_rejection(now, why);
             client.log_failure(now, &format_args!("connection closed: {why}"));
         }
-        // With SASL, the login is still to come.
+        // With SASL, authentication is still to come.
         Ok(principal) if client.listener.has_sasl || *principal == Principal::anonymous() => {}
         Ok(principal) => client.audit_login(principal),
     }
     principal.ok()
 }
 
+// RENAME login_at_start initial_authentication_state
 fn login_at_start(stream: &Stream, has_sasl: bool) -> LoginState {
     match stream {
         Stream::Memory(_) => LoginState::OwnProcess,
@@ -127,6 +132,7 @@ fn is_unauthenticated(info: &ConnectionInfo) -> bool {
     }
 }
 
+// RENAME report_end log_close
 fn report_end(
     shared: &Shared,
     client: &NewClient<'_>,
@@ -152,7 +158,9 @@ fn report_end(
     }
 }
 
-/// Does the handshake of a connection to a listener with TLS. None if it failed, which is logged.
+/// Performs the TLS handshake if the listener uses TLS. Logs the reason and returns `None` if it
+/// fails.
+// RENAME encrypted accept_tls
 async fn encrypted(shared: &Shared, client: &NewClient<'_>, stream: Stream) -> Option<Stream> {
     match (stream, &client.listener.tls) {
         (Stream::Tcp(plain), Some(tls)) => match tls.accept(plain.socket).await {
@@ -170,6 +178,7 @@ async fn encrypted(shared: &Shared, client: &NewClient<'_>, stream: Stream) -> O
     }
 }
 
+// RENAME Serving ConnectionTask
 struct Serving {
     shared: Arc<Shared>,
     node: usize,
@@ -177,17 +186,17 @@ struct Serving {
     stream: Stream,
     mailbox: Arc<Mailbox>,
     sleep: Pin<Box<Sleep>>,
-    /// What the sleep is set to, on the node's clock.
+    /// When `sleep` fires, on the node's clock.
     sleeps_until: Instant,
     warming: Warming,
-    /// Whether all that was written has left this process.
+    /// Whether all written data has been passed to the kernel.
     is_flushed: bool,
     out: Vec<Output>,
     replies: Vec<(u64, Reply)>,
 }
 
 impl Serving {
-    /// Takes requests to the node until none is whole; says whether there was one.
+    /// Passes all complete requests to the node. Returns whether there were any.
     fn handle(&mut self) -> bool {
         let mut any = false;
         while let Some((id, request)) = self.machine.next_request() {
@@ -196,7 +205,8 @@ impl Serving {
             self.mailbox.used(now.instant);
             let hosted = self.shared.node(self.node);
             let reply = hosted.enter("a request", |node| node.handle(now, info, id, request, out));
-            let reply = reply.unwrap_or_else(|| Reply::Close("the request met a defect".into()));
+            let reply =
+                reply.unwrap_or_else(|| Reply::Close("the request handler panicked".into()));
             self.machine.complete(id.sequence, reply);
             if !self.out.is_empty() {
                 self.shared
@@ -227,7 +237,8 @@ impl Serving {
         Ok(any)
     }
 
-    /// Reads once; `None` when the other end has closed.
+    /// Reads once and returns whether it made progress, or `None` if the client has closed the
+    /// connection.
     fn receive(&mut self, cx: &mut Context<'_>) -> io::Result<Option<bool>> {
         if self.stream.poll_readable(cx).is_pending() {
             return Ok(Some(false));
@@ -253,11 +264,12 @@ impl Serving {
         }
     }
 
-    /// Sets the timer when it is later than the deadline; one that is earlier finds that out when it is due. Says whether the
-    /// client is throttled no longer.
+    /// Moves the timer forward if the deadline is now earlier; a timer that fires too early is
+    /// simply set again. Returns whether throttling has just ended.
+    // RENAME keep_time poll_deadline
     fn keep_time(&mut self, cx: &mut Context<'_>) -> bool {
         while self.machine.closing().is_none() {
-            // The throttle time of an answer begins without a wait.
+            // A new throttle period must be started immediately.
             let is_due = self.machine.deadline() == Instant::default();
             if !is_due && self.machine.deadline() < self.sleeps_until {
                 let now = self.shared.now().instant;
@@ -332,7 +344,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn plaintext_client_is_rate_limited_and_client_with_a_certificate_is_not() {
+    fn only_anonymous_client_counts_as_unauthenticated() {
         let mut info = ConnectionInfo::anonymous(ConnectionId(1), "A".into(), false, "h".into());
         assert!(is_unauthenticated(&info));
         info.principal = Arc::new(Principal::user("CN=alice"));

@@ -1,4 +1,4 @@
-//! What all threads of the driver share, and how outputs are carried out.
+//! The state shared by all driver threads, and the execution of node outputs.
 
 use std::collections::{BTreeMap, HashMap};
 use std::fmt;
@@ -33,12 +33,13 @@ use super::timer::Timer;
 use super::{AskLogins, DriverSettings, Hosted, NodeTls};
 use crate::{OsClock, OsEntropy, TlsRules};
 
-/// Why the process is to end.
+/// The reason why the process is exiting.
 #[derive(Clone, PartialEq, Eq, Debug)]
+// RENAME Ended ExitReason
 pub enum Ended {
-    /// A node cannot go on.
+    /// A node reported a fatal error.
     Exit(String),
-    /// It was asked to from outside.
+    /// The process received a termination signal.
     Signal,
 }
 
@@ -51,7 +52,7 @@ impl fmt::Display for Ended {
     }
 }
 
-/// A node as the driver holds it.
+/// A running node and its per-node driver state.
 pub(super) struct HostedNode {
     pub(super) name: &'static str,
     pub(super) node: Arc<dyn Node>,
@@ -59,21 +60,23 @@ pub(super) struct HostedNode {
     pub(super) quotas: Arc<Quotas>,
     pub(super) rates: Rates,
     pub(super) peers: Mutex<HashMap<PeerKey, Arc<PeerMailbox>>>,
+    // RENAME ensemble zookeeper
     pub(super) ensemble: Mutex<super::ensemble::EnsembleHandle>,
     control: bool,
     tls: NodeTls,
+    // RENAME logins credentials
     logins: AskLogins,
 }
 
 impl HostedNode {
-    /// Enters the node. A node that panics has broken an invariant: that is reported, and what it was asked has no answer;
-    /// the threads and connections of the driver go on.
-    pub(super) fn enter<T>(&self, what: &str, call: impl FnOnce(&dyn Node) -> T) -> Option<T> {
+    /// Calls the node and catches panics. A panic is logged and the call returns `None`, but the
+    /// driver's threads and connections keep running.
+    // RENAME enter call_node
+    pub(super) fn enter<T>(&self, operation: &str, call: impl FnOnce(&dyn Node) -> T) -> Option<T> {
         let entered = panic::catch_unwind(AssertUnwindSafe(|| call(&*self.node)));
         if entered.is_err() {
             error!(
-                "{what} ended in a panic of the {}, which goes on. This is a defect in Highwater: please report it with the panic \
-                 before this line",
+                "{operation} caused a panic in the {}, which keeps running. This is a defect in Highwater: please report it with the panic message above",
                 self.name
             );
         }
@@ -81,11 +84,11 @@ impl HostedNode {
     }
 }
 
-/// How others reach the task of an accepted connection.
+/// Passes replies and close requests to the task of an accepted connection.
 #[derive(Debug, Default)]
 pub(super) struct Mailbox {
     state: Mutex<MailboxState>,
-    /// When the last request came, on the clock of the driver.
+    /// When the last request arrived, on the driver's clock.
     last_used: AtomicU64,
 }
 
@@ -98,6 +101,7 @@ struct MailboxState {
 }
 
 impl Mailbox {
+    // RENAME change update
     fn change(&self, change: impl FnOnce(&mut MailboxState)) {
         let waker = {
             let mut state = lock(&self.state);
@@ -109,7 +113,8 @@ impl Mailbox {
         }
     }
 
-    /// Notes that a request came.
+    /// Records the arrival of a request.
+    // RENAME used mark_used
     pub(super) fn used(&self, now: Instant) {
         self.last_used.store(now.0, Ordering::Relaxed);
     }
@@ -118,7 +123,7 @@ impl Mailbox {
         self.last_used.load(Ordering::Relaxed)
     }
 
-    /// Has the connection closed when the replies that are known are sent.
+    /// Makes the task close the connection once the available responses are sent.
     pub(super) fn close(&self) {
         self.change(|state| state.closing = true);
     }
@@ -127,8 +132,8 @@ impl Mailbox {
         lock(&self.state).closing
     }
 
-    /// Moves what arrived into `replies`; when there is nothing, `waker` will be woken by the next. Says whether the
-    /// connection is to be closed when its replies are sent.
+    /// Moves the delivered replies into `replies`. If there are none, registers `waker` for the
+    /// next one. Returns whether the connection must be closed once its responses are sent.
     pub(super) fn take(&self, replies: &mut Vec<(u64, Reply)>, waker: &Waker) -> bool {
         let mut state = lock(&self.state);
         replies.append(&mut state.replies);
@@ -143,7 +148,7 @@ impl Mailbox {
 
 const SHARDS: usize = 16;
 
-/// Accepted connections by id.
+/// The mailboxes of all accepted connections.
 #[derive(Default)]
 pub(super) struct Connections {
     shards: [Mutex<HashMap<ConnectionId, Arc<Mailbox>>>; SHARDS],
@@ -193,8 +198,9 @@ impl Connections {
     }
 }
 
-/// Something to wait for by looking again.
+/// A condition variable for state that is stored elsewhere.
 #[derive(Default)]
+// RENAME Changed ChangeNotifier
 struct Changed {
     lock: Mutex<()>,
     condition: Condvar,
@@ -229,8 +235,8 @@ pub(super) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// The quota of a node's connections until the node says otherwise. Brokers have a listener for themselves where clients
-/// have another one.
+/// Returns a node's initial connection limits. A privileged listener is protected only if clients
+/// have a different one.
 fn quotas(settings: &DriverSettings, listeners: &[Bound]) -> Arc<Quotas> {
     let quota = Quota {
         total: settings.connections_max,
@@ -244,7 +250,7 @@ fn quotas(settings: &DriverSettings, listeners: &[Bound]) -> Arc<Quotas> {
     Quotas::new(quota, for_brokers.map(|info| info.name), queue_max)
 }
 
-/// What all threads share.
+/// The state shared by all driver threads.
 pub(super) struct Shared {
     clock: OsClock,
     settings: DriverSettings,
@@ -265,11 +271,12 @@ pub(super) struct Shared {
     data: Handle,
     control: Handle,
     accepting_stopped: watch::Sender<bool>,
-    /// Whether a node has said that it serves clients.
+    /// Whether a node has emitted [`Output::Ready`].
     ready: AtomicBool,
+    // RENAME ended exit_reason
     ended: Mutex<Option<Ended>>,
     stopped: Mutex<Vec<bool>>,
-    /// Sessions with an ensemble that have not ended.
+    /// Number of open ZooKeeper sessions.
     sessions: AtomicUsize,
     changed: Changed,
     connector: Connector,
@@ -357,7 +364,7 @@ impl Shared {
         &self.peer_limits
     }
 
-    /// What other nodes have said of their versions.
+    /// Returns the cached API versions of other nodes.
     pub(super) fn versions(&self) -> &peers::KnownVersions {
         &self.versions
     }
@@ -370,8 +377,7 @@ impl Shared {
         &self.nodes
     }
 
-    /// # Panics
-    /// When there is no such node: indexes come from [`Shared::new`] alone.
+    /// Panics if `index` is out of range. Indexes come only from [`Shared::new`].
     pub(super) fn node(&self, index: usize) -> &HostedNode {
         &self.nodes[index]
     }
@@ -384,7 +390,7 @@ impl Shared {
         self.local.get(endpoint).cloned()
     }
 
-    /// Where a node's connections run.
+    /// Returns the runtime for a node's accepted connections.
     pub(super) fn runtime(&self, node: usize) -> &Handle {
         if self.node(node).control {
             &self.control
@@ -393,7 +399,7 @@ impl Shared {
         }
     }
 
-    /// Where a node's calls on a lane run.
+    /// Returns the runtime for a node's calls on `lane`.
     pub(super) fn lane_runtime(&self, node: usize, lane: Lane) -> &Handle {
         if self.node(node).control || lane.uses_control_thread() {
             &self.control
@@ -402,12 +408,12 @@ impl Shared {
         }
     }
 
-    /// The state that all outgoing connections share.
+    /// Returns the state that all outgoing connections share.
     pub(super) fn connector(&self) -> &Connector {
         &self.connector
     }
 
-    /// TLS of a node's connections to others in this role; none for plain ones.
+    /// Returns a node's TLS configuration for peers in `role`, or `None` for plaintext.
     pub(super) fn tls_to(&self, node: usize, role: Role) -> Option<TlsRules<ClientConfig>> {
         let tls = &self.node(node).tls;
         match role {
@@ -416,14 +422,17 @@ impl Shared {
         }
     }
 
-    /// A login of a node at others in this role; none where they ask for none.
+    /// Starts a SASL exchange for a node's connection to a peer in `role`. Returns `None` if the
+    /// listener does not use SASL.
+    // RENAME login_to sasl_client_for
     pub(super) fn login_to(&self, node: usize, role: Role) -> Option<Attempt> {
         let mut random = [0; 18];
         OsEntropy.fill(&mut random);
         (self.node(node).logins)().begin(role, &random)
     }
 
-    /// Where what nodes ask of an ensemble runs: nothing that a disk does may hold up a session.
+    /// Returns the runtime for ZooKeeper sessions, which disk I/O must never delay.
+    // RENAME ensemble_runtime zookeeper_runtime
     pub(super) fn ensemble_runtime(&self) -> &Handle {
         &self.control
     }
@@ -437,7 +446,7 @@ impl Shared {
         self.changed.notify();
     }
 
-    /// Ends all sessions with an ensemble, so that what lives as long as they do ends now.
+    /// Closes all ZooKeeper sessions, so that their ephemeral znodes are deleted immediately.
     pub(super) fn close_sessions(&self, deadline: StdInstant) -> bool {
         for hosted in &self.nodes {
             lock(&hosted.ensemble).close();
@@ -450,7 +459,7 @@ impl Shared {
         self.accepting_stopped.subscribe()
     }
 
-    /// Gives an event to a node and carries out what comes back.
+    /// Delivers an event to a node and executes its outputs.
     pub(super) fn on(
         self: &Arc<Self>,
         node: usize,
@@ -464,8 +473,8 @@ impl Shared {
         self.execute(node, &mut out, own);
     }
 
-    /// Carries out what a node wants done. `own` is the connection that the calling task serves: its replies need no
-    /// mailbox.
+    /// Executes a node's outputs. `own` is the connection that the calling task serves; its replies
+    /// bypass the mailbox.
     pub(super) fn execute(
         self: &Arc<Self>,
         node: usize,
@@ -524,7 +533,7 @@ impl Shared {
         &self.flushers
     }
 
-    /// Threads for jobs that take long, one for each disk.
+    /// Returns the pools for long-running jobs, with one thread per disk.
     pub(super) fn workers(&self) -> &Pools {
         &self.workers
     }
@@ -533,18 +542,20 @@ impl Shared {
         &self.readers
     }
 
+    // RENAME end request_exit
     pub(super) fn end(&self, ended: Ended) {
         lock(&self.ended).get_or_insert(ended);
         self.changed.notify();
     }
 
-    /// Waits until a node is ready; says whether it is before the end.
+    /// Waits until a node is ready. Returns `false` if an exit has been requested.
     pub(super) fn wait_for_ready(&self) -> bool {
         let ended = || lock(&self.ended).is_some();
         self.wait_until(|| self.ready.load(Ordering::Relaxed) || ended());
         !ended()
     }
 
+    // RENAME wait_for_end wait_for_exit
     pub(super) fn wait_for_end(&self) -> Ended {
         loop {
             self.wait_until(|| lock(&self.ended).is_some());
@@ -564,12 +575,13 @@ impl Shared {
             .wait_until(deadline, || lock(&self.stopped).get(node) == Some(&true))
     }
 
-    /// Accepts no more, and closes connections as their replies are sent.
+    /// Stops accepting, and closes each connection once its responses are sent.
     pub(super) fn stop_accepting(&self) {
         self.accepting_stopped.send_replace(true);
         self.connections.close_all();
     }
 
+    // RENAME wait_for_hang_ups wait_for_connections_closed
     pub(super) fn wait_for_hang_ups(&self, deadline: StdInstant) -> bool {
         self.connections
             .changed
@@ -586,7 +598,8 @@ impl Shared {
     }
 }
 
-/// Ends the wait for the end when the process is signalled.
+/// Requests an exit when the process receives a termination signal.
+// RENAME end_on_signals exit_on_signals
 pub(super) fn end_on_signals(shared: &Arc<Shared>) -> io::Result<()> {
     let _entered = shared.control.enter();
     let mut signals = EndSignals::listen()?;

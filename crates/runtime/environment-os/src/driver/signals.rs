@@ -1,4 +1,4 @@
-//! The signals that ask a process to end: SIGTERM, SIGINT, and SIGHUP, which a closed terminal sends.
+//! Termination signals: SIGTERM, SIGINT, and SIGHUP, which is sent when the terminal closes.
 
 use std::{fs, future, io};
 
@@ -7,22 +7,23 @@ use tokio::signal::unix::{Signal, SignalKind, signal};
 use super::Ended;
 
 impl Ended {
-    /// Waits for a signal that asks this process to end. From the call on no such signal ends it by itself.
-    ///
-    /// # Errors
-    /// When the system does not take a handler.
+    /// Waits for a termination signal. After this call, these signals no longer kill the process.
+    /// Fails if a handler cannot be installed.
+    // RENAME by_signal wait_for_signal
     pub async fn by_signal() -> io::Result<Self> {
         EndSignals::listen()?.next().await;
         Ok(Self::Signal)
     }
 }
 
-/// Listens for the signals that ask this process to end.
+/// Listens for termination signals.
 #[derive(Debug)]
+// RENAME EndSignals TerminationSignals
 pub(super) struct EndSignals {
     terminate: Signal,
     interrupt: Signal,
-    /// None where the process was started with SIGHUP ignored, as `nohup` does: it is to survive its terminal.
+    /// `None` if the process was started with SIGHUP ignored, as by `nohup`, and should outlive its
+    /// terminal.
     hangup: Option<Signal>,
 }
 
@@ -39,7 +40,7 @@ impl EndSignals {
         })
     }
 
-    /// Waits for the next of them.
+    /// Waits for the next signal.
     pub(super) async fn next(&mut self) {
         let hangup = async {
             match &mut self.hangup {
@@ -55,7 +56,7 @@ impl EndSignals {
     }
 }
 
-/// Whether a process ignores a signal, by what Linux says of its state.
+/// Returns whether `signal` is ignored, given the contents of `/proc/self/status`.
 fn is_ignored(status: &str, signal: SignalKind) -> bool {
     let mask = status.lines().find_map(|it| it.strip_prefix("SigIgn:"));
     let mask = mask.and_then(|it| u64::from_str_radix(it.trim(), 16).ok());
@@ -67,7 +68,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_process_of_nohup_ignores_its_terminal() {
+    fn ignored_signals_are_parsed_from_proc_status() {
         let status =
             |mask: &str| format!("Name:\thighwater\nSigBlk:\t0000000000000003\nSigIgn:\t{mask}\n");
         let hangup = |status: &str| is_ignored(status, SignalKind::hangup());

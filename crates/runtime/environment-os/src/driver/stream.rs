@@ -1,4 +1,5 @@
-//! A connection's bytes: a socket, or memory between two nodes of one process.
+//! The transport of a connection: a TCP socket, TLS, or an in-memory pipe between two nodes of one
+//! process.
 
 use std::cell::RefCell;
 use std::io::{self, IoSlice};
@@ -19,11 +20,11 @@ use types::Principal;
 use crate::OsFile;
 use crate::read_ahead::ReadAhead;
 
-/// Slices in one write.
+/// Maximum number of slices per vectored write.
 const SLICES_MAX: usize = 32;
-/// Bytes that are copied together for one write. The TLS library takes so many at a time.
+/// Maximum number of bytes copied into one write. rustls accepts this much at a time.
 const COPY_BYTES: usize = 64 << 10;
-/// Copying a range of a file up to this size costs less than the system calls that send it from the file.
+/// Up to this size, copying a file range is cheaper than the extra system calls of `sendfile`.
 const COPIED_RANGE_BYTES_MAX: u64 = 8 << 10;
 
 thread_local! {
@@ -38,7 +39,8 @@ pub(super) enum Stream {
 }
 
 impl Stream {
-    /// The principal from the client's certificate, or anonymous if there is none. Fails if the rules give the certificate no name.
+    /// Returns the principal of the client's certificate, or the anonymous principal if there is
+    /// none. Fails if no rule maps the certificate to a name.
     pub(super) fn principal(&self, names: &NameRules) -> Result<Principal, String> {
         let shown = match self {
             Self::Tls(stream) => stream.get_ref().1.peer_certificates(),
@@ -57,12 +59,12 @@ impl Stream {
         }
     }
 
-    /// Whether reading is worth a buffer.
+    /// Polls for readability, so that the caller acquires a buffer only when there may be data.
     pub(super) fn poll_readable(&self, cx: &mut Context<'_>) -> Poll<()> {
         match self {
-            // An error is found again by reading.
+            // The read that follows reports any error.
             Self::Tcp(plain) => plain.socket.poll_read_ready(cx).map(drop),
-            // Bytes that were decrypted already are not seen on the socket.
+            // The socket's readiness does not reflect data that TLS has already buffered.
             Self::Tls(_) | Self::Memory(_) => Poll::Ready(()),
         }
     }
@@ -79,7 +81,7 @@ impl Stream {
         }
     }
 
-    /// Sends what was written and not sent yet. To be called after each series of [`Stream::poll_send`].
+    /// Sends buffered data. Must be called after each series of [`Stream::poll_send`] calls.
     pub(super) fn poll_flush(&mut self, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
         match self {
             Self::Tls(stream) => Pin::new(stream).poll_flush(cx),
@@ -88,14 +90,16 @@ impl Stream {
         }
     }
 
-    /// Tells the other end of an encrypted connection that nothing was cut off, if that needs no waiting.
+    /// Sends a TLS `close_notify` alert, giving up after 100 ms.
+    // RENAME end shutdown
     pub(super) async fn end(&mut self) {
         if let Self::Tls(stream) = self {
             let _ = tokio::time::timeout(Duration::from_millis(100), stream.shutdown()).await;
         }
     }
 
-    /// Sends some of what waits; zero when nothing does.
+    /// Sends some of the pending data and returns the number of bytes sent, or zero if none was
+    /// pending.
     pub(super) fn poll_send(
         &mut self,
         cx: &mut Context<'_>,
@@ -109,11 +113,12 @@ impl Stream {
     }
 }
 
-/// A socket without encryption.
+/// A plaintext socket.
 #[derive(Debug)]
+// RENAME Plain PlaintextSocket
 pub(super) struct Plain {
     pub(super) socket: TcpStream,
-    /// Whether the system holds back packets that are not full (`TCP_CORK`).
+    /// Whether the kernel holds back partial packets (`TCP_CORK`).
     is_corked: bool,
 }
 
@@ -127,6 +132,7 @@ impl From<TcpStream> for Stream {
 }
 
 impl Plain {
+    // RENAME cork set_corked
     fn cork(&mut self, is_corked: bool) -> io::Result<()> {
         if std::mem::replace(&mut self.is_corked, is_corked) != is_corked {
             rustix::net::sockopt::set_tcp_cork(&self.socket, is_corked)?;
@@ -148,7 +154,7 @@ impl Plain {
                 more,
             } => {
                 if more {
-                    // Else each header and each range of a file would end a packet, and wake the reader.
+                    // Otherwise every header and file range would end a packet and wake the reader.
                     self.cork(true)?;
                 }
                 Pin::new(&mut self.socket)
@@ -163,11 +169,12 @@ impl Plain {
     }
 }
 
-/// Whether a range can be read without waiting for a disk.
+/// Returns whether a range was written recently enough to be in the page cache.
 fn is_recent(range: &FileRange) -> bool {
     file(range).is_some_and(|file| file.is_recent(range.position))
 }
 
+// RENAME some require_progress
 fn some(sent: io::Result<usize>) -> io::Result<u64> {
     match sent? {
         0 => Err(io::ErrorKind::WriteZero.into()),
@@ -198,7 +205,8 @@ fn poll_send_file(
             if sent == 0 {
                 return Err(io::ErrorKind::UnexpectedEof.into());
             }
-            // Less than asked for means a full socket: another call would say nothing more.
+            // A short write means that the socket is full, so another call would only return
+            // `EAGAIN`.
             if sent < wanted {
                 Err(io::ErrorKind::WouldBlock.into())
             } else {
@@ -216,14 +224,15 @@ fn poll_send_file(
     }
 }
 
-/// Sends the front of `writer` with one write, as far as the next range of a file that `is_copied` refuses.
+/// Copies the front of `writer` into one write, stopping at the first file range that `is_copied`
+/// rejects.
 fn poll_copy(
     stream: &mut (impl AsyncWrite + Unpin),
     cx: &mut Context<'_>,
     writer: &FrameWriter,
     is_copied: impl Fn(&FileRange) -> bool,
 ) -> Poll<io::Result<u64>> {
-    // Bytes that the stream has no space for would be read again.
+    // Flush first, because bytes that the stream cannot take would have to be read again.
     ready!(Pin::new(&mut *stream).poll_flush(cx))?;
     COPIED.with_borrow_mut(|buffer| {
         let len = writer.copy_front(buffer, is_copied)?;

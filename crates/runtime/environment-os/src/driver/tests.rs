@@ -1,4 +1,4 @@
-//! A small node behind real loopback sockets.
+//! Tests the driver with a minimal node on real loopback sockets.
 
 use std::any::Any;
 use std::io::{Read, Write};
@@ -18,26 +18,34 @@ use types::BrokerId;
 use super::*;
 use crate::{OsDisk, OsFile};
 
+// RENAME WAIT TIMEOUT
 const WAIT: Duration = Duration::from_secs(20);
 
 #[derive(Debug, PartialEq)]
+// RENAME Seen NodeEvent
 enum Seen {
     Parked(RequestId),
     Disconnected(ConnectionId),
+    // RENAME Called CallCompleted
     Called(CallId, Result<Bytes, CallError>),
+    // RENAME Ran JobCompleted
     Ran(JobId),
 }
 
-/// Acts on the ninth byte of a request (after a header of eight): `e` echo, `p` park, `r` release what is parked, last
-/// first, `n` no answer, `d` panic, `f` a file; anything else closes.
+/// A node that acts on the first byte after the 8-byte request header: `e` echoes, `p` parks, `r`
+/// releases the parked requests in reverse order, `n` sends no response, `d` panics and `f` sends a
+/// file. Anything else closes the connection.
+// RENAME Toy TestNode
 struct Toy {
     parked: Mutex<Vec<(RequestId, Bytes)>>,
+    // RENAME seen events
     seen: Mutex<Sender<Seen>>,
     file: Arc<dyn File>,
     file_bytes: u64,
 }
 
 impl Toy {
+    // RENAME saw report
     fn saw(&self, seen: Seen) {
         let _ = self
             .seen
@@ -59,12 +67,15 @@ impl Node for Toy {
         match request.get(8) {
             Some(b'e') => Reply::Now(Frame::from(request)),
             Some(b'p') => {
-                self.parked.lock().expect("sound").push((id, request));
+                self.parked
+                    .lock()
+                    .expect("not poisoned")
+                    .push((id, request));
                 self.saw(Seen::Parked(id));
                 Reply::Later
             }
             Some(b'r') => {
-                for (id, request) in self.parked.lock().expect("sound").drain(..).rev() {
+                for (id, request) in self.parked.lock().expect("not poisoned").drain(..).rev() {
                     out.push(Output::Reply(id, Reply::Now(Frame::from(request))));
                 }
                 Reply::Now(Frame::from(request))
@@ -82,7 +93,7 @@ impl Node for Toy {
                     pieces: vec![Piece::Bytes(request), Piece::File(range)],
                 })
             }
-            _ => Reply::Close("not a word of the toy".into()),
+            _ => Reply::Close("unknown command".into()),
         }
     }
 
@@ -106,15 +117,18 @@ impl Node for Toy {
     }
 }
 
+// RENAME Running Fixture
 struct Running {
     driver: Driver,
     port: u16,
+    // RENAME seen events
     seen: Receiver<Seen>,
     file: Arc<dyn File>,
     content: Vec<u8>,
     _dir: tempfile::TempDir,
 }
 
+// RENAME run start_fixture
 fn run(settings: DriverSettings) -> Running {
     let dir = tempfile::tempdir().expect("a directory");
     let content: Vec<u8> = (0..5_000_000_u32)
@@ -125,7 +139,8 @@ fn run(settings: DriverSettings) -> Running {
         .expect("made");
     file.write_all_at(&[&content], 0).expect("written");
     file.sync_data().expect("flushed");
-    // Another handle, and nothing of the file in memory where the file system drops it: what is sent is read in first.
+    // Reopen the file and evict it from the page cache, so that it must be loaded before it is
+    // sent.
     let file = OsDisk
         .open(&dir.path().join("f"), OpenMode::ReadWrite)
         .expect("there");
@@ -181,7 +196,7 @@ impl Running {
     }
 
     fn next(&self) -> Seen {
-        self.seen.recv_timeout(WAIT).expect("it happens")
+        self.seen.recv_timeout(WAIT).expect("an event")
     }
 
     fn call(&self, id: u64, lane: Lane, host: &str, port: u16, request: Vec<u8>) {
@@ -190,6 +205,7 @@ impl Running {
 
     fn call_within(
         &self,
+        // RENAME patience timeout
         patience: Duration,
         id: u64,
         lane: Lane,
@@ -214,7 +230,7 @@ impl Running {
 }
 
 fn request(word: u8, tag: u32, len: usize) -> Vec<u8> {
-    // As Produce, so that several may be under way.
+    // Use the Produce API key, so that several requests can be in flight.
     let mut request = vec![0, 0, 0, 2];
     request.extend(tag.to_be_bytes());
     request.push(word);
@@ -245,7 +261,7 @@ fn is_closed(stream: &mut TcpStream) -> bool {
 }
 
 #[test]
-fn replies_leave_in_order_although_one_is_late() {
+fn responses_are_sent_in_request_order() {
     let running = run(DriverSettings::default());
     let mut first = running.dial();
     let words = [
@@ -272,7 +288,7 @@ fn replies_leave_in_order_although_one_is_late() {
     for (word, tag, len) in words.into_iter().skip(1).filter(|(word, ..)| *word != b'n') {
         assert_eq!(receive(&mut first), request(word, tag, len));
     }
-    // Released by the connection itself.
+    // Release a parked request from its own connection.
     first
         .write_all(&framed(&request(b'p', 6, 9)))
         .expect("sent");
@@ -286,7 +302,7 @@ fn replies_leave_in_order_although_one_is_late() {
 }
 
 #[test]
-fn bad_lengths_and_bad_words_close_the_connection_after_earlier_replies() {
+fn invalid_request_closes_connection_after_earlier_responses() {
     let running = run(DriverSettings::default());
     for bad in [
         (-1_i32).to_be_bytes().to_vec(),
@@ -306,7 +322,7 @@ fn bad_lengths_and_bad_words_close_the_connection_after_earlier_replies() {
 }
 
 #[test]
-fn a_file_reaches_a_slow_reader_whole_and_half_a_frame_holds_nothing_up() {
+fn slow_reader_and_partial_frame_do_not_block_other_clients() {
     let running = run(DriverSettings::default());
     let mut half = running.dial();
     half.write_all(&framed(&request(b'e', 1, 100_000))[..60_000])
@@ -332,20 +348,20 @@ fn a_file_reaches_a_slow_reader_whole_and_half_a_frame_holds_nothing_up() {
 }
 
 #[test]
-fn a_client_that_hangs_up_is_noticed_while_its_reply_is_owed() {
+fn disconnect_is_detected_while_response_is_pending() {
     let running = run(DriverSettings::default());
     let mut stream = running.dial();
     stream
         .write_all(&framed(&request(b'p', 1, 9)))
         .expect("sent");
     let Seen::Parked(id) = running.next() else {
-        panic!("it is parked first")
+        panic!("expected a parked request")
     };
     stream.shutdown(Shutdown::Both).expect("shut");
     assert_eq!(running.next(), Seen::Disconnected(id.connection));
 }
 
-/// Has a request answered.
+/// Sends an echo request and checks the response.
 fn echo(stream: &mut TcpStream) {
     let request = request(b'e', 1, 9);
     stream.write_all(&framed(&request)).expect("sent");
@@ -353,7 +369,7 @@ fn echo(stream: &mut TcpStream) {
 }
 
 #[test]
-fn one_connection_too_many_from_an_address_is_closed_at_once() {
+fn connection_above_per_ip_limit_is_closed() {
     let running = run(DriverSettings {
         connections_per_ip_max: 2,
         ..DriverSettings::default()
@@ -368,7 +384,7 @@ fn one_connection_too_many_from_an_address_is_closed_at_once() {
 }
 
 #[test]
-fn one_connection_too_many_waits_until_another_one_ends() {
+fn connection_above_total_limit_waits_for_free_slot() {
     let running = run(DriverSettings {
         connections_max: 2,
         ..DriverSettings::default()
@@ -381,7 +397,10 @@ fn one_connection_too_many_waits_until_another_one_ends() {
         .expect("sent");
     let [first, mut second] = streams;
     echo(&mut second);
-    assert!(running.seen.try_recv().is_err(), "it waits");
+    assert!(
+        running.seen.try_recv().is_err(),
+        "the third connection must wait"
+    );
     drop(first);
     let mut seen = [running.next(), running.next()];
     seen.sort_by_key(|seen| matches!(seen, Seen::Parked(_)));
@@ -389,7 +408,7 @@ fn one_connection_too_many_waits_until_another_one_ends() {
 }
 
 #[test]
-fn a_limit_that_the_node_lowers_closes_what_was_silent_longest() {
+fn lowering_connection_limit_closes_least_recently_used() {
     let running = run(DriverSettings::default());
     let mut streams = [running.dial(), running.dial(), running.dial()];
     streams.iter_mut().for_each(echo);
@@ -406,7 +425,7 @@ fn a_limit_that_the_node_lowers_closes_what_was_silent_longest() {
 }
 
 #[test]
-fn an_idle_connection_is_closed() {
+fn idle_connection_is_closed() {
     let mut settings = DriverSettings::default();
     settings.connection_limits.idle_max = Duration::from_millis(20);
     let running = run(settings);
@@ -415,7 +434,7 @@ fn an_idle_connection_is_closed() {
 }
 
 #[test]
-fn requests_above_the_memory_in_flight_wait_and_are_answered() {
+fn requests_above_memory_limit_wait_and_then_complete() {
     let settings = DriverSettings {
         request_bytes_in_flight_max: 300_000,
         ..DriverSettings::default()
@@ -443,7 +462,7 @@ fn requests_above_the_memory_in_flight_wait_and_are_answered() {
 }
 
 #[test]
-fn calls_reach_other_processes_and_this_one_and_say_when_nobody_is_there() {
+fn calls_work_over_tcp_and_in_memory_and_report_failures() {
     let running = run(DriverSettings::default());
     let mut expected = Vec::new();
     for (id, lane, host, port) in [
@@ -453,7 +472,7 @@ fn calls_reach_other_processes_and_this_one_and_say_when_nobody_is_there() {
         (3, Lane::Fetch, "localhost", running.port),
     ] {
         let len = if id % 2 == 0 { 300_000 } else { 9 };
-        // The answer begins with the request's second four bytes, as a response does.
+        // The echo must start with the correlation ID, like a real response.
         let mut request = request(b'e', 0, len);
         request[..4].copy_from_slice(&[0, 0, 0, id]);
         request[4..8].copy_from_slice(&[0, 0, 0, id]);
@@ -495,12 +514,12 @@ fn calls_reach_other_processes_and_this_one_and_say_when_nobody_is_there() {
 }
 
 #[test]
-fn a_call_that_is_not_answered_ends_at_its_deadline() {
+fn call_without_response_times_out() {
     let near = run(DriverSettings::default());
     let far = run(DriverSettings::default());
     for (id, lane) in [(10, Lane::Control), (20, Lane::Fetch)] {
         let mut answered = request(b'e', 1, 20);
-        // An answer begins as the request's second four bytes.
+        // The echo must start with the correlation ID, like a real response.
         answered.copy_within(4..8, 0);
         near.call(id, lane, "127.0.0.1", far.port, answered.clone());
         assert_eq!(
@@ -515,12 +534,14 @@ fn a_call_that_is_not_answered_ends_at_its_deadline() {
     }
 }
 
-/// A directory that cannot be opened for its flush until others have closed files.
+/// A directory whose flush fails for lack of file descriptors a given number of times.
 #[derive(Debug)]
+// RENAME Unopened FlakyDirectory
 struct Unopened {
-    /// A file beside it.
+    /// A file on the same disk.
+    // RENAME on sibling
     on: Arc<dyn File>,
-    /// The errors of the next attempts, the last first.
+    /// The errors of the next attempts, in reverse order.
     failures_left: Mutex<Vec<i32>>,
 }
 
@@ -552,7 +573,7 @@ impl File for Unopened {
     }
 
     fn sync_data(&self) -> io::Result<()> {
-        let failure = self.failures_left.lock().expect("sound").pop();
+        let failure = self.failures_left.lock().expect("not poisoned").pop();
         failure.map_or(Ok(()), |code| Err(io::Error::from_raw_os_error(code)))
     }
 
@@ -584,10 +605,20 @@ fn flushes_and_jobs_wait_for_file_descriptors() {
     let flush = Output::Flush(JobId(1), files);
     running.driver.execute(0, vec![flush]);
     assert_eq!(running.next(), Seen::Ran(JobId(1)));
-    assert_eq!(*directory.failures_left.lock().expect("sound"), [0; 0]);
-    directory.failures_left.lock().expect("sound").push(EMFILE);
+    assert_eq!(
+        *directory.failures_left.lock().expect("not poisoned"),
+        [0; 0]
+    );
+    directory
+        .failures_left
+        .lock()
+        .expect("not poisoned")
+        .push(EMFILE);
     let job = Output::Run(JobId(2), directory.clone());
     running.driver.execute(0, vec![job]);
     assert_eq!(running.next(), Seen::Ran(JobId(2)));
-    assert_eq!(*directory.failures_left.lock().expect("sound"), [0; 0]);
+    assert_eq!(
+        *directory.failures_left.lock().expect("not poisoned"),
+        [0; 0]
+    );
 }

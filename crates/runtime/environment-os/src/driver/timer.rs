@@ -1,5 +1,5 @@
-//! One thread for each node that calls its tick when it is due. It does nothing else: no disk and no crowd of
-//! connections can make it late.
+//! A dedicated thread per node that calls `tick` when it is due, so that neither a slow disk nor
+//! busy connections can delay it.
 
 use std::io;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -41,7 +41,7 @@ impl Timer {
     }
 
     fn unpark(&self) {
-        // Before the thread is known it has not parked yet either.
+        // If the thread is not registered yet, `start` unparks it afterwards.
         if let Some(thread) = self.thread.get()
             && thread.id() != thread::current().id()
         {

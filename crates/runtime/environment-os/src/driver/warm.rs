@@ -1,5 +1,5 @@
-//! Reads what is cold in, off the threads that serve, before it is sent: a disk that is slow or far behind holds up the
-//! connections that wait for it, and no other.
+//! Loads file ranges into the page cache before they are sent. The reads run in a thread pool, so a
+//! slow disk delays only the connections that need it.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -13,18 +13,20 @@ use crate::OsFile;
 
 const CHUNK_BYTES: u64 = 256 << 10;
 
-/// Where the file at the front of one connection stands.
+/// Tracks whether the next file range of a connection is in the page cache.
 #[derive(Debug, Default)]
+// RENAME Warming CacheWarmer
 pub(super) struct Warming {
-    /// The front that was looked at, by its file and position.
+    /// The file and position of the range that was last checked.
+    // RENAME looked_at checked_range
     looked_at: Option<(usize, u64)>,
-    /// Set while it is read in.
+    /// Present while the range is being loaded; becomes `true` when loading has finished.
     done: Option<Arc<AtomicBool>>,
 }
 
 impl Warming {
-    /// Whether what is to be sent next is in memory, as far as a look at its ends tells. If not, it is being read in, and
-    /// `waker` will be woken.
+    /// Returns whether the next data to send is in memory, judging by its first and last byte. If
+    /// not, starts loading it and wakes `waker` when done.
     pub(super) fn is_warm(&mut self, writer: &FrameWriter, pools: &Pools, waker: &Waker) -> bool {
         let Some(range) = writer.front_file() else {
             return true;
@@ -62,13 +64,15 @@ impl Warming {
         false
     }
 
-    /// The front is another one from now on.
+    /// Must be called after a write, which changes the next range.
+    // RENAME forget reset
     pub(super) fn forget(&mut self) {
         *self = Self::default();
     }
 }
 
 /// Reads a range into the page cache. The file records an error, and the next fetch reports it.
+// RENAME read_in load_into_page_cache
 fn read_in(range: &FileRange) {
     let mut chunk = vec![0; usize::try_from(range.len.min(CHUNK_BYTES)).unwrap_or(0)];
     let mut done = 0;

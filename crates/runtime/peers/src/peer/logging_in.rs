@@ -1,4 +1,4 @@
-//! The login of a connection, between its dial and its first call, and again before it expires.
+//! SASL authentication of a connection, before its first call and again before the session expires.
 
 use std::time::Duration;
 
@@ -10,13 +10,15 @@ use super::{Asked, Peer, State};
 use crate::login::{Answered, Login};
 
 impl Peer {
-    /// Begins a login; calls wait until it is done.
+    /// Starts authentication. Calls wait until it completes.
+    // RENAME log_in authenticate
     pub fn log_in(&mut self, now: Instant, attempt: Attempt) {
         self.login = Some(Login::new(attempt));
         self.login_again_at = Instant::NEVER;
         self.continue_login(now);
     }
 
+    // RENAME continue_login send_sasl_request
     fn continue_login(&mut self, now: Instant) {
         let correlation_id = self.correlation_id();
         let question = self.login.as_ref().map(|it| it.question(correlation_id));
@@ -26,6 +28,8 @@ impl Peer {
         }
     }
 
+    // RENAME take_login on_sasl_response
+    // RENAME answer response
     pub(super) fn take_login(&mut self, now: Instant, answer: Bytes) {
         let Some(login) = &mut self.login else {
             return;
@@ -35,7 +39,7 @@ impl Peer {
             Answered::Done(lifetime_ms) => {
                 self.login = None;
                 if lifetime_ms > 0 {
-                    // Kafka's clients log in again after as much of the time.
+                    // Kafka clients also re-authenticate from 85% of the session lifetime.
                     let early = Duration::from_millis(lifetime_ms).mul_f64(0.85);
                     self.login_again_at = now + early;
                 }
@@ -50,7 +54,8 @@ impl Peer {
         }
     }
 
-    /// Why the last login failed, once: the end of a sentence.
+    /// Takes the reason for the last authentication failure, worded to complete a log message.
+    // RENAME take_refusal take_authentication_error
     pub fn take_refusal(&mut self) -> Option<String> {
         self.refused.take()
     }

@@ -1,4 +1,4 @@
-//! One connection, with a node at its other end that answers by hand.
+//! Tests a [`Peer`] by feeding it hand-built responses.
 
 use metadata::Level;
 use protocol::messages::api_versions::ApiVersionsResponse;
@@ -11,6 +11,7 @@ use super::*;
 const NOW: Instant = Instant(1_000_000_000);
 const HEARTBEAT: i16 = ApiKey::BrokerHeartbeat as i16;
 
+// RENAME there peer_endpoint
 fn there() -> Endpoint {
     Endpoint {
         host: "b".into(),
@@ -22,6 +23,7 @@ fn peer(limits: Limits, known: &KnownVersions) -> Peer {
     Peer::new(Arc::new(limits), there(), known.clone(), NOW)
 }
 
+// RENAME asking call_with_request
 fn asking(id: u64, question: Arc<dyn Question>, deadline: Instant) -> Call {
     Call {
         id: CallId(id),
@@ -34,7 +36,7 @@ fn asking(id: u64, question: Arc<dyn Question>, deadline: Instant) -> Call {
     }
 }
 
-/// A call whose frame is encoded already, in several pieces.
+/// Returns a call whose frame is already encoded and split into two pieces.
 fn call(id: u64, correlation_id: i32, deadline: Instant) -> Call {
     let mut head = vec![0, 18, 0, 4];
     head.extend(correlation_id.to_be_bytes());
@@ -45,7 +47,7 @@ fn call(id: u64, correlation_id: i32, deadline: Instant) -> Call {
     asking(id, Arc::new(Frame { pieces }), deadline)
 }
 
-/// A call that is sent in a version that both nodes have.
+/// Returns a call whose version is negotiated.
 fn heartbeat(id: u64, level: Option<Level>) -> Call {
     let question = crate::question(BrokerHeartbeatRequest::default(), "test", level);
     asking(id, question, NOW + Duration::from_secs(5))
@@ -64,6 +66,7 @@ fn outcomes(peer: &mut Peer) -> Vec<(u64, Result<usize, CallError>)> {
         .collect()
 }
 
+// RENAME up peer_with_two_calls
 fn up() -> Peer {
     let mut peer = peer(Limits::default(), &KnownVersions::default());
     peer.call(NOW, call(1, 11, NOW + Duration::from_secs(5)));
@@ -75,7 +78,8 @@ fn up() -> Peer {
     peer
 }
 
-/// The requests that wait to be sent, as they were sent: API, version and correlation id.
+/// Drains the writer and returns the API key, version and correlation ID of each request.
+// RENAME sent drain_requests
 fn sent(peer: &mut Peer) -> Vec<(ApiKey, i16, i32)> {
     let mut all = Vec::new();
     while !peer.writer().is_empty() {
@@ -109,7 +113,8 @@ fn sent(peer: &mut Peer) -> Vec<(ApiKey, i16, i32)> {
     requests
 }
 
-/// The answer of a node that has heartbeats up to a version.
+/// Returns an ApiVersions response that supports BrokerHeartbeat up to version `highest`.
+// RENAME versions versions_response
 fn versions(correlation_id: i32, highest: i16) -> Vec<u8> {
     let heartbeat = ApiVersion {
         api_key: HEARTBEAT,
@@ -136,7 +141,7 @@ fn connected(known: &KnownVersions, first: Call) -> Peer {
 }
 
 #[test]
-fn a_request_waits_for_the_versions_and_is_sent_in_the_highest_that_both_have() {
+fn request_waits_for_api_versions_and_uses_highest_common_version() {
     let known = KnownVersions::default();
     let mut peer = connected(&known, heartbeat(1, None));
     assert_eq!(sent(&mut peer), [(ApiKey::ApiVersions, 3, 1)]);
@@ -151,7 +156,7 @@ fn a_request_waits_for_the_versions_and_is_sent_in_the_highest_that_both_have() 
 }
 
 #[test]
-fn a_new_connection_to_a_known_node_does_not_wait_for_versions() {
+fn new_connection_uses_cached_versions() {
     let known = KnownVersions::default();
     let mut first = connected(&known, heartbeat(1, None));
     first.feed(NOW, &versions(1, 1));
@@ -161,14 +166,14 @@ fn a_new_connection_to_a_known_node_does_not_wait_for_versions() {
 }
 
 #[test]
-fn nor_does_the_first_one_where_the_cluster_s_level_guarantees_a_version() {
+fn first_connection_uses_version_guaranteed_by_metadata_level() {
     let mut peer = connected(&KnownVersions::default(), heartbeat(1, Some(Level(29))));
     let expected = [(ApiKey::ApiVersions, 3, 1), (ApiKey::BrokerHeartbeat, 1, 2)];
     assert_eq!(sent(&mut peer), expected);
 }
 
 #[test]
-fn a_request_that_a_downgraded_node_cannot_read_is_sent_again_in_an_older_version() {
+fn request_to_downgraded_peer_is_retried_in_older_version() {
     let known = KnownVersions::default();
     let mut before = connected(&known, heartbeat(1, None));
     before.feed(NOW, &versions(1, 2));
@@ -192,21 +197,21 @@ fn a_request_that_a_downgraded_node_cannot_read_is_sent_again_in_an_older_versio
 }
 
 #[test]
-fn nodes_without_a_common_version_are_reported_so() {
+fn call_without_common_version_fails_as_unsupported() {
     let mut peer = connected(&KnownVersions::default(), heartbeat(1, None));
     peer.feed(NOW, &versions(1, -1));
     assert_eq!(outcomes(&mut peer), [(1, Err(CallError::Unsupported))]);
 }
 
 #[test]
-fn a_connection_that_ends_before_the_versions_are_known_ends_what_waited() {
+fn disconnect_fails_calls_waiting_for_api_versions() {
     let mut peer = connected(&KnownVersions::default(), heartbeat(1, None));
     peer.on_disconnected();
     assert_eq!(outcomes(&mut peer), [(1, Err(CallError::Disconnected))]);
 }
 
 #[test]
-fn responses_find_their_calls_however_they_arrive() {
+fn fragmented_responses_are_matched_to_their_calls() {
     let mut peer = up();
     let stream = [response(11), response(12)].concat();
     for byte in stream {
@@ -216,7 +221,7 @@ fn responses_find_their_calls_however_they_arrive() {
 }
 
 #[test]
-fn a_response_out_of_step_breaks_the_connection() {
+fn unexpected_correlation_id_closes_connection() {
     let mut peer = up();
     peer.feed(NOW, &[response(11), response(99), response(12)].concat());
     assert_eq!(
@@ -228,7 +233,7 @@ fn a_response_out_of_step_breaks_the_connection() {
 }
 
 #[test]
-fn a_call_that_is_late_breaks_the_connection_too() {
+fn call_timeout_closes_connection() {
     let mut peer = up();
     assert_eq!(peer.deadline(), NOW + Duration::from_secs(3));
     peer.on_deadline(NOW + Duration::from_secs(3));
@@ -243,7 +248,7 @@ fn a_call_that_is_late_breaks_the_connection_too() {
 }
 
 #[test]
-fn a_refused_dial_ends_what_waited_and_the_next_call_dials_again() {
+fn refused_dial_fails_queued_calls_and_next_call_redials() {
     let mut peer = peer(Limits::default(), &KnownVersions::default());
     let deadline = NOW + Duration::from_secs(5);
     peer.call(NOW, call(1, 1, deadline));
@@ -261,7 +266,7 @@ fn a_refused_dial_ends_what_waited_and_the_next_call_dials_again() {
 }
 
 #[test]
-fn a_dial_that_takes_too_long_is_given_up() {
+fn dial_is_abandoned_after_timeout() {
     let limits = Limits {
         dial_max: Duration::from_secs(1),
         ..Limits::default()
@@ -276,7 +281,7 @@ fn a_dial_that_takes_too_long_is_given_up() {
 }
 
 #[test]
-fn an_ended_connection_ends_its_calls_and_an_idle_one_is_hung_up() {
+fn disconnect_fails_calls_and_idle_connection_is_closed() {
     let mut peer = up();
     peer.on_disconnected();
     assert_eq!(
@@ -303,7 +308,9 @@ fn framed<M: codec::Message>(api: ApiKey, correlation_id: i32, response: &M) -> 
     [&len.to_be_bytes()[..], &frame].concat()
 }
 
-/// A login of which the other node has agreed to the mechanism. The correlation id of what it is asked now.
+/// Returns a peer that has completed the SASL handshake, and the correlation ID of its
+/// SaslAuthenticate request.
+// RENAME logging_in authenticating_peer
 fn logging_in() -> (Peer, i32) {
     use protocol::messages::sasl_handshake::SaslHandshakeResponse;
     let mut peer = peer(Limits::default(), &KnownVersions::default());
@@ -317,18 +324,18 @@ fn logging_in() -> (Peer, i32) {
     };
     peer.on_connected(NOW, Some(Attempt::new(&credentials, String::new())));
     let [(ApiKey::SaslHandshake, 1, id)] = sent(&mut peer)[..] else {
-        panic!("a call overtakes the login");
+        panic!("a call was sent before authentication");
     };
     let agrees = framed(ApiKey::SaslHandshake, id, &SaslHandshakeResponse::default());
     peer.feed(NOW, &agrees);
     let [(ApiKey::SaslAuthenticate, 1, id)] = sent(&mut peer)[..] else {
-        panic!("no password");
+        panic!("expected a SaslAuthenticate request");
     };
     (peer, id)
 }
 
 #[test]
-fn calls_wait_for_the_login_which_is_renewed_in_time() {
+fn calls_wait_for_authentication_and_reauthentication_is_scheduled() {
     use protocol::messages::sasl_authenticate::SaslAuthenticateResponse;
     let (mut peer, id) = logging_in();
     let lets_in = SaslAuthenticateResponse {
@@ -348,7 +355,7 @@ fn calls_wait_for_the_login_which_is_renewed_in_time() {
 }
 
 #[test]
-fn a_refused_login_ends_the_calls_and_says_why() {
+fn failed_authentication_fails_calls_and_reports_reason() {
     use protocol::messages::sasl_authenticate::SaslAuthenticateResponse;
     let (mut peer, id) = logging_in();
     let refuses = SaslAuthenticateResponse {

@@ -30,7 +30,7 @@ impl Peer {
         }
     }
 
-    /// When [`Peer::on_deadline`] and [`Peer::want`] are to be looked at next.
+    /// Returns when the driver must next call [`Peer::on_deadline`] and [`Peer::next_action`].
     #[must_use]
     pub fn deadline(&self) -> Instant {
         let queued = self.queued.iter().map(|call| call.deadline);
@@ -47,7 +47,8 @@ impl Peer {
         queued.chain(in_flight).fold(own, Instant::min)
     }
 
-    /// Ends what is due: calls, a dial, or the connection when it was not used.
+    /// Times out overdue calls and dials, and closes the connection if it has been idle for too
+    /// long.
     pub fn on_deadline(&mut self, now: Instant) {
         let outcomes = &mut self.outcomes;
         self.queued.retain(|call| {
@@ -66,7 +67,8 @@ impl Peer {
             !due
         });
         if self.in_flight.len() < in_flight {
-            // Its response would still come first: the others would only wait behind it.
+            // Responses arrive in order, so later calls would be stuck behind the one that timed
+            // out.
             self.fail();
             self.state = State::Broken;
             return;
@@ -87,8 +89,9 @@ impl Peer {
             && now >= self.last_used + self.limits.idle_max
     }
 
-    /// Whether it was not used for so long that it may be forgotten.
+    /// Returns whether the connection is closed and has been idle long enough to be discarded.
     #[must_use]
+    // RENAME is_forgettable is_expired
     pub fn is_forgettable(&self, now: Instant) -> bool {
         self.state == State::Down && self.outcomes.is_empty() && self.is_idle(now)
     }

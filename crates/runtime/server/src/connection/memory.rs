@@ -1,4 +1,4 @@
-//! How a connection uses the request memory of its process.
+//! Charges a connection's requests to the shared memory budget.
 
 use bytes::BytesMut;
 use bytes::buf::Limit;
@@ -8,8 +8,9 @@ use crate::SMALL_BYTES_MAX;
 use crate::traffic::Traffic;
 
 impl Connection {
-    /// Returns the buffer to read into, or `None` if the connection [pauses](Connection::pauses) or
-    /// lacks memory. In the second case, reading can resume when the budget wakes the connection.
+    /// Returns the buffer to read into, or `None` if the connection [is
+    /// paused](Connection::is_paused) or lacks memory. In the second case, reading can resume when
+    /// the budget wakes the connection.
     pub fn read_buffer(&mut self) -> Option<Limit<&mut BytesMut>> {
         if self.pauses() {
             return None;

@@ -1,4 +1,4 @@
-//! The connection machine, byte by byte.
+//! Tests [`Connection`] by feeding it raw bytes.
 
 use std::io::IoSlice;
 
@@ -16,11 +16,12 @@ fn connection(limits: Limits, budget: &Arc<Budget>) -> Connection {
     Connection::new(info, Arc::new(limits), budget.clone(), NOW)
 }
 
+// RENAME plenty large_budget
 fn plenty() -> Arc<Budget> {
     Arc::new(Budget::new(1 << 30))
 }
 
-/// A Produce request, as far as the machine looks.
+/// Returns a frame of zeros, which the connection classifies as a Produce request.
 fn request(len: usize) -> Vec<u8> {
     let mut bytes = u32::try_from(len).expect("small").to_be_bytes().to_vec();
     bytes.resize(4 + len, 0);
@@ -33,7 +34,8 @@ fn request_of(api: ApiKey) -> Vec<u8> {
     bytes
 }
 
-/// Feeds as much as is taken, takes the requests that are whole, and says how many bytes went in.
+/// Feeds as many bytes as the connection accepts and collects the started requests. Returns the
+/// number of bytes accepted.
 fn feed(connection: &mut Connection, mut bytes: &[u8], requests: &mut Vec<u64>) -> usize {
     let before = bytes.len();
     loop {
@@ -52,6 +54,7 @@ fn reply(text: &'static str) -> Reply {
     Reply::Now(Frame::from(Bytes::from_static(text.as_bytes())))
 }
 
+// RENAME sent drain_writer
 fn sent(connection: &mut Connection) -> Vec<u8> {
     let mut all = Vec::new();
     loop {
@@ -69,7 +72,7 @@ fn sent(connection: &mut Connection) -> Vec<u8> {
 }
 
 #[test]
-fn replies_leave_in_the_order_of_the_requests() {
+fn responses_are_sent_in_request_order() {
     let budget = plenty();
     let mut connection = connection(Limits::default(), &budget);
     let mut requests = Vec::new();
@@ -90,7 +93,7 @@ fn replies_leave_in_the_order_of_the_requests() {
 }
 
 #[test]
-fn a_node_s_close_waits_for_earlier_replies_and_drops_later_ones() {
+fn close_reply_waits_for_earlier_responses_and_drops_later_ones() {
     let mut connection = connection(Limits::default(), &plenty());
     feed(&mut connection, &request(9).repeat(3), &mut Vec::new());
     connection.complete(1, Reply::Close("no".into()));
@@ -102,7 +105,7 @@ fn a_node_s_close_waits_for_earlier_replies_and_drops_later_ones() {
 }
 
 #[test]
-fn a_request_begins_when_it_cannot_miss_what_those_before_it_did() {
+fn request_waits_for_earlier_requests_of_other_apis() {
     let budget = plenty();
     let mut connection = connection(Limits::default(), &budget);
     let apis = [
@@ -120,7 +123,7 @@ fn a_request_begins_when_it_cannot_miss_what_those_before_it_did() {
         "no more is read meanwhile"
     );
     connection.complete(1, reply("b"));
-    assert!(connection.next_request().is_none(), "one is under way");
+    assert!(connection.next_request().is_none(), "one is in flight");
     connection.complete(0, reply("a"));
     let (next, frame) = connection.next_request().expect("its turn");
     assert_eq!((next.sequence, frame.len()), (2, 9));
@@ -137,7 +140,7 @@ fn a_request_begins_when_it_cannot_miss_what_those_before_it_did() {
 }
 
 #[test]
-fn memory_of_a_request_that_waits_for_its_turn_is_given_back_with_the_connection() {
+fn dropping_connection_releases_memory_of_blocked_request() {
     let budget = plenty();
     let mut connection = connection(Limits::default(), &budget);
     let bytes = [request_of(ApiKey::JoinGroup), request(50_000)].concat();
@@ -148,7 +151,7 @@ fn memory_of_a_request_that_waits_for_its_turn_is_given_back_with_the_connection
 }
 
 #[test]
-fn other_protocols_are_named() {
+fn close_reason_names_foreign_protocol() {
     let everything = Limits {
         request_bytes_max: usize::MAX,
         ..Limits::default()
@@ -175,7 +178,7 @@ fn other_protocols_are_named() {
 }
 
 #[test]
-fn who_has_not_logged_in_may_send_little_and_not_for_long() {
+fn unauthenticated_client_has_size_and_time_limits() {
     let budget = plenty();
     let info = || ConnectionInfo {
         login: LoginState::Missing,
@@ -225,7 +228,7 @@ fn who_has_not_logged_in_may_send_little_and_not_for_long() {
 }
 
 #[test]
-fn lengths_that_are_not_allowed_close_it_and_name_the_setting() {
+fn invalid_length_closes_connection_with_reason() {
     for (length, says) in [
         (-1_i32, "below zero"),
         (0, "is zero"),
@@ -244,7 +247,7 @@ fn lengths_that_are_not_allowed_close_it_and_name_the_setting() {
 }
 
 #[test]
-fn a_client_that_does_not_read_or_runs_ahead_is_not_read_from() {
+fn reading_pauses_on_too_many_requests_or_unread_responses() {
     let limits = Limits {
         pipelined_requests_max: 2,
         outgoing_bytes_max: 10,
@@ -268,7 +271,7 @@ fn a_client_that_does_not_read_or_runs_ahead_is_not_read_from() {
 }
 
 #[test]
-fn a_used_up_budget_lets_small_requests_and_one_large_one_through() {
+fn exhausted_budget_admits_small_requests_and_one_large_request() {
     let budget = Arc::new(Budget::new(100_000));
     let mut first = connection(Limits::default(), &budget);
     let mut requests = Vec::new();
@@ -279,7 +282,7 @@ fn a_used_up_budget_lets_small_requests_and_one_large_one_through() {
     let mut second = connection(Limits::default(), &budget);
     let large = request(120_000);
     let taken = feed(&mut second, &large, &mut requests);
-    assert_eq!(taken, large.len(), "the overdraft carries one");
+    assert_eq!(taken, large.len(), "the overdraft covers one request");
     let mut third = connection(Limits::default(), &budget);
     let taken = feed(&mut third, &large, &mut requests);
     assert_eq!(taken, SMALL_BYTES_MAX, "the second must wait");
@@ -299,7 +302,7 @@ fn a_used_up_budget_lets_small_requests_and_one_large_one_through() {
 }
 
 #[test]
-fn standing_still_ends_a_connection_unless_it_is_owed_replies() {
+fn idle_or_stalled_connection_closes_unless_response_is_pending() {
     let limits = Limits {
         idle_max: Duration::from_secs(60),
         ..Limits::default()
@@ -330,22 +333,22 @@ fn standing_still_ends_a_connection_unless_it_is_owed_replies() {
 }
 
 #[test]
-fn nothing_is_taken_from_a_client_while_it_is_throttled() {
+fn throttled_connection_is_muted() {
     let mut connection = connection(Limits::default(), &plenty());
     let mut requests = Vec::new();
     feed(&mut connection, &request(9), &mut requests);
     let time = Duration::from_secs(2);
     let Reply::Now(answer) = reply("a") else {
-        panic!("an answer");
+        panic!("expected a response");
     };
     connection.complete(0, Reply::Throttled(Some(answer), time));
     assert_eq!(
         sent(&mut connection),
         b"\0\0\0\x01a",
-        "the answer leaves at once"
+        "the response is sent immediately"
     );
     assert_eq!(feed(&mut connection, &request(9), &mut requests), 0);
-    // The time begins when the driver looks next.
+    // The throttle time starts at the next `on_deadline`.
     assert!(connection.deadline() <= NOW);
     connection.on_deadline(NOW);
     assert_eq!(connection.deadline(), NOW + time);

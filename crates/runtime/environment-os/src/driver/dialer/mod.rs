@@ -33,6 +33,7 @@ const LOOKUP_INTERVAL: Duration = Duration::from_secs(1);
 pub(super) type AddressChange = Pin<Box<dyn Future<Output = io::Error> + Send>>;
 
 /// An established connection.
+// RENAME Dialed DialedConnection
 pub(super) struct Dialed {
     pub(super) stream: TcpStream,
     pub(super) address_change: AddressChange,
@@ -160,6 +161,7 @@ impl Dialer {
 }
 
 /// Repeated lookups of one host name.
+// RENAME Updates AddressUpdates
 struct Updates {
     resolver: Arc<Resolver>,
     host: String,

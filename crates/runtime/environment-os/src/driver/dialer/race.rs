@@ -23,7 +23,7 @@ pub(super) type Failures = BTreeMap<SocketAddr, io::Error>;
 /// An address that does not respond is tried again on a new socket. The kernel's own retransmissions back off exponentially, so
 /// they would notice the end of a network partition several seconds late.
 pub(super) struct Race {
-    /// The addresses that have not failed, the next one to try first.
+    /// The addresses that have not failed, in the order in which to try them.
     candidates: VecDeque<SocketAddr>,
     started: BTreeSet<SocketAddr>,
     failures: Failures,

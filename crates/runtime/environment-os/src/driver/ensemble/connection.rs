@@ -1,4 +1,4 @@
-//! One connection to a server of the ensemble: frames, and who the session is.
+//! A connection to one ZooKeeper server: framing, the session handshake and SASL authentication.
 
 use std::io;
 use std::time::Duration;
@@ -14,14 +14,18 @@ use super::wire::{self, Credentials, Received};
 use crate::OsEntropy;
 use crate::driver::dialer::{AddressChange, Dialed};
 
-/// A server takes frames of 1 MiB by default and answers with no more; lists of many children are longer.
+/// Maximum response size. A server limits data to 1 MiB by default, but lists of children can be
+/// longer.
 const FRAME_BYTES_MAX: usize = 64 << 20;
 
-/// Why there is no connection.
+/// The reason why a connection could not be established.
+// RENAME NoConnection ConnectError
 pub(super) enum NoConnection {
-    /// The server is not there, or not well.
+    /// The server is unreachable or unhealthy.
+    // RENAME Lost Unavailable
     Lost(io::Error),
-    /// It does not take us for whom we say we are: asking again is of no use.
+    /// Authentication or certificate verification failed, so retrying will not help.
+    // RENAME Refused Rejected
     Refused(String),
 }
 
@@ -39,7 +43,7 @@ pub(super) struct Connection {
 }
 
 impl Connection {
-    /// Plain without a connector. `host` is the name that the server's certificate must have.
+    /// Wraps a socket, in TLS if `tls` is given. `host` must match the server's certificate.
     pub(super) async fn open(
         host: &str,
         dialed: Dialed,
@@ -62,6 +66,7 @@ impl Connection {
         })
     }
 
+    // RENAME over from_parts
     fn over(
         reader: impl AsyncRead + Send + Unpin + 'static,
         writer: impl AsyncWrite + Send + Unpin + 'static,
@@ -75,7 +80,8 @@ impl Connection {
         }
     }
 
-    /// The next whole frame, if it has arrived.
+    /// Returns the next frame if it has been received completely.
+    // RENAME frame buffered_frame
     pub(super) fn frame(&mut self) -> io::Result<Option<Bytes>> {
         let Some(head) = self.received.first_chunk::<4>() else {
             return Ok(None);
@@ -105,11 +111,12 @@ impl Connection {
 
     pub(super) async fn send(&mut self, bytes: &[u8]) -> io::Result<()> {
         self.writer.write_all(bytes).await?;
-        // Encrypted, what was written may still be on this side.
+        // TLS may have buffered the data.
         self.writer.flush().await
     }
 
-    /// The next whole frame.
+    /// Waits for the next frame.
+    // RENAME next read_frame
     pub(super) async fn next(&mut self) -> io::Result<Bytes> {
         loop {
             if let Some(frame) = self.frame()? {
@@ -142,8 +149,9 @@ impl Connection {
         }
     }
 
-    /// Proves who the session is, by SASL with DIGEST-MD5, and that the server knows the password too. Nothing else may be
-    /// under way. `xid` numbers the next request.
+    /// Authenticates both the session and the server with SASL DIGEST-MD5. No other request may be
+    /// in flight. `xid` is the ID of the next request.
+    // RENAME log_in authenticate
     pub(super) async fn log_in(
         &mut self,
         login: &Login,
@@ -167,7 +175,8 @@ impl Connection {
         answer.check(&token).map_err(refused)
     }
 
-    /// Sends a token, and waits for the server's.
+    /// Sends a SASL token and waits for the server's token.
+    // RENAME exchange exchange_token
     async fn exchange(
         &mut self,
         token: &[u8],
@@ -187,6 +196,7 @@ impl Connection {
     }
 }
 
+// RENAME invalid invalid_data
 pub(super) fn invalid(error: &dyn std::fmt::Display) -> io::Error {
     io::Error::new(io::ErrorKind::InvalidData, error.to_string())
 }

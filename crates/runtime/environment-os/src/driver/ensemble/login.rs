@@ -1,56 +1,52 @@
-//! SASL's mechanism DIGEST-MD5 (RFC 2831), as far as ZooKeeper's servers ask for it: both sides show that they know a password,
-//! and it is not sent. It keeps nothing secret and nothing whole: that is for TLS.
+//! The subset of SASL DIGEST-MD5 (RFC 2831) that ZooKeeper uses. Both sides prove that they know
+//! the password without sending it. Confidentiality and integrity protection are left to TLS.
 
 use std::collections::BTreeMap;
-use std::fmt;
 
 use environment::Login;
 use md5::{Digest as _, Md5};
 
-/// What ZooKeeper's servers call themselves, whatever they are called.
+/// The fixed digest URI of all ZooKeeper servers, regardless of host name.
 const DIGEST_URI: &str = "zookeeper/zk-sasl-md5";
-/// We answer one challenge of a connection.
+/// Always 1, because each nonce is used only once.
 const NONCE_COUNT: &str = "00000001";
 
-/// Why nobody is logged in.
-#[derive(Clone, PartialEq, Eq, Debug)]
+/// The reason why authentication failed.
+#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
+// RENAME LoginError DigestError
 pub(super) enum LoginError {
-    /// The server says so, by its code.
+    /// The server rejected the credentials with this error code.
+    #[error("{}", describe_rejection(*.0))]
+    // RENAME Refused Rejected
     Refused(i32),
-    /// It does not ask for a proof.
+    /// The server sent no challenge.
+    #[error("it does not support SASL")]
     Unavailable,
-    /// It asks for something else.
+    /// The challenge is malformed or requires an unsupported option.
+    #[error("it requests something other than DIGEST-MD5: {}", .0.escape_debug())]
+    // RENAME Challenge UnsupportedChallenge
     Challenge(String),
-    /// It does not know the password itself.
+    /// The server failed to prove that it knows the password.
+    #[error("it has not shown that it knows the password")]
+    // RENAME Impostor InvalidServerProof
     Impostor,
 }
 
-impl fmt::Display for LoginError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Refused(-115 | -124) => f.write_str("the name or the password is wrong"),
-            Self::Refused(code) => write!(f, "its error is {code}"),
-            Self::Unavailable => f.write_str("it does not support SASL"),
-            Self::Challenge(what) => {
-                write!(
-                    f,
-                    "it requests something other than DIGEST-MD5: {}",
-                    what.escape_debug()
-                )
-            }
-            Self::Impostor => f.write_str("it has not shown that it knows the password"),
-        }
+fn describe_rejection(code: i32) -> String {
+    match code {
+        -115 | -124 => "the name or the password is wrong".to_owned(),
+        _ => format!("its error is {code}"),
     }
 }
 
-/// What a server asks.
+/// The server's challenge.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) struct Challenge {
     realm: Option<String>,
     nonce: String,
 }
 
-/// What is answered, and what the server must answer to that.
+/// The client's response token, and the `rspauth` value that the server must return.
 pub(super) struct Proof {
     pub(super) token: Vec<u8>,
     expected: String,
@@ -79,11 +75,13 @@ impl Challenge {
         }
     }
 
-    /// `nonce` is by chance, and new for each answer.
+    /// Computes the response. `nonce` must be random and never reused.
+    // RENAME answer respond
     pub(super) fn answer(&self, login: &Login, nonce: &[u8; 16]) -> Proof {
         self.answer_to(login, &hexadecimal(nonce), DIGEST_URI)
     }
 
+    // RENAME answer_to respond_with
     fn answer_to(&self, login: &Login, client_nonce: &str, uri: &str) -> Proof {
         let realm = self.realm.as_deref().unwrap_or_default();
         let mut user = Md5::new();
@@ -122,7 +120,7 @@ impl Challenge {
 }
 
 impl Proof {
-    /// Looks at the server's last word.
+    /// Verifies the server's final token.
     pub(super) fn check(&self, token: &[u8]) -> Result<(), LoginError> {
         let text = String::from_utf8_lossy(token);
         let shown = directives(&text).and_then(|mut directives| directives.remove("rspauth"));
@@ -133,7 +131,8 @@ impl Proof {
     }
 }
 
-/// `name=value,name="value"`, with what is quoted taken out of its quotes.
+/// Parses `name=value,name="value"`, unescaping quoted values.
+// RENAME directives parse_directives
 fn directives(text: &str) -> Option<BTreeMap<String, String>> {
     let mut found = BTreeMap::new();
     let mut rest = text.trim_start_matches([',', ' ', '\t', '\r', '\n']);
@@ -168,7 +167,8 @@ fn quoted(text: &str) -> String {
     format!("\"{escaped}\"")
 }
 
-/// The mechanism hashes a text in ISO 8859-1 wherever that has all its characters, and in UTF-8 elsewhere.
+/// Encodes text for hashing as the RFC requires: in ISO 8859-1 if possible, otherwise in UTF-8.
+// RENAME in_latin_1 encode_for_digest
 fn in_latin_1(text: &str) -> Vec<u8> {
     let bytes: Option<Vec<u8>> = text
         .chars()
@@ -193,7 +193,7 @@ mod tests {
     }
 
     #[test]
-    fn the_example_of_the_standard_is_answered_as_it_says() {
+    fn response_matches_rfc_2831_example() {
         let challenge = br#"realm="elwood.innosoft.com",nonce="OA6MG9tEQGm2hh",qop="auth",algorithm=md5-sess,charset=utf-8"#;
         let challenge = Challenge::read(challenge).expect("a challenge");
         let uri = "imap/elwood.innosoft.com";
@@ -211,7 +211,7 @@ mod tests {
     }
 
     #[test]
-    fn whatever_a_server_asks_is_a_challenge_or_an_error() {
+    fn malformed_or_unsupported_challenge_is_rejected() {
         assert_eq!(Challenge::read(b""), Err(LoginError::Unavailable));
         let strange: [&[u8]; 6] = [
             b"nonce",
@@ -233,7 +233,7 @@ mod tests {
     }
 
     #[test]
-    fn a_name_is_quoted_and_a_password_is_hashed_in_the_smaller_character_set() {
+    fn username_is_quoted_and_password_is_hashed_as_latin_1_if_possible() {
         let read = Challenge::read(b"nonce=n,algorithm=md5-sess").expect("a challenge");
         let token = read.answer(&login("a\"b\\", "p"), &[7; 16]).token;
         let token = String::from_utf8(token).expect("text");

@@ -1,6 +1,8 @@
-//! Sessions with a ZooKeeper ensemble: one task for each, which finds a server, pings it, and gives a node its answers.
+//! The ZooKeeper client. Each session is a task that connects to a server, keeps the connection
+//! alive with pings, and delivers results to its node.
 
 mod connection;
+// RENAME login digest_md5
 mod login;
 mod session;
 mod tls;
@@ -20,23 +22,30 @@ use tokio::sync::mpsc;
 use super::shared::{Shared, lock};
 use session::Session;
 
-/// What a node wants of its session.
+/// A command from a node to its session task.
+// RENAME Wish SessionCommand
 pub(super) enum Wish {
+    // RENAME Do Submit
     Do(OperationId, Operation),
     Close,
 }
 
-/// The session that a node has open.
+/// A handle to a node's open session.
+// RENAME Open OpenSession
 struct Open {
     number: SessionNumber,
+    // RENAME wishes commands
     wishes: mpsc::UnboundedSender<Wish>,
 }
 
-/// What a node asks of its ensemble. Threads may carry out its outputs in another order than it gave them: operations are
-/// numbered without a gap and go out by their numbers.
+/// Passes a node's operations to its session. Different threads may execute the node's outputs out
+/// of order, so operations are buffered and sent in the order of their consecutive IDs.
+// RENAME EnsembleHandle ZookeeperHandle
 pub(super) struct EnsembleHandle {
     open: Option<Open>,
+    // RENAME next next_id
     next: u64,
+    // RENAME early out_of_order
     early: BTreeMap<u64, Operation>,
 }
 
@@ -51,14 +60,15 @@ impl Default for EnsembleHandle {
 }
 
 impl EnsembleHandle {
-    /// Ends the session that is open.
+    /// Closes the open session, if any.
     pub(super) fn close(&mut self) {
         if let Some(open) = self.open.take() {
             let _ = open.wishes.send(Wish::Close);
         }
     }
 
-    /// Sends what is next by its number. What cannot be sent, because nothing is open.
+    /// Sends all operations that are next in ID order. Returns the IDs of those that could not be
+    /// sent because no session is open.
     fn send(&mut self, id: OperationId, operation: Operation) -> Vec<OperationId> {
         self.early.insert(id.0, operation);
         let mut refused = Vec::new();
@@ -77,14 +87,15 @@ impl EnsembleHandle {
     }
 }
 
+// RENAME ask handle_request
 pub(super) fn ask(shared: &Arc<Shared>, node: usize, request: EnsembleRequest) {
     let mut handle = lock(&shared.node(node).ensemble);
     match request {
         EnsembleRequest::Open(number, settings) => {
             handle.close();
-            let (wishes, wished) = mpsc::unbounded_channel();
+            let (wishes, receiver) = mpsc::unbounded_channel();
             handle.open = Some(Open { number, wishes });
-            let session = Session::new(Arc::clone(shared), node, number, settings, wished);
+            let session = Session::new(Arc::clone(shared), node, number, settings, receiver);
             shared.session_opened();
             shared.ensemble_runtime().spawn(session.run());
         }

@@ -1,4 +1,9 @@
-//! One session: connections one after the other, each with the session's password, until it is closed or has expired.
+//! The task that runs one ZooKeeper session.
+//!
+//! It tries the servers in turn until one accepts the session, then pipelines operations over that
+//! connection. If the connection is lost, pending operations fail and the task resumes the session
+//! on another server, using the session's ID and password. It ends when the session is closed or
+//! expires.
 
 use std::collections::VecDeque;
 use std::io;
@@ -11,7 +16,7 @@ use environment::{
     SessionNumber, SessionState,
 };
 use tokio::sync::mpsc;
-use tokio::time::{Instant as Moment, sleep, sleep_until, timeout, timeout_at};
+use tokio::time::{Instant as TokioInstant, sleep, sleep_until, timeout, timeout_at};
 use tokio_rustls::TlsConnector;
 use types::Instant;
 
@@ -21,18 +26,29 @@ use super::tls::connector;
 use super::wire::{self, Credentials, Received};
 use crate::driver::shared::Shared;
 
-/// After all servers have failed, before the next round.
+/// Delay before the next round of attempts after every server has failed.
+// RENAME ROUND_PAUSE RECONNECT_BACKOFF
 const ROUND_PAUSE: Duration = Duration::from_millis(100);
-/// A round without any server is said once in so long.
+/// Minimum time between two warnings that no server is reachable.
+// RENAME SAY_EVERY WARNING_INTERVAL
 const SAY_EVERY: Duration = Duration::from_secs(10);
-/// How long a server may take to confirm the end of a session.
+/// How long to wait for the server to confirm that the session is closed.
+// RENAME CLOSE_PATIENCE CLOSE_TIMEOUT
 const CLOSE_PATIENCE: Duration = Duration::from_secs(1);
 
-/// Why a connection is over.
+/// The reason why a connection ended.
+// RENAME Over ConnectionEnd
 enum Over {
-    /// The session was closed by the node.
+    /// The node closed the session.
     Closed,
     Lost(io::Error),
+}
+
+/// An operation that is waiting for its response.
+struct SentOperation {
+    xid: i32,
+    id: OperationId,
+    operation: Operation,
 }
 
 pub(super) struct Session {
@@ -40,20 +56,26 @@ pub(super) struct Session {
     node: usize,
     number: SessionNumber,
     settings: EnsembleSettings,
+    // RENAME wished commands
     wished: mpsc::UnboundedReceiver<Wish>,
     credentials: Credentials,
     timeout: Duration,
     zxid: i64,
     next_xid: i32,
-    waiting: VecDeque<(i32, OperationId, Operation)>,
+    // RENAME waiting in_flight
+    waiting: VecDeque<SentOperation>,
     last_heard: Instant,
-    /// The server to try next.
+    /// Selects the server to try, modulo the number of servers.
+    // RENAME place server_index
     place: usize,
     /// Number of consecutive rounds in which every server failed.
     failed_rounds: usize,
-    /// When the first connection of a process must have been made.
-    connect_by: Option<Moment>,
-    /// Whether a server has taken this node for who it is: one that does not is an exception then.
+    /// The deadline for the first connection. Set only for a node's first session.
+    // RENAME connect_by connect_deadline
+    connect_by: Option<TokioInstant>,
+    /// Whether the session has authenticated before. If so, a rejection is retried instead of being
+    /// fatal.
+    // RENAME was_let_in has_authenticated
     was_let_in: bool,
     tls: Option<TlsConnector>,
 }
@@ -64,14 +86,16 @@ impl Session {
         node: usize,
         number: SessionNumber,
         settings: EnsembleSettings,
+        // RENAME wished commands
         wished: mpsc::UnboundedReceiver<Wish>,
     ) -> Self {
-        // Nodes begin with different servers.
+        // Spread the nodes across the servers.
+        // RENAME place server_index
         let place = usize::try_from(shared.now().instant.0 / 1_000).unwrap_or(0);
         let is_first = number == SessionNumber(1);
         Self {
             timeout: settings.session_timeout,
-            connect_by: is_first.then(|| Moment::now() + settings.connection_timeout),
+            connect_by: is_first.then(|| TokioInstant::now() + settings.connection_timeout),
             last_heard: shared.now().instant,
             shared,
             node,
@@ -89,6 +113,7 @@ impl Session {
         }
     }
 
+    // RENAME tell deliver
     fn tell(&self, event: EnsembleEvent) {
         self.shared.on(self.node, Event::Ensemble(event), None);
     }
@@ -108,6 +133,7 @@ impl Session {
         for server in &self.settings.servers {
             self.shared.connector().dialer.prefetch(&server.host);
         }
+        // RENAME said last_warning
         let mut said = None;
         loop {
             match self.connect().await {
@@ -132,7 +158,7 @@ impl Session {
                     }
                 }
                 Err(NoConnection::Lost(error))
-                    if self.connect_by.is_some_and(|by| Moment::now() >= by) =>
+                    if self.connect_by.is_some_and(|by| TokioInstant::now() >= by) =>
                 {
                     let why = format!(
                         "no server of zookeeper.connect has answered within {} ms: {error}. Check that the ensemble is running and can be \
@@ -152,9 +178,10 @@ impl Session {
         self.shared.session_ended();
     }
 
-    /// After a round in which nobody answered. Whether the session is to be closed.
-    async fn try_again_later(&mut self, why: &str, said: &mut Option<Moment>) -> bool {
-        let now = Moment::now();
+    /// Logs a failed round and backs off. Returns whether the session must be closed.
+    // RENAME said last_warning
+    async fn try_again_later(&mut self, why: &str, said: &mut Option<TokioInstant>) -> bool {
+        let now = TokioInstant::now();
         if said.is_none_or(|said| now > said + SAY_EVERY) {
             *said = Some(now);
             tracing::warn!("no ZooKeeper server of zookeeper.connect can be reached: {why}");
@@ -162,14 +189,16 @@ impl Session {
         self.pause().await
     }
 
-    /// Waits between two rounds; what is wished meanwhile ends at once. Whether the session is to be closed.
+    /// Waits between two rounds, failing new operations immediately. Returns whether the session
+    /// must be closed.
+    // RENAME pause back_off
     async fn pause(&mut self) -> bool {
         let until = sleep(ROUND_PAUSE);
         tokio::pin!(until);
         loop {
             tokio::select! {
                 () = &mut until => return false,
-                wish = self.wished.recv() => match wish {
+                command = self.wished.recv() => match command {
                     Some(Wish::Do(id, _)) => self.tell(EnsembleEvent::Done(id, Err(EnsembleError::Disconnected))),
                     Some(Wish::Close) | None => return true,
                 },
@@ -177,25 +206,27 @@ impl Session {
         }
     }
 
+    // RENAME lost on_connection_lost
     fn lost(&mut self, error: &io::Error) {
         tracing::info!("the connection to a ZooKeeper server ended: {error}");
         let last_heard = self.last_heard;
         self.report_state(SessionState::Disconnected { last_heard });
-        for (_, id, _) in std::mem::take(&mut self.waiting) {
+        for SentOperation { id, .. } in std::mem::take(&mut self.waiting) {
             self.tell(EnsembleEvent::Done(id, Err(EnsembleError::Disconnected)));
         }
     }
 
-    /// Tries every server once, each for its share of the time in which the session would expire. None when it has expired.
+    /// Tries each server once, dividing the session timeout among them. Returns `None` if the
+    /// session has expired.
     async fn connect(&mut self) -> Result<Option<Connection>, NoConnection> {
         let servers = self.settings.servers.clone();
         let whole = self.connect_by.map_or(self.timeout, |by| {
             self.timeout
-                .min(by.saturating_duration_since(Moment::now()))
+                .min(by.saturating_duration_since(TokioInstant::now()))
         });
         let share = whole / u32::try_from(servers.len()).unwrap_or(u32::MAX).max(1);
-        let nobody = io::Error::other("zookeeper.connect names no server");
-        let mut last = NoConnection::Lost(nobody);
+        let no_servers = io::Error::other("zookeeper.connect names no server");
+        let mut last = NoConnection::Lost(no_servers);
         for _ in 0..servers.len() {
             self.place = self.place.wrapping_add(1);
             let Some(server) = servers.get(self.place % servers.len()) else {
@@ -237,6 +268,7 @@ impl Session {
         Connection::open(&server.host, dialed, self.tls.as_ref()).await
     }
 
+    // RENAME shake_hands handshake
     async fn shake_hands(&mut self, server: &Endpoint) -> Result<Option<Connection>, NoConnection> {
         let mut connection = self.open_connection(server).await?;
         let requested = self.settings.session_timeout;
@@ -301,10 +333,12 @@ impl Session {
         Ok(connection.close_session().await?)
     }
 
-    /// Serves a connection to its end: a server that says nothing for two thirds of the time-out is gone.
+    /// Runs a connection until it ends. A server that is silent for two thirds of the session
+    /// timeout is considered dead.
+    // RENAME converse run_connection
     async fn converse(&mut self, mut connection: Connection) -> Over {
         let silence = self.timeout * 2 / 3;
-        let mut heard = Moment::now();
+        let mut heard = TokioInstant::now();
         let mut sent = heard;
         loop {
             loop {
@@ -323,7 +357,7 @@ impl Session {
                 biased;
                 read = timeout_at(heard + silence, connection.read()) => match read {
                     Ok(Ok(())) => {
-                        heard = Moment::now();
+                        heard = TokioInstant::now();
                         self.last_heard = self.shared.now().instant;
                     }
                     Ok(Err(error)) => return Over::Lost(error),
@@ -332,13 +366,13 @@ impl Session {
                         return Over::Lost(io::Error::new(io::ErrorKind::TimedOut, why));
                     }
                 },
-                wish = self.wished.recv() => {
+                command = self.wished.recv() => {
                     let mut bytes = BytesMut::new();
-                    let closes = self.take_wishes(wish, &mut bytes);
+                    let closes = self.take_wishes(command, &mut bytes);
                     if let Err(error) = connection.send(&bytes).await {
                         return Over::Lost(error);
                     }
-                    sent = Moment::now();
+                    sent = TokioInstant::now();
                     if closes {
                         let _ = timeout(CLOSE_PATIENCE, connection.close_session()).await;
                         return Over::Closed;
@@ -348,13 +382,15 @@ impl Session {
                     if let Err(error) = connection.send(&wire::ping()).await {
                         return Over::Lost(error);
                     }
-                    sent = Moment::now();
+                    sent = TokioInstant::now();
                 }
             }
         }
     }
 
-    /// All that is wished by now as one piece. Whether the last of it is the end.
+    /// Encodes all queued operations into `bytes`. Returns whether the session must be closed
+    /// afterwards.
+    // RENAME take_wishes encode_commands
     fn take_wishes(&mut self, first: Option<Wish>, bytes: &mut BytesMut) -> bool {
         let mut next = first;
         loop {
@@ -363,18 +399,19 @@ impl Session {
                     let xid = self.next_xid;
                     self.next_xid = self.next_xid.checked_add(1).unwrap_or(1);
                     bytes.extend_from_slice(&wire::request(xid, &operation, &self.settings.access));
-                    self.waiting.push_back((xid, id, operation));
+                    self.waiting.push_back(SentOperation { xid, id, operation });
                 }
                 Some(Wish::Close) | None => return true,
             }
             next = match self.wished.try_recv() {
-                Ok(wish) => Some(wish),
+                Ok(command) => Some(command),
                 Err(mpsc::error::TryRecvError::Empty) => return false,
                 Err(mpsc::error::TryRecvError::Disconnected) => None,
             };
         }
     }
 
+    // RENAME take_in handle_frame
     fn take_in(&mut self, frame: Bytes) -> io::Result<()> {
         match wire::receive(frame).map_err(|error| invalid(&error))? {
             Received::Pong | Received::Nothing => {}
@@ -389,10 +426,11 @@ impl Session {
             } => {
                 self.zxid = self.zxid.max(zxid);
                 let expected = self.waiting.pop_front();
-                let Some((_, id, operation)) = expected.filter(|(expected, _, _)| *expected == xid)
+                let Some(SentOperation { id, operation, .. }) =
+                    expected.filter(|sent| sent.xid == xid)
                 else {
                     return Err(invalid(&format!(
-                        "an answer to request {xid}, which is not the next"
+                        "received an out-of-order response to request {xid}"
                     )));
                 };
                 let answer =

@@ -1,4 +1,4 @@
-//! Sessions with servers that are silent or have lost transactions.
+//! Tests sessions against servers that are unresponsive or have lost transactions.
 
 use std::io::{Read as _, Write as _};
 use std::net::{TcpListener, TcpStream};
@@ -17,7 +17,7 @@ use types::Now;
 use crate::OsClock;
 use crate::driver::{Driver, DriverSettings, Hosted};
 
-/// Passes on what the session says.
+/// A node that forwards session state changes to a channel.
 struct Client(Mutex<Sender<SessionState>>);
 
 impl Node for Client {
@@ -35,7 +35,7 @@ impl Node for Client {
     fn on(&self, _: Now, event: Event, out: &mut Vec<Output>) {
         match event {
             Event::Ensemble(EnsembleEvent::Session(_, state)) => {
-                let _ = self.0.lock().expect("sound").send(state);
+                let _ = self.0.lock().expect("not poisoned").send(state);
             }
             Event::Stop => out.push(Output::Stopped),
             _ => {}
@@ -76,7 +76,8 @@ fn listener() -> TcpListener {
     TcpListener::bind("127.0.0.1:0").expect("bound")
 }
 
-/// Accepts connections and never answers; counts its first one.
+/// Accepts connections but never responds. Increments `tried` on the first connection.
+// RENAME be_silent spawn_silent_server
 fn be_silent(listener: TcpListener, tried: Arc<AtomicUsize>) {
     std::thread::spawn(move || {
         let mut held = Vec::new();
@@ -97,7 +98,8 @@ fn read_frame(stream: &mut TcpStream) -> std::io::Result<Vec<u8>> {
     Ok(frame)
 }
 
-/// Gives the connection a session.
+/// Reads the connect request and grants a session.
+// RENAME welcome accept_session
 fn welcome(mut stream: TcpStream) -> std::io::Result<TcpStream> {
     read_frame(&mut stream)?;
     grant_session(&mut stream, 6_000)?;
@@ -116,14 +118,14 @@ fn grant_session(stream: &mut TcpStream, timeout_ms: u32) -> std::io::Result<()>
 }
 
 #[test]
-fn silent_servers_leave_time_for_the_others() {
+fn silent_servers_do_not_use_up_connection_timeout() {
     let limit = Duration::from_secs(3);
     let (one, other, good) = (listener(), listener(), listener());
     let (driver, states) = open(&[&one, &other, &good], limit, limit);
     let tried = Arc::new(AtomicUsize::new(0));
     be_silent(one, tried.clone());
     be_silent(other, tried.clone());
-    // It hangs up on everybody until both others were tried.
+    // This server closes every connection until both silent servers have been tried.
     std::thread::spawn(move || {
         let mut held = Vec::new();
         while let Ok((stream, _)) = good.accept() {
@@ -141,7 +143,7 @@ fn silent_servers_leave_time_for_the_others() {
 }
 
 #[test]
-fn a_process_whose_first_connection_takes_too_long_says_why() {
+fn first_connection_timeout_fails_session_with_reason() {
     let (driver, states) = {
         let silent = listener();
         let opened = open(
@@ -170,9 +172,11 @@ fn respond_at(stream: &mut TcpStream, zxid: i64) -> std::io::Result<()> {
     stream.write_all(&[&length, &request[..4], &zxid.to_be_bytes(), &code].concat())
 }
 
-/// Returns what becomes of a session that has seen transaction 100 when its server restarts at `zxid`.
+/// Returns the state of a session that has seen transaction 100 after its server restarts at
+/// `zxid`.
 ///
-/// The server rejects the session until the client has opened a temporary one, and resumes it afterwards.
+/// The server rejects the session until the client has opened a temporary one, and resumes it
+/// afterwards.
 fn state_after_restart_at(zxid: i64) -> SessionState {
     const TIMEOUT_MS: u32 = 1_500;
     let server = listener();

@@ -1,4 +1,4 @@
-//! TLS to the servers of an ensemble: who is trusted, and who we are, out of files.
+//! TLS for ZooKeeper connections, configured from PEM files.
 
 use std::io;
 use std::path::Path;
@@ -13,20 +13,18 @@ use tokio_rustls::client::TlsStream;
 use super::connection::NoConnection;
 use crate::text_file::read_text;
 
-const TRUST: &str = "zookeeper.ssl.truststore.location";
-const IDENTITY: &str = "zookeeper.ssl.keystore.location";
+const TRUSTSTORE: &str = "zookeeper.ssl.truststore.location";
+const KEYSTORE: &str = "zookeeper.ssl.keystore.location";
 
-/// Reads the files once, for all connections of a session.
-///
-/// # Errors
-/// A file that cannot be used, with its setting and the remedy.
+/// Loads the files once for all connections of a session. An error names the setting and the
+/// remedy.
 pub(super) fn connector(tls: &EnsembleTls) -> Result<TlsConnector, String> {
-    let trusted = certificates(TRUST, &tls.trust)?;
+    let trusted = certificates(TRUSTSTORE, &tls.trust)?;
     let identity = match &tls.identity {
         Some(path) => {
-            let text = text(IDENTITY, path)?;
+            let text = text(KEYSTORE, path)?;
             let read = tls::identity(text.as_bytes(), None, None);
-            Some(read.map_err(|why| unusable(IDENTITY, path, &why.to_string()))?)
+            Some(read.map_err(|why| unusable(KEYSTORE, path, &why.to_string()))?)
         }
         None => None,
     };
@@ -43,17 +41,18 @@ pub(super) fn connector(tls: &EnsembleTls) -> Result<TlsConnector, String> {
     });
     config
         .map(TlsConnector::from)
-        .map_err(|why| format!("{TRUST} and {IDENTITY} cannot be used: {why}"))
+        .map_err(|why| format!("{TRUSTSTORE} and {KEYSTORE} cannot be used: {why}"))
 }
 
+// RENAME unusable describe_unusable_file
 fn unusable(setting: &str, path: &Path, why: &str) -> String {
     format!(
-        "{setting}={} cannot be used: {why}. Name a PEM file there: of the certificates that sign those of the servers for {TRUST}; of \
-         this node's certificate, those that sign it and its private key, not encrypted, for {IDENTITY}",
+        "{setting}={} cannot be used: {why}. Name a PEM file: {TRUSTSTORE} needs the CA certificates of the servers, and {KEYSTORE} needs this node's certificate chain and its unencrypted private key",
         path.display()
     )
 }
 
+// RENAME text read_pem
 fn text(setting: &str, path: &Path) -> Result<String, String> {
     read_text(path).map_err(|error| unusable(setting, path, &error.to_string()))
 }
@@ -63,7 +62,7 @@ fn certificates(setting: &str, path: &Path) -> Result<Vec<CertificateDer<'static
     tls::trusted(text.as_bytes(), None).map_err(|why| unusable(setting, path, &why.to_string()))
 }
 
-/// Makes a connection an encrypted one to the server of that name.
+/// Performs the TLS handshake with the server `host`.
 pub(super) async fn encrypt(
     connector: &TlsConnector,
     host: &str,
@@ -74,13 +73,13 @@ pub(super) async fn encrypt(
     connector.connect(name, stream).await.map_err(complain)
 }
 
-/// A certificate that is not trusted is so at the next try; all else may be over then.
+/// An invalid certificate is a permanent error. Any other error may be transient.
+// RENAME complain classify_error
 fn complain(error: io::Error) -> NoConnection {
     let cause = error.get_ref().and_then(|cause| cause.downcast_ref());
     if let Some(tls::rustls::Error::InvalidCertificate(_)) = cause {
         return NoConnection::Refused(format!(
-            "TLS: {error}. Check {TRUST}, and, for a server that is called otherwise in zookeeper.connect than in its certificate, \
-             zookeeper.ssl.endpoint.identification.algorithm"
+            "TLS: {error}. Check {TRUSTSTORE}. If the server's name in zookeeper.connect differs from its certificate, also check zookeeper.ssl.endpoint.identification.algorithm"
         ));
     }
     let why = format!("TLS: {error}; is this a secureClientPort of ZooKeeper?");
@@ -104,7 +103,7 @@ mod tests {
     }
 
     #[test]
-    fn a_file_that_cannot_be_used_is_named_with_its_setting_and_the_remedy() {
+    fn unusable_file_error_names_setting_and_remedy() {
         let folder = tempfile::tempdir().expect("a folder");
         let write = |name: &str, text: &str| {
             let path = folder.path().join(name);
@@ -119,7 +118,7 @@ mod tests {
         );
         for path in [&missing, &empty, &torn] {
             let why = connector(&settings(path, None)).err().expect("an error");
-            let parts = [TRUST, path.to_str().expect("text"), "Name a PEM file"];
+            let parts = [TRUSTSTORE, path.to_str().expect("text"), "Name a PEM file"];
             assert!(parts.iter().all(|part| why.contains(part)), "{why}");
         }
         let why = connector(&settings(&empty, Some(&missing))).err();
@@ -127,7 +126,7 @@ mod tests {
     }
 
     #[test]
-    fn no_encoding_of_a_file_hides_a_certificate() {
+    fn certificates_are_found_in_every_text_encoding() {
         let folder = tempfile::tempdir().expect("a folder");
         let path = folder.path().join("trust.pem");
         let text = format!("{CERTIFICATE}\n{CERTIFICATE}\n");
@@ -135,7 +134,7 @@ mod tests {
         let utf16 = marked.encode_utf16().flat_map(u16::to_le_bytes).collect();
         for bytes in [text.into_bytes(), marked.into_bytes(), utf16] {
             std::fs::write(&path, &bytes).expect("a file");
-            let found = certificates(TRUST, &path).map(|found| found.len());
+            let found = certificates(TRUSTSTORE, &path).map(|found| found.len());
             assert_eq!(found, Ok(2), "{:x?}", &bytes[..4]);
         }
     }

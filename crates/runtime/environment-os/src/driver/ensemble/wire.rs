@@ -1,8 +1,7 @@
-//! ZooKeeper's wire protocol: requests as bytes, and bytes as what they answer.
+//! Encodes ZooKeeper requests and decodes its responses.
 //!
-//! All numbers are big-endian; texts and buffers have their length before them, −1 for none.
-
-use std::fmt;
+//! Numbers are big-endian. Strings and buffers are prefixed with their length, which is −1 for
+//! null.
 
 use bytes::{Buf, BufMut, Bytes, BytesMut};
 use environment::{Access, Answer, Change, EnsembleError, Grant, Operation, Stat, Write};
@@ -20,7 +19,7 @@ const SASL: i32 = 102;
 const ADD_WATCH: i32 = 106;
 const ERROR: i32 = -1;
 
-/// How long a new znode lasts, and whether its name gets a number.
+/// The create modes of a znode.
 const PERSISTENT: i32 = 0;
 const EPHEMERAL: i32 = 1;
 const PERSISTENT_SEQUENTIAL: i32 = 2;
@@ -29,39 +28,34 @@ const PING_XID: i32 = -2;
 const NOTIFICATION_XID: i32 = -1;
 const CLOSE_XID: i32 = 0;
 
-/// Everything that is not about one request in the tree.
+/// ACL permission bits.
 const ALL_PERMISSIONS: i32 = 31;
 const READ: i32 = 1;
-/// Removes whatever watches a path.
+/// The watcher type that matches every watch on a path.
 const ANY_WATCHER: i32 = 3;
-/// The server knows of no such watch: it went with an earlier connection.
+/// The error code for removing an unknown watch, such as one that was set on an earlier connection.
 const NO_WATCHER: i32 = -121;
 
-/// What is not ZooKeeper's protocol.
-#[derive(Clone, PartialEq, Eq, Debug)]
+/// A response that violates the ZooKeeper protocol.
+#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
+#[error("the server sent a malformed ZooKeeper response: {0}")]
+// RENAME Malformed MalformedResponse
 pub(super) struct Malformed(String);
 
-impl fmt::Display for Malformed {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(
-            f,
-            "what the server sent is not ZooKeeper's protocol: {}",
-            self.0
-        )
-    }
-}
-
+// RENAME Read DecodeResult
 type Read<T> = Result<T, Malformed>;
 
 fn malformed<T>(what: &str) -> Read<T> {
     Err(Malformed(what.to_owned()))
 }
 
+// RENAME text put_string
 fn text(buffer: &mut BytesMut, text: &str) {
     buffer.put_i32(i32::try_from(text.len()).unwrap_or(i32::MAX));
     buffer.put_slice(text.as_bytes());
 }
 
+// RENAME data put_buffer
 fn data(buffer: &mut BytesMut, data: &[u8]) {
     buffer.put_i32(i32::try_from(data.len()).unwrap_or(i32::MAX));
     buffer.put_slice(data);
@@ -78,15 +72,15 @@ fn frame(write: impl FnOnce(&mut BytesMut)) -> Bytes {
     buffer.freeze()
 }
 
-/// The session that a connection is to speak for.
+/// The ID and password with which a session is resumed.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub(super) struct Credentials {
-    /// Zero for a new one.
+    /// Zero for a new session.
     pub(super) session: i64,
     pub(super) password: Bytes,
 }
 
-/// The first frame of a connection.
+/// Encodes the connect request, the first frame of a connection.
 pub(super) fn connect(credentials: &Credentials, timeout_ms: i32, last_zxid: i64) -> Bytes {
     frame(|buffer| {
         buffer.put_i32(0);
@@ -98,12 +92,13 @@ pub(super) fn connect(credentials: &Credentials, timeout_ms: i32, last_zxid: i64
         } else {
             data(buffer, &credentials.password);
         }
-        // A server without a majority is of no use.
+        // `readOnly = false`, because a server without a quorum is of no use.
         buffer.put_u8(0);
     })
 }
 
-/// The answer to the first frame: the session and its time-out in milliseconds; none for a session that has ended.
+/// Decodes the connect response into the session's credentials and timeout in milliseconds. Returns
+/// `None` if the session has expired.
 pub(super) fn read_connect(mut frame: Bytes) -> Read<Option<(Credentials, i32)>> {
     let _version = i32(&mut frame)?;
     let timeout_ms = i32(&mut frame)?;
@@ -119,7 +114,7 @@ pub(super) fn ping() -> Bytes {
     })
 }
 
-/// A step of proving who the session is.
+/// Encodes a SASL request.
 pub(super) fn sasl(xid: i32, token: &[u8]) -> Bytes {
     frame(|buffer| {
         buffer.put_i32(xid);
@@ -128,12 +123,12 @@ pub(super) fn sasl(xid: i32, token: &[u8]) -> Bytes {
     })
 }
 
-/// The server's token in the answer to [`sasl`]; empty where it has none.
+/// Decodes the server's token, which may be empty, from the response to [`sasl`].
 pub(super) fn read_sasl(mut body: Bytes) -> Read<Bytes> {
     buffer(&mut body)
 }
 
-/// Ends the session. Its answer has the number zero, as no operation has.
+/// Encodes a request to close the session. It uses xid 0, which no operation does.
 pub(super) fn close() -> Bytes {
     frame(|buffer| {
         buffer.put_i32(CLOSE_XID);
@@ -141,7 +136,7 @@ pub(super) fn close() -> Bytes {
     })
 }
 
-/// An operation as a frame.
+/// Encodes an operation.
 pub(super) fn request(xid: i32, operation: &Operation, access: &Access) -> Bytes {
     frame(|buffer| {
         buffer.put_i32(xid);
@@ -175,15 +170,23 @@ pub(super) fn request(xid: i32, operation: &Operation, access: &Access) -> Bytes
                 for write in writes {
                     put_write(buffer, write, access);
                 }
-                header(buffer, ERROR, true);
+                put_multi_end(buffer);
             }
         }
     })
 }
 
-fn header(buffer: &mut BytesMut, kind: i32, done: bool) {
+// RENAME header put_multi_header
+fn header(buffer: &mut BytesMut, kind: i32) {
     buffer.put_i32(kind);
-    buffer.put_u8(u8::from(done));
+    buffer.put_u8(0);
+    buffer.put_i32(-1);
+}
+
+/// Terminates a multi request with a header whose `done` flag is set.
+fn put_multi_end(buffer: &mut BytesMut) {
+    buffer.put_i32(ERROR);
+    buffer.put_u8(1);
     buffer.put_i32(-1);
 }
 
@@ -213,18 +216,18 @@ fn put_write(buffer: &mut BytesMut, write: &Write, access: &Access) {
             data: content,
             version,
         } => {
-            header(buffer, SET_DATA, false);
+            header(buffer, SET_DATA);
             text(buffer, path);
             data(buffer, content);
             buffer.put_i32(any(version));
         }
         Write::Delete { path, version } => {
-            header(buffer, DELETE, false);
+            header(buffer, DELETE);
             text(buffer, path);
             buffer.put_i32(any(version));
         }
         Write::Check { path, version } => {
-            header(buffer, CHECK, false);
+            header(buffer, CHECK);
             text(buffer, path);
             buffer.put_i32(*version);
         }
@@ -232,7 +235,7 @@ fn put_write(buffer: &mut BytesMut, write: &Write, access: &Access) {
 }
 
 fn put_create(buffer: &mut BytesMut, path: &str, content: &[u8], grant: Grant, mode: i32) {
-    header(buffer, CREATE2, false);
+    header(buffer, CREATE2);
     text(buffer, path);
     data(buffer, content);
     match grant {
@@ -253,6 +256,7 @@ fn put_create(buffer: &mut BytesMut, path: &str, content: &[u8], grant: Grant, m
     buffer.put_i32(mode);
 }
 
+// RENAME entry put_acl_entry
 fn entry(buffer: &mut BytesMut, permissions: i32, scheme: &str, id: &str) {
     buffer.put_i32(permissions);
     text(buffer, scheme);
@@ -276,7 +280,7 @@ fn i64(frame: &mut Bytes) -> Read<i64> {
 fn bool(frame: &mut Bytes) -> Read<bool> {
     match frame.remaining() {
         1.. => Ok(frame.get_u8() != 0),
-        _ => malformed("a frame ends within a truth value"),
+        _ => malformed("a frame ends within a boolean"),
     }
 }
 
@@ -292,7 +296,7 @@ fn buffer(frame: &mut Bytes) -> Read<Bytes> {
 fn string(frame: &mut Bytes) -> Read<String> {
     match String::from_utf8(buffer(frame)?.to_vec()) {
         Ok(text) => Ok(text),
-        Err(_) => malformed("a text is not UTF-8"),
+        Err(_) => malformed("a string is not UTF-8"),
     }
 }
 
@@ -312,22 +316,25 @@ fn stat(frame: &mut Bytes) -> Read<Stat> {
     })
 }
 
-/// What a frame is.
+/// A decoded frame from the server.
 #[derive(Clone, PartialEq, Eq, Debug)]
+// RENAME Received ServerMessage
 pub(super) enum Received {
     Pong,
     Changed(String, Change),
-    /// The answer to the request of that number, and the last transaction that the server has applied.
+    /// The response to request `xid`. `zxid` is the last transaction that the server has applied.
     Reply {
         xid: i32,
         zxid: i64,
         code: i32,
         body: Bytes,
     },
-    /// A notice that means nothing here.
+    /// A notification that this client ignores.
+    // RENAME Nothing Ignored
     Nothing,
 }
 
+// RENAME receive decode_message
 pub(super) fn receive(mut frame: Bytes) -> Read<Received> {
     let (xid, zxid, code) = (i32(&mut frame)?, i64(&mut frame)?, i32(&mut frame)?);
     match xid {
@@ -365,7 +372,8 @@ fn error(code: i32) -> EnsembleError {
     }
 }
 
-/// What a reply says to the operation that it answers.
+/// Decodes the response to `operation`.
+// RENAME answer decode_response
 pub(super) fn answer(
     operation: &Operation,
     code: i32,
@@ -380,7 +388,7 @@ pub(super) fn answer(
     Ok(match operation {
         Operation::Get(_) => {
             let data = buffer(&mut body)?;
-            // The frame is larger than what is kept of it.
+            // Copy the data so that it does not keep the whole receive buffer alive.
             let data = Bytes::copy_from_slice(&data);
             Ok(Answer::Node(data, stat(&mut body)?))
         }
@@ -398,6 +406,7 @@ pub(super) fn answer(
     })
 }
 
+// RENAME written decode_multi_response
 fn written(body: &mut Bytes) -> Read<Result<Answer, EnsembleError>> {
     let mut stats = Vec::new();
     let mut refused = None;
@@ -416,7 +425,8 @@ fn written(body: &mut Bytes) -> Read<Result<Answer, EnsembleError>> {
             DELETE | CHECK => None,
             ERROR => {
                 let code = i32(body)?;
-                // Those before the one that failed have no error, those after it say only that they were not tried.
+                // Changes before the failed one report no error, and later ones only report that
+                // they were skipped.
                 if code != 0 && refused.is_none() {
                     refused = Some((index, error(code)));
                 }
@@ -439,7 +449,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_request_is_framed_as_zookeeper_s_client_does() {
+    fn request_encoding_matches_zookeeper_client() {
         let bytes = request(7, &Operation::Get("/a".to_owned()), &Access::Open);
         let expected = [
             0, 0, 0, 15, 0, 0, 0, 7, 0, 0, 0, 4, 0, 0, 0, 2, b'/', b'a', 0,
@@ -448,7 +458,7 @@ mod tests {
     }
 
     #[test]
-    fn a_write_ends_with_a_header_of_its_own() {
+    fn multi_request_ends_with_terminator_header() {
         let write = Write::Delete {
             path: "/a".to_owned(),
             version: None,
@@ -465,7 +475,7 @@ mod tests {
     }
 
     #[test]
-    fn the_change_that_failed_is_named() {
+    fn failed_multi_reports_index_of_failed_change() {
         let result = |code: i32| {
             let mut result = vec![255, 255, 255, 255, 0];
             result.extend(code.to_be_bytes());
@@ -485,7 +495,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_cut_short_is_an_error_and_takes_no_memory() {
+    fn truncated_response_fails_without_large_allocation() {
         let count = Bytes::from_static(&[0x7f, 255, 255, 255]);
         assert!(answer(&Operation::Children("/".to_owned()), 0, count).is_err());
         for length in 0..16 {
