@@ -1,4 +1,4 @@
-//! Virtual time and seeded entropy, as nodes see them.
+//! The virtual clocks and seeded entropy of simulated processes.
 
 use std::sync::atomic::{AtomicI64, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -8,16 +8,16 @@ use types::{Instant, Now, Timestamp};
 
 use crate::Random;
 
-/// Wall time at the start of every history: 2026-01-01.
+/// Wall-clock time at the start of every history: 2026-01-01.
 const WALL_START_MS: i64 = 1_767_225_600_000;
 
-/// What a wall clock shows that is right.
+/// Returns the true wall-clock time at a simulation time.
 pub(crate) fn wall(simulation: Instant) -> Timestamp {
     let elapsed_ms = i64::try_from(simulation.0 / 1_000_000).unwrap_or(i64::MAX);
     Timestamp(WALL_START_MS.saturating_add(elapsed_ms))
 }
 
-/// How fast a clock runs since when.
+/// A clock's drift, and the simulation time and local time at which it took effect.
 #[derive(Clone, Copy, Default, Debug)]
 struct Rate {
     simulation: u64,
@@ -25,7 +25,7 @@ struct Rate {
     drift_per_million: i64,
 }
 
-/// The clocks of one process. Both may run fast or slow, and the one on the wall may be wrong.
+/// The clocks of one process. Both can drift, and the wall clock can also be offset.
 #[derive(Clone, Debug)]
 pub struct SimClock {
     simulation: Arc<AtomicU64>,
@@ -54,12 +54,12 @@ impl SimClock {
         *self.rate.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Sets the wall clock wrong, from now on.
+    /// Offsets the wall clock by `error_ms` from now on.
     pub fn set_wall_error_ms(&self, error_ms: i64) {
         self.wall_error_ms.store(error_ms, Ordering::Relaxed);
     }
 
-    /// Lets both clocks gain (or lose) so many parts in a million, from now on. Neither jumps.
+    /// Sets the drift of both clocks in parts per million. Neither clock jumps.
     pub fn set_drift(&self, per_million: i64) {
         let now = self.simulation.load(Ordering::Relaxed);
         let mut rate = self.rate.lock().unwrap_or_else(PoisonError::into_inner);
@@ -70,12 +70,12 @@ impl SimClock {
         };
     }
 
-    /// What the monotonic clock shows at a moment of the simulation.
+    /// Converts a simulation time to this process's monotonic time.
     pub(crate) fn local(&self, simulation: Instant) -> Instant {
         Instant(self.rate().local(simulation.0))
     }
 
-    /// The first moment of the simulation at which the monotonic clock shows `local` or more.
+    /// Returns the earliest simulation time at which the monotonic clock has reached `local`.
     pub(crate) fn simulation(&self, local: Instant) -> Instant {
         let rate = self.rate();
         if local == Instant::NEVER || (rate.drift_per_million == 0 && rate.local == rate.simulation)
@@ -103,14 +103,13 @@ impl Clock for SimClock {
     }
 }
 
-/// Unpredictable to the nodes, and given by the seed.
+/// Deterministic entropy derived from the seed.
 #[derive(Clone, Debug)]
 pub struct SimEntropy {
     random: Arc<Mutex<Random>>,
 }
 
 impl SimEntropy {
-    /// Entropy from its own sequence.
     #[must_use]
     pub fn new(random: Random) -> Self {
         Self {
@@ -136,7 +135,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_clock_that_drifts_is_due_when_it_shows_the_time() {
+    fn deadline_on_drifting_clock_converts_to_exact_simulation_time() {
         for drift in [-300_000, -500, -1, 0, 1, 700, 250_000] {
             let simulation = Arc::new(AtomicU64::new(1_000));
             let clock = SimClock::new(simulation.clone());

@@ -1,13 +1,15 @@
-//! The simulated environment: one thread, one seed, faults.
+//! A deterministic, single-threaded environment with fault injection.
 //!
-//! A [`Simulation`] runs the nodes of any number of processes on a virtual clock, through the same connection machines as the
-//! real environment. Everything that may go either way — delays, broken connections, what a crash leaves on a disk — is drawn from
-//! one seed, so that a seed is a history: the same seed gives the same [`Trace`], byte for byte.
+//! A [`Simulation`] runs the nodes of any number of processes on a virtual clock, using the same
+//! connection state machines as the real environment. Every nondeterministic choice, such as a
+//! delay, a broken connection or what a crash leaves on disk, derives from one seed. The same seed
+//! therefore produces the same history and the same [`Trace`], byte for byte.
 //!
-//! Clients of a simulated cluster are nodes too: they make calls and take no requests.
+//! The clients of a simulated cluster are nodes too: they make calls but handle no requests.
 
 mod clock;
 mod disk;
+// RENAME ensemble zookeeper
 mod ensemble;
 mod memory_waiters;
 mod names;

@@ -1,4 +1,4 @@
-//! How bytes travel between processes.
+//! The network model: latency, random faults and network partitions.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::num::NonZeroU32;
@@ -9,35 +9,36 @@ use types::Instant;
 
 use crate::{ProcessId, Random};
 
-/// How the network behaves.
+/// The latency and fault rates of the network.
 ///
-/// Within a connection nothing is lost, doubled or reordered: it ends, or falls silent. Between connections all of that
-/// happens: a request that was sent before its connection broke may arrive after the one that replaced it.
+/// As with TCP, a connection never loses, duplicates or reorders data, but it can break or go
+/// silent. There is no ordering across connections: a request sent on a broken connection may
+/// arrive after its retry.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct NetworkSettings {
-    /// Least time from end to end.
+    /// Minimum one-way delay.
     pub delay_min: Duration,
-    /// Most time from end to end, as a rule.
+    /// Maximum one-way delay of a normal send.
     pub delay_max: Duration,
-    /// Sends in a million that are slow.
+    /// Probability that a send is slow.
     pub slow_per_million: u32,
-    /// Most time of a slow one.
+    /// Maximum one-way delay of a slow send.
     pub slow_max: Duration,
-    /// Sends in a million that break their connection; what was under way is lost, or arrives while the sender learns that
-    /// the connection ended.
+    /// Probability that a send breaks its connection. The data in flight is either lost, or
+    /// delivered even though the sender sees the connection close.
     pub break_per_million: u32,
-    /// Sends in a million after which that direction of the connection is silent for ever.
+    /// Probability that a send permanently silences that direction of the connection.
     pub stall_per_million: u32,
-    /// Dials in a million that are refused although somebody listens.
+    /// Probability that a dial is refused even though the listener is up.
     pub refuse_per_million: u32,
-    /// Dials in a million that nobody answers.
+    /// Probability that a dial gets no response.
     pub hang_per_million: u32,
-    /// Sends in a million that arrive in several parts.
+    /// Probability that a send arrives in several parts.
     pub split_per_million: u32,
 }
 
 impl Default for NetworkSettings {
-    /// A quiet data centre.
+    /// A healthy data center network.
     fn default() -> Self {
         Self {
             delay_min: Duration::from_micros(50),
@@ -62,7 +63,7 @@ impl NetworkSettings {
         }
     }
 
-    /// Cuts what is sent into what arrives together.
+    /// Randomly splits a send into parts that arrive separately.
     pub(crate) fn split(&self, mut bytes: Bytes, random: &mut Random) -> Vec<Bytes> {
         let mut parts = Vec::new();
         while bytes.len() > 1 && random.chance(self.split_per_million) {
@@ -74,26 +75,35 @@ impl NetworkSettings {
     }
 }
 
-/// What travels in one direction of a connection.
+/// A unit of delivery on a connection.
 #[derive(Debug)]
+// RENAME Parcel Packet
 pub(crate) enum Parcel {
     Bytes(Bytes),
-    /// The connection ends here.
+    /// The sender has closed the connection.
     End,
 }
 
-/// One direction of a connection: first in, first out.
+/// The end of a connection that data travels to.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Toward {
+    Server,
+    Client,
+}
+
+/// One direction of a connection, with FIFO delivery.
 #[derive(Debug, Default)]
 pub(crate) struct Direction {
     last_arrival: Instant,
-    /// What cannot get through at present.
+    /// Packets held back by a network partition.
     pub(crate) held: VecDeque<Parcel>,
-    /// Nothing gets through any more.
+    /// Whether this direction drops everything from now on.
     pub(crate) is_silent: bool,
 }
 
 impl Direction {
-    /// When something that is sent now with this delay arrives.
+    /// Returns the arrival time of a packet: `at`, or later if an earlier packet is still in
+    /// flight.
     pub(crate) fn arrival(&mut self, at: Instant) -> Instant {
         self.last_arrival = self.last_arrival.max(at);
         self.last_arrival
@@ -115,20 +125,23 @@ impl Direction {
     }
 }
 
-/// The faults of the routes between processes.
+/// The injected faults on the routes between processes.
 #[derive(Debug, Default)]
+// RENAME Cuts RouteFaults
 pub(crate) struct Cuts {
-    /// Senders and receivers between which nothing passes.
+    /// The (sender, receiver) pairs that are partitioned.
+    // RENAME ways partitioned
     ways: BTreeSet<(ProcessId, ProcessId)>,
-    /// Clients and servers whose connections pass nothing in either direction.
+    /// The (client, server) pairs whose connections are blocked in both directions.
     blocked: BTreeSet<(ProcessId, ProcessId)>,
     /// Bytes per second, by sender and receiver.
     bandwidths: BTreeMap<(ProcessId, ProcessId), NonZeroU32>,
-    /// The largest message that reaches a receiver.
+    /// Maximum message size in bytes, by receiver.
     size_limits: BTreeMap<ProcessId, usize>,
 }
 
 impl Cuts {
+    // RENAME cut partition
     pub(crate) fn cut(&mut self, from: ProcessId, to: ProcessId) {
         self.ways.insert((from, to));
     }
@@ -137,6 +150,7 @@ impl Cuts {
         self.blocked.insert((client, server));
     }
 
+    // RENAME limit limit_bandwidth
     pub(crate) fn limit(&mut self, from: ProcessId, to: ProcessId, bytes_per_second: NonZeroU32) {
         self.bandwidths.insert((from, to), bytes_per_second);
     }
@@ -153,13 +167,15 @@ impl Cuts {
         *self = Self::default();
     }
 
+    // RENAME heal_way heal_one_way
     pub(crate) fn heal_way(&mut self, from: ProcessId, to: ProcessId) {
         self.ways.remove(&(from, to));
     }
 
-    /// Returns whether one direction of a connection from `client` to `server` passes nothing.
-    pub(crate) fn holds(&self, client: ProcessId, server: ProcessId, to_server: bool) -> bool {
-        self.ways.contains(&route(client, server, to_server))
+    /// Returns whether one direction of a connection from `client` to `server` is blocked.
+    // RENAME holds is_blocked
+    pub(crate) fn holds(&self, client: ProcessId, server: ProcessId, toward: Toward) -> bool {
+        self.ways.contains(&route(client, server, toward))
             || self.blocked.contains(&(client, server))
     }
 
@@ -172,11 +188,10 @@ impl Cuts {
 pub(crate) fn route(
     client: ProcessId,
     server: ProcessId,
-    to_server: bool,
+    toward: Toward,
 ) -> (ProcessId, ProcessId) {
-    if to_server {
-        (client, server)
-    } else {
-        (server, client)
+    match toward {
+        Toward::Server => (client, server),
+        Toward::Client => (server, client),
     }
 }

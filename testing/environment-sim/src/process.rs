@@ -1,4 +1,4 @@
-//! Processes, the nodes in them, and the ports that they are given.
+//! Simulated processes, their nodes and their connections.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::fmt;
@@ -15,7 +15,7 @@ use crate::network::Direction;
 use crate::simulation::{Happening, Threads};
 use crate::{SimClock, SimDisk, SimEntropy};
 
-/// A process with a machine of its own. It may crash and start again.
+/// Identifies a process, which has its own machine and can crash and restart.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct ProcessId(pub usize);
 
@@ -25,51 +25,51 @@ impl fmt::Display for ProcessId {
     }
 }
 
-/// What a process is built from; the disk is the machine's and outlives it.
+/// The environment of a simulated process. The disk belongs to the machine and outlives the
+/// process.
 #[derive(Clone, Debug)]
+// RENAME Ports SimEnvironment
 pub struct Ports {
-    /// Its clocks.
     pub clock: SimClock,
-    /// Its disk.
     pub disk: SimDisk,
-    /// Its entropy: another for each start.
+    /// Seeded differently for each start.
     pub entropy: SimEntropy,
 }
 
-/// Where a node is reached.
+/// A listener of a simulated node.
 #[derive(Clone, Debug)]
 pub struct SimListener {
     /// Name of the listener, such as `PLAINTEXT`.
     pub name: Arc<str>,
-    /// What others dial.
+    /// The endpoint that other nodes dial.
     pub endpoint: Endpoint,
-    /// Whether requests that only brokers and controllers may send are accepted.
+    /// Whether requests reserved for brokers and controllers are accepted.
     pub privileged: bool,
-    /// Whether clients have to log in by SASL.
+    /// Whether clients must authenticate with SASL.
     pub has_sasl: bool,
 }
 
-/// One node of a process.
+/// A node to start in a simulated process.
 pub struct NodeSpec {
     /// The name in the trace. A node named `controller` runs on the control thread.
     pub name: &'static str,
-    /// The node.
     pub node: Arc<dyn Node>,
-    /// What it wanted done when it was made.
+    /// The outputs produced while the node was created.
+    // RENAME first initial_outputs
     pub first: Vec<Output>,
-    /// Where it is reached.
     pub listeners: Vec<SimListener>,
 }
 
 pub(crate) type LinkId = u64;
 
 pub(crate) struct RunningNode {
-    /// With the name of its process.
+    /// The name in the trace, `process/node`.
     pub(crate) name: Arc<str>,
     pub(crate) node: Arc<dyn Node>,
     pub(crate) listeners: Vec<SimListener>,
     pub(crate) due: Instant,
-    /// The last tick, and how many there were at that moment.
+    /// The time of the last tick, and how many times it has repeated at that time.
+    // RENAME ticked last_tick
     pub(crate) ticked: (Instant, u32),
     pub(crate) peers: BTreeMap<PeerKey, Outgoing>,
     pub(crate) versions: KnownVersions,
@@ -77,37 +77,42 @@ pub(crate) struct RunningNode {
     pub(crate) stopped: bool,
 }
 
+// RENAME Outgoing OutgoingConnection
 pub(crate) struct Outgoing {
     pub(crate) machine: Peer,
     pub(crate) link: Option<LinkId>,
-    /// Counts dials, so that the outcome of one that was given up is not taken for a later one's.
+    /// Numbers the dials, so that the result of an abandoned dial is ignored.
     pub(crate) dial: u64,
     /// The address of the last dial.
     pub(crate) address: Address,
+    // RENAME looks_at next_poll_at
     pub(crate) looks_at: Instant,
 }
 
-/// A process while it runs or not.
+/// A process, whether running or not.
 pub(crate) struct Process {
     pub(crate) name: String,
     pub(crate) clock: SimClock,
     pub(crate) disk: SimDisk,
     pub(crate) nodes: Vec<RunningNode>,
-    /// Counts starts: what was meant for an earlier run does not reach a later one.
+    /// Number of starts. Events for an earlier run are discarded.
     pub(crate) run: u64,
     pub(crate) machine_is_up: bool,
-    /// Nothing happens in it until then: it is paused, or busy with what happened last.
+    /// The process handles no events until this time, because it is paused or slow.
     pub(crate) busy_until: Instant,
-    /// What happened meanwhile, in order.
+    /// Events that arrived while the process was busy, in order.
+    // RENAME held queued_events
     pub(crate) held: VecDeque<Happening>,
-    /// Whether its end of being busy is scheduled.
+    /// Whether a `Resume` event is scheduled.
+    // RENAME resumes is_resume_scheduled
     pub(crate) resumes: bool,
     pub(crate) threads: Threads,
-    /// How long it takes over everything that happens to it.
+    /// The time that the process takes to handle each event.
     pub(crate) slowness: Duration,
     pub(crate) budget: Arc<Budget>,
     pub(crate) exited: Option<String>,
-    /// With what it logs in at others.
+    /// The credentials with which it authenticates to other processes.
+    // RENAME logins credentials
     pub(crate) logins: NodeLogins,
 }
 
@@ -117,7 +122,7 @@ impl Process {
     }
 }
 
-/// A node in one run of its process.
+/// Identifies a node in one run of its process.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(crate) struct NodeId {
     pub(crate) process: ProcessId,
@@ -131,11 +136,12 @@ pub(crate) struct Link {
     pub(crate) key: PeerKey,
     pub(crate) server: NodeId,
     pub(crate) machine: Connection,
-    /// Whether the accepting end has closed it; the end is on its way.
+    /// Whether the server has closed the connection, although the client may not know yet.
     pub(crate) closed: bool,
-    /// Arrived, but not taken in by the machine.
+    /// Bytes that have arrived but that the connection has not read yet.
     pub(crate) unread: Vec<u8>,
     pub(crate) to_server: Direction,
     pub(crate) to_client: Direction,
+    // RENAME looks_at next_poll_at
     pub(crate) looks_at: Instant,
 }

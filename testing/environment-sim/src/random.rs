@@ -1,27 +1,25 @@
-//! The one source of chance.
+//! The simulation's only source of randomness.
 
 use std::time::Duration;
 
-/// A small generator (SplitMix64): good enough to explore, and the same everywhere.
+/// A SplitMix64 generator. It is small, good enough for simulation, and identical on all platforms.
 #[derive(Clone, Debug)]
 pub struct Random {
     state: u64,
 }
 
 impl Random {
-    /// The sequence of a seed.
     #[must_use]
     pub fn new(seed: u64) -> Self {
         Self { state: seed }
     }
 
-    /// Another sequence, which depends on this one and on `name`.
+    /// Derives an independent generator from this one and `name`.
     pub fn fork(&mut self, name: u64) -> Self {
         let seed = self.next_u64() ^ name.wrapping_mul(0x9e37_79b9_7f4a_7c15);
         Self::new(seed)
     }
 
-    /// Any number.
     pub fn next_u64(&mut self) -> u64 {
         self.state = self.state.wrapping_add(0x9e37_79b9_7f4a_7c15);
         let mut z = self.state;
@@ -30,17 +28,17 @@ impl Random {
         z ^ (z >> 31)
     }
 
-    /// A number below `end`; zero when there is none.
+    /// Returns a number in `0..end`, or zero if `end` is zero.
     pub fn below(&mut self, end: u64) -> u64 {
         u64::try_from((u128::from(self.next_u64()) * u128::from(end)) >> 64).unwrap_or(0)
     }
 
-    /// Whether something happens that happens `per_million` times in a million.
+    /// Returns `true` with a probability of `per_million` in a million.
     pub fn chance(&mut self, per_million: u32) -> bool {
         self.below(1_000_000) < u64::from(per_million)
     }
 
-    /// A duration between both, the first included.
+    /// Returns a duration in `least..most`.
     pub fn between(&mut self, least: Duration, most: Duration) -> Duration {
         let width = most.saturating_sub(least).as_nanos();
         least + Duration::from_nanos(self.below(u64::try_from(width).unwrap_or(u64::MAX)))

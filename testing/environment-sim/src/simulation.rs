@@ -1,6 +1,12 @@
-//! Time, events, and the nodes that they happen to.
+//! The event loop of the simulation.
+//!
+//! All future events are kept in one priority queue, ordered by time and then by insertion. Each
+//! step advances the clock to the next event and runs it. Connections that the event has affected
+//! are then polled until none can make progress. Events for a paused or slow process are queued
+//! until it resumes.
 
 mod calls;
+// RENAME ensembles zookeeper
 mod ensembles;
 mod faults;
 mod jobs;
@@ -30,24 +36,23 @@ use repeats::Arrived;
 pub(crate) use threads::Threads;
 pub use threads::{BlockingFlush, DiskLatency, Thread, Trigger};
 
-/// How a simulation behaves.
+/// The settings of a simulation.
 #[derive(Clone, Debug)]
 pub struct SimulationSettings {
-    /// Everything that may go either way.
+    /// Determines every random choice.
     pub seed: u64,
-    /// The network.
     pub network: NetworkSettings,
-    /// How long a flush takes, at least and at most.
+    /// Minimum and maximum duration of a flush.
     pub flush: (Duration, Duration),
-    /// What a connection may do.
+    /// Limits for each accepted connection.
     pub connection_limits: server::Limits,
-    /// Memory for requests in flight, for each process.
+    /// The request memory limit of each process, in bytes.
     pub request_bytes_in_flight_max: u64,
-    /// What a connection to another node may do.
+    /// Limits for each outgoing connection.
     pub peer_limits: peers::Limits,
-    /// Codes of the requests that may come once more, long after they were answered.
+    /// API keys of the requests that [`Simulation::repeat_requests`] may deliver again.
     pub repeats: &'static [i16],
-    /// Whether the trace keeps its lines, not only their digest.
+    /// Whether the trace keeps its lines in addition to their digest.
     pub keeps_trace: bool,
 }
 
@@ -66,10 +71,12 @@ impl Default for SimulationSettings {
     }
 }
 
-/// Something that happens at some moment.
+/// An event in the simulation's queue.
+// RENAME Happening SimEvent
 pub(crate) enum Happening {
     Tick(NodeId),
-    /// A flush or another job is done.
+    /// A flush or another job is due to complete.
+    // RENAME Ran DiskWorkDone
     Ran(NodeId, JobId, DiskWork),
     /// The disk operations of the wait with this number have completed.
     DiskWaitEnded(ProcessId, u64),
@@ -77,28 +84,34 @@ pub(crate) enum Happening {
     Deliver(NodeId, Thread, Trigger, Event),
     /// The outputs of a call that has waited for its disk.
     Execute(NodeId, Vec<Output>),
-    /// A dial arrives where it was meant to.
+    /// A connection attempt reaches its destination.
+    // RENAME Dialled DialArrived
     Dialled(NodeId, PeerKey, u64),
-    /// The dialling side hears how it went.
+    /// The client learns the result of a connection attempt.
     DialEnded(NodeId, PeerKey, u64, Option<LinkId>),
     ToServer(LinkId, Parcel),
     ToClient(LinkId, Parcel),
+    // RENAME LookAtPeer PollPeer
     LookAtPeer(NodeId, PeerKey),
+    // RENAME LookAtLink PollLink
     LookAtLink(LinkId),
-    /// Somebody asks a node to stop.
+    /// A node is asked to shut down.
     Stop(NodeId),
-    /// A process that was paused or busy goes on.
+    /// A paused or busy process resumes.
     Resume(ProcessId),
-    /// Something happens in the ensemble.
+    /// The ZooKeeper model has events that are due.
+    // RENAME Ensemble PollZookeeper
     Ensemble,
-    /// The ensemble says something to a node.
+    /// A ZooKeeper event reaches a node.
+    // RENAME Reported FromZookeeper
     Reported(NodeId, EnsembleEvent),
 }
 
 struct Scheduled {
     at: Instant,
-    /// Breaks ties, in the order of scheduling.
+    /// The insertion order, which breaks ties.
     order: u64,
+    // RENAME happening event
     happening: Happening,
 }
 
@@ -119,14 +132,15 @@ impl Ord for Scheduled {
     }
 }
 
-/// What is to be looked at before time goes on.
+/// A connection that must be polled before time advances.
 #[derive(Clone, PartialEq, Eq, Debug)]
+// RENAME Stirred ReadyConnection
 enum Stirred {
     Peer(NodeId, PeerKey),
     Link(LinkId),
 }
 
-/// A simulated simulation.
+/// A simulated world of processes, disks and a network, with a virtual clock.
 pub struct Simulation {
     settings: SimulationSettings,
     connection_limits: Arc<server::Limits>,
@@ -139,24 +153,28 @@ pub struct Simulation {
     processes: Vec<Process>,
     links: BTreeMap<LinkId, Link>,
     next_link: LinkId,
+    // RENAME cuts route_faults
     cuts: Cuts,
     names: Names,
     memory_waiters: MemoryWaiters,
+    // RENAME stirred ready_connections
     stirred: VecDeque<Stirred>,
+    // RENAME ensemble zookeeper
     ensemble: Option<ensembles::Attached>,
+    // RENAME arrived recent_requests
     arrived: VecDeque<Arrived>,
     trace: Trace,
+    // RENAME happened event_count
     happened: u64,
     blocking_flushes: BTreeSet<BlockingFlush>,
 }
 
-/// Ticks of a node at one moment, after which it would never let time go on.
+/// A node that ticks this many times without time advancing is considered to be in a busy loop.
 const TICKS_AT_ONCE_MAX: u32 = 10_000;
 
 const START: Instant = Instant(1_000_000_000);
 
 impl Simulation {
-    /// An empty simulation.
     #[must_use]
     pub fn new(settings: SimulationSettings) -> Self {
         Self {
@@ -183,36 +201,36 @@ impl Simulation {
         }
     }
 
-    /// The present.
+    /// Returns the current simulation time.
     #[must_use]
     pub fn now(&self) -> Instant {
         self.now
     }
 
-    /// What a wall clock shows now that is right.
+    /// Returns the true wall-clock time.
     #[must_use]
     pub fn wall(&self) -> Timestamp {
         crate::clock::wall(self.now)
     }
 
-    /// How many things happened so far.
+    /// Returns the number of events handled so far.
     #[must_use]
+    // RENAME happened event_count
     pub fn happened(&self) -> u64 {
         self.happened
     }
 
-    /// What happened so far.
     #[must_use]
     pub fn trace(&self) -> &Trace {
         &self.trace
     }
 
-    /// Adds a line of the caller's to the trace.
+    /// Adds a line to the trace.
     pub fn note(&mut self, what: fmt::Arguments<'_>) {
         self.trace.line(self.now, &what);
     }
 
-    /// Chance for what the caller decides: part of the seed's history.
+    /// Returns the seeded generator, so that the caller's choices are reproducible too.
     pub fn random(&mut self) -> &mut Random {
         &mut self.random
     }
@@ -225,19 +243,18 @@ impl Simulation {
         &mut self.processes[id.0]
     }
 
-    /// The disk of a process, whether it runs or not.
+    /// Returns the disk of a process, whether or not it is running.
     #[must_use]
     pub fn disk(&self, id: ProcessId) -> &SimDisk {
         &self.process(id).disk
     }
 
-    /// Why a process ended by itself, if it did.
+    /// Returns the error message if the process exited by itself.
     #[must_use]
     pub fn exited(&self, id: ProcessId) -> Option<&str> {
         self.process(id).exited.as_deref()
     }
 
-    /// Whether a process runs.
     #[must_use]
     pub fn is_running(&self, id: ProcessId) -> bool {
         self.process(id).is_running()
@@ -252,7 +269,7 @@ impl Simulation {
         }));
     }
 
-    /// Lets time pass.
+    /// Runs the simulation for `duration` of virtual time.
     pub fn run_for(&mut self, duration: Duration) {
         let end = self.now + duration;
         while self.heap.peek().is_some_and(|Reverse(next)| next.at <= end) {
@@ -261,7 +278,8 @@ impl Simulation {
         self.set_now(end);
     }
 
-    /// Lets things happen until `is_done`, or until `limit` has passed; says whether it was done.
+    /// Runs until `is_done` returns `true` or `limit` has elapsed. Returns whether the condition
+    /// was met.
     pub fn run_until(&mut self, limit: Duration, mut is_done: impl FnMut(&Self) -> bool) -> bool {
         let end = self.now + limit;
         loop {
@@ -281,7 +299,7 @@ impl Simulation {
         self.shared_now.store(self.now.0, Ordering::Relaxed);
     }
 
-    /// Lets the next thing happen; says whether there was one.
+    /// Runs the next event. Returns `false` if the queue is empty.
     pub fn step(&mut self) -> bool {
         let Some(Reverse(next)) = self.heap.pop() else {
             return false;
@@ -298,7 +316,8 @@ impl Simulation {
         true
     }
 
-    /// Lets something happen, and its process be busy with it.
+    /// Handles an event, and keeps its process busy for the time that this took.
+    // RENAME happen handle_event
     fn happen(&mut self, happening: Happening, process: Option<ProcessId>) {
         self.happened += 1;
         match happening {
@@ -336,7 +355,8 @@ impl Simulation {
         process.busy_until > self.now || !process.held.is_empty()
     }
 
-    /// What happens to a busy process waits its turn.
+    /// Queues an event until its busy process resumes.
+    // RENAME hold_up queue_for_busy_process
     fn hold_up(&mut self, id: ProcessId, happening: Happening) {
         let process = self.process_mut(id);
         process.held.push_back(happening);
@@ -363,7 +383,8 @@ impl Simulation {
         }
     }
 
-    /// Whom something happens to, if it waits while that process is stopped.
+    /// Returns the process that must be responsive to handle the event, if any.
+    // RENAME happens_to target_process
     fn happens_to(&self, happening: &Happening) -> Option<ProcessId> {
         let process = match happening {
             Happening::Tick(id)
@@ -379,12 +400,13 @@ impl Simulation {
                 self.links.get(link)?.server.process
             }
             Happening::ToClient(link, _) => self.links.get(link)?.client.process,
-            // The system accepts for a process that is stopped.
+            // The kernel accepts connections even for a paused process.
             Happening::Dialled(..) | Happening::Resume(_) | Happening::Ensemble => return None,
         };
         Some(process)
     }
 
+    // RENAME settle poll_ready_connections
     fn settle(&mut self) {
         while let Some(stirred) = self.stirred.pop_front() {
             match stirred {
@@ -409,12 +431,13 @@ impl Simulation {
         self.process(id.process).clock.now()
     }
 
-    /// The monotonic clock of a process.
+    /// Returns the monotonic time of a process.
     fn instant_of(&self, id: ProcessId) -> Instant {
         self.process(id).clock.local(self.now)
     }
 
-    /// When a process sees its monotonic clock show `local`; not before now.
+    /// Converts a process's monotonic time to simulation time, but no earlier than now.
+    // RENAME moment_of to_simulation_time
     fn moment_of(&self, id: ProcessId, local: Instant) -> Instant {
         self.process(id).clock.simulation(local).max(self.now)
     }
@@ -445,7 +468,7 @@ impl Simulation {
         running.ticked = (at, again);
         assert!(
             again < TICKS_AT_ONCE_MAX,
-            "{} of {} asks to be woken over and over at one moment",
+            "{} of {} keeps requesting ticks without letting time advance",
             running.name,
             id.process
         );
@@ -465,7 +488,8 @@ impl Simulation {
         self.deliver(id, thread, trigger, event);
     }
 
-    /// Carries out what a node wants done. What that stirs is looked at by [`Simulation::settle`].
+    /// Executes a node's outputs. The affected connections are polled later, by
+    /// [`Simulation::poll_ready_connections`].
     fn execute(&mut self, id: NodeId, out: Vec<Output>) {
         for output in out {
             match output {
@@ -485,7 +509,7 @@ impl Simulation {
                 }
                 Output::Defer(job) => self.defer(id, job),
                 Output::Ensemble(request) => self.ask_ensemble(id, request),
-                // Nobody opens too many connections here, or waits for a start.
+                // Connection limits and readiness are not simulated.
                 Output::LimitConnections { .. }
                 | Output::LimitConnectionRates(_)
                 | Output::Ready => {}

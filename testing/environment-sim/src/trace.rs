@@ -1,17 +1,18 @@
-//! What happened, line by line.
+//! The event log of a simulation.
 
 use std::fmt::{self, Write};
 
 use types::Instant;
 
-/// The history of a simulation. Two runs of one seed have equal traces.
+/// The lines logged by a simulation, and their digest. Two runs with the same seed have equal
+/// traces.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Trace {
     lines: Vec<String>,
     keeps_lines: bool,
     digest: u64,
     len: u64,
-    /// Where a line is written before it is counted.
+    /// A reusable buffer for formatting a line.
     line: String,
 }
 
@@ -27,7 +28,7 @@ impl Trace {
     pub(crate) fn line(&mut self, now: Instant, what: &fmt::Arguments<'_>) {
         self.line.clear();
         let micros = now.0 / 1_000;
-        // Writing to a string does not fail.
+        // Writing to a `String` cannot fail.
         let _ = write!(
             self.line,
             "{:>7}.{:06} {what}",
@@ -42,25 +43,24 @@ impl Trace {
         }
     }
 
-    /// The lines, when they are kept.
+    /// Returns the lines. Empty unless `keeps_trace` is set.
     #[must_use]
     pub fn lines(&self) -> &[String] {
         &self.lines
     }
 
-    /// A digest of all lines.
+    /// Returns a digest of all lines.
     #[must_use]
     pub fn digest(&self) -> u64 {
         self.digest
     }
 
-    /// How many lines there were.
+    /// Returns the number of lines, whether or not they were kept.
     #[must_use]
     pub fn len(&self) -> u64 {
         self.len
     }
 
-    /// Whether nothing happened.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.len == 0

@@ -1,4 +1,9 @@
-//! The bytes of one file: as written, and as flushed.
+//! The content of a simulated file.
+//!
+//! A file has a current version (the page cache) and a durable version. A flush copies the pages
+//! that were dirty when it began. A machine crash keeps the durable version plus a random selection
+//! of dirty pages and sectors. Injected corruption remembers the original bytes, so that checkers
+//! can tell it from a bug.
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
@@ -10,13 +15,15 @@ use crate::Random;
 const PAGE: usize = 4096;
 const SECTOR: usize = 512;
 
-/// What was written where damage has left something else.
+/// The originally written value of each corrupted byte, by position.
+// RENAME Meant OriginalBytes
 type Meant = BTreeMap<usize, u8>;
 
-/// Bytes that a flush took with it, to become durable when it ends.
+/// The dirty pages at the start of a flush, which become durable when it completes.
 #[derive(Clone, Debug)]
 pub(crate) struct Snapshot {
     pages: BTreeMap<usize, (u64, Vec<u8>)>,
+    // RENAME meant originals
     meant: Meant,
     len: usize,
     version: u64,
@@ -26,17 +33,20 @@ pub(crate) struct Snapshot {
 pub(crate) struct Content {
     current: Vec<u8>,
     durable: Vec<u8>,
-    /// Pages that differ from what is durable, with the version of their last write.
+    /// The unflushed pages, each with the version of its last write.
     dirty: BTreeMap<usize, u64>,
-    /// Pages that a failed flush left behind: taken for clean, although they are not durable.
+    /// Pages that a failed flush has marked clean although they are not durable.
     lost: BTreeSet<usize>,
     version: u64,
     durable_version: u64,
-    /// The lowest byte that changed since somebody looked last.
+    /// The lowest position that has changed since the last call to `changes`.
     changed_from: usize,
-    /// Of the current bytes: nobody has written there since.
+    /// The corruption in `current` that has not been overwritten.
+    // RENAME meant originals
     meant: Meant,
-    /// Of the durable ones: what covers the damage is not flushed yet, and until it is, a crash may bring the damage back.
+    /// The corruption in `durable`. A crash can bring it back until the overwriting data is
+    /// flushed.
+    // RENAME durable_meant durable_originals
     durable_meant: Meant,
 }
 
@@ -45,7 +55,8 @@ fn page(bytes: &[u8], page: usize) -> &[u8] {
     &bytes[start..(start + PAGE).min(bytes.len())]
 }
 
-/// Writes one page into `bytes`, which grows when it has to.
+/// Writes one page into `bytes`, extending it if necessary.
+// RENAME put write_page
 fn put(bytes: &mut Vec<u8>, page: usize, content: &[u8]) {
     let start = page * PAGE;
     if bytes.len() < start + content.len() {
@@ -54,7 +65,8 @@ fn put(bytes: &mut Vec<u8>, page: usize, content: &[u8]) {
     bytes[start..start + content.len()].copy_from_slice(content);
 }
 
-/// Has what is known of damage in some bytes be what is known of those that took their place.
+/// Replaces the corruption records in a byte range with those from `new`.
+// RENAME replace replace_originals
 fn replace(meant: &mut Meant, place: Range<usize>, new: &Meant) {
     meant.retain(|byte, _| !place.contains(byte));
     meant.extend(new.range(place).map(|(byte, it)| (*byte, *it)));
@@ -141,18 +153,21 @@ impl Content {
         self.durable_meant.retain(|place, _| *place < snapshot.len);
     }
 
-    /// A flush failed: the kernel takes the pages for clean, and a crash will show that they are not.
+    /// Simulates a failed flush: the kernel marks the pages clean, but a crash can still lose them.
     pub(crate) fn fail_flush(&mut self) {
         self.lost
             .extend(std::mem::take(&mut self.dirty).into_keys());
     }
 
-    /// Whether a failed flush has left pages that a crash would lose, although later flushes went well.
+    /// Returns whether a failed flush has left pages that a crash could lose, even after successful
+    /// flushes.
+    // RENAME is_falsely_clean has_lost_pages
     pub(crate) fn is_falsely_clean(&self) -> bool {
         !self.lost.is_empty()
     }
 
-    /// Keeps what was flushed, and of each page that was not, the new bytes, the old, or some sectors of each.
+    /// Keeps the flushed data. Each unflushed page randomly gets its new content, its old content,
+    /// or a mix of sectors.
     pub(crate) fn crash(&mut self, random: &mut Random) {
         let mut left = std::mem::take(&mut self.durable);
         let (short, long) = (
@@ -210,7 +225,8 @@ impl Content {
         };
     }
 
-    /// The bytes as they were written, damaged or not, and from where on they may differ from what they were at the last call.
+    /// Returns the lowest position that may have changed since the last call, and the content
+    /// without injected corruption.
     pub(crate) fn changes(&mut self) -> (usize, Cow<'_, [u8]>) {
         let from = std::mem::replace(&mut self.changed_from, usize::MAX);
         if self.meant.is_empty() {
@@ -223,12 +239,14 @@ impl Content {
         (from, Cow::Owned(bytes))
     }
 
-    /// Nobody knows what changed.
+    /// Makes the next call to `changes` report the whole file as changed.
+    // RENAME forget_changes mark_all_changed
     pub(crate) fn forget_changes(&mut self) {
         self.changed_from = 0;
     }
 
-    /// Where it is not as it was written.
+    /// Returns the position of the first corrupted byte.
+    // RENAME damaged first_corruption
     pub(crate) fn damaged(&self) -> Option<usize> {
         self.meant.keys().next().copied()
     }
@@ -243,7 +261,8 @@ impl Content {
         Ok(())
     }
 
-    /// Has other bytes on the disk than those that were written, flushed or not.
+    /// Corrupts both the current and the durable content.
+    // RENAME damage corrupt
     pub(crate) fn damage(&mut self, start: usize, bytes: &[u8]) {
         self.changed_from = self.changed_from.min(start);
         damage(&mut self.current, &mut self.meant, start, bytes);
@@ -251,6 +270,7 @@ impl Content {
     }
 }
 
+// RENAME damage corrupt_bytes
 fn damage(there: &mut [u8], meant: &mut Meant, start: usize, bytes: &[u8]) {
     for ((place, there), &byte) in there.iter_mut().enumerate().skip(start).zip(bytes) {
         let written = *meant.entry(place).or_insert(*there);

@@ -1,4 +1,4 @@
-//! What goes wrong with a disk.
+//! Fault injection for the simulated disk.
 
 use std::io;
 use std::ops::Range;
@@ -11,41 +11,44 @@ use super::{DiskFault, DiskOperation, SimDisk, State, parts};
 
 const EMFILE: i32 = 24;
 
-/// How much longer than nothing a disk takes.
+/// Extra latency of a slow disk.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct DiskDelay {
-    /// Over everything that is done in line: it holds up the whole process.
+    /// Added to every synchronous operation. It stalls the whole process.
     pub operation: Duration,
-    /// Over a flush that is made off the thread.
+    /// Added to every asynchronous flush or job.
     pub flush: Duration,
 }
 
-/// How a file is damaged without a word.
+/// A kind of silent data corruption.
 #[derive(Clone, PartialEq, Eq, Debug)]
+// RENAME DiskDamage DiskCorruption
 pub enum DiskDamage {
-    /// One bit is another.
+    /// One bit is flipped.
     BitFlip {
-        /// Of this byte.
+        /// The position of the byte.
         position: u64,
-        /// Which, from 0 to 7.
+        /// The bit index, from 0 to 7.
         bit: u8,
     },
-    /// A write that the disk acknowledged was lost: the range reads as zeroes.
+    /// An acknowledged write was lost, so the range reads as zeros.
     LostWrite(Range<u64>),
-    /// What was written to a range is found elsewhere, over what was there; the range reads as zeroes.
+    /// A write landed at the wrong position. It overwrites the data there, and its own range reads
+    /// as zeros.
     Misdirected {
-        /// Where it should be.
+        /// The intended range.
         range: Range<u64>,
-        /// Where it is.
+        /// The actual start position.
         to: u64,
     },
 }
 
+// RENAME place to_index
 fn place(position: u64) -> io::Result<usize> {
     usize::try_from(position).map_err(io::Error::other)
 }
 
-/// What was on a disk at some moment.
+/// A backup of a disk.
 #[derive(Clone, Debug)]
 pub struct DiskCopy {
     tree: Tree,
@@ -53,7 +56,7 @@ pub struct DiskCopy {
 }
 
 impl State {
-    /// Has an operation take its time, and fail if it is to.
+    /// Charges the delay of an operation, and fails it if a matching fault was injected.
     pub(super) fn check(&mut self, operation: DiskOperation, path: &str) -> io::Result<()> {
         self.owed += self.delay.operation;
         if let (DiskOperation::Write, Some(activity)) = (operation, &mut self.activity) {
@@ -81,19 +84,20 @@ impl State {
 }
 
 impl SimDisk {
-    /// Makes the next operations of a kind fail.
+    /// Makes the next matching operations fail.
     pub fn inject(&self, fault: DiskFault) {
         if fault.times > 0 {
             self.state().faults.push(fault);
         }
     }
 
-    /// Makes every attempt to open a file fail with `EMFILE`, until [`Self::forgive`].
+    /// Makes every attempt to open a file fail with `EMFILE`, until [`Self::clear_faults`].
     pub fn exhaust_descriptors(&self) {
         self.state().lacks_descriptors = true;
     }
 
-    /// Forgets all that is still to go wrong.
+    /// Removes all pending faults, and resets the delay and capacity.
+    // RENAME forgive clear_faults
     pub fn forgive(&self) {
         let mut state = self.state();
         state.faults.clear();
@@ -102,7 +106,6 @@ impl SimDisk {
         state.capacity = super::CAPACITY;
     }
 
-    /// Sets how slow it is.
     pub fn set_delay(&self, delay: DiskDelay) {
         self.state().delay = delay;
     }
@@ -111,36 +114,33 @@ impl SimDisk {
         self.state().delay
     }
 
-    /// How long its process has to wait for what it did in line.
+    /// Takes the accumulated delay of synchronous operations.
+    // RENAME take_owed take_pending_delay
     pub(crate) fn take_owed(&self) -> Duration {
         std::mem::take(&mut self.state().owed)
     }
 
-    /// Sets how many bytes fit.
+    /// Sets the total capacity in bytes.
     pub fn set_capacity(&self, bytes: u64) {
         self.state().capacity = bytes;
     }
 
-    /// Sets how many bytes fit beyond those that are there.
+    /// Sets the capacity so that `bytes` are free.
+    // RENAME set_space set_free_space
     pub fn set_space(&self, bytes: u64) {
         let mut state = self.state();
         state.capacity = state.used + bytes;
     }
 
-    /// Flips one bit of a file, flushed or not: a damaged disk.
-    ///
-    /// # Errors
-    /// When there is no such byte.
+    /// Flips one bit of a file, whether flushed or not. Fails if the byte does not exist.
     pub fn flip_bit(&self, path: &Path, position: u64, bit: u8) -> io::Result<()> {
         let mut state = self.state();
         let file = state.tree.file(&parts(path))?;
         state.contents[file].flip_bit(position, bit)
     }
 
-    /// Damages a file, flushed or not.
-    ///
-    /// # Errors
-    /// When there is no such file or range.
+    /// Corrupts a file, whether flushed or not. Fails if the file or range does not exist.
+    // RENAME damage corrupt
     pub fn damage(&self, path: &Path, damage: &DiskDamage) -> io::Result<()> {
         let range_of =
             |range: &Range<u64>| Ok::<_, io::Error>(place(range.start)?..place(range.end)?);
@@ -164,8 +164,9 @@ impl SimDisk {
         Ok(())
     }
 
-    /// Files that are not as they were written, and where the first such byte is.
+    /// Returns the path and first corrupted position of each corrupted file.
     #[must_use]
+    // RENAME damaged corrupted_files
     pub fn damaged(&self) -> Vec<(String, u64)> {
         let state = self.state();
         let files = state.tree.walk().into_iter();
@@ -176,15 +177,17 @@ impl SimDisk {
         damaged.collect()
     }
 
-    /// Whether a flush failed, and nobody has written since what it left behind: the disk is one to be replaced.
+    /// Returns whether a failed flush has left pages that are neither durable nor dirty. Such a
+    /// disk must be replaced.
     #[must_use]
+    // RENAME is_falsely_clean has_lost_pages
     pub fn is_falsely_clean(&self) -> bool {
         let state = self.state();
         let mut files = state.tree.walk().into_iter();
         files.any(|(_, file)| file.is_some_and(|file| state.contents[file].is_falsely_clean()))
     }
 
-    /// Copies what is there.
+    /// Takes a backup of the disk.
     #[must_use]
     pub fn copy(&self) -> DiskCopy {
         let state = self.state();
@@ -194,7 +197,7 @@ impl SimDisk {
         }
     }
 
-    /// Puts a copy back, as after the restore of a backup: the machine booted since.
+    /// Restores a backup. This counts as a reboot.
     pub fn restore(&self, copy: &DiskCopy) {
         let mut state = self.state();
         state.tree = copy.tree.clone();
@@ -205,7 +208,7 @@ impl SimDisk {
         state.recount();
     }
 
-    /// Empties it: a new disk.
+    /// Erases the disk, as if it had been replaced.
     pub fn wipe(&self) {
         self.restore(&DiskCopy {
             tree: Tree::default(),

@@ -1,4 +1,4 @@
-//! An open file of a simulated disk.
+//! Open files on a simulated disk.
 
 use std::any::Any;
 use std::fmt;
@@ -21,8 +21,9 @@ pub struct SimFile {
     read_failure: OnceLock<io::ErrorKind>,
 }
 
-/// A flush that began and has not ended.
+/// A flush in progress.
 #[derive(Debug)]
+// RENAME Flushing PendingFlush
 pub(crate) struct Flushing {
     snapshot: Snapshot,
 }
@@ -47,7 +48,7 @@ impl SimFile {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Its path when it was opened.
+    /// Returns the path under which the file was opened.
     #[must_use]
     pub fn path(&self) -> &str {
         &self.path
@@ -70,7 +71,8 @@ impl SimFile {
         checked
     }
 
-    /// A write that fails leaves some of its bytes.
+    /// Simulates a torn write by writing a random prefix of `parts`.
+    // RENAME tear write_torn
     fn tear(&self, state: &mut State, parts: &[&[u8]], mut position: u64) {
         let all = parts.iter().map(|part| part.len() as u64).sum::<u64>();
         let mut left = state.random.below(all + 1);

@@ -1,4 +1,4 @@
-//! A disk in memory that knows what was flushed.
+//! An in-memory disk that tracks which data has been flushed, so that a crash can lose the rest.
 
 mod content;
 mod faults;
@@ -20,40 +20,40 @@ pub(crate) use file::Flushing;
 pub use file::SimFile;
 use tree::{Child, Tree};
 
-/// How a process ends.
+/// The kind of a crash.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Crash {
-    /// The process alone: all that it wrote is still there.
+    /// Only the process dies, so all written data survives.
     Process,
-    /// The machine: what was flushed is still there, and of the rest what the seed leaves.
+    /// The machine loses power. Flushed data survives, along with a random part of the unflushed
+    /// data.
     Machine,
 }
 
-/// What can be made to fail.
+/// A kind of operation that fault injection can fail.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum DiskOperation {
-    /// Opening or making a file.
+    /// Opening or creating a file.
     Open,
-    /// Reading.
     Read,
-    /// Writing, cutting or reserving.
+    /// Writing, truncating or preallocating.
     Write,
-    /// Flushing a file. What was not flushed is lost from then on, as on Linux: trying again succeeds and flushes nothing.
+    /// Flushing a file. As on Linux, a failed flush marks the pages clean, so a retry succeeds
+    /// without making them durable.
     Flush,
     /// Flushing a directory, renaming or removing.
     Directory,
 }
 
-/// An operation that fails.
+/// An injected I/O error.
 #[derive(Clone, Debug)]
 pub struct DiskFault {
-    /// Which.
     pub operation: DiskOperation,
-    /// Only for paths that contain this.
+    /// The fault applies only to paths that contain this string.
     pub path_contains: String,
-    /// How it fails.
+    /// The error to return.
     pub error: io::ErrorKind,
-    /// How many times.
+    /// Number of operations that fail.
     pub times: u32,
 }
 
@@ -73,24 +73,28 @@ pub(crate) struct State {
     faults: Vec<DiskFault>,
     lacks_descriptors: bool,
     delay: DiskDelay,
-    /// What was done in line took so long, and nobody has waited for it yet.
+    /// Accumulated delay of synchronous operations that has not been charged to the process yet.
+    // RENAME owed pending_delay
     owed: Duration,
     /// `Some` during [`SimDisk::observe`].
     activity: Option<Activity>,
-    /// Tells a torn write where to tear.
+    /// Chooses where a torn write ends.
     random: Random,
     capacity: u64,
     used: u64,
     locks: Vec<String>,
     boots: u64,
     mounts: u64,
-    /// Counts the times that a log lost bytes or a segment.
+    /// Number of times that a log segment was truncated, renamed or removed.
+    // RENAME shortened truncation_count
     shortened: u64,
-    /// The length of the longest file that space was reserved for.
+    /// The largest preallocation so far, in bytes.
+    // RENAME reserved max_preallocation
     reserved: u64,
 }
 
 impl State {
+    // RENAME recount update_used_bytes
     fn recount(&mut self) {
         self.used = self
             .tree
@@ -115,12 +119,13 @@ impl State {
         }
     }
 
+    // RENAME note_shortened record_truncation
     fn note_shortened(&mut self, path: &Path) {
         self.shortened += u64::from(path.extension().is_some_and(|it| it == "log"));
     }
 }
 
-/// The disk of one simulated machine. Clones are the same disk.
+/// The disk of a simulated machine. Clones share the same state.
 #[derive(Clone)]
 pub struct SimDisk {
     state: Arc<Mutex<State>>,
@@ -138,6 +143,7 @@ impl Default for SimDisk {
     }
 }
 
+// RENAME parts path_components
 fn parts(path: &Path) -> Vec<String> {
     path.components()
         .filter_map(|part| match part {
@@ -147,7 +153,7 @@ fn parts(path: &Path) -> Vec<String> {
         .collect()
 }
 
-/// A terabyte.
+/// The default capacity, 1 TiB.
 const CAPACITY: u64 = 1 << 40;
 
 fn text(path: &Path) -> String {
@@ -155,7 +161,7 @@ fn text(path: &Path) -> String {
 }
 
 impl SimDisk {
-    /// An empty disk of a terabyte.
+    /// Creates an empty disk of 1 TiB.
     #[must_use]
     pub fn new() -> Self {
         Self::with_random(Random::new(0))
@@ -195,7 +201,8 @@ impl SimDisk {
         (result, self.state().activity.take().unwrap_or_default())
     }
 
-    /// Ends the process that used it, or the whole machine. Files that are still open must not be used any more.
+    /// Simulates a crash of the process or the machine. Files that are still open must not be used
+    /// afterwards.
     pub fn crash(&self, crash: Crash, random: &mut Random) {
         let mut state = self.state();
         state.locks.clear();
@@ -212,7 +219,7 @@ impl SimDisk {
         state.lose_page_cache(random);
     }
 
-    /// Paths of all files below a directory, in order.
+    /// Returns the sorted paths of all files under a directory.
     #[must_use]
     pub fn files_below(&self, path: &Path) -> Vec<String> {
         let prefix = format!("{}/", text(path));
@@ -224,15 +231,18 @@ impl SimDisk {
             .collect()
     }
 
-    /// Looks at the bytes of a file, as they would be read; none when there is no such file.
+    /// Calls `look` with the current content of a file. Returns `None` if the file does not exist.
+    // RENAME look_at inspect
     pub fn look_at<T>(&self, path: &Path, look: impl FnOnce(&[u8]) -> T) -> Option<T> {
         let state = self.state();
         let file = state.tree.file(&parts(path)).ok()?;
         Some(look(state.contents[file].current()))
     }
 
-    /// As [`SimDisk::look_at`], for one watcher who comes again and again: it learns from which byte on the file may differ
-    /// from what it was at the last call. It sees what was written where damage has left something else.
+    /// Like [`SimDisk::inspect`], but also passes the lowest position that may have changed since
+    /// the last call, so it supports only one observer. Passes the content as it was written,
+    /// without injected corruption.
+    // RENAME look_at_changes inspect_changes
     pub fn look_at_changes<T>(
         &self,
         path: &Path,
@@ -244,25 +254,28 @@ impl SimDisk {
         Some(look(from, &bytes))
     }
 
-    /// How many times a file of a log was cut or went away. Who compares two counts knows whether to look again.
+    /// Returns how many times a log segment was truncated, renamed or removed. A checker can
+    /// compare counts to tell whether it must rescan.
     #[must_use]
+    // RENAME shortened truncation_count
     pub fn shortened(&self) -> u64 {
         self.state().shortened
     }
 
-    /// The length of the longest file that space was reserved for.
+    /// Returns the largest preallocation so far, in bytes.
     #[must_use]
+    // RENAME reserved max_preallocation
     pub fn reserved(&self) -> u64 {
         self.state().reserved
     }
 
-    /// How many files are open, and some more: each clone of this disk counts too.
+    /// Returns the number of open files plus the number of clones of this disk.
     #[must_use]
     pub fn open_files(&self) -> usize {
         Arc::strong_count(&self.state)
     }
 
-    /// A digest of all names and contents, for comparing disks.
+    /// Returns a digest of all paths and contents, for comparing disks.
     #[must_use]
     pub fn digest(&self) -> u64 {
         let state = self.state();

@@ -1,4 +1,4 @@
-//! What a simulated disk keeps and loses.
+//! Tests which data a simulated disk keeps and loses.
 
 use std::collections::BTreeSet;
 
@@ -9,7 +9,7 @@ fn path(text: &str) -> &Path {
 }
 
 #[test]
-fn a_process_crash_keeps_everything_and_frees_the_lock() {
+fn process_crash_keeps_all_data_and_releases_lock() {
     let disk = SimDisk::new();
     disk.create_dir_all(path("/d")).expect("made");
     let held = disk.lock(path("/d/.lock")).expect("free");
@@ -27,7 +27,7 @@ fn a_process_crash_keeps_everything_and_frees_the_lock() {
 }
 
 #[test]
-fn a_machine_crash_keeps_what_was_flushed_and_any_part_of_the_rest() {
+fn machine_crash_keeps_flushed_data_and_random_part_of_rest() {
     let mut outcomes = BTreeSet::new();
     let mut missing = 0;
     for seed in 0..300 {
@@ -63,7 +63,7 @@ fn a_machine_crash_keeps_what_was_flushed_and_any_part_of_the_rest() {
 }
 
 #[test]
-fn a_rename_that_was_not_flushed_leaves_one_of_both_contents() {
+fn unflushed_rename_leaves_old_or_new_content() {
     let mut seen = BTreeSet::new();
     for seed in 0..50 {
         let disk = SimDisk::new();
@@ -79,7 +79,7 @@ fn a_rename_that_was_not_flushed_leaves_one_of_both_contents() {
 }
 
 #[test]
-fn a_flush_covers_what_was_written_before_it_began() {
+fn flush_covers_only_writes_made_before_it_started() {
     let disk = SimDisk::new();
     let file = disk.open(path("/f"), OpenMode::Create).expect("made");
     disk.sync_dir(path("/")).expect("flushed");
@@ -111,7 +111,7 @@ fn a_flush_covers_what_was_written_before_it_began() {
 }
 
 #[test]
-fn injected_faults_fail_once_and_a_full_disk_says_so() {
+fn failed_flush_can_lose_data_and_full_disk_rejects_writes() {
     let disk = SimDisk::new();
     let file = disk.open(path("/f"), OpenMode::Create).expect("made");
     let fault = DiskFault {
@@ -133,7 +133,7 @@ fn injected_faults_fail_once_and_a_full_disk_says_so() {
         disk.state().contents = before;
         lost
     });
-    assert!(lost, "what a failed flush left behind is not safe");
+    assert!(lost, "data must be at risk after a failed flush");
     disk.set_capacity(10);
     assert_eq!(
         file.write_all_at(&[&[0; 20]], 0).expect_err("full").kind(),
@@ -142,7 +142,7 @@ fn injected_faults_fail_once_and_a_full_disk_says_so() {
 }
 
 #[test]
-fn a_write_that_fails_leaves_a_part() {
+fn failed_write_leaves_random_prefix() {
     let disk = SimDisk::with_random(Random::new(3));
     let file = disk.open(path("/f"), OpenMode::Create).expect("made");
     let content = || disk.read(path("/f")).expect("there");
@@ -181,7 +181,7 @@ fn remount_loses_unflushed_data_and_changes_only_the_mount_id() {
 }
 
 #[test]
-fn a_copy_that_is_restored_is_as_it_was_and_a_new_disk_is_empty() {
+fn restore_reverts_disk_and_wipe_empties_it() {
     let disk = SimDisk::new();
     disk.write_atomically(path("/f"), b"old").expect("written");
     let (copy, boot) = (
@@ -200,7 +200,7 @@ fn a_copy_that_is_restored_is_as_it_was_and_a_new_disk_is_empty() {
 }
 
 #[test]
-fn what_is_damaged_is_known_until_it_is_written_over_or_cut_off() {
+fn corruption_is_tracked_until_overwritten_or_truncated() {
     let disk = SimDisk::new();
     let written: Vec<u8> = (0..100).collect();
     disk.write_atomically(path("/f"), &written)
@@ -230,7 +230,7 @@ fn what_is_damaged_is_known_until_it_is_written_over_or_cut_off() {
         (&[0; 10][..], &written[20..30])
     );
     assert_eq!(disk.damaged(), [("/f".to_owned(), 3)]);
-    // A crash of the machine changes nothing of it.
+    // The corruption survives a machine crash.
     disk.crash(Crash::Machine, &mut Random::new(1));
     assert_eq!((seen(), read()[3]), (written.clone(), 3 | 128));
     let file = disk.open(path("/f"), OpenMode::ReadWrite).expect("there");
@@ -244,7 +244,7 @@ fn what_is_damaged_is_known_until_it_is_written_over_or_cut_off() {
 }
 
 #[test]
-fn damage_that_a_crash_brings_back_is_known_until_what_covers_it_is_flushed() {
+fn crash_can_restore_corruption_until_overwrite_is_flushed() {
     let written: Vec<u8> = (0..6000_u16).map(|it| it.to_le_bytes()[0]).collect();
     let after = |is_flushed: bool, seed| {
         let disk = SimDisk::new();

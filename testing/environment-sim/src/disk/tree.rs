@@ -1,11 +1,11 @@
-//! Names: as they are, and as they were flushed.
+//! The directory tree of a simulated disk, including the directory changes that a crash can undo.
 
 use std::collections::BTreeMap;
 use std::io;
 
 use crate::Random;
 
-/// What a name stands for, by number.
+/// The target of a directory entry, by index.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Child {
     Dir(usize),
@@ -17,7 +17,7 @@ type Names = BTreeMap<String, Child>;
 #[derive(Clone, Debug, Default)]
 struct Dir {
     names: Names,
-    /// The names after each change since the last flush, from what was flushed on.
+    /// The entries before each change since the last flush. The first element is the durable state.
     history: Vec<Names>,
 }
 
@@ -28,7 +28,7 @@ impl Dir {
     }
 }
 
-/// All directories; the first is the root.
+/// All directories. Index 0 is the root.
 #[derive(Clone, Debug)]
 pub(crate) struct Tree {
     dirs: Vec<Dir>,
@@ -149,7 +149,7 @@ impl Tree {
         Ok(())
     }
 
-    /// Goes back, in each directory, to some moment since its last flush.
+    /// Reverts each directory to a random state since its last flush.
     pub(crate) fn crash(&mut self, random: &mut Random) {
         for dir in &mut self.dirs {
             if dir.history.is_empty() {
@@ -163,7 +163,7 @@ impl Tree {
         }
     }
 
-    /// All paths, with the file's number where it is one, in order.
+    /// Returns all paths in order, each with its file index unless it is a directory.
     pub(crate) fn walk(&self) -> Vec<(String, Option<usize>)> {
         let mut found = Vec::new();
         self.walk_dir(0, "", &mut found);
@@ -183,7 +183,7 @@ impl Tree {
         }
     }
 
-    /// Numbers of all files that have a name.
+    /// Returns the indexes of all files that have not been removed.
     pub(crate) fn files(&self) -> Vec<usize> {
         self.walk()
             .into_iter()

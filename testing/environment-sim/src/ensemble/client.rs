@@ -1,4 +1,5 @@
-//! The client's side, as a driver plays it: it finds servers, notices silence, and says what became of what was asked.
+//! The client side of the model. Like the real driver, it connects to servers, detects timeouts and
+//! reports the result of each operation.
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -12,25 +13,29 @@ use types::Instant;
 use super::server::{Link, Request};
 use super::{Connection, Ensemble, EnsembleClient, Happening};
 
-/// How long a client waits before it looks for another server.
+/// Minimum and maximum delay before a client tries another server.
+// RENAME DIAL_AGAIN RECONNECT_BACKOFF
 const DIAL_AGAIN: (Duration, Duration) = (Duration::from_millis(1), Duration::from_millis(100));
 
-/// What a client knows of its session.
+/// A client's view of its session.
 #[derive(Debug)]
 pub(super) struct Client {
     pub(super) number: SessionNumber,
     settings: EnsembleSettings,
     session: Option<i64>,
     connection: Option<Connection>,
-    /// Whether the connection speaks for the session yet.
+    /// Whether the session handshake has completed on this connection.
     is_attached: bool,
+    // RENAME waiting in_flight
     waiting: VecDeque<OperationId>,
     pub(super) last_heard: Instant,
-    /// What it has seen: it takes no server that is behind.
+    /// The highest zxid that the client has seen. It cannot connect to a server that is behind
+    /// this.
     zxid: i64,
-    /// It reaches nobody until then.
+    /// The client is partitioned from the ensemble until this time.
+    // RENAME cut_until partitioned_until
     cut_until: Instant,
-    /// The dial that counts.
+    /// The latest dial. Earlier ones are ignored.
     dial: Connection,
 }
 
@@ -43,11 +48,13 @@ impl Client {
         self.session
     }
 
+    // RENAME attached on_attached
     pub(super) fn attached(&mut self, session: i64) {
         self.session = Some(session);
         self.is_attached = true;
     }
 
+    // RENAME done on_operation_done
     pub(super) fn done(&mut self, operation: OperationId, zxid: i64) {
         self.waiting.retain(|waiting| *waiting != operation);
         self.zxid = self.zxid.max(zxid);
@@ -107,6 +114,8 @@ impl Ensemble {
         }
     }
 
+    // RENAME ask submit
+    // RENAME what request
     pub(super) fn ask(&mut self, id: EnsembleClient, operation: OperationId, what: Operation) {
         let connection = self.clients.get_mut(&id).and_then(|client| {
             let connection = client.connection.filter(|_| client.is_attached)?;
@@ -136,6 +145,7 @@ impl Ensemble {
         }
     }
 
+    // RENAME dials on_dial
     pub(super) fn dials(&mut self, id: EnsembleClient, connection: Connection) {
         let now = self.now;
         let Some(client) = self
@@ -161,7 +171,8 @@ impl Ensemble {
         self.send_in(connection, Request::Attach(known, wished));
     }
 
-    /// The connection of a client ends, and the client hears of it.
+    /// Closes a client's connection, notifies the client and schedules a reconnect.
+    // RENAME lose disconnect_client
     pub(super) fn lose(&mut self, id: EnsembleClient) {
         let now = self.now;
         let Some(client) = self.clients.get_mut(&id) else {
@@ -170,7 +181,7 @@ impl Ensemble {
         let connection = client.connection.take();
         let was_attached = std::mem::take(&mut client.is_attached);
         if client.cut_until <= now {
-            // Pings go to and fro on a connection that is not cut.
+            // Pings are not modelled, but would have been exchanged until now.
             client.last_heard = now;
         }
         let (number, last_heard) = (client.number, client.last_heard);
@@ -202,7 +213,9 @@ impl Ensemble {
         }
     }
 
-    /// Nothing passes any more: the ensemble hears nothing from now on, the client notices after two thirds of its time-out.
+    /// Partitions a client. The server loses the connection immediately, and the client notices
+    /// after two thirds of its session timeout.
+    // RENAME cut_client partition_client
     pub(super) fn cut_client(&mut self, id: EnsembleClient, until: Instant) {
         let now = self.now;
         let Some(client) = self.clients.get_mut(&id) else {
@@ -220,6 +233,7 @@ impl Ensemble {
         }
     }
 
+    // RENAME notices on_read_timeout
     pub(super) fn notices(&mut self, id: EnsembleClient, connection: Connection) {
         if self.clients.get(&id).and_then(Client::connection) == Some(connection) {
             self.lose(id);

@@ -1,8 +1,9 @@
-//! A model of a ZooKeeper ensemble, with the part of its client that a driver plays.
+//! A deterministic model of a ZooKeeper ensemble and of the driver's ZooKeeper client.
 //!
-//! One leader orders all transactions; every server has its own copy of the tree and applies them later, so that a read may be
-//! behind. Sessions end at the ensemble, on its ticks, whatever the client believes. Requests and replies are lost with their
-//! connections, before or after they took effect. Everything that may go either way is drawn from one seed.
+//! One leader orders all transactions. Each server applies them to its own copy of the tree after a
+//! delay, so reads can be stale. Sessions expire on the leader's ticks, possibly without the client
+//! knowing. A broken connection can lose a request or response before or after the operation took
+//! effect. All random choices derive from one seed.
 
 mod client;
 mod server;
@@ -24,24 +25,28 @@ use client::Client;
 use server::{Server, Session};
 use tree::{Step, Tree};
 
-/// A client of an ensemble, by the number that the caller gives it.
+/// Identifies a client. Assigned by the caller.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+// RENAME EnsembleClient ZookeeperClientId
 pub struct EnsembleClient(pub u64);
 
-/// How a model ensemble behaves.
+/// The settings of the ZooKeeper model.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+// RENAME EnsembleModel SimZookeeperSettings
 pub struct EnsembleModel {
-    /// Everything that may go either way.
+    /// Determines every random choice.
     pub seed: u64,
-    /// How many servers there are.
+    /// Number of servers.
     pub servers: usize,
-    /// `tickTime`: sessions end on ticks, and may be negotiated between 2 and 20 of them.
+    /// `tickTime`. Sessions expire on ticks, and their timeout is limited to between 2 and 20
+    /// ticks.
     pub tick: Duration,
-    /// How long a message is on its way between a client and its server, and between a server and the leader.
+    /// Minimum and maximum one-way delay between a client and its server, or a server and the
+    /// leader.
     pub delay: (Duration, Duration),
-    /// How long after a commit a server has applied it.
+    /// Minimum and maximum time between a commit and its application on a server.
     pub lag: (Duration, Duration),
-    /// One message in so many is lost with its connection; zero is none.
+    /// One in this many messages breaks its connection and is lost. Zero disables this fault.
     pub breaks_one_in: u64,
 }
 
@@ -58,29 +63,39 @@ impl Default for EnsembleModel {
     }
 }
 
-/// One connection of a client, never used again.
+/// Identifies a client connection. IDs are never reused.
+// RENAME Connection ConnectionNumber
 type Connection = u64;
 
+// RENAME Happening ModelEvent
 enum Happening {
     /// A request arrives at its server.
+    // RENAME Arrives RequestAtServer
     Arrives(Connection, server::Request),
-    /// A server has passed a request on to the leader.
+    /// A forwarded request arrives at the leader.
+    // RENAME AtLeader RequestAtLeader
     AtLeader(Connection),
     /// A server applies the next transaction.
+    // RENAME Applies ApplyTransaction
     Applies(usize),
     /// A message arrives at its client.
+    // RENAME Answers MessageAtClient
     Answers(Connection, server::Message),
-    /// A client looks for a server.
+    /// A client tries to connect to a server.
+    // RENAME Dials Dial
     Dials(EnsembleClient, Connection),
-    /// A client notices that it hears nothing any more.
+    /// A client's read timeout fires.
+    // RENAME Notices ReadTimeout
     Notices(EnsembleClient, Connection),
-    /// The end of a session may be due.
+    /// A session may be due to expire.
+    // RENAME Expires SessionTimeout
     Expires(i64),
 }
 
 struct Scheduled {
     at: Instant,
     order: u64,
+    // RENAME happening event
     happening: Happening,
 }
 
@@ -101,14 +116,15 @@ impl Ord for Scheduled {
     }
 }
 
-/// A model ensemble and its clients.
+/// A simulated ZooKeeper ensemble and its clients.
+// RENAME Ensemble SimZookeeper
 pub struct Ensemble {
     model: EnsembleModel,
     random: Random,
     now: Instant,
     heap: BinaryHeap<Reverse<Scheduled>>,
     order: u64,
-    /// The tree at the leader: after every transaction.
+    /// The leader's tree, with all transactions applied.
     tree: Tree,
     log: Vec<(i64, Vec<Step>)>,
     servers: Vec<Server>,
@@ -117,8 +133,10 @@ pub struct Ensemble {
     clients: BTreeMap<EnsembleClient, Client>,
     links: BTreeMap<Connection, server::Link>,
     next_connection: Connection,
-    /// Too few servers see each other: nothing is committed and nobody is served.
+    /// Whether the servers have a quorum. Without one, nothing is committed and no client is
+    /// served.
     has_majority: bool,
+    // RENAME reported client_events
     reported: Vec<(EnsembleClient, EnsembleEvent)>,
 }
 
@@ -132,7 +150,7 @@ impl std::fmt::Debug for Ensemble {
 }
 
 impl Ensemble {
-    /// An ensemble with nothing in it but the root.
+    /// Creates an ensemble that contains only the root znode.
     #[must_use]
     pub fn new(model: EnsembleModel) -> Self {
         let server = |_| Server::new();
@@ -155,7 +173,7 @@ impl Ensemble {
         }
     }
 
-    /// What a client wants.
+    /// Handles a request from a client's node.
     pub fn request(&mut self, now: Instant, client: EnsembleClient, request: EnsembleRequest) {
         self.advance(now);
         match request {
@@ -165,7 +183,7 @@ impl Ensemble {
         }
     }
 
-    /// When something happens next.
+    /// Returns the time of the next event.
     #[must_use]
     pub fn next_event(&self) -> Instant {
         if !self.reported.is_empty() {
@@ -176,7 +194,7 @@ impl Ensemble {
             .map_or(Instant::NEVER, |Reverse(next)| next.at)
     }
 
-    /// Lets everything happen that is due, and returns the events of clients, in order.
+    /// Runs all events that are due, and returns the resulting client events in order.
     pub fn run(&mut self, now: Instant) -> Vec<(EnsembleClient, EnsembleEvent)> {
         self.advance(now);
         std::mem::take(&mut self.reported)
@@ -193,6 +211,7 @@ impl Ensemble {
         self.now = self.now.max(now);
     }
 
+    // RENAME happen handle_event
     fn happen(&mut self, happening: Happening) {
         match happening {
             Happening::Arrives(connection, request) => self.arrives(connection, request),
@@ -214,17 +233,20 @@ impl Ensemble {
         }));
     }
 
+    // RENAME after random_time_after
     fn after(&mut self, range: (Duration, Duration)) -> Instant {
         let delay = self.random.between(range.0, range.1);
         self.now + delay
     }
 
+    // RENAME breaks should_break
     fn breaks(&mut self) -> bool {
         let one_in = self.model.breaks_one_in;
         one_in > 0 && self.random.below(one_in) == 0
     }
 
-    /// The process of a client is gone, without a word to the ensemble.
+    /// Removes a client whose process has died without closing its session.
+    // RENAME vanish crash_client
     pub fn vanish(&mut self, now: Instant, client: EnsembleClient) {
         self.advance(now);
         if let Some(gone) = self.clients.remove(&client) {
@@ -233,19 +255,20 @@ impl Ensemble {
         self.reported.retain(|(of, _)| *of != client);
     }
 
-    /// Nothing passes between a client and the ensemble until then.
+    /// Partitions a client from the ensemble until `until`.
+    // RENAME cut partition
     pub fn cut(&mut self, now: Instant, client: EnsembleClient, until: Instant) {
         self.advance(now);
         self.cut_client(client, until);
     }
 
-    /// Ends the connection of a client; it finds another one.
+    /// Closes a client's connection. The client then reconnects.
     pub fn disconnect(&mut self, now: Instant, client: EnsembleClient) {
         self.advance(now);
         self.lose(client);
     }
 
-    /// Ends the session of a client, as the ensemble does for one that it has not heard: the client hears of it when it asks.
+    /// Expires a client's session. The client finds out when it reconnects.
     pub fn expire(&mut self, now: Instant, client: EnsembleClient) {
         self.advance(now);
         if let Some(session) = self.clients.get(&client).and_then(Client::session) {
@@ -254,8 +277,8 @@ impl Ensemble {
         self.lose(client);
     }
 
-    /// Whether the ensemble has a majority. Without one nothing is committed, nobody is served, and no session ends; all
-    /// connections end.
+    /// Sets whether the ensemble has a quorum. Losing it closes all connections. Until it returns,
+    /// nothing is committed, no client is served and no session expires.
     pub fn set_majority(&mut self, now: Instant, has_majority: bool) {
         self.advance(now);
         if self.has_majority == has_majority {
@@ -272,33 +295,31 @@ impl Ensemble {
         }
     }
 
-    /// How often messages are lost from now on, as [`EnsembleModel::breaks_one_in`].
+    /// Changes [`SimZookeeperSettings::breaks_one_in`].
     pub fn set_breaks(&mut self, one_in: u64) {
         self.model.breaks_one_in = one_in;
     }
 
-    /// A znode as the leader has it.
+    /// Returns a znode from the leader's tree.
     #[must_use]
     pub fn get(&self, path: &str) -> Option<(Bytes, Stat)> {
         self.tree.get(path)
     }
 
-    /// The paths of all znodes, sorted.
+    /// Returns the sorted paths of all znodes.
     #[must_use]
     pub fn paths(&self) -> Vec<String> {
         self.tree.paths().cloned().collect()
     }
 
-    /// The session of a client, if it has one as far as it knows.
+    /// Returns the session ID that a client believes it has.
     #[must_use]
     pub fn session_of(&self, client: EnsembleClient) -> Option<i64> {
         self.clients.get(&client).and_then(Client::session)
     }
 
-    /// Changes the tree by hand, as an operator with a shell does.
-    ///
-    /// # Errors
-    /// As the ensemble refuses.
+    /// Commits a write outside of any session, like an operator with a ZooKeeper shell.
+    // RENAME write_by_hand write_as_operator
     pub fn write_by_hand(
         &mut self,
         now: Instant,

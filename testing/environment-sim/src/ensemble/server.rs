@@ -1,4 +1,4 @@
-//! The ensemble's side: the leader that orders, servers that follow and serve, sessions.
+//! The server side of the model: the leader, the followers that serve clients, and sessions.
 
 use std::collections::{BTreeSet, VecDeque};
 use std::time::Duration;
@@ -11,16 +11,18 @@ use types::Instant;
 use super::tree::{Step, Tree};
 use super::{Connection, Ensemble, EnsembleClient, Happening};
 
-/// What a client sends on a connection.
+/// A request from a client to its server.
 #[derive(Clone, Debug)]
 pub(super) enum Request {
-    /// First: the session to go on with, or none for a new one, and the time-out that is wished for.
+    /// The first request on a connection: the session to resume (`None` for a new one) and the
+    /// requested timeout.
     Attach(Option<i64>, Duration),
+    // RENAME Do Execute
     Do(OperationId, Operation),
     Close,
 }
 
-/// What a server sends on a connection.
+/// A message from a server to its client.
 #[derive(Clone, Debug)]
 pub(super) enum Message {
     Attached(i64, Duration),
@@ -29,15 +31,22 @@ pub(super) enum Message {
     Changed(String, Change),
 }
 
-/// One server: what it has applied, and who watches there.
+#[derive(PartialEq, Eq, PartialOrd, Ord, Debug)]
+struct Watch {
+    path: String,
+    recursive: bool,
+    connection: Connection,
+}
+
+/// A server's copy of the tree, and its watches.
 #[derive(Debug)]
 pub(super) struct Server {
     pub(super) tree: Tree,
-    /// Transactions of the log that are applied.
+    /// Number of transactions in the log that this server has applied.
     applied: usize,
-    /// When the next is, at the earliest.
+    /// The earliest time at which the next transaction can be applied.
     applies_at: Instant,
-    watches: BTreeSet<(String, bool, Connection)>,
+    watches: BTreeSet<Watch>,
 }
 
 impl Server {
@@ -51,26 +60,29 @@ impl Server {
     }
 }
 
-/// A session, at the leader.
+/// The leader's state of a session.
 #[derive(Debug)]
 pub(super) struct Session {
     pub(super) timeout: Duration,
-    /// The connection that speaks for it.
+    /// The session's current connection.
     pub(super) connection: Option<Connection>,
-    /// When it ends unless it is heard; never while it is connected.
+    /// When the session expires; `NEVER` while it is connected.
+    // RENAME ends_at expires_at
     ends_at: Instant,
 }
 
-/// A connection, at its server.
+/// The server's state of a connection.
 #[derive(Debug)]
 pub(super) struct Link {
     pub(super) client: EnsembleClient,
     pub(super) server: usize,
     session: Option<i64>,
     queue: VecDeque<Request>,
-    /// The request that the leader has, and the answer once it decided: it leaves when the server has applied that much.
+    /// The request that was forwarded to the leader and, once decided, its response. The response
+    /// is sent when this server has applied the given zxid.
+    // RENAME under_way forwarded
     under_way: Option<(Request, Option<(i64, Message)>)>,
-    /// Messages keep their order.
+    /// The latest arrival time in each direction, which keeps messages in order.
     last_in: Instant,
     last_out: Instant,
 }
@@ -90,7 +102,8 @@ impl Link {
 }
 
 impl Ensemble {
-    /// Sends on a connection, unless it breaks with this message.
+    /// Sends a request to the server, unless the connection randomly breaks.
+    // RENAME send_in send_to_server
     pub(super) fn send_in(&mut self, connection: Connection, request: Request) {
         if self.breaks() {
             return self.lose_connection(connection);
@@ -104,6 +117,7 @@ impl Ensemble {
         self.schedule(at, Happening::Arrives(connection, request));
     }
 
+    // RENAME send_out send_to_client
     fn send_out(&mut self, connection: Connection, message: Message) {
         if self.breaks() {
             return self.lose_connection(connection);
@@ -117,6 +131,7 @@ impl Ensemble {
         self.schedule(at, Happening::Answers(connection, message));
     }
 
+    // RENAME arrives on_request_at_server
     pub(super) fn arrives(&mut self, connection: Connection, request: Request) {
         if let Some(link) = self.links.get_mut(&connection) {
             link.queue.push_back(request);
@@ -124,7 +139,7 @@ impl Ensemble {
         }
     }
 
-    /// Serves what waits on a connection, up to the first request that the leader must see.
+    /// Serves a connection's queued requests, stopping at the first that must go to the leader.
     fn serve(&mut self, connection: Connection) {
         while let Some(link) = self.links.get_mut(&connection) {
             if link.under_way.is_some() {
@@ -169,15 +184,19 @@ impl Ensemble {
                 .map(Answer::Children)
                 .ok_or(EnsembleError::NoNode),
             Operation::Watch { path, recursive } => {
-                server
-                    .watches
-                    .insert((path.clone(), *recursive, connection));
+                server.watches.insert(Watch {
+                    path: path.clone(),
+                    recursive: *recursive,
+                    connection,
+                });
                 Ok(Answer::Done)
             }
             Operation::Unwatch { path, recursive } => {
-                server
-                    .watches
-                    .remove(&(path.clone(), *recursive, connection));
+                server.watches.remove(&Watch {
+                    path: path.clone(),
+                    recursive: *recursive,
+                    connection,
+                });
                 Ok(Answer::Done)
             }
             Operation::Write(_) | Operation::Sync => return None,
@@ -185,6 +204,7 @@ impl Ensemble {
         Some(Message::Done(id, answer, server.tree.zxid))
     }
 
+    // RENAME at_leader on_request_at_leader
     pub(super) fn at_leader(&mut self, connection: Connection) {
         let Some(link) = self.links.get(&connection) else {
             return;
@@ -234,6 +254,7 @@ impl Ensemble {
         }
     }
 
+    // RENAME wished requested_timeout
     fn attach(&mut self, connection: Connection, known: Option<i64>, wished: Duration) -> Message {
         let tick = self.model.tick;
         let (id, timeout) = match known {
@@ -251,7 +272,8 @@ impl Ensemble {
             connection: None,
             ends_at: Instant::NEVER,
         });
-        // From now on the session speaks through this connection, and what an older one still has under way is dropped.
+        // The session moves to this connection. Requests still in flight on the old one are
+        // dropped.
         let older = session.connection.replace(connection);
         session.ends_at = Instant::NEVER;
         if let Some(link) = self.links.get_mut(&connection) {
@@ -263,7 +285,7 @@ impl Ensemble {
         Message::Attached(id, timeout)
     }
 
-    /// Commits a transaction; servers apply it when they get to it.
+    /// Commits a transaction. Each server applies it after a random lag.
     pub(super) fn commit(&mut self, steps: Vec<Step>) {
         let zxid = self.tree.zxid + 1;
         self.tree.apply(zxid, &steps);
@@ -277,6 +299,7 @@ impl Ensemble {
         }
     }
 
+    // RENAME applies apply_next_transaction
     pub(super) fn applies(&mut self, server: usize) {
         let follower = &mut self.servers[server];
         let Some((zxid, steps)) = self.log.get(follower.applied) else {
@@ -286,16 +309,16 @@ impl Ensemble {
         let changes = follower.tree.apply(*zxid, steps);
         let mut reported = Vec::new();
         for (path, change) in changes {
-            let sees = |(watched, recursive, _): &&(String, bool, Connection)| match recursive {
-                true => change != Change::Children && is_within(watched, &path),
-                false => *watched == path,
+            let fires = |watch: &&Watch| match watch.recursive {
+                true => change != Change::Children && is_within(&watch.path, &path),
+                false => watch.path == path,
             };
-            // A client that watches in two ways gets one event.
+            // A client with several matching watches gets a single event.
             let watchers: BTreeSet<_> = follower
                 .watches
                 .iter()
-                .filter(sees)
-                .map(|it| it.2)
+                .filter(fires)
+                .map(|watch| watch.connection)
                 .collect();
             reported.extend(
                 watchers
@@ -309,7 +332,8 @@ impl Ensemble {
         self.look_at_links(server);
     }
 
-    /// Lets answers leave that waited for a server to apply what they rest on.
+    /// Sends the responses whose transactions the server has now applied.
+    // RENAME look_at_links send_ready_responses
     fn look_at_links(&mut self, server: usize) {
         let zxid = self.servers[server].tree.zxid;
         let on_server = self.links.iter().filter(|(_, link)| link.server == server);
@@ -332,7 +356,7 @@ impl Ensemble {
         }
     }
 
-    /// Ends a connection at its server. The session goes on for its time-out.
+    /// Closes a connection at its server. The session survives until its timeout.
     pub(super) fn drop_link(&mut self, connection: Option<Connection>) {
         let Some(connection) = connection else { return };
         let Some(link) = self.links.remove(&connection) else {
@@ -340,14 +364,14 @@ impl Ensemble {
         };
         self.servers[link.server]
             .watches
-            .retain(|(_, _, of)| *of != connection);
+            .retain(|watch| watch.connection != connection);
         let Some(id) = link.session else { return };
         if let Some((Request::Do(_, Operation::Write(writes)), None)) = &link.under_way
             && self.has_majority
             && self.sessions.contains_key(&id)
             && self.random.below(2) == 0
         {
-            // The leader has it although nobody waits for the answer any more.
+            // The write reached the leader even though its connection is gone.
             if let Ok((steps, _)) = self.tree.check(self.tree.zxid + 1, id, writes) {
                 self.commit(steps);
             }
@@ -364,6 +388,7 @@ impl Ensemble {
         }
     }
 
+    // RENAME expires on_session_timeout
     pub(super) fn expires(&mut self, id: i64) {
         let due = self
             .sessions
@@ -395,7 +420,7 @@ impl Ensemble {
         }
     }
 
-    /// A new leader gives every session its whole time-out again.
+    /// Restarts all session timeouts, as a newly elected leader does.
     pub(super) fn renew_sessions(&mut self) {
         let (now, tick) = (self.now, self.model.tick);
         let mut due = Vec::new();
@@ -410,7 +435,8 @@ impl Ensemble {
         }
     }
 
-    /// A message arrives at its client.
+    /// Delivers a message to its client.
+    // RENAME answers on_message_at_client
     pub(super) fn answers(&mut self, connection: Connection, message: Message) {
         let Some(link) = self.links.get(&connection) else {
             return;
@@ -458,7 +484,7 @@ fn is_within(watched: &str, path: &str) -> bool {
             .is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
 }
 
-/// Sessions end on ticks of the leader.
+/// Rounds a time up to the leader's next tick.
 fn next_tick(at: Instant, tick: Duration) -> Instant {
     let tick = u64::try_from(tick.as_nanos()).unwrap_or(u64::MAX).max(1);
     Instant(at.0.div_ceil(tick).saturating_mul(tick))

@@ -1,4 +1,4 @@
-//! What the model does, and what it may do.
+//! Tests the guarantees of the ZooKeeper model and the anomalies that it can produce.
 
 use std::time::Duration;
 
@@ -14,10 +14,12 @@ use super::{Ensemble, EnsembleClient, EnsembleModel};
 const A: EnsembleClient = EnsembleClient(1);
 const B: EnsembleClient = EnsembleClient(2);
 
+// RENAME Scene Fixture
 struct Scene {
     ensemble: Ensemble,
     now: Instant,
     next: u64,
+    // RENAME reported events
     reported: Vec<(EnsembleClient, EnsembleEvent)>,
 }
 
@@ -52,6 +54,7 @@ impl Scene {
         }
     }
 
+    // RENAME pass run_for
     fn pass(&mut self, time: Duration) {
         let end = self.now + time;
         while self.ensemble.next_event() <= end {
@@ -85,6 +88,7 @@ impl Scene {
         first
     }
 
+    // RENAME ask execute
     fn ask(
         &mut self,
         client: EnsembleClient,
@@ -110,10 +114,10 @@ impl Scene {
 }
 
 #[test]
-fn a_write_is_made_as_a_whole_or_not_at_all() {
-    let mut scene = Scene::new(EnsembleModel::default());
-    scene.open(A, 1);
-    let made = scene.ask(
+fn multi_write_is_atomic() {
+    let mut fixture = Scene::new(EnsembleModel::default());
+    fixture.open(A, 1);
+    let made = fixture.ask(
         A,
         Operation::Write(vec![create("/a", false), create("/a/b", false)]),
     );
@@ -121,7 +125,7 @@ fn a_write_is_made_as_a_whole_or_not_at_all() {
         panic!("{made:?}");
     };
     assert_eq!(stats.len(), 2);
-    let refused = scene.ask(
+    let refused = fixture.ask(
         A,
         Operation::Write(vec![
             set("/a", b"new", Some(0)),
@@ -134,7 +138,7 @@ fn a_write_is_made_as_a_whole_or_not_at_all() {
     };
     assert_eq!(refused, Err(expected));
     assert_eq!(
-        scene
+        fixture
             .ensemble
             .get("/a")
             .map(|(data, stat)| (data, stat.version)),
@@ -142,11 +146,11 @@ fn a_write_is_made_as_a_whole_or_not_at_all() {
     );
     let twice = vec![set("/a", b"1", Some(0)), set("/a", b"2", Some(1))];
     assert!(
-        scene.ask(A, Operation::Write(twice)).is_ok(),
+        fixture.ask(A, Operation::Write(twice)).is_ok(),
         "a write sees its own changes"
     );
     assert_eq!(
-        scene
+        fixture
             .ensemble
             .get("/a")
             .map(|(_, stat)| (stat.version, stat.children)),
@@ -155,16 +159,16 @@ fn a_write_is_made_as_a_whole_or_not_at_all() {
 }
 
 #[test]
-fn errors_are_those_of_zookeeper() {
-    let mut scene = Scene::new(EnsembleModel::default());
-    scene.open(A, 1);
-    scene
+fn errors_match_zookeeper() {
+    let mut fixture = Scene::new(EnsembleModel::default());
+    fixture.open(A, 1);
+    fixture
         .ask(
             A,
             Operation::Write(vec![create("/a", false), create("/a/b", true)]),
         )
         .expect("made");
-    let mut error = |write: Write| match scene.ask(A, Operation::Write(vec![write])) {
+    let mut error = |write: Write| match fixture.ask(A, Operation::Write(vec![write])) {
         Err(EnsembleError::Refused { index: 0, error }) => *error,
         other => panic!("{other:?}"),
     };
@@ -178,71 +182,71 @@ fn errors_are_those_of_zookeeper() {
     assert_eq!(error(delete("/a")), EnsembleError::NotEmpty);
     assert_eq!(error(create("/a/b/c", false)), EnsembleError::Other(-108));
     assert_eq!(
-        scene.ask(A, Operation::Get("/no".to_owned())),
+        fixture.ask(A, Operation::Get("/no".to_owned())),
         Err(EnsembleError::NoNode)
     );
 }
 
 #[test]
-fn ephemeral_znodes_end_with_their_session_on_a_tick_and_not_before() {
-    let mut scene = Scene::new(EnsembleModel::default());
-    scene.open(A, 1);
-    scene
+fn ephemeral_znode_is_deleted_only_after_session_timeout() {
+    let mut fixture = Scene::new(EnsembleModel::default());
+    fixture.open(A, 1);
+    fixture
         .ask(A, Operation::Write(vec![create("/e", true)]))
         .expect("made");
-    let gone_at = scene.now;
-    scene.ensemble.vanish(scene.now, A);
-    scene.pass(Duration::from_secs(5));
+    let gone_at = fixture.now;
+    fixture.ensemble.vanish(fixture.now, A);
+    fixture.pass(Duration::from_secs(5));
     assert!(
-        scene.ensemble.get("/e").is_some(),
-        "the session lasts its time-out"
+        fixture.ensemble.get("/e").is_some(),
+        "the session must last until its timeout"
     );
-    scene.pass(Duration::from_secs(4));
-    assert!(scene.ensemble.get("/e").is_none());
-    assert!(scene.now.since(gone_at) <= Duration::from_secs(9));
+    fixture.pass(Duration::from_secs(4));
+    assert!(fixture.ensemble.get("/e").is_none());
+    assert!(fixture.now.since(gone_at) <= Duration::from_secs(9));
 }
 
 #[test]
-fn a_session_that_is_closed_ends_at_once() {
-    let mut scene = Scene::new(EnsembleModel::default());
-    scene.open(A, 1);
-    scene
+fn closing_session_deletes_ephemeral_znodes_immediately() {
+    let mut fixture = Scene::new(EnsembleModel::default());
+    fixture.open(A, 1);
+    fixture
         .ask(A, Operation::Write(vec![create("/e", true)]))
         .expect("made");
-    scene
+    fixture
         .ensemble
-        .request(scene.now, A, EnsembleRequest::Close(SessionNumber(1)));
-    scene.pass(Duration::from_millis(100));
-    assert!(scene.ensemble.get("/e").is_none());
+        .request(fixture.now, A, EnsembleRequest::Close(SessionNumber(1)));
+    fixture.pass(Duration::from_millis(100));
+    assert!(fixture.ensemble.get("/e").is_none());
 }
 
 #[test]
-fn a_watch_is_informed_before_an_answer_that_sees_the_change() {
+fn watch_event_precedes_read_that_observes_change() {
     for seed in 0..50 {
-        let mut scene = Scene::new(EnsembleModel {
+        let mut fixture = Scene::new(EnsembleModel {
             seed,
             ..EnsembleModel::default()
         });
-        scene.open(A, 1);
-        scene.open(B, 1);
+        fixture.open(A, 1);
+        fixture.open(B, 1);
         let watch = Operation::Watch {
             path: "/a".to_owned(),
             recursive: true,
         };
-        scene.ask(B, watch).expect("watched");
-        scene.send(
+        fixture.ask(B, watch).expect("watched");
+        fixture.send(
             A,
             Operation::Write(vec![create("/a", false), create("/a/b", false)]),
         );
         let read = loop {
-            let id = scene.send(B, Operation::Get("/a/b".to_owned()));
-            scene.pass(Duration::from_millis(1));
-            if let Some(Ok(_)) = scene.result(id) {
+            let id = fixture.send(B, Operation::Get("/a/b".to_owned()));
+            fixture.pass(Duration::from_millis(1));
+            if let Some(Ok(_)) = fixture.result(id) {
                 break id;
             }
         };
         let place = |wanted: &dyn Fn(&EnsembleEvent) -> bool| {
-            scene
+            fixture
                 .reported
                 .iter()
                 .position(|(of, event)| *of == B && wanted(event))
@@ -257,52 +261,52 @@ fn a_watch_is_informed_before_an_answer_that_sees_the_change() {
 }
 
 #[test]
-fn a_server_may_be_behind_until_it_is_asked_to_catch_up() {
+fn reads_can_be_stale_until_sync() {
     let mut behind = 0;
     for seed in 0..60 {
         let lag = (Duration::ZERO, Duration::from_millis(50));
-        let mut scene = Scene::new(EnsembleModel {
+        let mut fixture = Scene::new(EnsembleModel {
             seed,
             lag,
             ..EnsembleModel::default()
         });
-        scene.open(A, 1);
-        scene.open(B, 1);
-        scene
+        fixture.open(A, 1);
+        fixture.open(B, 1);
+        fixture
             .ask(A, Operation::Write(vec![create("/a", false)]))
             .expect("made");
-        let early = scene.send(B, Operation::Get("/a".to_owned()));
-        let sync = scene.send(B, Operation::Sync);
-        let late = scene.send(B, Operation::Get("/a".to_owned()));
-        scene.pass(Duration::from_millis(500));
-        behind += usize::from(scene.result(early) == Some(Err(EnsembleError::NoNode)));
-        assert_eq!(scene.result(sync), Some(Ok(Answer::Done)));
-        assert!(matches!(scene.result(late), Some(Ok(_))), "seed {seed}");
+        let early = fixture.send(B, Operation::Get("/a".to_owned()));
+        let sync = fixture.send(B, Operation::Sync);
+        let late = fixture.send(B, Operation::Get("/a".to_owned()));
+        fixture.pass(Duration::from_millis(500));
+        behind += usize::from(fixture.result(early) == Some(Err(EnsembleError::NoNode)));
+        assert_eq!(fixture.result(sync), Some(Ok(Answer::Done)));
+        assert!(matches!(fixture.result(late), Some(Ok(_))), "seed {seed}");
     }
-    assert!(behind > 5, "reads are behind now and then: {behind}");
+    assert!(behind > 5, "some reads must be stale: {behind}");
 }
 
 #[test]
-fn what_became_of_a_lost_write_is_decided_when_the_session_is_connected_again() {
+fn outcome_of_lost_write_is_final_after_reconnect() {
     let (mut made, mut not) = (0, 0);
     for seed in 0..200 {
-        let mut scene = Scene::new(EnsembleModel {
+        let mut fixture = Scene::new(EnsembleModel {
             seed,
             ..EnsembleModel::default()
         });
-        scene.open(A, 1);
-        let lost = scene.send(A, Operation::Write(vec![create("/a", false)]));
-        scene.pass(Duration::from_micros(seed * 10));
-        scene.ensemble.disconnect(scene.now, A);
-        while scene.states(A).len() < 3 {
-            scene.pass(Duration::from_millis(1));
+        fixture.open(A, 1);
+        let lost = fixture.send(A, Operation::Write(vec![create("/a", false)]));
+        fixture.pass(Duration::from_micros(seed * 10));
+        fixture.ensemble.disconnect(fixture.now, A);
+        while fixture.states(A).len() < 3 {
+            fixture.pass(Duration::from_millis(1));
         }
-        let id = scene.send(A, Operation::Sync);
-        let read = scene.send(A, Operation::Get("/a".to_owned()));
-        scene.pass(Duration::from_millis(20));
-        assert_eq!(scene.result(id), Some(Ok(Answer::Done)));
-        let seen = scene.result(read).expect("answered").is_ok();
-        match scene.result(lost).expect("ended") {
+        let id = fixture.send(A, Operation::Sync);
+        let read = fixture.send(A, Operation::Get("/a".to_owned()));
+        fixture.pass(Duration::from_millis(20));
+        assert_eq!(fixture.result(id), Some(Ok(Answer::Done)));
+        let seen = fixture.result(read).expect("answered").is_ok();
+        match fixture.result(lost).expect("ended") {
             Ok(_) => assert!(seen),
             Err(error) => {
                 assert_eq!(error, EnsembleError::Disconnected);
@@ -310,80 +314,83 @@ fn what_became_of_a_lost_write_is_decided_when_the_session_is_connected_again() 
                 not += usize::from(!seen);
             }
         }
-        scene.pass(Duration::from_secs(20));
+        fixture.pass(Duration::from_secs(20));
         assert_eq!(
-            scene.ensemble.get("/a").is_some(),
+            fixture.ensemble.get("/a").is_some(),
             seen,
-            "seed {seed}: nothing is made later"
+            "seed {seed}: the write must not take effect later"
         );
     }
-    assert!(made > 10 && not > 10, "both happen: {made} made, {not} not");
+    assert!(
+        made > 10 && not > 10,
+        "both outcomes must occur: {made} applied, {not} not applied"
+    );
 }
 
 #[test]
-fn a_client_that_was_cut_off_hears_late_that_its_session_has_ended() {
-    let mut scene = Scene::new(EnsembleModel::default());
-    scene.open(A, 1);
-    scene
+fn partitioned_client_learns_of_expiry_after_reconnecting() {
+    let mut fixture = Scene::new(EnsembleModel::default());
+    fixture.open(A, 1);
+    fixture
         .ask(A, Operation::Write(vec![create("/e", true)]))
         .expect("made");
-    let cut_at = scene.now;
-    scene
+    let cut_at = fixture.now;
+    fixture
         .ensemble
         .cut(cut_at, A, cut_at + Duration::from_secs(30));
-    scene.pass(Duration::from_secs(10));
+    fixture.pass(Duration::from_secs(10));
     assert!(
-        scene.ensemble.get("/e").is_none(),
-        "the ensemble has ended it"
+        fixture.ensemble.get("/e").is_none(),
+        "the session must have expired"
     );
     let disconnected = SessionState::Disconnected { last_heard: cut_at };
-    assert_eq!(scene.states(A).last(), Some(&disconnected));
-    scene.pass(Duration::from_secs(25));
-    assert_eq!(scene.states(A).last(), Some(&SessionState::Expired));
+    assert_eq!(fixture.states(A).last(), Some(&disconnected));
+    fixture.pass(Duration::from_secs(25));
+    assert_eq!(fixture.states(A).last(), Some(&SessionState::Expired));
 }
 
 #[test]
-fn without_a_majority_nothing_is_made_and_no_session_ends() {
-    let mut scene = Scene::new(EnsembleModel::default());
-    scene.open(A, 1);
-    scene
+fn without_quorum_writes_fail_and_sessions_do_not_expire() {
+    let mut fixture = Scene::new(EnsembleModel::default());
+    fixture.open(A, 1);
+    fixture
         .ask(A, Operation::Write(vec![create("/e", true)]))
         .expect("made");
-    scene.ensemble.set_majority(scene.now, false);
-    scene.pass(Duration::from_secs(60));
-    assert!(scene.ensemble.get("/e").is_some());
+    fixture.ensemble.set_majority(fixture.now, false);
+    fixture.pass(Duration::from_secs(60));
+    assert!(fixture.ensemble.get("/e").is_some());
     let write = Operation::Write(vec![create("/f", false)]);
-    assert_eq!(scene.ask(A, write), Err(EnsembleError::Disconnected));
-    scene.ensemble.set_majority(scene.now, true);
-    scene.pass(Duration::from_secs(1));
+    assert_eq!(fixture.ask(A, write), Err(EnsembleError::Disconnected));
+    fixture.ensemble.set_majority(fixture.now, true);
+    fixture.pass(Duration::from_secs(1));
     assert!(matches!(
-        scene.states(A).last(),
+        fixture.states(A).last(),
         Some(SessionState::Connected { .. })
     ));
     assert!(
-        scene
+        fixture
             .ask(A, Operation::Write(vec![create("/f", false)]))
             .is_ok()
     );
 }
 
 #[test]
-fn a_watch_ends_with_the_connection() {
-    let mut scene = Scene::new(EnsembleModel::default());
-    scene.open(A, 1);
-    scene.open(B, 1);
+fn watch_is_removed_on_disconnect() {
+    let mut fixture = Scene::new(EnsembleModel::default());
+    fixture.open(A, 1);
+    fixture.open(B, 1);
     let watch = Operation::Watch {
         path: "/".to_owned(),
         recursive: true,
     };
-    scene.ask(B, watch).expect("watched");
-    scene.ensemble.disconnect(scene.now, B);
-    scene.pass(Duration::from_secs(1));
-    scene
+    fixture.ask(B, watch).expect("watched");
+    fixture.ensemble.disconnect(fixture.now, B);
+    fixture.pass(Duration::from_secs(1));
+    fixture
         .ask(A, Operation::Write(vec![create("/a", false)]))
         .expect("made");
-    scene.pass(Duration::from_secs(1));
-    let changes = scene
+    fixture.pass(Duration::from_secs(1));
+    let changes = fixture
         .reported
         .iter()
         .filter(|(_, event)| matches!(event, EnsembleEvent::Changed(..)));

@@ -1,29 +1,30 @@
-//! Znodes, and what a transaction does to them.
+//! The znode tree, and how transactions are validated and applied.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
 use environment::{Change, EnsembleError, Stat, Write};
 
-/// One znode.
 #[derive(Clone, Debug, Default)]
 struct Znode {
     data: Bytes,
     stat: Stat,
     names: BTreeSet<String>,
-    /// How many children were ever made: the number that the next one gets in its name.
+    /// Number of children ever created, which is the next sequence number.
+    // RENAME made children_created
     made: i32,
 }
 
-/// A change that the leader has checked: it succeeds on every server.
+/// A change that the leader has validated, so it succeeds on every server.
 #[derive(Clone, Debug)]
+// RENAME Step ValidatedChange
 pub(super) enum Step {
     Create(String, Bytes, i64),
     Set(String, Bytes),
     Delete(String),
 }
 
-/// A tree of znodes after some transaction.
+/// The znodes as of a given transaction.
 #[derive(Clone, Debug)]
 pub(super) struct Tree {
     nodes: BTreeMap<String, Znode>,
@@ -70,7 +71,8 @@ impl Tree {
         owned.map(|(path, _)| path.clone()).collect()
     }
 
-    /// The changes of a write, if all of them can be made here one after the other, and what each leaves.
+    /// Validates a write without applying it. Returns its changes and the znode's stat after each.
+    // RENAME check validate
     pub(super) fn check(
         &self,
         zxid: i64,
@@ -96,7 +98,7 @@ impl Tree {
         Ok((changes, stats))
     }
 
-    /// Makes the changes of one transaction, and says what a watch sees of them, in order.
+    /// Applies a transaction and returns its watch events in order.
     pub(super) fn apply(&mut self, zxid: i64, changes: &[Step]) -> Vec<(String, Change)> {
         let mut seen = Vec::new();
         for change in changes {
@@ -148,15 +150,18 @@ impl Tree {
     }
 }
 
-/// What a write has come to so far, before it counts. None is a znode that is gone.
+/// The uncommitted effects of a write during validation. `None` in `touched` marks a deleted znode.
+// RENAME Scratch Overlay
 struct Scratch<'a> {
     tree: &'a Tree,
     touched: BTreeMap<String, Option<(Stat, usize)>>,
-    /// How many children parents have had by now.
+    /// The updated sequence counters, by parent.
+    // RENAME made children_created
     made: BTreeMap<String, i32>,
 }
 
 impl Scratch<'_> {
+    // RENAME look lookup
     fn look(&self, path: &str) -> Option<(Stat, usize)> {
         if let Some(touched) = self.touched.get(path) {
             return *touched;
@@ -167,24 +172,22 @@ impl Scratch<'_> {
             .map(|node| (node.stat, node.names.len()))
     }
 
-    fn count(&mut self, path: &str, more: bool) -> Result<(), EnsembleError> {
+    /// Adds `delta` to the child count of the parent of `path`.
+    fn adjust_child_count(&mut self, path: &str, delta: isize) -> Result<(), EnsembleError> {
         let Some((parent, _)) = parent_and_name(path) else {
             return Err(EnsembleError::Other(-8));
         };
         let (stat, count) = self.look(parent).ok_or(EnsembleError::NoNode)?;
-        if more && stat.owner != 0 {
+        if delta > 0 && stat.owner != 0 {
             // NoChildrenForEphemerals.
             return Err(EnsembleError::Other(-108));
         }
-        let count = if more {
-            count + 1
-        } else {
-            count.saturating_sub(1)
-        };
+        let count = count.saturating_add_signed(delta);
         self.touched.insert(parent.to_owned(), Some((stat, count)));
         Ok(())
     }
 
+    // RENAME made next_sequence_number
     fn made(&self, path: &str) -> i32 {
         let before = self.tree.nodes.get(path).map_or(0, |parent| parent.made);
         self.made.get(path).copied().unwrap_or(before)
@@ -200,7 +203,7 @@ impl Scratch<'_> {
         if self.look(path).is_some() {
             return Err(EnsembleError::NodeExists);
         }
-        self.count(path, true)?;
+        self.adjust_child_count(path, 1)?;
         if let Some((parent, _)) = parent_and_name(path) {
             self.made.insert(parent.to_owned(), self.made(parent) + 1);
         }
@@ -224,6 +227,7 @@ impl Scratch<'_> {
         }
     }
 
+    // RENAME step validate_write
     fn step(
         &mut self,
         zxid: i64,
@@ -262,7 +266,7 @@ impl Scratch<'_> {
                 if count > 0 {
                     return Err(EnsembleError::NotEmpty);
                 }
-                self.count(path, false)?;
+                self.adjust_child_count(path, -1)?;
                 self.touched.insert(path.clone(), None);
                 Ok((Some(Step::Delete(path.clone())), None))
             }

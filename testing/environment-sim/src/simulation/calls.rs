@@ -1,4 +1,4 @@
-//! Calls: dialling, and the dialling end of a connection.
+//! The client side of simulated connections: dialing, sending calls and delivering responses.
 
 use std::io::IoSlice;
 
@@ -11,9 +11,10 @@ use types::Instant;
 
 use super::{Happening, Simulation, Stirred};
 use crate::names::Address;
+use crate::network::Toward;
 use crate::process::{LinkId, NodeId, Outgoing};
 
-/// How a call has ended, for the trace.
+/// Formats the outcome of a call for the trace.
 fn summary(outcome: &Result<Response, CallError>) -> String {
     match outcome {
         Ok(response) => {
@@ -24,10 +25,10 @@ fn summary(outcome: &Result<Response, CallError>) -> String {
     }
 }
 
-/// Takes out all that waits to be sent. A file that cannot be read any more ends the connection: `None`.
+/// Takes the next chunk of pending data, so the caller must repeat it until the writer is empty.
+/// Returns `None` if a file range cannot be read.
 pub(super) fn drain(writer: &FrameWriter, mut advance: impl FnMut(u64)) -> Option<Bytes> {
     let mut all = Vec::new();
-    // One round: the caller repeats it until nothing is left.
     let mut slices = [IoSlice::new(&[]); 64];
     match writer.front(&mut slices) {
         Next::Nothing => {}
@@ -76,7 +77,7 @@ impl Simulation {
         }
         for (key, link) in closed {
             if let Some(link) = link {
-                self.send(link, true, None);
+                self.send(link, Toward::Server, None);
             }
             self.stirred.push_back(Stirred::Peer(id, key));
         }
@@ -86,6 +87,7 @@ impl Simulation {
         self.node(id)?.peers.get_mut(key)
     }
 
+    // RENAME look_at_peer poll_peer
     pub(super) fn look_at_peer(&mut self, id: NodeId, key: &PeerKey) {
         let (at, now) = (self.now, self.instant_of(id.process));
         let Some(peer) = self.peer(id, key) else {
@@ -112,7 +114,7 @@ impl Simulation {
                 Want::Hang => {
                     peer.dial += 1;
                     if let Some(link) = peer.link.take() {
-                        self.send(link, true, None);
+                        self.send(link, Toward::Server, None);
                     }
                 }
             }
@@ -163,7 +165,7 @@ impl Simulation {
             all.extend_from_slice(&bytes);
         }
         if !all.is_empty() {
-            self.send(link, true, Some(all.into()));
+            self.send(link, Toward::Server, Some(all.into()));
         }
     }
 
@@ -191,7 +193,9 @@ impl Simulation {
         self.schedule(at, happening);
     }
 
-    /// A dial arrives: accepted, refused, or lost with the machine or behind a cut.
+    /// Handles a connection attempt at its destination. It is accepted, refused, or dropped because
+    /// of a network partition or a machine that is down.
+    // RENAME on_dialled on_dial_arrived
     pub(super) fn on_dialled(&mut self, id: NodeId, key: PeerKey, dial: u64) {
         if self.peer(id, &key).is_none_or(|peer| peer.dial != dial) {
             return;
@@ -201,8 +205,8 @@ impl Simulation {
             .map(|there| there.process)
             .or_else(|| self.machine_of(&key));
         if let Some(host) = host {
-            let is_cut =
-                [true, false].map(|to_server| self.cuts.holds(id.process, host, to_server));
+            let is_cut = [Toward::Server, Toward::Client]
+                .map(|toward| self.cuts.holds(id.process, host, toward));
             let is_cut = is_cut.contains(&true);
             if is_cut || !self.process(host).machine_is_up {
                 return self.retry_dial(id, key, dial);
@@ -232,7 +236,7 @@ impl Simulation {
         self.schedule(at, Happening::Dialled(id, key, dial));
     }
 
-    /// The running node that listens where a peer is dialled.
+    /// Returns the running node that listens on a peer's endpoint.
     pub(super) fn listener_of(&self, key: &PeerKey) -> Option<NodeId> {
         let mut processes = self.processes.iter().enumerate();
         processes.find_map(|(process, candidate)| {
@@ -248,7 +252,7 @@ impl Simulation {
         })
     }
 
-    /// The machine that a host name stands for: the name of its process.
+    /// Returns the machine of a peer's host. A machine's host name is the name of its process.
     fn machine_of(&self, key: &PeerKey) -> Option<crate::ProcessId> {
         let place = self
             .processes
@@ -286,7 +290,7 @@ impl Simulation {
             }
             None => {
                 if let Some(link) = alive {
-                    self.send(link, true, None);
+                    self.send(link, Toward::Server, None);
                 }
             }
         }
@@ -297,7 +301,8 @@ impl Simulation {
         link.is_some_and(|link| link.client.process == link.server.process)
     }
 
-    /// A login of a process at others; none where it has no credentials.
+    /// Starts a SASL exchange, or returns `None` if the process has no credentials.
+    // RENAME begin_login sasl_client
     fn begin_login(&mut self, id: NodeId, key: &PeerKey) -> Option<Attempt> {
         let logins = self.process(id.process).logins.clone();
         if logins == NodeLogins::default() {
@@ -310,14 +315,15 @@ impl Simulation {
         logins.begin(key.role, &random)
     }
 
-    /// Has a process log in at others from now on.
+    /// Sets the credentials with which a process authenticates to others.
+    // RENAME log_in_with set_credentials
     pub fn log_in_with(&mut self, process: crate::ProcessId, logins: NodeLogins) {
         if let Some(process) = self.processes.get_mut(process.0) {
             process.logins = logins;
         }
     }
 
-    /// Bytes for the dialling end of a link, or its end.
+    /// Delivers bytes to the client of a link. `None` closes the connection.
     pub(super) fn deliver_to_client(
         &mut self,
         link: LinkId,

@@ -1,4 +1,4 @@
-//! The ensemble of a simulation, and which nodes are its clients.
+//! Connects simulated nodes to the ZooKeeper model.
 
 use std::collections::BTreeMap;
 
@@ -9,16 +9,19 @@ use super::{Happening, Simulation};
 use crate::process::NodeId;
 use crate::{Ensemble, EnsembleClient, EnsembleModel, ProcessId};
 
-/// An ensemble and its clients.
+/// The ZooKeeper model, and the node behind each of its clients.
+// RENAME Attached ZookeeperState
 pub(super) struct Attached {
     ensemble: Ensemble,
     nodes: BTreeMap<EnsembleClient, NodeId>,
-    /// When the next look is scheduled.
+    /// When the next poll is scheduled.
+    // RENAME looks_at next_poll_at
     looks_at: Instant,
 }
 
 impl Simulation {
-    /// Puts a ZooKeeper ensemble into the simulation: nodes that ask for one use it.
+    /// Adds a ZooKeeper ensemble, which all nodes in ZooKeeper mode will use.
+    // RENAME add_ensemble add_zookeeper
     pub fn add_ensemble(&mut self, model: EnsembleModel) {
         self.ensemble = Some(Attached {
             ensemble: Ensemble::new(model),
@@ -27,16 +30,15 @@ impl Simulation {
         });
     }
 
-    /// The ensemble of the simulation.
     #[must_use]
+    // RENAME ensemble zookeeper
     pub fn ensemble(&self) -> Option<&Ensemble> {
         self.ensemble.as_ref().map(|attached| &attached.ensemble)
     }
 
-    /// Does something to the ensemble, and lets nodes hear what comes of it.
-    ///
-    /// # Panics
-    /// When the simulation has none.
+    /// Calls `act` on the ZooKeeper model and schedules the resulting events. Panics if the
+    /// simulation has no ZooKeeper.
+    // RENAME with_ensemble with_zookeeper
     pub fn with_ensemble<T>(&mut self, act: impl FnOnce(&mut Ensemble, Instant) -> T) -> T {
         let now = self.now;
         let Some(attached) = &mut self.ensemble else {
@@ -47,21 +49,24 @@ impl Simulation {
         result
     }
 
-    /// The clients that the nodes of a process are.
+    /// Returns the ZooKeeper clients of a process's nodes.
     #[must_use]
+    // RENAME ensemble_clients zookeeper_clients
     pub fn ensemble_clients(&self, id: ProcessId) -> Vec<EnsembleClient> {
         let nodes = self.ensemble.iter().flat_map(|attached| &attached.nodes);
         let of_process = nodes.filter(|(_, node)| node.process == id);
         of_process.map(|(client, _)| *client).collect()
     }
 
-    /// Lets nothing pass between a process and the ensemble until then.
+    /// Partitions a process from ZooKeeper until `until`.
+    // RENAME cut_from_ensemble partition_from_zookeeper
     pub fn cut_from_ensemble(&mut self, id: ProcessId, until: Instant) {
         for client in self.ensemble_clients(id) {
             self.with_ensemble(|ensemble, now| ensemble.cut(now, client, until));
         }
     }
 
+    // RENAME vanish_from_ensemble crash_zookeeper_clients
     pub(super) fn vanish_from_ensemble(&mut self, id: ProcessId) {
         for client in self.ensemble_clients(id) {
             self.with_ensemble(|ensemble, now| ensemble.vanish(now, client));
@@ -71,6 +76,7 @@ impl Simulation {
         }
     }
 
+    // RENAME ask_ensemble send_to_zookeeper
     pub(super) fn ask_ensemble(&mut self, id: NodeId, request: EnsembleRequest) {
         let now = self.now;
         let Some(attached) = &mut self.ensemble else {
@@ -80,7 +86,7 @@ impl Simulation {
             }
             return;
         };
-        // Runs and nodes are few; a process that starts again is another client.
+        // Run and node numbers are small. Including the run makes a restarted process a new client.
         let number = (id.process.0 as u64) << 40 | id.run << 8 | id.node as u64;
         let client = EnsembleClient(number);
         attached.nodes.insert(client, id);
@@ -88,6 +94,7 @@ impl Simulation {
         self.expect_ensemble();
     }
 
+    // RENAME expect_ensemble schedule_zookeeper_poll
     fn expect_ensemble(&mut self) {
         let now = self.now;
         let Some(attached) = &mut self.ensemble else {
@@ -100,6 +107,7 @@ impl Simulation {
         }
     }
 
+    // RENAME look_at_ensemble poll_zookeeper
     pub(super) fn look_at_ensemble(&mut self) {
         let now = self.now;
         let Some(attached) = &mut self.ensemble else {

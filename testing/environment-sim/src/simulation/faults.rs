@@ -1,4 +1,4 @@
-//! What the caller may have go wrong. Each leaves a line in the trace.
+//! The faults that a test can inject. They are recorded in the trace.
 
 use std::num::NonZeroU32;
 use std::path::Path;
@@ -9,12 +9,12 @@ use crate::process::LinkId;
 use crate::{DiskCopy, DiskDamage, DiskDelay, DiskFault, NameServer, NetworkSettings, ProcessId};
 
 impl Simulation {
-    /// Sets how the network behaves from now on.
+    /// Replaces the network's latency and fault rates.
     pub fn set_network(&mut self, network: NetworkSettings) {
         self.settings.network = network;
     }
 
-    /// Stops a process for a while, as by SIGSTOP: nothing happens in it until then, and its connections stay.
+    /// Pauses a process as SIGSTOP does. It handles no events, but its connections stay open.
     pub fn pause(&mut self, id: ProcessId, duration: Duration) {
         let until = self.now + duration;
         let process = self.process_mut(id);
@@ -26,7 +26,7 @@ impl Simulation {
         );
     }
 
-    /// Lets a paused process go on, as by SIGCONT.
+    /// Resumes a paused process as SIGCONT does.
     pub fn resume_paused(&mut self, id: ProcessId) {
         let now = self.now;
         let process = self.process_mut(id);
@@ -39,7 +39,7 @@ impl Simulation {
         }
     }
 
-    /// Has a process take so long over everything that happens to it, from now on.
+    /// Makes a process take `slowness` to handle each event.
     pub fn set_slowness(&mut self, id: ProcessId, slowness: Duration) {
         self.process_mut(id).slowness = slowness;
         self.trace.line(
@@ -51,7 +51,9 @@ impl Simulation {
         );
     }
 
-    /// Cuts one way between two processes: what is sent waits until it is healed.
+    /// Partitions the network in one direction. Data sent from `from` to `to` is held until the
+    /// partition heals.
+    // RENAME cut partition_one_way
     pub fn cut(&mut self, from: ProcessId, to: ProcessId) {
         self.trace
             .line(self.now, &format_args!("cut {from} -> {to}"));
@@ -109,7 +111,8 @@ impl Simulation {
         self.names.set_server(id, server);
     }
 
-    /// Heals one way between two processes; what waited before the cut goes on.
+    /// Heals a one-way partition and delivers the held data.
+    // RENAME heal_way heal_one_way
     pub fn heal_way(&mut self, from: ProcessId, to: ProcessId) {
         self.trace
             .line(self.now, &format_args!("heal {from} -> {to}"));
@@ -117,7 +120,7 @@ impl Simulation {
         self.release();
     }
 
-    /// Ends all cuts, blocks and bandwidth limits; what waited before them goes on.
+    /// Removes all partitions, blocks and limits, and delivers the held data.
     pub fn heal(&mut self) {
         self.trace.line(self.now, &format_args!("heal"));
         self.expedite_limited_routes();
@@ -125,7 +128,7 @@ impl Simulation {
         self.release();
     }
 
-    /// Ends all connections between two processes, as by a reset.
+    /// Resets all connections between two processes.
     pub fn break_links(&mut self, one: ProcessId, other: ProcessId) {
         self.trace
             .line(self.now, &format_args!("reset {one} - {other}"));
@@ -145,7 +148,7 @@ impl Simulation {
         self.settle();
     }
 
-    /// Sets the wall clock of a process wrong.
+    /// Offsets the wall clock of a process by `error_ms`.
     pub fn set_wall_error_ms(&mut self, id: ProcessId, error_ms: i64) {
         self.process(id).clock.set_wall_error_ms(error_ms);
         self.trace.line(
@@ -154,7 +157,7 @@ impl Simulation {
         );
     }
 
-    /// Lets the clocks of a process gain so many parts in a million, or lose them.
+    /// Sets the clock drift of a process in parts per million.
     pub fn set_drift(&mut self, id: ProcessId, per_million: i64) {
         self.process(id).clock.set_drift(per_million);
         self.trace.line(
@@ -163,7 +166,7 @@ impl Simulation {
         );
     }
 
-    /// Makes the next operations of a kind fail on the disk of a process.
+    /// Makes the next matching operations fail on a process's disk.
     pub fn inject(&mut self, id: ProcessId, fault: DiskFault) {
         self.trace.line(
             self.now,
@@ -175,14 +178,14 @@ impl Simulation {
         self.process(id).disk.inject(fault);
     }
 
-    /// Sets how slow the disk of a process is. What it does in line delays everything that happens to the process.
+    /// Slows down a process's disk. Its synchronous operations stall the whole process.
     pub fn set_disk_delay(&mut self, id: ProcessId, delay: DiskDelay) {
         self.trace
             .line(self.now, &format_args!("disk of {id}: {delay:?}"));
         self.process(id).disk.set_delay(delay);
     }
 
-    /// Leaves so much space on the disk of a process, beyond what is in use.
+    /// Limits the free space on a process's disk to `space` bytes.
     pub fn set_disk_space(&mut self, id: ProcessId, space: u64) {
         self.trace.line(
             self.now,
@@ -191,10 +194,8 @@ impl Simulation {
         self.process(id).disk.set_space(space);
     }
 
-    /// Damages a file on the disk of a process.
-    ///
-    /// # Errors
-    /// When there is no such file or range.
+    /// Corrupts a file on a process's disk. Fails if the file or range does not exist.
+    // RENAME damage corrupt_file
     pub fn damage(
         &mut self,
         id: ProcessId,
@@ -208,12 +209,9 @@ impl Simulation {
         self.process(id).disk.damage(path, damage)
     }
 
-    /// Puts back a copy of the disk of a process that does not run.
-    ///
-    /// # Panics
-    /// When the process runs.
+    /// Restores a backup of a process's disk. Panics if the process is running.
     pub fn restore_disk(&mut self, id: ProcessId, copy: &DiskCopy) {
-        assert!(!self.is_running(id), "{id} runs");
+        assert!(!self.is_running(id), "{id} is still running");
         self.trace.line(
             self.now,
             &format_args!("disk of {id}: an old copy is restored"),
@@ -221,12 +219,9 @@ impl Simulation {
         self.process(id).disk.restore(copy);
     }
 
-    /// Puts an empty disk into the machine of a process that does not run.
-    ///
-    /// # Panics
-    /// When the process runs.
+    /// Replaces a process's disk with an empty one. Panics if the process is running.
     pub fn lose_disk(&mut self, id: ProcessId) {
-        assert!(!self.is_running(id), "{id} runs");
+        assert!(!self.is_running(id), "{id} is still running");
         self.trace.line(
             self.now,
             &format_args!("disk of {id}: lost, an empty one is put in"),
@@ -239,17 +234,14 @@ impl Simulation {
     /// # Panics
     /// If the process is running.
     pub fn remount(&mut self, id: ProcessId) {
-        assert!(!self.is_running(id), "{id} runs");
+        assert!(!self.is_running(id), "{id} is still running");
         self.trace
             .line(self.now, &format_args!("disk of {id}: remounted"));
         let mut random = self.random.fork(0x000c_4a55);
         self.process(id).disk.remount(&mut random);
     }
 
-    /// Removes a file from the disk of a process that does not run.
-    ///
-    /// # Errors
-    /// When there is none.
+    /// Deletes a file from the disk of a stopped process.
     pub fn lose_file(&mut self, id: ProcessId, path: &Path) -> std::io::Result<()> {
         self.trace.line(
             self.now,

@@ -1,4 +1,4 @@
-//! Flushes and other jobs on disks, off the node's thread.
+//! Asynchronous flushes and other disk jobs.
 
 use std::io;
 use std::sync::Arc;
@@ -12,7 +12,7 @@ use crate::SimFile;
 use crate::disk::Flushing;
 use crate::process::NodeId;
 
-/// What a disk is busy with.
+/// Asynchronous work in progress.
 pub(crate) enum DiskWork {
     Flush(Vec<(Arc<dyn File>, Option<Flushing>)>),
     Job(Arc<dyn Job>),
@@ -82,7 +82,7 @@ impl Simulation {
 
     pub(super) fn end_disk_work(&mut self, id: NodeId, job: JobId, work: DiskWork) {
         if self.node(id).is_none() {
-            // The machine may be up: whether a flush went on is as uncertain as the rest.
+            // The process is gone, so the flush may or may not have reached the disk.
             return;
         }
         let thread = work.thread();
@@ -97,7 +97,7 @@ impl Simulation {
         self.trace
             .line(self.now, &format_args!("{name} flushed {}{went}", job.0));
         let (event, operations) = (Event::Ran(job, result), Operations::of(&activity));
-        // A flush has waited for the disk before it took effect.
+        // A flush has already waited for the disk latency, before it took effect.
         if thread != Thread::Flush && self.takes_time(id, operations) {
             let completion = Happening::Deliver(id, thread, Trigger::Completion, event);
             let blocks = (thread == Thread::Job).then_some(thread);

@@ -1,4 +1,4 @@
-//! Established connections: what travels on them, and their accepting end.
+//! Established connections: data delivery, connection failures, and the server side.
 
 use std::time::Duration;
 
@@ -10,24 +10,23 @@ use types::Instant;
 
 use super::calls::drain;
 use super::{Happening, Simulation, Stirred};
-use crate::ProcessId;
-use crate::network::{Direction, Parcel, route};
+use crate::network::{Direction, Parcel, Toward, route};
 use crate::process::{Link, LinkId, NodeId};
+use crate::{Crash, ProcessId};
 
 /// The unit in which data arrives on a route with limited bandwidth.
 const PACKET_BYTES: usize = 4 << 10;
 
 impl Link {
-    fn direction(&mut self, to_server: bool) -> &mut Direction {
-        if to_server {
-            &mut self.to_server
-        } else {
-            &mut self.to_client
+    fn direction(&mut self, toward: Toward) -> &mut Direction {
+        match toward {
+            Toward::Server => &mut self.to_server,
+            Toward::Client => &mut self.to_client,
         }
     }
 
-    fn route(&self, to_server: bool) -> (ProcessId, ProcessId) {
-        route(self.client.process, self.server.process, to_server)
+    fn route(&self, toward: Toward) -> (ProcessId, ProcessId) {
+        route(self.client.process, self.server.process, toward)
     }
 }
 
@@ -74,8 +73,8 @@ impl Simulation {
         id
     }
 
-    /// Sends bytes, or the end of the connection.
-    pub(super) fn send(&mut self, id: LinkId, to_server: bool, bytes: Option<Bytes>) {
+    /// Sends bytes, or closes the connection if `bytes` is `None`.
+    pub(super) fn send(&mut self, id: LinkId, toward: Toward, bytes: Option<Bytes>) {
         let now = self.now;
         let Some(link) = self.links.get_mut(&id) else {
             return;
@@ -86,22 +85,22 @@ impl Simulation {
             self.trace.line(now, &format_args!("link {id} breaks"));
             match self.random.below(2) {
                 0 => self.break_link(id),
-                _ if to_server => self.break_for_client(id, bytes),
+                _ if toward == Toward::Server => self.break_for_client(id, bytes),
                 _ => self.break_for_server(id),
             }
             return;
         }
-        let (size, receiver) = (
-            bytes.as_ref().map_or(0, Bytes::len),
-            link.route(to_server).1,
-        );
+        let (size, receiver) = (bytes.as_ref().map_or(0, Bytes::len), link.route(toward).1);
         let stalls = !same_process
             && (self.random.chance(network.stall_per_million)
                 || self.cuts.is_too_large(receiver, size));
-        let direction = link.direction(to_server);
+        let direction = link.direction(toward);
         if stalls && !direction.is_silent {
             direction.is_silent = true;
-            let way = if to_server { "to" } else { "from" };
+            let way = match toward {
+                Toward::Server => "to",
+                Toward::Client => "from",
+            };
             self.trace.line(
                 now,
                 &format_args!("link {id} falls silent {way} its server"),
@@ -119,24 +118,24 @@ impl Simulation {
             None => vec![Parcel::End],
         };
         for parcel in parcels {
-            self.dispatch(id, to_server, parcel);
+            self.dispatch(id, toward, parcel);
         }
     }
 
-    /// Puts something on its way, in packets if the bandwidth is limited.
-    pub(super) fn dispatch(&mut self, id: LinkId, to_server: bool, parcel: Parcel) {
-        match (self.time_per_byte(id, to_server), parcel) {
+    /// Schedules the delivery of a packet, splitting it further if the bandwidth is limited.
+    pub(super) fn dispatch(&mut self, id: LinkId, toward: Toward, parcel: Parcel) {
+        match (self.time_per_byte(id, toward), parcel) {
             (Some(time_per_byte), Parcel::Bytes(mut bytes)) => {
                 while !bytes.is_empty() {
                     let packet = bytes.split_to(bytes.len().min(PACKET_BYTES));
                     let duration = time_per_byte * u32::try_from(packet.len()).unwrap_or(u32::MAX);
                     if let Some(link) = self.links.get_mut(&id) {
-                        link.direction(to_server).occupy(self.now, duration);
+                        link.direction(toward).occupy(self.now, duration);
                     }
-                    self.schedule_arrival(id, to_server, Parcel::Bytes(packet));
+                    self.schedule_arrival(id, toward, Parcel::Bytes(packet));
                 }
             }
-            (_, parcel) => self.schedule_arrival(id, to_server, parcel),
+            (_, parcel) => self.schedule_arrival(id, toward, parcel),
         }
     }
 
@@ -144,12 +143,12 @@ impl Simulation {
     ///
     /// A message gets an equal share with the connections that are busy on its route when it is
     /// sent, and keeps that share.
-    fn time_per_byte(&self, id: LinkId, to_server: bool) -> Option<Duration> {
-        let route = self.links.get(&id)?.route(to_server);
+    fn time_per_byte(&self, id: LinkId, toward: Toward) -> Option<Duration> {
+        let route = self.links.get(&id)?.route(toward);
         let bytes_per_second = self.cuts.bandwidth(route)?;
         let is_busy = |link: &Link| {
-            (link.route(true) == route && link.to_server.is_busy(self.now))
-                || (link.route(false) == route && link.to_client.is_busy(self.now))
+            (link.route(Toward::Server) == route && link.to_server.is_busy(self.now))
+                || (link.route(Toward::Client) == route && link.to_client.is_busy(self.now))
         };
         let others = self
             .links
@@ -163,39 +162,38 @@ impl Simulation {
     pub(super) fn expedite_limited_routes(&mut self) {
         let mut scheduled = std::mem::take(&mut self.heap).into_vec();
         for std::cmp::Reverse(next) in &mut scheduled {
-            let (id, to_server) = match next.happening {
-                Happening::ToServer(id, _) => (id, true),
-                Happening::ToClient(id, _) => (id, false),
+            let (id, toward) = match next.happening {
+                Happening::ToServer(id, _) => (id, Toward::Server),
+                Happening::ToClient(id, _) => (id, Toward::Client),
                 _ => continue,
             };
             if let Some(link) = self.links.get_mut(&id)
-                && self.cuts.bandwidth(link.route(to_server)).is_some()
+                && self.cuts.bandwidth(link.route(toward)).is_some()
             {
-                link.direction(to_server).drain_by(self.now);
+                link.direction(toward).drain_by(self.now);
                 next.at = self.now;
             }
         }
         self.heap = scheduled.into();
     }
 
-    fn schedule_arrival(&mut self, id: LinkId, to_server: bool, parcel: Parcel) {
+    fn schedule_arrival(&mut self, id: LinkId, toward: Toward, parcel: Parcel) {
         let Some(link) = self.links.get_mut(&id) else {
             return;
         };
-        let direction = link.direction(to_server);
+        let direction = link.direction(toward);
         let at = direction.arrival(self.now + self.settings.network.delay(&mut self.random));
-        let happening = if to_server {
-            Happening::ToServer(id, parcel)
-        } else {
-            Happening::ToClient(id, parcel)
+        let happening = match toward {
+            Toward::Server => Happening::ToServer(id, parcel),
+            Toward::Client => Happening::ToClient(id, parcel),
         };
         self.schedule(at, happening);
     }
 
-    /// Tells the dialling end that the connection ended, while what it sent is still under way.
+    /// Breaks a connection so that the client sees it close while its request is still delivered.
     fn break_for_client(&mut self, id: LinkId, bytes: Option<Bytes>) {
         for parcel in bytes.map(Parcel::Bytes).into_iter().chain([Parcel::End]) {
-            self.dispatch(id, true, parcel);
+            self.dispatch(id, Toward::Server, parcel);
         }
         if let Some(link) = self.links.get_mut(&id) {
             link.to_client.is_silent = true;
@@ -204,17 +202,18 @@ impl Simulation {
         }
     }
 
-    /// The accepting end takes the connection for ended; the other hears of it later, without the answer.
+    /// Breaks a connection at the server. The response is lost, and the client sees the close
+    /// later.
     fn break_for_server(&mut self, id: LinkId) {
         if let Some(link) = self.links.get_mut(&id) {
             link.closed = true;
             let server = link.server;
-            self.dispatch(id, false, Parcel::End);
+            self.dispatch(id, Toward::Client, Parcel::End);
             self.on(server, Event::Disconnected(ConnectionId(id)));
         }
     }
 
-    /// Ends a connection for both, at once; what was under way is lost.
+    /// Closes both ends of a connection immediately, losing the data in flight.
     pub(super) fn break_link(&mut self, id: LinkId) {
         let Some(link) = self.links.remove(&id) else {
             return;
@@ -223,21 +222,27 @@ impl Simulation {
         self.on(link.server, Event::Disconnected(ConnectionId(id)));
     }
 
-    /// One end of a link dies with its process. The other hears of it, if anybody is left to tell.
-    pub(super) fn drop_end(&mut self, id: LinkId, dead: ProcessId, tells: bool) {
+    /// Handles the crash of one end of a link. The other end is notified unless the whole machine
+    /// has crashed.
+    pub(super) fn drop_end(&mut self, id: LinkId, dead: ProcessId, crash: Crash) {
         let Some(link) = self.links.get(&id) else {
             return;
         };
         let (client, server) = (link.client.process, link.server.process);
         if client == server {
             self.links.remove(&id);
-        } else if tells {
+        } else if crash == Crash::Process {
             if server == dead {
                 self.mark_closed(id);
             }
-            self.send(id, client == dead, None);
+            let toward = if client == dead {
+                Toward::Server
+            } else {
+                Toward::Client
+            };
+            self.send(id, toward, None);
         }
-        // Untold, the link stays: its living end finds out by its own deadlines.
+        // Otherwise the link stays open, and the surviving end must time out.
     }
 
     fn mark_closed(&mut self, id: LinkId) {
@@ -246,13 +251,14 @@ impl Simulation {
         }
     }
 
-    /// Parcels that meet a cut wait before it, in their order.
-    fn hold(&mut self, id: LinkId, to_server: bool, parcel: Parcel) -> Option<Parcel> {
+    /// Returns the packet if it can be delivered. Otherwise queues it until the partition heals.
+    // RENAME hold hold_if_partitioned
+    fn hold(&mut self, id: LinkId, toward: Toward, parcel: Parcel) -> Option<Parcel> {
         let link = self.links.get_mut(&id)?;
         let is_cut = self
             .cuts
-            .holds(link.client.process, link.server.process, to_server);
-        let direction = link.direction(to_server);
+            .holds(link.client.process, link.server.process, toward);
+        let direction = link.direction(toward);
         if is_cut || !direction.held.is_empty() {
             direction.held.push_back(parcel);
             return None;
@@ -260,29 +266,30 @@ impl Simulation {
         Some(parcel)
     }
 
-    /// What waited before a cut that is no more goes on.
+    /// Sends the held packets on routes that are no longer partitioned.
+    // RENAME release release_held_packets
     pub(super) fn release(&mut self) {
         let ids: Vec<LinkId> = self.links.keys().copied().collect();
         for id in ids {
-            for to_server in [true, false] {
+            for toward in [Toward::Server, Toward::Client] {
                 let Some(link) = self.links.get_mut(&id) else {
                     continue;
                 };
                 if self
                     .cuts
-                    .holds(link.client.process, link.server.process, to_server)
+                    .holds(link.client.process, link.server.process, toward)
                 {
                     continue;
                 }
-                for parcel in std::mem::take(&mut link.direction(to_server).held) {
-                    self.dispatch(id, to_server, parcel);
+                for parcel in std::mem::take(&mut link.direction(toward).held) {
+                    self.dispatch(id, toward, parcel);
                 }
             }
         }
     }
 
     pub(super) fn on_to_server(&mut self, id: LinkId, parcel: Parcel) {
-        let Some(parcel) = self.hold(id, true, parcel) else {
+        let Some(parcel) = self.hold(id, Toward::Server, parcel) else {
             return;
         };
         let Some(link) = self.links.get_mut(&id) else {
@@ -294,7 +301,7 @@ impl Simulation {
             Parcel::Bytes(bytes) => {
                 link.unread.extend_from_slice(&bytes);
                 if self.node(server).is_none() {
-                    // A machine that came back knows nothing of the connection.
+                    // A restarted machine does not know the connection and resets it.
                     if self.process(server.process).machine_is_up {
                         self.links.remove(&id);
                         self.deliver_to_client(id, client, &key, None);
@@ -311,7 +318,7 @@ impl Simulation {
     }
 
     pub(super) fn on_to_client(&mut self, id: LinkId, parcel: Parcel) {
-        let Some(parcel) = self.hold(id, false, parcel) else {
+        let Some(parcel) = self.hold(id, Toward::Client, parcel) else {
             return;
         };
         let Some(link) = self.links.get(&id) else {
@@ -319,7 +326,7 @@ impl Simulation {
         };
         let (client, key, server) = (link.client, link.key.clone(), link.server);
         if self.node(client).is_none() {
-            // A machine that came back knows nothing of the connection.
+            // A restarted machine does not know the connection and resets it.
             if self.process(client.process).machine_is_up {
                 self.links.remove(&id);
                 self.on(server, Event::Disconnected(ConnectionId(id)));
@@ -335,7 +342,9 @@ impl Simulation {
         }
     }
 
-    /// The accepting end takes in, answers and sends what it can.
+    /// Lets the server side read, handle requests and send responses until it makes no more
+    /// progress.
+    // RENAME look_at_link poll_link
     pub(super) fn look_at_link(&mut self, id: LinkId) {
         loop {
             let at = self.now;
@@ -385,7 +394,7 @@ impl Simulation {
             if let Some(reason) = link.machine.closing() {
                 self.trace
                     .line(at, &format_args!("link {id} closed: {reason}"));
-                self.send(id, false, None);
+                self.send(id, Toward::Client, None);
                 self.on(server, Event::Disconnected(ConnectionId(id)));
                 return;
             }
@@ -439,7 +448,7 @@ impl Simulation {
         }
         let any = !all.is_empty();
         if any {
-            self.send(id, false, Some(all.into()));
+            self.send(id, Toward::Client, Some(all.into()));
         }
         any
     }

@@ -1,4 +1,4 @@
-//! Processes come and go.
+//! Starts, stops and crashes simulated processes.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
@@ -13,7 +13,7 @@ use crate::process::{LinkId, NodeId, Process, RunningNode};
 use crate::{Crash, NodeSpec, Ports, ProcessId, SimClock, SimDisk, SimEntropy};
 
 impl Simulation {
-    /// Adds a machine with an empty disk; its process does not run yet.
+    /// Adds a machine with an empty disk. Its process is not started yet.
     pub fn add_process(&mut self, name: &str) -> ProcessId {
         let random = self.random.fork(0x000d_15c5);
         self.processes.push(Process {
@@ -35,7 +35,8 @@ impl Simulation {
         ProcessId(self.processes.len() - 1)
     }
 
-    /// What a process is to be built from.
+    /// Returns the environment in which to create the nodes of a process.
+    // RENAME ports environment
     pub fn ports(&mut self, id: ProcessId) -> Ports {
         let entropy = SimEntropy::new(self.random.fork(id.0 as u64));
         let process = self.process(id);
@@ -46,14 +47,11 @@ impl Simulation {
         }
     }
 
-    /// Starts a process.
-    ///
-    /// # Panics
-    /// When it runs already, or has no node.
+    /// Starts a process. Panics if it is already running or `nodes` is empty.
     pub fn start(&mut self, id: ProcessId, mut nodes: Vec<NodeSpec>) {
         assert!(
             !self.is_running(id) && !nodes.is_empty(),
-            "{id} runs already, or nothing is to run"
+            "{id} is already running, or has no nodes"
         );
         let budget = Arc::new(Budget::new(self.settings.request_bytes_in_flight_max));
         let firsts: Vec<_> = nodes
@@ -97,7 +95,7 @@ impl Simulation {
         self.settle();
     }
 
-    /// Ends a process, or its whole machine. Its disk keeps what such a crash leaves.
+    /// Crashes a process or its whole machine.
     pub fn crash(&mut self, id: ProcessId, crash: Crash) {
         self.trace.line(
             self.now,
@@ -106,6 +104,7 @@ impl Simulation {
         self.end(id, crash);
     }
 
+    // RENAME end terminate
     pub(super) fn end(&mut self, id: ProcessId, crash: Crash) {
         let links: Vec<LinkId> = self
             .links
@@ -114,8 +113,8 @@ impl Simulation {
             .map(|(link, _)| *link)
             .collect();
         for link in links {
-            // The other end of a dead process hears of it at once; a dead machine says nothing.
-            self.drop_end(link, id, crash == Crash::Process);
+            // The kernel closes the sockets of a dead process, but a dead machine sends nothing.
+            self.drop_end(link, id, crash);
         }
         self.vanish_from_ensemble(id);
         let mut random = self.random.fork(0x000c_4a54);
@@ -129,7 +128,7 @@ impl Simulation {
         self.settle();
     }
 
-    /// Asks one node of a process to stop: the nodes of a process are numbered as they were given.
+    /// Asks a node to shut down. `node` is its index in the list passed to [`Self::start`].
     pub fn stop(&mut self, id: ProcessId, node: usize) {
         let run = self.process(id).run;
         let node = NodeId {
@@ -143,7 +142,7 @@ impl Simulation {
         self.schedule(self.now, Happening::Stop(node));
     }
 
-    /// Whether a node of a process has said that it stopped.
+    /// Returns whether a node has completed its shutdown or is not running.
     #[must_use]
     pub fn has_stopped(&self, id: ProcessId, node: usize) -> bool {
         self.process(id)

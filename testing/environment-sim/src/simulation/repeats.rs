@@ -1,27 +1,31 @@
-//! Requests that come once more: sent on a connection that was given up, overtaken by those that replaced it, and late.
+//! Delivers old requests again. This models a request that was delayed on an abandoned connection
+//! and arrives after its retry.
 
 use bytes::{Bytes, BytesMut};
 use peers::PeerKey;
 
 use super::Simulation;
 use crate::ProcessId;
-use crate::network::Parcel;
+use crate::network::{Parcel, Toward};
 use crate::process::{LinkId, NodeId};
 
-/// A request that was taken in.
+/// A request that a server has received.
+// RENAME Arrived RecordedRequest
 pub(super) struct Arrived {
     client: ProcessId,
     key: PeerKey,
     bytes: Bytes,
 }
 
-/// So many are remembered.
+/// Maximum number of recorded requests.
+// RENAME ARRIVED_MAX RECORDED_REQUESTS_MAX
 const ARRIVED_MAX: usize = 32;
-/// No run of a process has this number: nobody waits for the answer.
+/// A run number that no process has, so that the response is discarded.
 const NO_RUN: u64 = u64::MAX;
 
 impl Simulation {
-    /// Remembers a request, if it is of those that may come again; returns a digest of it.
+    /// Records a request if its API may be repeated. Returns the request's digest.
+    // RENAME remember record_request
     pub(super) fn remember(&mut self, id: LinkId, bytes: &Bytes) -> u64 {
         let digest = crate::trace::digest(0, bytes);
         let code = bytes.first_chunk().map(|code| i16::from_be_bytes(*code));
@@ -41,8 +45,8 @@ impl Simulation {
         digest
     }
 
-    /// Has the requests that are remembered come once more, each on a connection of its own, wherever somebody listens still.
-    /// Says how many came.
+    /// Sends each recorded request again on a new connection, if its listener is still up. Returns
+    /// the number of requests sent.
     pub fn repeat_requests(&mut self) -> usize {
         let mut count = 0;
         let arrived = std::mem::take(&mut self.arrived);
@@ -60,7 +64,7 @@ impl Simulation {
             let mut frame = BytesMut::with_capacity(bytes.len() + 4);
             frame.extend_from_slice(&len.to_be_bytes());
             frame.extend_from_slice(bytes);
-            self.dispatch(link, true, Parcel::Bytes(frame.freeze()));
+            self.dispatch(link, Toward::Server, Parcel::Bytes(frame.freeze()));
             count += 1;
         }
         self.arrived = arrived;

@@ -1,4 +1,5 @@
-//! A register that keeps numbers on its disk, and a client that writes them, over all faults.
+//! Tests the simulation with a minimal server that stores numbers on disk and a client that writes
+//! them.
 
 use std::collections::BTreeSet;
 use std::io;
@@ -19,10 +20,12 @@ mod network_faults;
 
 const PATH: &str = "/data/register";
 
-/// The last ticket, and the answers that wait for theirs.
+/// The last job ID, and the responses that are waiting for their flush.
+// RENAME Parked PendingResponses
 type Parked = (u64, BTreeMap<u64, (RequestId, Bytes)>);
 
-/// Appends eight bytes of each request to its file, and answers when they are flushed (or at once).
+/// Appends eight bytes of each request to a file. Responds after a flush, or immediately if
+/// `flushes` is false.
 struct Register {
     disk: SimDisk,
     flushes: bool,
@@ -51,12 +54,12 @@ impl Node for Register {
         let file = open(&self.disk);
         let end = file.len().expect("known") / 8 * 8;
         file.write_all_at(&[&request[8..16]], end).expect("written");
-        // The answer begins with the correlation id.
+        // The response must start with the correlation ID.
         let answer = request.slice(4..);
         if !self.flushes {
             return Reply::Now(Frame::from(answer));
         }
-        let mut state = self.state.lock().expect("sound");
+        let mut state = self.state.lock().expect("not poisoned");
         state.0 += 1;
         let ticket = state.0;
         state.1.insert(ticket, (id, answer));
@@ -67,7 +70,9 @@ impl Node for Register {
     fn on(&self, _: Now, event: Event, out: &mut Vec<Output>) {
         match event {
             Event::Ran(ticket, Ok(())) => {
-                if let Some((id, answer)) = self.state.lock().expect("sound").1.remove(&ticket.0) {
+                if let Some((id, answer)) =
+                    self.state.lock().expect("not poisoned").1.remove(&ticket.0)
+                {
                     out.push(Output::Reply(id, Reply::Now(Frame::from(answer))));
                 }
             }
@@ -81,20 +86,21 @@ impl Node for Register {
 }
 
 #[derive(Default)]
+// RENAME Written ClientStats
 struct Written {
     next: u64,
     acknowledged: BTreeSet<u64>,
     errors: BTreeMap<String, u32>,
 }
 
-/// Writes one number after the other, three at a time.
+/// Writes consecutive numbers, three at a time.
 struct Client {
     written: Arc<Mutex<Written>>,
 }
 
 impl Client {
     fn write(&self, now: Now, out: &mut Vec<Output>) {
-        let mut written = self.written.lock().expect("sound");
+        let mut written = self.written.lock().expect("not poisoned");
         written.next += 1;
         let number = written.next;
         let mut request = vec![0; 4];
@@ -129,7 +135,7 @@ impl Node for Client {
 
     fn on(&self, now: Now, event: Event, out: &mut Vec<Output>) {
         if let Event::Called(id, outcome) = event {
-            let mut written = self.written.lock().expect("sound");
+            let mut written = self.written.lock().expect("not poisoned");
             match outcome {
                 Ok(answer) => {
                     assert_eq!(answer.frame[4..], id.0.to_be_bytes());
@@ -244,7 +250,7 @@ impl History {
             .collect();
         self.written
             .lock()
-            .expect("sound")
+            .expect("not poisoned")
             .acknowledged
             .difference(&kept)
             .copied()
@@ -253,7 +259,7 @@ impl History {
 }
 
 #[test]
-fn the_same_seed_gives_the_same_history() {
+fn same_seed_produces_same_history() {
     let (first, second) = (
         history(7, true, Crash::Machine),
         history(7, true, Crash::Machine),
@@ -277,12 +283,12 @@ fn the_same_seed_gives_the_same_history() {
 }
 
 #[test]
-fn what_was_flushed_before_it_was_acknowledged_survives_all_crashes() {
+fn writes_flushed_before_ack_survive_machine_crashes() {
     let mut errors: BTreeMap<String, u32> = BTreeMap::new();
     for seed in 0..30 {
         let history = history(seed, true, Crash::Machine);
         assert_eq!(history.lost(), Vec::<u64>::new(), "seed {seed}");
-        let written = history.written.lock().expect("sound");
+        let written = history.written.lock().expect("not poisoned");
         assert!(
             written.acknowledged.len() > 200,
             "{} acknowledged",
@@ -300,15 +306,15 @@ fn what_was_flushed_before_it_was_acknowledged_survives_all_crashes() {
 }
 
 #[test]
-fn what_was_not_flushed_survives_a_process_and_not_always_a_machine() {
+fn unflushed_writes_survive_process_crash_but_not_machine_crash() {
     assert!((0..10).all(|seed| history(seed, false, Crash::Process).lost().is_empty()));
     assert!((0..10).any(|seed| !history(seed, false, Crash::Machine).lost().is_empty()));
 }
 
 #[test]
-fn nobody_there_is_refused_while_the_machine_is_up() {
+fn dial_to_crashed_process_on_live_machine_is_refused() {
     let history = history(3, true, Crash::Process);
-    let written = history.written.lock().expect("sound");
+    let written = history.written.lock().expect("not poisoned");
     assert!(
         written.errors.contains_key("Refused"),
         "{:?}",
@@ -317,7 +323,7 @@ fn nobody_there_is_refused_while_the_machine_is_up() {
 }
 
 #[test]
-fn a_failed_flush_ends_the_process_and_the_trace_says_so() {
+fn exit_after_failed_flush_is_recorded_in_trace() {
     let mut simulation = Simulation::new(SimulationSettings {
         keeps_trace: true,
         ..SimulationSettings::default()
@@ -356,7 +362,8 @@ fn a_failed_flush_ends_the_process_and_the_trace_says_so() {
     );
 }
 
-/// A register and its client, for as long as `run` wants.
+/// Starts a register and a client and calls `run`. Returns the number of calls with each outcome.
+// RENAME scene count_outcomes
 fn scene(
     network: NetworkSettings,
     run: impl FnOnce(&mut Simulation, ProcessId, ProcessId),
@@ -383,7 +390,7 @@ fn scene(
         }],
     );
     run(&mut simulation, register, client);
-    let written = written.lock().expect("sound");
+    let written = written.lock().expect("not poisoned");
     let mut seen = written.errors.clone();
     seen.insert(
         "acknowledged".into(),
@@ -393,7 +400,7 @@ fn scene(
 }
 
 #[test]
-fn silent_connections_and_unanswered_dials_end_by_their_deadlines_alone() {
+fn stalled_connections_and_hung_dials_time_out() {
     let stalls = NetworkSettings {
         stall_per_million: 20_000,
         ..NetworkSettings::default()
@@ -442,7 +449,7 @@ fn dial_succeeds_within_a_second_after_a_partition_heals() {
 }
 
 #[test]
-fn a_cut_of_one_way_lets_the_other_through() {
+fn one_way_partition_holds_responses_until_healed() {
     let seen = scene(
         NetworkSettings::default(),
         |simulation, register, client| {
@@ -457,7 +464,11 @@ fn a_cut_of_one_way_lets_the_other_through() {
             };
             let before = size(simulation);
             simulation.run_for(Duration::from_millis(500));
-            assert_eq!(size(simulation), before, "the client waits for its answers");
+            assert_eq!(
+                size(simulation),
+                before,
+                "the client waits for its responses"
+            );
             simulation.heal_way(register, client);
             simulation.run_for(Duration::from_millis(500));
             assert!(size(simulation) > before);
@@ -467,7 +478,7 @@ fn a_cut_of_one_way_lets_the_other_through() {
 }
 
 #[test]
-fn slow_processes_and_disks_hold_up_what_happens_to_them_in_its_order() {
+fn slow_process_or_disk_reduces_throughput() {
     let fast = scene(NetworkSettings::default(), |simulation, _, _| {
         simulation.run_for(Duration::from_secs(5));
     });
@@ -490,7 +501,7 @@ fn slow_processes_and_disks_hold_up_what_happens_to_them_in_its_order() {
 }
 
 #[test]
-fn connections_that_break_leave_the_last_request_done_or_not() {
+fn broken_connections_reorder_but_never_duplicate_requests() {
     let breaks = NetworkSettings {
         break_per_million: 100_000,
         slow_per_million: 300_000,
@@ -518,7 +529,10 @@ fn connections_that_break_leave_the_last_request_done_or_not() {
         numbers.dedup();
         unknown.1 = numbers.len();
     });
-    assert_eq!(unknown.0, unknown.1, "nothing is doubled by the network");
+    assert_eq!(
+        unknown.0, unknown.1,
+        "the network must not duplicate requests"
+    );
     let acknowledged = usize::try_from(seen["acknowledged"]).expect("few");
     assert!(
         seen["Disconnected"] > 10 && unknown.0 > acknowledged,

@@ -84,7 +84,7 @@ pub enum Trigger {
     Zookeeper,
     /// The end of an accepted connection.
     Disconnect,
-    /// The request to stop.
+    /// A shutdown request.
     Stop,
 }
 
@@ -103,8 +103,9 @@ pub struct BlockingFlush {
     pub created_directory: bool,
 }
 
-/// The disk operations that a wait consists of.
+/// The number of disk operations to wait for.
 #[derive(Clone, Copy)]
+// RENAME Operations OperationCounts
 pub(super) struct Operations {
     pub(super) writes: usize,
     pub(super) flushes: usize,

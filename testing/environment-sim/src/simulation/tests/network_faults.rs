@@ -1,4 +1,5 @@
-//! Name lookups, silent and blocked connections, bandwidth limits and the request memory limit.
+//! Tests name lookups, silent and blocked connections, bandwidth limits and the request memory
+//! limit.
 
 use std::num::NonZeroU32;
 

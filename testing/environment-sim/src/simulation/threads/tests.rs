@@ -1,4 +1,5 @@
-//! A node that flushes on its timer thread and in a job, and records when its other work runs.
+//! Tests disk latency with a node that flushes on its timer thread and in a job, and records when
+//! its other work runs.
 
 use std::io;
 use std::path::Path;
@@ -40,7 +41,10 @@ impl Node for Flusher {
     fn on(&self, now: Now, event: Event, _: &mut Vec<Output>) {
         if let Event::Ran(job, _) = event {
             let second = now.instant.since(self.started).as_secs();
-            self.completed.lock().expect("sound").insert(job, second);
+            self.completed
+                .lock()
+                .expect("not poisoned")
+                .insert(job, second);
         }
     }
 
@@ -82,7 +86,11 @@ fn start(name: &'static str, latency: DiskLatency) -> (Simulation, ProcessId, Ar
 }
 
 fn completed(node: &Flusher, job: JobId) -> Option<u64> {
-    node.completed.lock().expect("sound").get(&job).copied()
+    node.completed
+        .lock()
+        .expect("not poisoned")
+        .get(&job)
+        .copied()
 }
 
 const LATENCY: DiskLatency = DiskLatency {
@@ -112,7 +120,7 @@ fn blocked_controller_handles_no_event() {
 #[test]
 fn hung_flushes_complete_when_the_disk_recovers() {
     let (mut simulation, process, node) = start("broker", DiskLatency::HUNG);
-    assert_eq!(node.completed.lock().expect("sound").len(), 1);
+    assert_eq!(node.completed.lock().expect("not poisoned").len(), 1);
     simulation.set_disk_latency(process, DiskLatency::default());
     simulation.run_for(Duration::from_secs(1));
     for job in [FLUSH, JOB, SECOND_JOB, AFTER_TICK] {
@@ -126,7 +134,7 @@ fn crash_discards_the_work_that_waits_for_the_disk() {
     simulation.crash(process, Crash::Process);
     simulation.set_disk_latency(process, DiskLatency::default());
     simulation.run_for(Duration::from_secs(1));
-    assert_eq!(node.completed.lock().expect("sound").len(), 1);
+    assert_eq!(node.completed.lock().expect("not poisoned").len(), 1);
 }
 
 #[test]
