@@ -1,4 +1,4 @@
-//! A shard at work: decisions go into the log, and answers leave when they are committed.
+//! Drives a shard: appends its records and releases responses once those are committed.
 
 use std::time::Duration;
 
@@ -8,17 +8,19 @@ use crate::step::Pending;
 use crate::writes::{Batch, Content, Writes};
 use crate::{Log, NotCommitted, Shard, Step, Ticket};
 
-/// Answers that may leave, in their order. Each request is answered at most once.
+/// Responses that are ready to be sent, in order. Each request gets at most one response.
+// RENAME Answers Responses
 pub type Answers<S> = Vec<(Ticket, <S as Shard>::Answer)>;
 
-/// The coordinator of one partition, for as long as the partition is led here.
+/// The coordinator of one partition. It exists only while this broker leads the partition.
 pub struct Coordinator<S: Shard> {
     shard: S,
     writes: Writes<S>,
 }
 
 impl<S: Shard> Coordinator<S> {
-    /// A coordinator whose shard has replayed the log. Answers wait at most `commit_timeout` for records to be committed.
+    /// Creates a coordinator for a shard that has replayed the log. Responses wait at most
+    /// `commit_timeout` for their records to be committed.
     #[must_use]
     pub fn new(shard: S, commit_timeout: Duration) -> Self {
         Self {
@@ -27,12 +29,13 @@ impl<S: Shard> Coordinator<S> {
         }
     }
 
-    /// The state, with everything that is written.
+    /// Returns the shard, which may reflect records that are not committed yet.
     pub fn shard(&self) -> &S {
         &self.shard
     }
 
-    /// Has the shard decide, and the log take what it decides.
+    /// Runs an operation on the shard and appends the resulting records to the log.
+    // RENAME act execute
     pub fn act(
         &mut self,
         now: Now,
@@ -45,12 +48,12 @@ impl<S: Shard> Coordinator<S> {
         answers
     }
 
-    /// When [`Coordinator::tick`] has something to do; it may come early and find that there is nothing.
+    /// Returns the earliest time at which [`Coordinator::tick`] may have work to do.
     pub fn next_deadline(&self) -> Instant {
         self.shard.next_deadline().min(self.writes.next_deadline())
     }
 
-    /// Does what is due.
+    /// Fails writes that have timed out and runs the shard's expired timers.
     pub fn tick(&mut self, now: Now, log: &mut impl Log<S>) -> Answers<S> {
         let mut answers = Vec::new();
         for batch in self.writes.expire(now.instant) {
@@ -61,7 +64,8 @@ impl<S: Shard> Coordinator<S> {
         answers
     }
 
-    /// The high watermark of the partition has risen.
+    /// Handles an advance of the partition's high watermark.
+    // RENAME committed on_high_watermark
     pub fn committed(
         &mut self,
         now: Now,
@@ -74,7 +78,8 @@ impl<S: Shard> Coordinator<S> {
         answers
     }
 
-    /// The leadership is over: a client that waits has to look for the new coordinator.
+    /// Handles the loss of leadership by failing all pending requests, so that their clients look
+    /// up the new coordinator.
     pub fn resign(mut self, now: Now) -> Answers<S> {
         let waiting = self.writes.abandon();
         let mut answers = Vec::new();
@@ -95,7 +100,7 @@ impl<S: Shard> Coordinator<S> {
         answers.extend(due.map(|answer| answer.resolve(&self.shard)));
     }
 
-    /// Writes all batches that are not in the log, and those that follow from it.
+    /// Appends all unwritten batches, including any that the shard's callbacks add meanwhile.
     fn write(&mut self, now: Now, log: &mut impl Log<S>, answers: &mut Answers<S>) {
         while let Some(content) = self.writes.unwritten() {
             let appended = match &content {
@@ -140,6 +145,7 @@ impl<S: Shard> Coordinator<S> {
         }
     }
 
+    // RENAME fail fail_batch
     fn fail(&mut self, now: Now, batch: Batch<S>, why: NotCommitted, answers: &mut Answers<S>) {
         if let Content::Records(records) = &batch.content {
             self.step(now, answers, |shard, step| {
@@ -149,6 +155,7 @@ impl<S: Shard> Coordinator<S> {
         self.refuse(batch.waiting, why, answers);
     }
 
+    // RENAME refuse fail_responses
     fn refuse(&self, waiting: Vec<Pending<S>>, why: NotCommitted, answers: &mut Answers<S>) {
         answers.extend(waiting.into_iter().map(|answer| {
             let (ticket, answer) = answer.resolve(&self.shard);

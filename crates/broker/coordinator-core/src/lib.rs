@@ -1,10 +1,12 @@
-//! Runs a state that is kept in one partition of an internal topic, such as the groups of a `__consumer_offsets` partition.
+//! Runtime for state machines that are stored in one partition of an internal topic, such as the
+//! groups of a `__consumer_offsets` partition.
 //!
-//! A [`Shard`] is the state: it decides on requests and time-outs, and takes in records. A [`Coordinator`] drives one while its
-//! partition is led here: it gives the records of a decision to a [`Log`], and lets an answer go when the records that it rests
-//! on are committed. An answer that waits too long, whose records are refused, or whose leadership ends becomes an error.
+//! A [`Shard`] is the state machine: it handles requests and timeouts and replays records. A
+//! [`Coordinator`] drives one shard while this broker leads the partition. It appends the shard's
+//! records to a [`Log`] and holds each response back until the records it depends on are committed.
+//! The response becomes an error if the commit times out, the append fails or leadership is lost.
 //!
-//! Nothing here knows bytes, the wire, locks or a clock.
+//! This crate contains no serialization, networking, locking or clock access.
 
 mod coordinator;
 mod shard;

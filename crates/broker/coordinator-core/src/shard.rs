@@ -1,72 +1,74 @@
-//! What a kind of coordinator implements, and the log that it is kept in.
+//! The traits that a coordinator's state machine and its log implement.
 
 use types::{Instant, Offset, ProducerEpoch, ProducerId};
 
 use crate::Step;
 
-/// The producer in whose transaction records are written.
+/// The producer that owns a transactional write.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Producer {
-    /// Its id.
     pub id: ProducerId,
-    /// Its epoch.
     pub epoch: ProducerEpoch,
 }
 
-/// The end of a transaction in this partition, as the transaction's coordinator has it written.
+/// A transaction marker that the transaction coordinator wants written to this partition.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct TransactionEnd {
-    /// Whose transaction.
     pub producer: Producer,
-    /// Whether the epoch was raised to end it (`transaction.version=2`).
+    /// Whether the producer epoch was bumped to end the transaction (`transaction.version=2`).
     pub new_epoch: bool,
-    /// The epoch of the transaction's coordinator.
+    /// Epoch of the transaction coordinator.
     pub coordinator_epoch: i32,
-    /// Commit, or else abort.
     pub committed: bool,
 }
 
-/// The state of one partition of an internal topic, which decides on requests.
+/// The state machine of one partition of an internal topic.
 ///
-/// A decision changes nothing that the log keeps: it appends records, and they change the state. By default they do so as soon as
-/// they are in the log, so that the next decision sees them. Nothing has to be taken back: where the leadership ends before they
-/// are committed, the whole state is dropped, and loaded again from the log.
+/// Request handlers never change persistent state directly: they append records, and replaying
+/// those changes the state. By default a record is replayed as soon as it is in the log, so that
+/// the next request sees it. No rollback is needed: if leadership is lost before the commit, the
+/// whole shard is dropped and later reloaded from the log.
 pub trait Shard: Sized + Send + 'static {
-    /// One fact that the log keeps, without its encoding.
+    /// A decoded log record.
     type Record: Send + Sync;
-    /// The answer to a request.
+    // RENAME Answer Response
     type Answer: Send;
 
-    /// Takes in one record of the log, in its order. One of a transaction counts when the transaction of that producer is
-    /// committed.
+    /// Applies one record, in log order. A transactional record takes effect only when its
+    /// producer's transaction commits.
     fn replay(&mut self, record: &Self::Record, transaction: Option<ProducerId>);
 
-    /// The log says how the transaction of a producer has ended, and this is committed.
+    /// Called when the commit or abort marker of a producer's transaction has been replicated.
+    // RENAME transaction_ended on_transaction_end
     fn transaction_ended(&mut self, _producer: ProducerId, _is_committed: bool) {}
 
-    /// The whole log is replayed: requests may come.
+    /// Called after the whole log has been replayed and before the first request.
+    // RENAME loaded on_loaded
     fn loaded(&mut self, _step: &mut Step<'_, Self>) {}
 
-    /// When [`Shard::tick`] has something to do; it may come early and find that there is nothing.
+    /// Returns the earliest time at which [`Shard::tick`] may have work to do.
     fn next_deadline(&self) -> Instant {
         Instant::NEVER
     }
 
-    /// Does what is due.
+    /// Runs expired timers.
     fn tick(&mut self, _step: &mut Step<'_, Self>) {}
 
-    /// A batch is in the log, and not committed yet.
+    /// Called when a batch has been appended but is not committed yet.
+    // RENAME written on_written
     fn written(&mut self, records: &[Self::Record]) {
         for record in records {
             self.replay(record, None);
         }
     }
 
-    /// A batch that belongs to a transaction is in the log, and not committed yet.
+    /// Called when a transactional batch has been appended but is not committed yet.
+    // RENAME written_in_transaction on_written_in_transaction
     fn written_in_transaction(&mut self, _records: &[Self::Record]) {}
 
-    /// A batch that belongs to a transaction is committed. What it says counts when the transaction is, too:
-    /// see [`Shard::transaction_ended`].
+    /// Called when a transactional batch has been replicated. Its records take effect only when the
+    /// transaction commits; see [`Shard::on_transaction_end`].
+    // RENAME committed_in_transaction on_committed_in_transaction
     fn committed_in_transaction(
         &mut self,
         producer: ProducerId,
@@ -78,11 +80,14 @@ pub trait Shard: Sized + Send + 'static {
         }
     }
 
-    /// A batch is committed. Only now may anybody outside learn of it, beside those whose answers wait for it.
+    /// Called when a batch is committed. Its effects must not be visible externally before this.
+    // RENAME committed on_committed
     fn committed(&mut self, _records: &[Self::Record], _step: &mut Step<'_, Self>) {}
 
-    /// A batch is not in the log and never will be, or after [`NotCommitted::TimedOut`] perhaps later. The answers that wait for it
-    /// fail by themselves.
+    /// Called when a batch could not be appended or was not committed in time. After
+    /// [`WriteFailure::TimedOut`] it may still be committed later. The coordinator itself fails the
+    /// responses that wait for the batch.
+    // RENAME not_committed on_write_failed
     fn not_committed(
         &mut self,
         _records: &[Self::Record],
@@ -91,25 +96,21 @@ pub trait Shard: Sized + Send + 'static {
     ) {
     }
 
-    /// The leadership is over: answers requests that no record would have answered.
+    /// Called when leadership is lost. Fails pending requests that are not waiting for a write.
     fn resign(&mut self, _step: &mut Step<'_, Self>) {}
 
-    /// What is answered in place of `answer`, which rests on records that are not committed.
+    /// Returns the error response that replaces a response whose records were not committed.
+    // RENAME failed error_response
     fn failed(answer: &Self::Answer, why: NotCommitted) -> Self::Answer;
 }
 
-/// The partition that a coordinator is kept in.
+/// The partition log that stores a coordinator's records.
 pub trait Log<S: Shard> {
-    /// Appends records as one batch.
-    ///
-    /// # Errors
-    /// The records are not in the log, and never will be.
+    /// Appends records as one batch. After an error, the records are definitely not in the log.
     fn append(&mut self, records: &[S::Record]) -> Result<Written, NotCommitted>;
 
-    /// Appends records as one batch in the transaction of a producer.
-    ///
-    /// # Errors
-    /// As [`Log::append`]; by default a log has no transactions.
+    /// Appends records as one batch of a producer's transaction. Fails by default, for logs that do
+    /// not support transactions.
     fn append_in_transaction(
         &mut self,
         _producer: Producer,
@@ -118,39 +119,40 @@ pub trait Log<S: Shard> {
         Err(NotCommitted::Refused)
     }
 
-    /// Appends the end of a transaction.
-    ///
-    /// # Errors
-    /// As [`Log::append_in_transaction`].
+    /// Appends a transaction marker. Fails by default, like [`Log::append_in_transaction`].
+    // RENAME append_end append_marker
     fn append_end(&mut self, _end: &TransactionEnd) -> Result<Written, NotCommitted> {
         Err(NotCommitted::Refused)
     }
 }
 
-/// A batch is in the log.
+/// The result of a successful append.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+// RENAME Written AppendedBatch
 pub struct Written {
-    /// The offset after it.
+    /// Offset that follows the batch's last record.
     pub end: Offset,
-    /// Whether it is committed already.
+    /// Whether the batch is already committed.
     pub is_committed: bool,
 }
 
-/// Why records are not committed.
+/// The reason why records were not committed.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+// RENAME NotCommitted WriteFailure
 pub enum NotCommitted {
-    /// Too few replicas are in sync: the request may succeed later.
+    /// Too few replicas are in sync. A retry may succeed.
     NotAvailable,
-    /// The replicas take too long. They may still have the records some time.
+    /// Replication timed out. The records may still be committed later.
     TimedOut,
-    /// This broker does not lead the partition any more.
+    /// This broker no longer leads the partition.
     NotCoordinator,
-    /// The log does not take the records: they are too large, for example.
+    /// The log rejected the records, for example because they are too large.
+    // RENAME Refused Rejected
     Refused,
-    /// A newer epoch of the producer has written.
+    /// The log already has records from a newer producer epoch.
     ProducerFenced,
-    /// The producer has no transaction that this partition belongs to.
+    /// The partition is not part of an open transaction of the producer.
     NotInTransaction,
-    /// A newer epoch of the transaction's coordinator has written.
+    /// The log already has a marker from a newer coordinator epoch.
     CoordinatorFenced,
 }

@@ -1,21 +1,23 @@
-//! What a shard decides at one moment.
+//! Collects the records and responses of one shard operation.
 
 use types::Now;
 
 use crate::writes::{Content, Writes};
 use crate::{Producer, Shard, TransactionEnd};
 
-/// One request, named by the caller; its answer carries the same.
+/// Caller-assigned ID that matches a response to its request.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct Ticket(pub u64);
 
-/// Reads an answer from the state.
+/// Computes a response from the shard's state.
+// RENAME Read ReadResponse
 type Read<S> = Box<dyn FnOnce(&S) -> <S as Shard>::Answer + Send>;
 
-/// An answer that is to leave.
+/// A response that has not been sent yet.
+// RENAME Pending PendingResponse
 pub(crate) enum Pending<S: Shard> {
     Answer(Ticket, S::Answer),
-    /// The answer is read from the state when it may leave.
+    /// The response is computed from the shard's state when it is released.
     Read(Ticket, Read<S>),
 }
 
@@ -28,9 +30,8 @@ impl<S: Shard> Pending<S> {
     }
 }
 
-/// Takes the records and answers that a shard decides on at one moment.
+/// Collects the records and responses of one shard operation.
 pub struct Step<'a, S: Shard> {
-    /// The moment.
     pub now: Now,
     writes: &'a mut Writes<S>,
     due: Vec<Pending<S>>,
@@ -47,26 +48,27 @@ impl<'a, S: Shard> Step<'a, S> {
         }
     }
 
-    /// The answers that need not wait.
+    /// Returns the responses that can be sent immediately.
     pub(crate) fn into_due(self) -> Vec<Pending<S>> {
         self.due
     }
 
-    /// Has records written after this step, as one batch. None are no batch.
+    /// Queues records to be appended as one batch after this step. Does nothing if `records` is
+    /// empty.
     pub fn append(&mut self, records: Vec<S::Record>) {
         if !records.is_empty() {
             self.propose(Content::Records(records.into()));
         }
     }
 
-    /// As [`Step::append`], in the transaction of a producer.
+    /// Like [`Step::append`], but as part of a producer's transaction.
     pub fn append_in_transaction(&mut self, producer: Producer, records: Vec<S::Record>) {
         if !records.is_empty() {
             self.propose(Content::InTransaction(producer, records.into()));
         }
     }
 
-    /// Has the end of a transaction written after this step.
+    /// Queues a transaction marker to be appended after this step.
     pub fn end_transaction(&mut self, end: TransactionEnd) {
         self.propose(Content::End(end));
     }
@@ -76,18 +78,20 @@ impl<'a, S: Shard> Step<'a, S> {
         self.has_appended = true;
     }
 
-    /// Whether this step has appended anything.
+    /// Returns whether this step has queued a write.
     #[must_use]
     pub fn has_appended(&self) -> bool {
         self.has_appended
     }
 
-    /// Answers a request when everything is committed that the state knows, and what this step has appended.
+    /// Responds once all writes queued so far, including those of this step, are committed.
+    // RENAME answer respond
     pub fn answer(&mut self, ticket: Ticket, answer: S::Answer) {
         self.wait(Pending::Answer(ticket, answer));
     }
 
-    /// Answers a request at the same time as [`Step::answer`] does, with what the state says then.
+    /// Like [`Step::respond`], but computes the response from the state at the time of release.
+    // RENAME answer_with respond_with
     pub fn answer_with(
         &mut self,
         ticket: Ticket,
@@ -96,11 +100,13 @@ impl<'a, S: Shard> Step<'a, S> {
         self.wait(Pending::Read(ticket, Box::new(read)));
     }
 
-    /// Answers a request at once: the answer rests on nothing that may be lost.
+    /// Responds immediately. The response must not depend on uncommitted state.
+    // RENAME answer_now respond_now
     pub fn answer_now(&mut self, ticket: Ticket, answer: S::Answer) {
         self.due.push(Pending::Answer(ticket, answer));
     }
 
+    // RENAME wait respond_after_commit
     fn wait(&mut self, answer: Pending<S>) {
         match self.writes.last_waiting() {
             Some(waiting) => waiting.push(answer),

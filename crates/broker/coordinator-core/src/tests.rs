@@ -1,4 +1,4 @@
-//! The smallest coordinator: counters by name, in a log of which only a part may be committed.
+//! Tests the coordinator with a minimal shard of named counters and an in-memory log.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -7,7 +7,8 @@ use types::{Instant, Now, Offset, ProducerId, Timestamp};
 
 use crate::*;
 
-/// A counter has a new value.
+/// A counter's name and new value.
+// RENAME Counted CounterRecord
 type Counted = (&'static str, u32);
 
 const TIMEOUT: Duration = Duration::from_secs(5);
@@ -15,7 +16,8 @@ const TIMEOUT: Duration = Duration::from_secs(5);
 #[derive(Default)]
 struct Counters {
     values: BTreeMap<&'static str, u32>,
-    /// What was committed, and what was not.
+    /// Every record that was committed (`None`) or failed (`Some`), in order.
+    // RENAME seen outcomes
     seen: Vec<(Counted, Option<NotCommitted>)>,
 }
 
@@ -39,7 +41,7 @@ impl Shard for Counters {
         self.values.insert(name, *value);
     }
 
-    /// A client that counts to three gets a prize.
+    /// Appends a follow-up record when counter `a` reaches three.
     fn committed(&mut self, records: &[Counted], step: &mut Step<'_, Self>) {
         for record in records {
             self.seen.push((*record, None));
@@ -62,7 +64,9 @@ impl Shard for Counters {
 #[derive(Default)]
 struct MemoryLog {
     records: Vec<Counted>,
+    // RENAME refuses append_error
     refuses: Option<NotCommitted>,
+    // RENAME commits_at_once auto_commit
     commits_at_once: bool,
 }
 
@@ -90,6 +94,7 @@ fn at(seconds: u64) -> Now {
     }
 }
 
+// RENAME Running Fixture
 struct Running {
     coordinator: Coordinator<Counters>,
     log: MemoryLog,
@@ -116,7 +121,7 @@ impl Running {
 }
 
 #[test]
-fn the_next_decision_sees_what_is_written_and_answers_wait_for_the_commit() {
+fn writes_are_visible_immediately_but_responses_wait_for_commit() {
     let mut running = Running::new();
     assert_eq!(running.count(1, "a"), []);
     assert_eq!(running.count(2, "a"), []);
@@ -129,7 +134,7 @@ fn the_next_decision_sees_what_is_written_and_answers_wait_for_the_commit() {
 }
 
 #[test]
-fn records_that_the_log_refuses_change_nothing() {
+fn rejected_records_leave_state_unchanged() {
     let mut running = Running::new();
     running.log.refuses = Some(NotCommitted::Refused);
     let refused = [(Ticket(1), Err(NotCommitted::Refused))];
@@ -142,7 +147,7 @@ fn records_that_the_log_refuses_change_nothing() {
 }
 
 #[test]
-fn an_answer_that_waits_too_long_fails_once_and_its_records_stay() {
+fn timed_out_write_fails_once_and_can_still_commit() {
     let mut running = Running::new();
     running.count(1, "a");
     assert_eq!(running.coordinator.next_deadline(), at(5).instant);
@@ -158,13 +163,13 @@ fn an_answer_that_waits_too_long_fails_once_and_its_records_stay() {
 }
 
 #[test]
-fn a_read_that_waits_answers_with_the_state_at_its_end() {
+fn deferred_read_sees_state_at_release_time() {
     let mut running = Running::new();
     let read = |_: &mut Counters, step: &mut Step<'_, Counters>| {
         step.answer_with(Ticket(9), |counters| Ok(counters.value("a")));
     };
     let answers = running.coordinator.act(at(0), &mut running.log, read);
-    assert_eq!(answers, [(Ticket(9), Ok(0))], "nothing is under way");
+    assert_eq!(answers, [(Ticket(9), Ok(0))], "no write is in flight");
     running.count(1, "a");
     let answers = running.coordinator.act(at(0), &mut running.log, read);
     assert_eq!(answers, []);
@@ -173,7 +178,7 @@ fn a_read_that_waits_answers_with_the_state_at_its_end() {
 }
 
 #[test]
-fn what_follows_from_a_commit_is_written_too() {
+fn records_appended_by_commit_callback_are_written() {
     let mut running = Running::new();
     running.log.commits_at_once = true;
     for ticket in 1..=3 {
@@ -192,9 +197,9 @@ fn below(state: &mut u64, limit: u64) -> u64 {
     (z ^ (z >> 31)) % limit
 }
 
-/// Leaders come and go, and a new one has only what was committed.
+/// Leadership changes at random, and each new leader keeps only the committed records.
 #[test]
-fn nothing_that_was_answered_is_lost_and_everybody_is_answered_once() {
+fn failover_keeps_acked_writes_and_responds_exactly_once() {
     for seed in 0..200 {
         let mut random = seed;
         let mut running = Running::new();
@@ -213,7 +218,10 @@ fn nothing_that_was_answered_is_lost_and_everybody_is_answered_once() {
                     let next = Coordinator::new(counters, TIMEOUT);
                     let reported = std::mem::replace(&mut running.coordinator, next).resign(at(0));
                     let answered = answers.len() + reported.len();
-                    assert_eq!(answered, asked, "seed {seed}: somebody waits for ever");
+                    assert_eq!(
+                        answered, asked,
+                        "seed {seed}: a request never got a response"
+                    );
                     reported
                 }
                 1..4 => {
@@ -230,9 +238,9 @@ fn nothing_that_was_answered_is_lost_and_everybody_is_answered_once() {
             for (ticket, answer) in reported {
                 highest = highest.max(answer.unwrap_or_default());
                 let before = answers.insert(ticket, answer);
-                assert_eq!(before, None, "seed {seed}: {ticket:?} is answered twice");
+                assert_eq!(before, None, "seed {seed}: {ticket:?} got two responses");
             }
         }
-        assert!(highest > 10, "seed {seed} does too little");
+        assert!(highest > 10, "seed {seed} made too little progress");
     }
 }

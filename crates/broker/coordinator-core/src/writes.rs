@@ -1,4 +1,4 @@
-//! The batches that are not committed, and the answers that wait for them.
+//! Uncommitted batches and the responses that wait for them.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -9,7 +9,7 @@ use types::{Instant, Offset};
 use crate::step::Pending;
 use crate::{Producer, Shard, TransactionEnd, Written};
 
-/// What one batch of the log says.
+/// The payload of one batch.
 pub(crate) enum Content<R> {
     Records(Arc<[R]>),
     InTransaction(Producer, Arc<[R]>),
@@ -31,13 +31,14 @@ impl<R> Clone for Content<R> {
 pub(crate) struct Batch<S: Shard> {
     pub(crate) content: Content<S::Record>,
     pub(crate) waiting: Vec<Pending<S>>,
-    /// When those who wait learn that it takes too long.
+    /// Time at which the waiting responses fail with a timeout.
     deadline: Instant,
-    /// The offset after it; none until it is in the log.
+    /// Offset that follows the batch, or `None` until it has been appended.
     end: Option<Offset>,
 }
 
-/// All of them, in the order of the log.
+/// All uncommitted batches, in log order.
+// RENAME Writes PendingWrites
 pub(crate) struct Writes<S: Shard> {
     timeout: Duration,
     batches: VecDeque<Batch<S>>,
@@ -60,7 +61,7 @@ impl<S: Shard> Writes<S> {
         });
     }
 
-    /// Who waits for the last batch; none when everything is committed.
+    /// Returns the responses that wait for the newest batch, or `None` if everything is committed.
     pub(crate) fn last_waiting(&mut self) -> Option<&mut Vec<Pending<S>>> {
         self.batches.back_mut().map(|batch| &mut batch.waiting)
     }
@@ -69,20 +70,21 @@ impl<S: Shard> Writes<S> {
         self.batches.partition_point(|batch| batch.end.is_some())
     }
 
-    /// The next batch that is not in the log.
+    /// Returns the next batch to append.
     pub(crate) fn unwritten(&self) -> Option<Content<S::Record>> {
         let batch = self.batches.get(self.first_unwritten())?;
         Some(batch.content.clone())
     }
 
-    /// Notes where [`Writes::unwritten`] is in the log.
+    /// Records the end offset of the batch that [`PendingWrites::unwritten`] returned.
+    // RENAME written mark_written
     pub(crate) fn written(&mut self, written: Written) {
         let place = self.first_unwritten();
         let before = place.checked_sub(1);
         let before = before.and_then(|before| self.batches.get(before)?.end);
         assert!(
             before.is_none_or(|end| end < written.end),
-            "a batch ends at {}, not after the one before it",
+            "batch end offset {} is not above that of the previous batch",
             written.end
         );
         if let Some(batch) = self.batches.get_mut(place) {
@@ -90,18 +92,20 @@ impl<S: Shard> Writes<S> {
         }
     }
 
-    /// Takes out the batch of [`Writes::unwritten`], which will never be in the log.
+    /// Removes the first unwritten batch after its append has failed.
+    // RENAME refuse remove_unwritten
     pub(crate) fn refuse(&mut self) -> Option<Batch<S>> {
         self.batches.remove(self.first_unwritten())
     }
 
-    /// Takes out the next batch that ends at or below the high watermark.
+    /// Removes and returns the oldest batch if it ends at or below the high watermark.
     pub(crate) fn pop_committed(&mut self, high_watermark: Offset) -> Option<Batch<S>> {
         self.batches
             .pop_front_if(|batch| batch.end.is_some_and(|end| end <= high_watermark))
     }
 
-    /// Batches that take too long, each once, with the requests that wait for them. They stay on their way.
+    /// Returns the batches that have just timed out, with their waiting responses. Each batch is
+    /// reported once and stays queued, because it may still be committed.
     pub(crate) fn expire(&mut self, now: Instant) -> Vec<Batch<S>> {
         let overdue = self.batches.iter_mut();
         let overdue = overdue.filter(|batch| batch.deadline <= now);
@@ -116,7 +120,7 @@ impl<S: Shard> Writes<S> {
         overdue.collect()
     }
 
-    /// Everybody who still waits, as the leadership is over.
+    /// Drops all batches after a loss of leadership and returns the waiting responses.
     pub(crate) fn abandon(&mut self) -> Vec<Pending<S>> {
         let batches = std::mem::take(&mut self.batches).into_iter();
         batches.flat_map(|batch| batch.waiting).collect()
