@@ -1,23 +1,26 @@
-//! What requests are answered.
+//! Responses and errors of the transaction coordinator.
 
 use coordinator_core::NotCommitted;
 use types::TopicPartition;
 
 use crate::Producer;
 
-/// A request has succeeded.
+/// The result of a successful request.
 #[derive(Clone, PartialEq, Eq, Debug)]
+// RENAME Granted TransactionSuccess
 pub struct Granted {
-    /// What the producer is from now on; [`Producer::NONE`] where it stays what it is.
+    /// The producer's new ID and epoch, or [`Producer::NONE`] if they are unchanged.
     pub producer: Producer,
-    /// Of the partitions that were to be verified: those that are not part of the transaction.
+    /// For a verification request, the partitions that are not part of the transaction.
     pub missing: Vec<TopicPartition>,
 }
 
 impl Granted {
-    /// Nothing that the client did not know.
+    /// Success without a new producer ID or epoch.
+    // RENAME AS_ASKED UNCHANGED
     pub(crate) const AS_ASKED: Self = Self::to(Producer::NONE);
 
+    // RENAME to with_producer
     pub(crate) const fn to(producer: Producer) -> Self {
         Self {
             producer,
@@ -26,26 +29,26 @@ impl Granted {
     }
 }
 
-/// Why a request fails.
+/// The reason why a transaction request failed.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum TransactionError {
-    /// The time-out is not positive, or above `transaction.max.timeout.ms`.
+    /// The timeout is not positive or exceeds `transaction.max.timeout.ms`.
     InvalidTimeout,
-    /// The transactional id is unknown, or belongs to another producer id.
+    /// The transactional ID is unknown or belongs to a different producer ID.
     InvalidProducerIdMapping,
-    /// A newer producer has the transactional id.
+    /// A newer producer has taken over the transactional ID.
     ProducerFenced,
-    /// An earlier transaction is still ending: the client asks again.
+    /// The previous transaction is still completing. Retriable.
     ConcurrentTransactions,
-    /// There is nothing that could end this way.
+    /// The commit or abort is not valid in the transaction's current state.
     InvalidState,
-    /// A new producer id is needed, and none was lent.
+    /// A new producer ID is needed, but the broker has none available.
     NoProducerId,
-    /// Too few replicas are in sync, or they take too long: the client asks again.
+    /// Too few replicas are in sync, or replication timed out. Retriable.
     NotAvailable,
-    /// Another broker coordinates the transactional id.
+    /// Another broker is the coordinator of this transactional ID.
     NotCoordinator,
-    /// The log does not take the record.
+    /// The log rejected the record.
     NotAppended,
 }
 

@@ -1,4 +1,4 @@
-//! Transactions that are ending: the partitions whose leaders have not written the marker yet.
+//! Tracks the outstanding markers of prepared transactions and retries failed ones with backoff.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -7,80 +7,87 @@ use types::{Instant, TopicPartition};
 
 use crate::{Producer, State, Transaction, TransactionVersion, TransactionalId};
 
-/// The pause before a leader is asked again that could not write; it doubles with each attempt.
+/// Initial backoff before a failed marker is resent. It doubles with each attempt.
+// RENAME PAUSE_MIN BACKOFF_MIN
 const PAUSE_MIN: Duration = Duration::from_millis(20);
-/// The longest pause.
+// RENAME PAUSE_MAX BACKOFF_MAX
 const PAUSE_MAX: Duration = Duration::from_secs(1);
 
-/// What the leaders of partitions are to write at the end of a transaction.
+/// A commit or abort marker that partition leaders must write.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Marker {
-    /// Whose transaction.
     pub id: TransactionalId,
-    /// The producer, with the epoch of the marker.
+    /// The producer ID and epoch to write in the marker.
     pub producer: Producer,
-    /// Whether the transaction is committed.
     pub is_commit: bool,
-    /// What the client speaks: leaders compare the epoch by it.
+    /// The client's transaction version, which determines how leaders validate the epoch.
     pub version: TransactionVersion,
-    /// The partitions.
     pub partitions: Vec<TopicPartition>,
 }
 
-/// What has become of a marker in one partition.
+/// The result of sending a marker to one partition.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum MarkerOutcome {
-    /// It is written, or there is nothing that it could end.
+    /// The marker was written or is not needed.
     Written,
-    /// The leader could not write it: again later, to the broker that leads then.
+    /// The write failed and must be retried later with the then-current leader.
+    // RENAME Repeat Retry
     Repeat,
 }
 
-/// The answer for one marker.
+/// The per-partition results for one marker.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct MarkerResult {
-    /// Whose transaction.
     pub id: TransactionalId,
-    /// The producer of the marker.
+    /// The producer ID and epoch of the marker.
     pub producer: Producer,
-    /// For each partition.
     pub outcomes: Vec<(TopicPartition, MarkerOutcome)>,
 }
 
-/// Ends that could not be written at the first attempt.
+/// Counts of transaction completions that failed and await a retry.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+// RENAME LateEndings CompletionBacklog
 pub struct LateEndings {
-    /// Partitions whose leaders are to be asked again.
+    /// Number of partitions whose markers must be resent.
     pub partitions: usize,
-    /// Transactions that are complete, and not recorded as such.
+    /// Number of transactions whose markers are written but whose completion record is not.
     pub unrecorded: usize,
 }
 
 #[derive(Debug)]
+// RENAME Ending PendingCompletion
 struct Ending {
     marker: Marker,
-    /// Partitions that have no marker yet.
+    /// Partitions whose marker has not been written yet.
+    // RENAME left remaining
     left: BTreeSet<TopicPartition>,
-    /// Those of them whose leaders are to be asked again.
+    /// The remaining partitions whose marker must be resent at `retry_at`.
+    // RENAME again to_retry
     again: Vec<TopicPartition>,
+    // RENAME again_at retry_at
     again_at: Instant,
+    // RENAME pause backoff
     pause: Duration,
 }
 
-/// All transactions whose end is committed, and not complete.
+/// All transactions whose outcome is committed but that are not complete yet.
 #[derive(Debug, Default)]
+// RENAME Endings PendingCompletions
 pub(crate) struct Endings {
     open: BTreeMap<TransactionalId, Ending>,
-    /// What is to be sent now.
+    /// Markers that are ready to be sent.
     due: Vec<Marker>,
-    /// Complete, but the record of it was not taken: again at this time.
+    /// Transactions whose completion record could not be appended, with the time of the next
+    /// attempt.
     unrecorded: BTreeMap<TransactionalId, Instant>,
-    /// No pause is over before.
+    /// Earliest retry time.
+    // RENAME next next_retry
     next: Option<Instant>,
 }
 
 impl Endings {
-    /// Has the markers of a transaction sent. False when it has no partitions, and is complete at once.
+    /// Queues a transaction's markers. Returns `false` if it has no partitions and can complete
+    /// immediately.
     pub(crate) fn begin(&mut self, id: &TransactionalId, transaction: &Transaction) -> bool {
         let marker = Marker {
             id: id.clone(),
@@ -108,6 +115,7 @@ impl Endings {
         self.open.keys()
     }
 
+    // RENAME late backlog
     pub(crate) fn late(&self) -> LateEndings {
         LateEndings {
             partitions: self.open.values().map(|ending| ending.again.len()).sum(),
@@ -123,7 +131,8 @@ impl Endings {
         std::mem::take(&mut self.due)
     }
 
-    /// Takes in an answer. True when it was the last that was missing.
+    /// Applies a marker result. Returns `true` if all markers of the transaction are now written.
+    // RENAME note apply_result
     pub(crate) fn note(&mut self, now: Instant, result: &MarkerResult) -> bool {
         let Some(ending) = self.open.get_mut(&result.id) else {
             return false;
@@ -152,14 +161,16 @@ impl Endings {
         is_complete
     }
 
-    /// The log did not take the record of a complete transaction.
+    /// Schedules another attempt to append a transaction's completion record.
     pub(crate) fn record_later(&mut self, now: Instant, id: &TransactionalId) {
         let at = now + PAUSE_MAX;
         self.unrecorded.insert(id.clone(), at);
         self.next = Some(self.next.map_or(at, |next| next.min(at)));
     }
 
-    /// Has markers sent again whose pause is over, and returns the transactions whose completion is to be recorded again.
+    /// Requeues markers whose backoff has expired, and returns the transactions whose completion
+    /// record is due for a retry.
+    // RENAME review poll_retries
     pub(crate) fn review(&mut self, now: Instant) -> Vec<TransactionalId> {
         if self.next.is_none_or(|next| now < next) {
             return Vec::new();

@@ -1,4 +1,4 @@
-//! Who a transactional producer is, and which version of transactions it speaks.
+//! Transactional IDs, producer identities and transaction protocol versions.
 
 use std::borrow::Borrow;
 use std::fmt;
@@ -11,13 +11,11 @@ use types::{ProducerEpoch, ProducerId};
 pub struct TransactionalId(Arc<str>);
 
 impl TransactionalId {
-    /// The id with this text.
     #[must_use]
     pub fn new(text: &str) -> Self {
         Self(text.into())
     }
 
-    /// The text.
     #[must_use]
     pub fn as_str(&self) -> &str {
         &self.0
@@ -48,49 +46,49 @@ impl fmt::Debug for TransactionalId {
     }
 }
 
-/// A producer id and its epoch: a newer epoch fences a producer that has an older one.
+/// A producer ID and epoch. A newer epoch fences all older ones.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Producer {
-    /// The producer id.
     pub id: ProducerId,
-    /// Its epoch.
     pub epoch: ProducerEpoch,
 }
 
 impl Producer {
-    /// No producer.
     pub const NONE: Self = Self {
         id: ProducerId::NONE,
         epoch: ProducerEpoch::NONE,
     };
 
-    /// Whether the id has no epoch left that a client may get: the highest is kept for fencing.
+    /// Returns whether the ID has no epochs left for clients. The highest epoch is reserved for
+    /// fencing.
     #[must_use]
     pub fn is_exhausted(self) -> bool {
         self.epoch.0 >= i16::MAX - 1
     }
 }
 
-/// Where producer ids come from that nobody has.
+/// A source of unused producer IDs.
 pub trait ProducerIds: fmt::Debug + Send {
-    /// The next one; none while the broker has none left.
+    /// Returns the next ID, or `None` if the broker currently has none left.
     fn next(&mut self) -> Option<ProducerId>;
 }
 
-/// A level of `transaction.version`: of the cluster, or of what a client speaks.
+/// A `transaction.version` level, of either the cluster or a client.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
 pub struct TransactionVersion(pub i16);
 
 impl TransactionVersion {
-    /// Clients name each partition before they write to it, and keep their epoch.
+    /// Clients add each partition explicitly before writing to it, and keep their epoch.
     pub const FIRST: Self = Self(0);
-    /// Records have tagged fields.
+    /// Transaction log records have tagged fields.
     pub const TAGGED: Self = Self(1);
-    /// The epoch rises with each transaction (KIP-890).
+    /// The epoch is bumped after every transaction (KIP-890).
+    // RENAME RISING_EPOCH EPOCH_BUMP
     pub const RISING_EPOCH: Self = Self(2);
 
-    /// Whether the epoch rises with each transaction.
+    /// Returns whether the epoch is bumped after every transaction.
     #[must_use]
+    // RENAME raises_epoch bumps_epoch
     pub fn raises_epoch(self) -> bool {
         self >= Self::RISING_EPOCH
     }

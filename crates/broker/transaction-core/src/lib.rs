@@ -1,12 +1,16 @@
-//! Decides for transactions: producer ids and their epochs, partitions, commit and abort.
+//! The transaction coordinator's state machine: producer IDs and epochs, transaction partitions,
+//! commits and aborts.
 //!
-//! [`Transactions`] holds the transactional ids of one coordinator partition, and is driven by a [`coordinator_core::Coordinator`].
-//! A transaction ends in three steps. The coordinator records that it is to end, which is when the client is answered. Then the
-//! leader of each partition writes a [`Marker`]. At last the coordinator records that the transaction is complete.
+//! [`Transactions`] holds the transactional IDs of one coordinator partition and is driven by a
+//! [`coordinator_core::Coordinator`]. A transaction ends in three steps. First the coordinator
+//! records the outcome (`PrepareCommit` or `PrepareAbort`) and responds to the client. Then the
+//! leader of each partition writes a [`Marker`]. Finally the coordinator records that the
+//! transaction is complete.
 //!
-//! Nothing here knows the wire, the log's bytes, a clock or other brokers: the broker sends the markers, and has
-//! producer ids.
+//! This crate contains no serialization, networking or clock access. The broker sends the markers
+//! and supplies producer IDs.
 
+// RENAME answers responses
 mod answers;
 mod ending;
 mod ids;

@@ -1,4 +1,5 @@
-//! Requests that wait a moment for the end of the transaction before, so that their clients need not ask again.
+//! Requests that wait briefly for the previous transaction to complete, which saves their clients a
+//! retry.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
@@ -8,20 +9,25 @@ use types::Instant;
 
 use crate::{AddPartitions, InitProducer, TransactionalId};
 
-/// How long. Answers of one connection leave in their order, so others may wait behind this one.
+/// Maximum wait. It is short because responses on a connection are sent in order, so a parked
+/// request delays later ones.
+// RENAME PATIENCE PARK_TIMEOUT
 const PATIENCE: Duration = Duration::from_millis(50);
 
-/// A request that goes on when the transaction before has ended.
+/// A request that resumes when the previous transaction completes.
 #[derive(Debug)]
+// RENAME Waiting ParkedRequest
 pub(crate) enum Waiting {
     Init(InitProducer),
     Add(AddPartitions),
 }
 
 #[derive(Debug, Default)]
+// RENAME Parked ParkedRequests
 pub(crate) struct Parked {
     requests: BTreeMap<TransactionalId, Vec<(Ticket, Waiting)>>,
-    /// When each of them has waited long enough, in this order. Those that went on are still here.
+    /// Request deadlines in ascending order. May include requests that have already resumed.
+    // RENAME until deadlines
     until: VecDeque<(Instant, TransactionalId, Ticket)>,
 }
 
@@ -37,7 +43,7 @@ impl Parked {
         self.requests.entry(id).or_default().push((ticket, request));
     }
 
-    /// Those that waited for this transactional id.
+    /// Removes and returns the requests parked for this transactional ID.
     pub(crate) fn take(&mut self, id: &TransactionalId) -> Vec<(Ticket, Waiting)> {
         let taken = self.requests.remove(id).unwrap_or_default();
         if self.requests.is_empty() {
@@ -46,7 +52,7 @@ impl Parked {
         taken
     }
 
-    /// Those that have waited long enough.
+    /// Removes and returns the requests that have timed out.
     pub(crate) fn expire(&mut self, now: Instant) -> Vec<Ticket> {
         let mut expired = Vec::new();
         while let Some((_, id, ticket)) = self.until.pop_front_if(|(until, ..)| *until <= now) {
@@ -64,7 +70,7 @@ impl Parked {
         expired
     }
 
-    /// All of them.
+    /// Removes and returns all requests.
     pub(crate) fn abandon(&mut self) -> Vec<Ticket> {
         self.until.clear();
         let all = std::mem::take(&mut self.requests).into_values().flatten();

@@ -1,59 +1,50 @@
-//! What producers and partition leaders ask for.
+//! Requests from producers and partition leaders, independent of the wire format.
 
 use types::TopicPartition;
 
 use crate::{Producer, TransactionVersion, TransactionalId};
 
-/// A producer begins, or goes on after an error.
+/// An InitProducerId request, sent when a producer starts or recovers from an error.
 #[derive(Clone, Debug)]
 pub struct InitProducer {
-    /// Its transactional id.
     pub id: TransactionalId,
-    /// How long its transactions may take.
+    /// The producer's `transaction.timeout.ms`.
     pub timeout_ms: i32,
-    /// What the producer has been so far (KIP-360): it is fenced if another one has begun meanwhile.
+    /// The producer's current ID and epoch (KIP-360). The request is fenced if another producer has
+    /// initialized since.
     pub expected: Option<Producer>,
 }
 
-/// Partitions become part of a transaction.
+/// An AddPartitionsToTxn request.
 #[derive(Clone, Debug)]
 pub struct AddPartitions {
-    /// Whose.
     pub id: TransactionalId,
-    /// The producer.
     pub producer: Producer,
-    /// The partitions.
     pub partitions: Vec<TopicPartition>,
-    /// What the client speaks.
+    /// The client's transaction version.
     pub version: TransactionVersion,
 }
 
-/// A leader asks whether partitions are part of a transaction.
+/// A partition leader's request to verify that partitions are part of a transaction.
 #[derive(Clone, Debug)]
 pub struct VerifyPartitions {
-    /// Whose.
     pub id: TransactionalId,
-    /// The producer.
     pub producer: Producer,
-    /// The partitions.
     pub partitions: Vec<TopicPartition>,
 }
 
-/// A transaction is to end.
+/// An EndTxn request.
 #[derive(Clone, Debug)]
 pub struct EndTransaction {
-    /// Whose.
     pub id: TransactionalId,
-    /// The producer.
     pub producer: Producer,
-    /// Whether it is committed.
     pub is_commit: bool,
-    /// What the client speaks.
+    /// The client's transaction version.
     pub version: TransactionVersion,
 }
 
 impl AddPartitions {
-    /// Whether another request is about the same transaction.
+    /// Returns whether both requests refer to the same transaction.
     pub(crate) fn is_same_transaction(&self, other: &Self) -> bool {
         (self.producer, self.version) == (other.producer, other.version)
     }

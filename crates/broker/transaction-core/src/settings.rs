@@ -1,17 +1,19 @@
-//! The settings of a coordinator of transactions.
+//! Transaction coordinator settings.
 
 use std::time::Duration;
 
-/// Limits and times, as in Kafka's settings.
+/// Limits and intervals of the transaction coordinator.
 #[derive(Clone, Debug)]
 pub struct TransactionSettings {
-    /// `transaction.max.timeout.ms`: the longest time-out that a producer may ask for.
+    /// `transaction.max.timeout.ms`: maximum transaction timeout that a producer may request.
     pub timeout_ms_max: i32,
-    /// `transaction.abort.timed.out.transaction.cleanup.interval.ms`: how often transactions are looked at that take too long.
+    /// `transaction.abort.timed.out.transaction.cleanup.interval.ms`: interval between checks for
+    /// timed-out transactions.
     pub timeout_check_interval: Duration,
     /// `transactional.id.expiration.ms`: how long an unused transactional id is kept.
     pub expiration: Duration,
-    /// `transaction.remove.expired.transaction.cleanup.interval.ms`: how often unused transactional ids are looked for.
+    /// `transaction.remove.expired.transaction.cleanup.interval.ms`: interval between checks for
+    /// expired transactional IDs.
     pub expiration_check_interval: Duration,
 }
 

@@ -1,11 +1,11 @@
-//! Where a transactional id is between two transactions.
+//! Transaction states, with their Kafka names and log encoding.
 
-/// The state of a transactional id.
+/// The state of a transactional ID.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum State {
-    /// The producer is initialized, and has no transaction yet.
+    /// The producer is initialized but has not started a transaction.
     Empty,
-    /// A transaction has partitions.
+    /// A transaction is open.
     Ongoing,
     /// The transaction will be committed.
     PrepareCommit,
@@ -17,7 +17,7 @@ pub enum State {
     CompleteAbort,
 }
 
-/// Each with its number in the log and its name.
+/// Each state with its code in the log and its Kafka name.
 const STATES: [(State, i8, &str); 6] = [
     (State::Empty, 0, "Empty"),
     (State::Ongoing, 1, "Ongoing"),
@@ -26,11 +26,12 @@ const STATES: [(State, i8, &str); 6] = [
     (State::CompleteCommit, 4, "CompleteCommit"),
     (State::CompleteAbort, 5, "CompleteAbort"),
 ];
-/// States that Kafka has names for, and that no transactional id is seen in.
+/// Kafka state names that this coordinator never reports.
+// RENAME NEVER_SEEN UNUSED_STATE_NAMES
 const NEVER_SEEN: [&str; 2] = ["Dead", "PrepareEpochFence"];
 
 impl State {
-    /// The number in the log.
+    /// Returns the state's code in the log.
     #[must_use]
     pub fn number(self) -> i8 {
         let mut states = STATES.iter();
@@ -38,7 +39,7 @@ impl State {
         found.map_or(-1, |(_, number, _)| *number)
     }
 
-    /// The state of a number in the log.
+    /// Returns the state for a code from the log.
     #[must_use]
     pub fn from_number(number: i8) -> Option<Self> {
         let mut states = STATES.iter();
@@ -46,7 +47,7 @@ impl State {
         found.map(|(state, ..)| *state)
     }
 
-    /// Kafka's name for it.
+    /// Returns Kafka's name for the state.
     #[must_use]
     pub fn name(self) -> &'static str {
         let mut states = STATES.iter();
@@ -54,24 +55,24 @@ impl State {
         found.map_or("", |(.., name)| name)
     }
 
-    /// The names of all states that Kafka has.
+    /// Returns the names of all Kafka transaction states.
     pub fn names() -> impl Iterator<Item = &'static str> {
         STATES.iter().map(|(.., name)| *name).chain(NEVER_SEEN)
     }
 
-    /// Whether Kafka has a state of this name.
+    /// Returns whether `name` is a Kafka transaction state.
     #[must_use]
     pub fn is_name(name: &str) -> bool {
         Self::names().any(|known| known == name)
     }
 
-    /// Whether the markers of a transaction are being written.
+    /// Returns whether the outcome is decided and the markers are being written.
     #[must_use]
     pub fn is_ending(self) -> bool {
         matches!(self, Self::PrepareCommit | Self::PrepareAbort)
     }
 
-    /// Whether the last transaction has ended, and no other one has begun.
+    /// Returns whether the last transaction is complete and no new one has started.
     #[must_use]
     pub fn has_ended(self) -> bool {
         matches!(self, Self::CompleteCommit | Self::CompleteAbort)

@@ -1,4 +1,5 @@
-//! What the log keeps of a transactional id, and how it changes. Each change gives a new value; nothing is changed in place.
+//! The stored state of a transactional ID and its transitions. Values are immutable: each
+//! transition returns a new one.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -7,47 +8,44 @@ use types::{ProducerEpoch, ProducerId, Timestamp, TopicPartition};
 
 use crate::{InitProducer, Producer, State, TransactionError, TransactionVersion, TransactionalId};
 
-/// Everything that is known of a transactional id.
+/// The metadata of one transactional ID.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Transaction {
-    /// Who may write.
+    /// The producer ID and epoch that may currently write.
     pub producer: Producer,
-    /// The epoch before the present one, if the same producer had it: a repeated request may still name it. Not in the log.
+    /// The same producer's previous epoch, which a retried request may still carry. Not stored in
+    /// the log.
     pub last_epoch: ProducerEpoch,
-    /// The producer id before the last change.
+    /// The producer ID before the last transition.
     pub previous_id: ProducerId,
-    /// The producer id after this transaction, when the epochs of the present one are used up.
+    /// The producer ID to use after this transaction, if the current ID's epochs are exhausted.
     pub next_id: ProducerId,
-    /// How long a transaction may take.
     pub timeout_ms: i32,
-    /// Where it is.
     pub state: State,
-    /// The partitions of the transaction.
     pub partitions: BTreeSet<TopicPartition>,
-    /// When the transaction began.
+    /// Start time of the transaction.
     pub started: Timestamp,
-    /// When anything changed last.
+    /// Time of the last transition.
     pub updated: Timestamp,
-    /// What the client speaks that changed it last.
+    /// Transaction version of the client that caused the last transition.
     pub client_version: TransactionVersion,
 }
 
-/// One record of the log: a transactional id has a new value, or is gone.
+/// A `__transaction_state` record that updates or deletes a transactional ID.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct TransactionRecord {
-    /// Whose.
     pub id: TransactionalId,
-    /// Its value; none when it is gone.
+    /// `None` for a tombstone.
     pub value: Option<Arc<Transaction>>,
-    /// The cluster's `transaction.version`, which says in what form the record is written.
+    /// The cluster's `transaction.version`, which selects the record format.
     pub version: TransactionVersion,
 }
 
-/// A time-out that never ends a transaction: Kafka keeps it for two-phase commit.
+/// Timeout value that disables the timeout. Kafka reserves it for two-phase commit.
 const NO_TIMEOUT: i32 = i32::MAX;
 
 impl Transaction {
-    /// A transactional id that nobody has used yet.
+    /// Creates the state of a transactional ID that has never been used.
     pub(crate) fn unused(id: ProducerId) -> Self {
         Self {
             producer: Producer {
@@ -66,7 +64,8 @@ impl Transaction {
         }
     }
 
-    /// The next value, as far as every change makes it.
+    /// Returns a copy with the fields updated that every transition changes.
+    // RENAME next transition_to
     fn next(&self, state: State, now: Timestamp) -> Self {
         Self {
             previous_id: self.producer.id,
@@ -76,7 +75,8 @@ impl Transaction {
         }
     }
 
-    /// Whether a producer that says who it has been may go on.
+    /// Returns whether a producer that claims this ID and epoch may reinitialize.
+    // RENAME is_of accepts_producer
     pub(crate) fn is_of(&self, expected: Producer) -> bool {
         let is_retry_of_last_epoch = expected.id == self.previous_id && expected.is_exhausted();
         self.producer.epoch == ProducerEpoch::NONE
@@ -84,13 +84,14 @@ impl Transaction {
             || is_retry_of_last_epoch
     }
 
-    /// Whether the next [`Transaction::initialized`] needs a new producer id.
+    /// Returns whether [`Transaction::initialized`] needs a new producer ID.
     pub(crate) fn needs_id_to_initialize(&self, expected: Option<Producer>) -> bool {
         let is_current = expected.is_none_or(|expected| expected.epoch == self.producer.epoch);
         self.producer.is_exhausted() && is_current
     }
 
-    /// A producer begins with the next epoch, or with `new_id` where the epochs are used up.
+    /// Returns the state after InitProducerId: the next epoch, or `new_id` if the epochs are
+    /// exhausted.
     pub(crate) fn initialized(
         &self,
         request: &InitProducer,
@@ -114,7 +115,7 @@ impl Transaction {
         {
             producer.epoch = raised(current);
         } else if expected == Some(self.last_epoch) {
-            // The answer to the same request was lost.
+            // This is a retry of a request whose response was lost.
             last_epoch = self.last_epoch;
         } else {
             return Err(TransactionError::ProducerFenced);
@@ -144,18 +145,16 @@ impl Transaction {
         next
     }
 
-    /// The transaction will end. `next_id` is the producer id after it, where the epochs are used up.
+    /// Moves to `PrepareCommit` or `PrepareAbort`. `next_id` is the producer ID to use
+    /// afterwards if the epochs are exhausted.
+    // RENAME ending prepared
     pub(crate) fn ending(
         &self,
-        is_commit: bool,
+        state: State,
         client_version: TransactionVersion,
         next_id: Option<ProducerId>,
         now: Timestamp,
     ) -> Self {
-        let state = match is_commit {
-            true => State::PrepareCommit,
-            false => State::PrepareAbort,
-        };
         let mut next = self.next(state, now);
         next.client_version = client_version;
         next.next_id = next_id.unwrap_or(ProducerId::NONE);
@@ -164,13 +163,13 @@ impl Transaction {
             next.last_epoch = self.producer.epoch;
         }
         if self.state != State::Ongoing {
-            // An abort of a transaction that never had a partition.
+            // The client aborts a transaction to which it never added a partition.
             next.started = now;
         }
         next
     }
 
-    /// The transaction will be aborted for a producer that does not know it: its epoch is used up.
+    /// Returns the `PrepareAbort` state with a bumped epoch, which fences the current producer.
     pub(crate) fn fenced(
         &self,
         version: TransactionVersion,
@@ -178,15 +177,15 @@ impl Transaction {
         now: Timestamp,
     ) -> Self {
         if version.raises_epoch() {
-            return self.ending(false, version, next_id, now);
+            return self.ending(State::PrepareAbort, version, next_id, now);
         }
-        let mut next = self.ending(false, TransactionVersion::FIRST, None, now);
+        let mut next = self.ending(State::PrepareAbort, TransactionVersion::FIRST, None, now);
         next.producer.epoch = raised(self.producer.epoch);
         next.last_epoch = ProducerEpoch::NONE;
         next
     }
 
-    /// All leaders have written their markers.
+    /// Returns the state after all markers have been written.
     pub(crate) fn completed(&self, now: Timestamp) -> Self {
         let state = match self.state {
             State::PrepareCommit => State::CompleteCommit,
@@ -200,7 +199,7 @@ impl Transaction {
         }
     }
 
-    /// What the producer is when the transaction that is ending has ended.
+    /// Returns the producer ID and epoch that apply once the prepared transaction completes.
     pub(crate) fn producer_after_end(&self) -> Producer {
         if self.client_version.raises_epoch() && self.next_id != ProducerId::NONE {
             Producer {
@@ -212,14 +211,15 @@ impl Transaction {
         }
     }
 
-    /// Whether the transaction takes longer than its producer wants.
+    /// Returns whether the transaction is open and has exceeded its timeout.
     pub(crate) fn is_overdue(&self, now: Timestamp) -> bool {
         let until = self.started.0.saturating_add(i64::from(self.timeout_ms));
         self.state == State::Ongoing && self.timeout_ms != NO_TIMEOUT && until < now.0
     }
 }
 
-/// The next epoch; the highest stays.
+/// Returns the next epoch, saturating at the maximum.
+// RENAME raised bump_epoch
 fn raised(epoch: ProducerEpoch) -> ProducerEpoch {
     ProducerEpoch(epoch.0.saturating_add(1))
 }

@@ -1,4 +1,4 @@
-//! The transactional ids of one coordinator partition.
+//! Request handling and timeouts for the transactional IDs of one coordinator partition.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -15,9 +15,11 @@ use crate::{
     TransactionVersion, TransactionalId, VerifyPartitions,
 };
 
-/// So many transactional ids expire with one batch of records.
+/// Maximum number of transactional IDs expired per batch.
+// RENAME EXPIRED_AT_ONCE EXPIRATIONS_PER_BATCH_MAX
 const EXPIRED_AT_ONCE: usize = 500;
 
+// RENAME Answer TransactionResult
 type Answer = Result<Granted, TransactionError>;
 
 /// The state of one partition of `__transaction_state`.
@@ -26,9 +28,11 @@ pub struct Transactions {
     settings: TransactionSettings,
     /// The cluster's `transaction.version`.
     version: TransactionVersion,
+    // RENAME all by_id
     all: BTreeMap<TransactionalId, Arc<Transaction>>,
-    /// Those with an open transaction.
+    /// Transactional IDs in the `Ongoing` state.
     ongoing: BTreeSet<TransactionalId>,
+    // RENAME endings completions
     endings: Endings,
     parked: Parked,
     ids: Box<dyn ProducerIds>,
@@ -36,9 +40,8 @@ pub struct Transactions {
     next_expiration_check: Instant,
 }
 
-/// For the code that drives the state.
 impl Transactions {
-    /// No transactional ids. New producer ids come from `ids`.
+    /// Creates an empty shard that takes new producer IDs from `ids`.
     #[must_use]
     pub fn new(settings: TransactionSettings, ids: Box<dyn ProducerIds>) -> Self {
         Self {
@@ -54,49 +57,48 @@ impl Transactions {
         }
     }
 
-    /// The cluster's `transaction.version` is this from now on.
     pub fn set_version(&mut self, version: TransactionVersion) {
         self.version = version;
     }
 
-    /// Whether [`Transactions::take_markers`] has something.
+    /// Returns whether any markers are ready to be sent.
     #[must_use]
     pub fn has_markers(&self) -> bool {
         self.endings.has_due()
     }
 
-    /// The markers that are to be sent now.
+    /// Removes and returns the markers that are ready to be sent.
     pub fn take_markers(&mut self) -> Vec<Marker> {
         self.endings.take_due()
     }
 
-    /// All transactional ids, in the order of their names.
+    /// Iterates over all transactional IDs in sorted order.
     pub fn iter(&self) -> impl Iterator<Item = (&TransactionalId, &Transaction)> {
         self.all.iter().map(|(id, value)| (id, &**value))
     }
 
-    /// Those with an open transaction, or one that is ending.
+    /// Iterates over the transactions that are ongoing or waiting for markers.
     pub fn open(&self) -> impl Iterator<Item = &Transaction> {
         let ongoing = self.ongoing.iter().chain(self.endings.ids());
         ongoing.filter_map(|id| self.get(id.as_str()))
     }
 
-    /// What keeps transactions from their end.
+    /// Returns how many markers and completion records await a retry.
     #[must_use]
+    // RENAME late_endings completion_backlog
     pub fn late_endings(&self) -> LateEndings {
         self.endings.late()
     }
 
-    /// One transactional id.
+    /// Returns the metadata of a transactional ID.
     #[must_use]
     pub fn get(&self, id: &str) -> Option<&Transaction> {
         self.all.get(id).map(|value| &**value)
     }
 }
 
-/// Requests.
 impl Transactions {
-    /// A producer begins: it gets an epoch that fences the producer that had the transactional id before.
+    /// Handles InitProducerId. The new epoch fences the previous owner of the transactional ID.
     pub fn init_producer(
         &mut self,
         ticket: Ticket,
@@ -114,7 +116,7 @@ impl Transactions {
         }
         match self.decide_init(&request, step.now.wall) {
             Ok(next) => {
-                // The client asks again when the transaction that it left behind is aborted.
+                // If an open transaction has to be aborted first, the client must retry.
                 let answer = match next.state {
                     State::Empty => Ok(Granted::to(next.producer)),
                     _ => Err(TransactionError::ConcurrentTransactions),
@@ -153,14 +155,15 @@ impl Transactions {
         known.initialized(request, new_id, now)
     }
 
-    /// Partitions become part of the open transaction, or of a new one.
+    /// Handles AddPartitionsToTxn, starting a transaction if none is open.
     pub fn add_partitions(
         &mut self,
         ticket: Ticket,
         request: AddPartitions,
         step: &mut Step<'_, Self>,
     ) {
-        // Before the producer is compared: it may already be the one that comes after the transaction that is ending.
+        // Park before validating the producer: the request may already carry the ID and epoch that
+        // follow the completing transaction.
         let known = self.all.get(&request.id);
         if known.is_some_and(|known| known.state.is_ending()) {
             let id = request.id.clone();
@@ -185,7 +188,7 @@ impl Transactions {
         }
     }
 
-    /// None where the partitions are part of the transaction already.
+    /// Returns the record to append, or `None` if the transaction already has all the partitions.
     fn decide_add(
         &self,
         request: &AddPartitions,
@@ -203,7 +206,7 @@ impl Transactions {
         Ok(Some(self.record(&request.id, Some(next))))
     }
 
-    /// Says which partitions are part of the open transaction.
+    /// Responds with the requested partitions that are not part of the open transaction.
     pub fn verify_partitions(
         &mut self,
         ticket: Ticket,
@@ -228,7 +231,7 @@ impl Transactions {
         })
     }
 
-    /// The transaction is to be committed or aborted. The answer leaves when that cannot change any more.
+    /// Handles EndTxn, responding once the outcome is committed to the log.
     pub fn end(&mut self, ticket: Ticket, request: &EndTransaction, step: &mut Step<'_, Self>) {
         let decided = match request.version.raises_epoch() {
             true => self.decide_end(request),
@@ -239,8 +242,13 @@ impl Transactions {
             End::Now { next_id } => {
                 let known = self.all.get(&request.id);
                 let known = known.ok_or(TransactionError::InvalidProducerIdMapping)?;
-                let (is_commit, version) = (request.is_commit, request.version);
-                let next = known.ending(is_commit, version, next_id, step.now.wall);
+                let version = request.version;
+                let state = if request.is_commit {
+                    State::PrepareCommit
+                } else {
+                    State::PrepareAbort
+                };
+                let next = known.ending(state, version, next_id, step.now.wall);
                 let producer = match version.raises_epoch() {
                     true => next.producer_after_end(),
                     false => Producer::NONE,
@@ -252,7 +260,9 @@ impl Transactions {
         step.answer(ticket, answer);
     }
 
-    /// The epoch has not risen with the transaction before: an equal epoch says nothing about which of the two is meant.
+    /// Validates EndTxn for clients without epoch bumps. Consecutive transactions share an epoch,
+    /// so only the state can identify a retry.
+    // RENAME decide_end_of_first_version decide_end_without_epoch_bump
     fn decide_end_of_first_version(
         &self,
         request: &EndTransaction,
@@ -272,7 +282,8 @@ impl Transactions {
         }
     }
 
-    /// The epoch rises with each transaction: the one before the present epoch belongs to a repeated request.
+    /// Validates EndTxn for clients whose epoch is bumped after every transaction. A request with
+    /// the previous epoch is a retry.
     fn decide_end(&mut self, request: &EndTransaction) -> Result<End, TransactionError> {
         let known = self.all.get(&request.id).cloned();
         let known = known.ok_or(TransactionError::InvalidProducerIdMapping)?;
@@ -285,7 +296,8 @@ impl Transactions {
         if asked.id != current.id && !is_repeated_after_new_id {
             return Err(TransactionError::InvalidProducerIdMapping);
         }
-        // Where the last transaction left the epoch as it was, the next epoch is that of another producer.
+        // If the last transaction did not bump the epoch, the current epoch belongs to a different
+        // producer.
         let is_repeated = known.client_version.raises_epoch()
             && (is_repeated_after_new_id
                 || i32::from(current.epoch.0) == i32::from(asked.epoch.0) + 1);
@@ -296,7 +308,7 @@ impl Transactions {
             (State::CompleteCommit, true, true) | (State::CompleteAbort, false, true) => {
                 Ok(End::Done(current))
             }
-            // A client that does not know whether it had a transaction aborts it.
+            // A client that is unsure whether it has a transaction may abort anyway.
             (State::Ongoing, ..) | (_, false, false) => {
                 let needs_id = current.is_exhausted();
                 let next_id = needs_id.then(|| self.take_id()).transpose()?;
@@ -307,18 +319,22 @@ impl Transactions {
     }
 }
 
-/// Has clients ask again whose requests waited.
+/// Fails parked requests with a retriable error.
+// RENAME refuse reject_parked
 fn refuse(waiting: impl Iterator<Item = (Ticket, Waiting)>, step: &mut Step<'_, Transactions>) {
     for (ticket, _) in waiting {
         step.answer_now(ticket, Err(TransactionError::ConcurrentTransactions));
     }
 }
 
-/// What is to be done at the end of a transaction.
+/// The action that a valid EndTxn request requires.
+// RENAME End EndAction
 enum End {
-    /// Nothing: it has ended so.
+    /// The request is a retry, and the transaction has already ended with this outcome.
+    // RENAME Done AlreadyComplete
     Done(Producer),
-    /// The end is recorded.
+    /// The outcome must be appended to the log.
+    // RENAME Now Prepare
     Now { next_id: Option<ProducerId> },
 }
 
@@ -332,9 +348,8 @@ fn check_producer(known: &Transaction, asked: Producer) -> Result<(), Transactio
     }
 }
 
-/// What happens without a request.
 impl Transactions {
-    /// Leaders have answered. Transactions without a partition that waits for its marker are complete.
+    /// Applies marker results and completes the transactions whose markers are all written.
     pub fn markers_written(&mut self, results: &[MarkerResult], step: &mut Step<'_, Self>) {
         let now = step.now.instant;
         let complete = results
@@ -357,7 +372,8 @@ impl Transactions {
         step.append(ending.collect());
     }
 
-    /// Sends the markers of transactions whose end is committed.
+    /// Queues the markers of transactions whose outcome is committed.
+    // RENAME begin_endings queue_markers
     fn begin_endings<'a>(
         &mut self,
         ids: impl Iterator<Item = &'a TransactionalId>,
@@ -375,15 +391,16 @@ impl Transactions {
         self.complete(without_partitions.into_iter(), step);
     }
 
-    /// Goes on with the first request that waited. Leaders of several partitions may have asked for the same transaction: these are
-    /// one decision, as two would not see each other before they are written. A producer that wants something else asks again.
+    /// Resumes the first parked request. AddPartitionsToTxn requests for the same transaction,
+    /// which come from different partition leaders, are merged into one record; separate records
+    /// built in the same step would overwrite each other. All other requests must retry.
     fn resume(&mut self, id: &TransactionalId, step: &mut Step<'_, Self>) {
         // The next transaction may already be ending. Its completion resumes the requests.
         if self.all.get(id).is_some_and(|it| it.state.is_ending()) {
             return;
         }
         let mut waiting = self.parked.take(id).into_iter();
-        let mut add = match waiting.next() {
+        let (mut tickets, mut merged) = match waiting.next() {
             None => return,
             Some((ticket, Waiting::Init(request))) => {
                 self.init_producer(ticket, request, step);
@@ -394,18 +411,18 @@ impl Transactions {
         let mut others = Vec::new();
         for (ticket, request) in waiting {
             match request {
-                Waiting::Add(same) if add.1.is_same_transaction(&same) => {
-                    add.0.push(ticket);
-                    add.1.partitions.extend(same.partitions);
+                Waiting::Add(same) if merged.is_same_transaction(&same) => {
+                    tickets.push(ticket);
+                    merged.partitions.extend(same.partitions);
                 }
                 other => others.push((ticket, other)),
             }
         }
-        self.add_for_all(&add.0, &add.1, step);
+        self.add_for_all(&tickets, &merged, step);
         refuse(others.into_iter(), step);
     }
 
-    /// Aborts transactions that take longer than their producers want.
+    /// Aborts transactions that have exceeded their timeout.
     fn abort_overdue(&mut self, step: &mut Step<'_, Self>) {
         let now = step.now.wall;
         let ongoing = self.ongoing.iter();
@@ -415,7 +432,7 @@ impl Transactions {
         });
         let overdue: Vec<_> = overdue.collect();
         for (id, known) in overdue {
-            // Without a producer id: at the next check.
+            // If no producer ID is available, try again at the next check.
             if let Ok(next) = self.fence(&known, now) {
                 // A parked request could otherwise resume before this record is written.
                 refuse(self.parked.take(&id).into_iter(), step);
@@ -435,7 +452,7 @@ impl Transactions {
         Ok(known.fenced(self.version, next_id, now))
     }
 
-    /// Forgets transactional ids that were not used for long.
+    /// Deletes transactional IDs that have been unused for `transactional.id.expiration.ms`.
     fn expire(&mut self, step: &mut Step<'_, Self>) {
         let expiration = i64::try_from(self.settings.expiration.as_millis()).unwrap_or(i64::MAX);
         let unused_since = step.now.wall.0.saturating_sub(expiration);
@@ -554,7 +571,7 @@ impl Shard for Transactions {
             return;
         }
         for record in records {
-            // The markers are written, so the transaction has ended whatever the log says.
+            // The markers are already written, so the completion must be recorded eventually.
             if self
                 .all
                 .get(&record.id)

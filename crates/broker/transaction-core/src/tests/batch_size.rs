@@ -7,7 +7,7 @@ use crate::*;
 
 const COUNT: usize = 7;
 
-/// Several open transactions, in a log that accepts at most two records per batch.
+/// Opens several transactions on a log that accepts at most two records per batch.
 fn open_transactions() -> Simulation {
     let mut simulation = Simulation::new();
     simulation.log.batch_records_max = Some(2);

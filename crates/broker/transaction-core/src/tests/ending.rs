@@ -1,4 +1,4 @@
-//! Commits and aborts of clients whose epoch rises with each transaction.
+//! Commits and aborts with an epoch bump after every transaction (KIP-890).
 
 use super::simulation::{Simulation, partition, producer};
 use crate::TransactionError::{
@@ -7,7 +7,7 @@ use crate::TransactionError::{
 use crate::*;
 
 #[test]
-fn a_transaction_is_complete_when_all_leaders_have_written_their_markers() {
+fn transaction_completes_once_all_markers_are_written() {
     let mut simulation = Simulation::new();
     simulation.writes_markers = false;
     let first = simulation.init(None).expect("begins");
@@ -15,7 +15,7 @@ fn a_transaction_is_complete_when_all_leaders_have_written_their_markers() {
     simulation.add(first, 1).expect("added");
     let second = simulation
         .end(first, true)
-        .expect("is answered before the markers are written");
+        .expect("responds before the markers are written");
     assert_eq!(second, producer(1000, 1));
     let marker = simulation.markers.pop().expect("sent");
     assert_eq!(marker.producer, second);
@@ -33,10 +33,12 @@ fn a_transaction_is_complete_when_all_leaders_have_written_their_markers() {
     assert_eq!(simulation.add(second, 0), Ok(()));
 }
 
-/// Without an open transaction: (state, whether it commits, whether the epoch is the one before) and the answer.
+/// Each case lists the previous state, whether the request commits, whether it carries the previous
+/// epoch, and the expected response.
 #[test]
-fn ends_without_a_transaction_are_answered_as_in_kafka() {
+fn end_txn_without_open_transaction_matches_kafka() {
     #[derive(Clone, Copy, PartialEq, Debug)]
+    // RENAME Before PreviousState
     enum Before {
         Empty,
         Aborted,
@@ -75,11 +77,11 @@ fn ends_without_a_transaction_are_answered_as_in_kafka() {
 }
 
 #[test]
-fn the_last_epoch_is_followed_by_a_new_producer_id() {
+fn exhausted_epoch_rolls_over_to_new_producer_id() {
     let mut simulation = Simulation::new();
     let mut current = simulation.init(None).expect("begins");
     while current.epoch.0 < i16::MAX - 1 {
-        current = simulation.end(current, false).expect("aborts nothing");
+        current = simulation.end(current, false).expect("empty abort");
     }
     simulation.markers.clear();
     simulation.add(current, 0).expect("added");
@@ -90,14 +92,14 @@ fn the_last_epoch_is_followed_by_a_new_producer_id() {
     assert_eq!(
         simulation.end(current, true),
         Ok(next),
-        "the answer was lost"
+        "retry after a lost response"
     );
     assert_eq!(simulation.add(current, 0), Err(InvalidProducerIdMapping));
     assert_eq!(simulation.add(next, 0), Ok(()));
 }
 
 #[test]
-fn the_next_transaction_waits_a_moment_for_the_end_of_the_one_before() {
+fn requests_wait_briefly_for_previous_transaction_to_complete() {
     let mut simulation = Simulation::new();
     simulation.writes_markers = false;
     let first = simulation.init(None).expect("begins");
@@ -117,9 +119,9 @@ fn the_next_transaction_waits_a_moment_for_the_end_of_the_one_before() {
     assert_eq!(simulation.answer(waits), Some(&Err(ConcurrentTransactions)));
 }
 
-/// Leaders of several partitions ask for the next transaction while the one before is ending.
+/// Several partition leaders add to the next transaction while the previous one is completing.
 #[test]
-fn all_partitions_that_waited_become_part_of_the_next_transaction() {
+fn parked_partitions_are_all_added_to_next_transaction() {
     let mut simulation = Simulation::new();
     simulation.writes_markers = false;
     let first = simulation.init(None).expect("begins");
@@ -141,7 +143,7 @@ fn all_partitions_that_waited_become_part_of_the_next_transaction() {
 }
 
 #[test]
-fn two_who_waited_to_begin_do_not_get_the_same_epoch() {
+fn only_first_of_two_parked_init_requests_succeeds() {
     let mut simulation = Simulation::new();
     simulation.writes_markers = false;
     let first = simulation.init(None).expect("begins");
@@ -158,7 +160,7 @@ fn two_who_waited_to_begin_do_not_get_the_same_epoch() {
 }
 
 #[test]
-fn leaders_learn_which_partitions_are_part_of_the_transaction() {
+fn verification_reports_partitions_missing_from_transaction() {
     let mut simulation = Simulation::new();
     let first = simulation.init(None).expect("begins");
     simulation.add(first, 0).expect("added");

@@ -1,4 +1,4 @@
-//! Other brokers become the coordinator, and records or markers fail.
+//! Coordinator failover, and failures to write records or markers.
 
 use std::time::Duration;
 
@@ -7,7 +7,7 @@ use crate::TransactionError::{ConcurrentTransactions, NotAvailable, NotCoordinat
 use crate::*;
 
 #[test]
-fn the_next_coordinator_ends_what_was_to_end() {
+fn new_coordinator_completes_prepared_transaction() {
     for commits in [true, false] {
         let mut simulation = Simulation::new();
         simulation.writes_markers = false;
@@ -32,7 +32,7 @@ fn the_next_coordinator_ends_what_was_to_end() {
 }
 
 #[test]
-fn an_end_that_is_not_committed_is_as_if_it_were_never_asked_for() {
+fn unreplicated_end_txn_is_lost_on_failover() {
     let mut simulation = Simulation::new();
     let first = simulation.init(None).expect("begins");
     simulation.add(first, 0).expect("added");
@@ -47,7 +47,7 @@ fn an_end_that_is_not_committed_is_as_if_it_were_never_asked_for() {
 }
 
 #[test]
-fn a_marker_is_sent_until_its_leader_has_written_it() {
+fn failed_marker_is_retried_with_backoff() {
     let mut simulation = Simulation::new();
     simulation.writes_markers = false;
     let first = simulation.init(None).expect("begins");
@@ -68,7 +68,7 @@ fn a_marker_is_sent_until_its_leader_has_written_it() {
 }
 
 #[test]
-fn a_completion_that_the_log_refuses_is_recorded_later() {
+fn failed_completion_record_is_retried() {
     let mut simulation = Simulation::new();
     simulation.writes_markers = false;
     let first = simulation.init(None).expect("begins");
@@ -85,7 +85,7 @@ fn a_completion_that_the_log_refuses_is_recorded_later() {
 }
 
 #[test]
-fn a_refused_record_changes_nothing() {
+fn failed_append_leaves_state_unchanged() {
     let mut simulation = Simulation::new();
     let first = simulation.init(None).expect("begins");
     simulation.log.refuses = Some(coordinator_core::NotCommitted::NotAvailable);

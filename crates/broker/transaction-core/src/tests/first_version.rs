@@ -1,4 +1,4 @@
-//! Clients of the first version: the epoch stays, and a repeated end is recognized by the state alone.
+//! Clients without epoch bumps, whose retried EndTxn requests are recognized by the state alone.
 
 use super::simulation::{Simulation, partition, producer};
 use crate::TransactionError::{
@@ -7,7 +7,7 @@ use crate::TransactionError::{
 use crate::*;
 
 #[test]
-fn the_epoch_stays_and_a_repeated_end_succeeds() {
+fn epoch_is_unchanged_and_retried_end_txn_succeeds() {
     let mut simulation = Simulation::at(TransactionVersion::FIRST);
     let first = simulation.init(None).expect("begins");
     assert_eq!(simulation.end(first, false), Err(InvalidState));
@@ -30,12 +30,12 @@ fn the_epoch_stays_and_a_repeated_end_succeeds() {
     assert_eq!(simulation.end(first, true), Err(ConcurrentTransactions));
 }
 
-/// Its epoch looks like the one that a repeated end would be answered with.
+/// The fenced producer's epoch is one below the current epoch, just like that of a retry.
 #[test]
-fn a_fenced_producer_with_rising_epochs_does_not_become_one_of_the_first_version() {
+fn fenced_producer_is_not_mistaken_for_retry_after_legacy_commit() {
     let mut simulation = Simulation::new();
     let fenced = simulation.init(None).expect("begins");
-    let current = simulation.init(None).expect("fences the one before");
+    let current = simulation.init(None).expect("fences the previous producer");
     simulation.version = TransactionVersion::FIRST;
     simulation.add(current, 0).expect("added");
     simulation.end(current, true).expect("commits");
@@ -45,7 +45,7 @@ fn a_fenced_producer_with_rising_epochs_does_not_become_one_of_the_first_version
 }
 
 #[test]
-fn parked_request_does_not_reopen_the_next_transaction_while_it_commits() {
+fn parked_request_does_not_reopen_committing_transaction() {
     let mut simulation = Simulation::at(TransactionVersion::FIRST);
     let producer = simulation.init(None).expect("initialized");
     simulation.add(producer, 0).expect("added");

@@ -1,4 +1,4 @@
-//! Scenarios: what clients are answered, and what the log keeps.
+//! Scenario tests of the transaction coordinator's responses and log records.
 
 mod batch_size;
 mod ending;

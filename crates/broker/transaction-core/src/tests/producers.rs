@@ -1,11 +1,11 @@
-//! Producers that begin, go on after an error, and fence each other.
+//! Producer initialization, recovery and fencing.
 
 use super::simulation::{Simulation, producer};
 use crate::TransactionError::{ConcurrentTransactions, InvalidTimeout, ProducerFenced};
 use crate::*;
 
 #[test]
-fn each_producer_with_the_same_transactional_id_gets_the_next_epoch() {
+fn each_init_bumps_epoch_and_fences_previous_producer() {
     let mut simulation = Simulation::new();
     assert_eq!(simulation.init(None), Ok(producer(1000, 0)));
     assert_eq!(simulation.init(None), Ok(producer(1000, 1)));
@@ -15,15 +15,15 @@ fn each_producer_with_the_same_transactional_id_gets_the_next_epoch() {
 }
 
 #[test]
-fn a_producer_goes_on_with_its_own_epoch_until_another_one_has_begun() {
+fn producer_can_reinitialize_until_it_is_fenced() {
     let mut simulation = Simulation::new();
     let first = simulation.init(None).expect("begins");
-    let second = simulation.init(Some(first)).expect("goes on");
+    let second = simulation.init(Some(first)).expect("reinitialized");
     assert_eq!(second, producer(1000, 1));
     assert_eq!(
         simulation.init(Some(first)),
         Ok(second),
-        "the answer was lost"
+        "retry after a lost response"
     );
     assert_eq!(simulation.init(None), Ok(producer(1000, 2)));
     assert_eq!(simulation.init(Some(second)), Err(ProducerFenced));
@@ -31,7 +31,7 @@ fn a_producer_goes_on_with_its_own_epoch_until_another_one_has_begun() {
 }
 
 #[test]
-fn a_new_producer_aborts_the_transaction_that_it_finds_and_asks_again() {
+fn init_aborts_open_transaction_and_requires_retry() {
     for version in [TransactionVersion::FIRST, TransactionVersion::RISING_EPOCH] {
         let mut simulation = Simulation::at(version);
         let old = simulation.init(None).expect("begins");
@@ -54,16 +54,20 @@ fn a_new_producer_aborts_the_transaction_that_it_finds_and_asks_again() {
 }
 
 #[test]
-fn a_producer_id_without_epochs_is_replaced() {
+fn init_replaces_producer_id_with_exhausted_epochs() {
     let mut simulation = Simulation::new();
     let mut last = simulation.init(None).expect("begins");
     while last.epoch.0 < i16::MAX - 1 {
         last = simulation.init(None).expect("begins");
     }
     assert_eq!(last.id.0, 1000);
-    let next = simulation.init(Some(last)).expect("goes on");
+    let next = simulation.init(Some(last)).expect("reinitialized");
     assert_eq!(next, producer(1001, 0));
-    assert_eq!(simulation.init(Some(last)), Ok(next), "the answer was lost");
+    assert_eq!(
+        simulation.init(Some(last)),
+        Ok(next),
+        "retry after a lost response"
+    );
     assert_eq!(
         simulation.init(Some(producer(1000, 5))),
         Err(ProducerFenced)
@@ -71,7 +75,7 @@ fn a_producer_id_without_epochs_is_replaced() {
 }
 
 #[test]
-fn a_transaction_may_not_take_longer_than_the_broker_allows() {
+fn invalid_transaction_timeout_is_rejected() {
     let mut simulation = Simulation::new();
     for timeout_ms in [0, -1, 900_001] {
         let request = InitProducer {
@@ -94,7 +98,7 @@ fn a_transaction_may_not_take_longer_than_the_broker_allows() {
 }
 
 #[test]
-fn fenced_producer_cannot_abort_the_transaction_of_its_successor() {
+fn fenced_producer_cannot_abort_successors_transaction() {
     for version in [TransactionVersion::FIRST, TransactionVersion::RISING_EPOCH] {
         let mut simulation = Simulation::at(version);
         let fenced = simulation.init(None).expect("initialized");

@@ -1,4 +1,4 @@
-//! A coordinator with a log in memory, and leaders that write markers when they are asked to.
+//! Test fixture: a transaction coordinator with an in-memory log and simulated partition leaders.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -14,10 +14,12 @@ use crate::*;
 pub(super) const ID: &str = "payments";
 const COMMIT_TIMEOUT: Duration = Duration::from_secs(5);
 
+// RENAME Answer TransactionResult
 pub(super) type Answer = Result<Granted, TransactionError>;
 
-/// Counts from 1000.
+/// Hands out consecutive producer IDs.
 #[derive(Debug)]
+// RENAME Counted SequentialIds
 struct Counted(i64);
 
 impl ProducerIds for Counted {
@@ -30,6 +32,7 @@ impl ProducerIds for Counted {
 #[derive(Default)]
 pub(super) struct MemoryLog {
     pub(super) records: Vec<TransactionRecord>,
+    // RENAME refuses append_error
     pub(super) refuses: Option<NotCommitted>,
     /// Stands in for `max.message.bytes`.
     pub(super) batch_records_max: Option<usize>,
@@ -78,11 +81,13 @@ pub(super) struct Simulation {
     pub(super) settings: TransactionSettings,
     pub(super) log: MemoryLog,
     pub(super) now: Now,
+    // RENAME commits_at_once auto_commit
     pub(super) commits_at_once: bool,
-    /// Whether leaders write markers at once.
+    /// Whether leaders write markers immediately.
     pub(super) writes_markers: bool,
-    /// Every marker that was sent.
+    /// All markers sent so far.
     pub(super) markers: Vec<Marker>,
+    // RENAME answers responses
     answers: BTreeMap<Ticket, Answer>,
     last_ticket: u64,
     committed: usize,
@@ -90,6 +95,7 @@ pub(super) struct Simulation {
 }
 
 impl Simulation {
+    // RENAME at with_version
     pub(super) fn at(version: TransactionVersion) -> Self {
         let settings = TransactionSettings::default();
         let mut simulation = Self {
@@ -117,6 +123,7 @@ impl Simulation {
         Self::at(TransactionVersion::RISING_EPOCH)
     }
 
+    // RENAME known transaction
     pub(super) fn known(&self) -> &Transaction {
         self.coordinator.shard().get(ID).expect("known")
     }
@@ -127,14 +134,15 @@ impl Simulation {
         self.settle();
     }
 
+    // RENAME take collect_responses
     fn take(&mut self, answers: Answers<Transactions>) {
         for (ticket, answer) in answers {
             let before = self.answers.insert(ticket, answer);
-            assert_eq!(before, None, "{ticket:?} is answered twice");
+            assert_eq!(before, None, "{ticket:?} got two responses");
         }
     }
 
-    /// Commits and writes markers as far as that happens by itself.
+    /// Commits records and writes markers, as far as `auto_commit` and `writes_markers` allow.
     pub(super) fn settle(&mut self) {
         while self.commits_at_once && self.committed < self.log.records.len() {
             self.committed = self.log.records.len();
@@ -156,7 +164,8 @@ impl Simulation {
         }
     }
 
-    /// All leaders of a marker answer the same.
+    /// Reports the same outcome for every partition of a marker.
+    // RENAME write report_marker
     pub(super) fn write(&mut self, marker: &Marker, outcome: MarkerOutcome) {
         let outcomes = marker.partitions.iter().map(|it| (it.clone(), outcome));
         let result = MarkerResult {
@@ -167,13 +176,13 @@ impl Simulation {
         self.run(|shard, step| shard.markers_written(&[result], step));
     }
 
-    /// Another broker has read the log as far as it is committed.
+    /// Replaces the coordinator with one that has loaded the committed part of the log.
     pub(super) fn fail_over(&mut self) {
         self.log.records.truncate(self.committed);
         self.next_id += 1000;
         let mut shard = shard(&self.settings, self.version, self.next_id);
         for record in &self.log.records {
-            // The log does not have the last epoch.
+            // The last epoch is not stored in the log.
             let mut record = record.clone();
             if let Some(value) = &mut record.value {
                 std::sync::Arc::make_mut(value).last_epoch = ProducerEpoch::NONE;
@@ -186,6 +195,7 @@ impl Simulation {
         self.run(Shard::loaded);
     }
 
+    // RENAME pass advance
     pub(super) fn pass(&mut self, time: Duration) {
         self.now.instant = self.now.instant + time;
         self.now.wall.0 += i64::try_from(time.as_millis()).expect("short");
@@ -194,6 +204,7 @@ impl Simulation {
         self.settle();
     }
 
+    // RENAME ask send
     pub(super) fn ask(
         &mut self,
         act: impl FnOnce(&mut Transactions, Ticket, &mut Step<'_, Transactions>),
@@ -204,14 +215,17 @@ impl Simulation {
         ticket
     }
 
+    // RENAME answer response
     pub(super) fn answer(&self, ticket: Ticket) -> Option<&Answer> {
         self.answers.get(&ticket)
     }
 
+    // RENAME answered take_response
     fn answered(&mut self, ticket: Ticket) -> Answer {
-        self.answers.remove(&ticket).expect("answered at once")
+        self.answers.remove(&ticket).expect("immediate response")
     }
 
+    // RENAME ask_init send_init
     pub(super) fn ask_init(&mut self, expected: Option<Producer>) -> Ticket {
         let request = InitProducer {
             id: ID.into(),
@@ -229,6 +243,7 @@ impl Simulation {
         self.answered(ticket).map(|granted| granted.producer)
     }
 
+    // RENAME ask_add send_add
     pub(super) fn ask_add(&mut self, producer: Producer, partitions: &[TopicPartition]) -> Ticket {
         let request = AddPartitions {
             id: ID.into(),
@@ -256,6 +271,7 @@ impl Simulation {
         self.answered(ticket)
     }
 
+    // RENAME ask_end send_end
     pub(super) fn ask_end(&mut self, producer: Producer, is_commit: bool) -> Ticket {
         let request = EndTransaction {
             id: ID.into(),

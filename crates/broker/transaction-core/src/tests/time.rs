@@ -1,4 +1,4 @@
-//! Transactions that take too long, and transactional ids that nobody uses.
+//! Transaction timeouts and transactional ID expiry.
 
 use std::time::Duration;
 
@@ -7,7 +7,7 @@ use crate::TransactionError::{InvalidProducerIdMapping, ProducerFenced};
 use crate::*;
 
 #[test]
-fn a_transaction_that_takes_too_long_is_aborted_and_its_producer_fenced() {
+fn timed_out_transaction_is_aborted_and_producer_fenced() {
     for version in [TransactionVersion::FIRST, TransactionVersion::RISING_EPOCH] {
         let mut simulation = Simulation::at(version);
         let first = simulation.init(None).expect("begins");
@@ -22,7 +22,7 @@ fn a_transaction_that_takes_too_long_is_aborted_and_its_producer_fenced() {
 }
 
 #[test]
-fn an_abort_that_the_log_refuses_is_decided_again() {
+fn timeout_abort_is_retried_after_failed_append() {
     let mut simulation = Simulation::new();
     let first = simulation.init(None).expect("begins");
     simulation.add(first, 0).expect("added");
@@ -35,7 +35,7 @@ fn an_abort_that_the_log_refuses_is_decided_again() {
 }
 
 #[test]
-fn an_unused_transactional_id_is_forgotten_unless_its_transaction_is_open() {
+fn unused_transactional_id_expires() {
     let mut simulation = Simulation::new();
     simulation.settings.expiration = Duration::from_hours(5);
     simulation.fail_over();
