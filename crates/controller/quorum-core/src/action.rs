@@ -1,63 +1,65 @@
-//! What a quorum member wants done.
+//! Side effects that a quorum member asks its driver to perform.
 
 use types::{BrokerId, LeaderEpoch, Offset};
 
 use crate::{ElectionState, LogPosition, Membership, Request, RequestTag};
 
-/// One consequence. Actions are carried out in order, before the answer that a call returned is sent, and before the member
-/// learns of anything else.
+/// One side effect. The driver must perform actions in order, before it sends the response that the
+/// call returned and before it passes any further input to the member.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Action {
-    /// Store the vote and the epoch; durable before the next action.
+    /// Durably store the epoch and vote before the next action.
     PersistElection(ElectionState),
-    /// Store the membership; durable before the next action.
+    /// Durably store the membership before the next action.
     PersistMembership(Membership),
-    /// Send a request. Ends with one [`crate::Quorum::on_response`] or [`crate::Quorum::on_failure`], or never.
+    /// Send a request. The driver calls [`crate::Quorum::on_response`] or
+    /// [`crate::Quorum::on_failure`] at most once for it.
     Send {
-        /// Comes back with the answer.
+        /// Identifies the request when its response or failure is reported.
         tag: RequestTag,
-        /// Whom to ask.
         to: BrokerId,
-        /// What.
         request: Request,
     },
-    /// Elected: append the control batch that opens the epoch, flush it, then call [`crate::Quorum::on_appended`] and, when
-    /// done, [`crate::Quorum::on_flushed`].
+    /// This member was elected. Append and flush the control batch that opens the epoch, calling
+    /// [`crate::Quorum::on_appended`] and then [`crate::Quorum::on_flushed`].
     AppendLeaderChange {
-        /// The epoch that was won; the batch is the first of it.
+        /// The new epoch, of which this batch is the first.
         epoch: LeaderEpoch,
-        /// All voters.
         voters: Vec<BrokerId>,
-        /// Those that granted their vote, this one included.
+        /// The voters that granted their vote, including this member.
         granting: Vec<BrokerId>,
     },
-    /// Append the records of the fetch response that is being handled, flush, then report as above; or, where they do not
-    /// fit, call [`crate::Quorum::on_append_refused`].
+    /// Append and flush the records of the current fetch response, reporting progress as for
+    /// [`Action::AppendLeaderChange`]. If the log rejects them, call
+    /// [`crate::Quorum::on_append_rejected`].
     AppendFetched,
-    /// Cut the log to end at this offset, then call [`crate::Quorum::on_truncated`].
+    /// Truncate the log to this offset, then call [`crate::Quorum::on_truncated`].
     Truncate(Offset),
-    /// Keep the snapshot bytes of the response that is being handled at the given position of this snapshot's file.
+    /// Write the snapshot bytes of the current response to the snapshot's file.
+    // RENAME KeepSnapshotChunk WriteSnapshotChunk
     KeepSnapshotChunk {
-        /// The snapshot.
         snapshot: LogPosition,
-        /// Where the bytes belong.
+        /// Byte position in the snapshot file.
         position: u64,
-        /// Whether they are the last: the log then starts again where the snapshot ends; [`crate::Quorum::on_truncated`] follows.
+        /// Whether this is the final chunk. If so, reset the log to start at the snapshot's end and
+        /// call [`crate::Quorum::on_truncated`].
         last: bool,
     },
     /// Records below this offset are committed.
     HighWatermark(Offset),
-    /// The leader of the epoch is now known, or (`None`) is not.
+    /// The known leader of the epoch has changed. `None` means that it is unknown.
     LeaderChanged {
-        /// The epoch.
         epoch: LeaderEpoch,
-        /// Its leader.
         leader: Option<BrokerId>,
     },
-    /// This member leads, and its epoch's first batch is committed: it may decide, register and serve.
+    /// This member is the leader and the first batch of its epoch is committed, so it may act as
+    /// the active controller.
+    // RENAME Won LeadershipEstablished
     Won(LeaderEpoch),
-    /// This member leads no longer, whether or not it got [`Action::Won`].
+    /// This member is no longer the leader. This may occur without a preceding
+    /// [`Action::LeadershipEstablished`].
+    // RENAME Lost LeadershipLost
     Lost(LeaderEpoch),
-    /// The member cannot go on: what a leader sent contradicts what is committed here.
+    /// Fatal error: the leader's log contradicts records that are committed here.
     Fail(String),
 }

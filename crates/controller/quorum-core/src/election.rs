@@ -1,4 +1,8 @@
-//! Standing for election: the pre-vote, the vote, and what follows from the answers.
+//! The candidate's side of an election.
+//!
+//! A voter first runs a pre-vote (KIP-996), which does not change the epoch and so cannot disrupt a
+//! healthy leader. With a majority of pre-votes it bumps the epoch and requests real votes. A
+//! candidate with an empty log needs every voter, because any absent one might hold records.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -11,22 +15,24 @@ use crate::quorum::{Asked, RANK_STAGGER, Role};
 use crate::timeouts::{PRE_VOTE_DOUBLINGS_MAX, VOTE_DOUBLINGS_MAX};
 use crate::{Action, ElectionState, Failure, LogFacts, Quorum, Request, VoteRequest, VoteResponse};
 
-/// Pauses after lost elections double no more often than this.
+/// Maximum number of times that the backoff after lost elections doubles.
 const DOUBLINGS_MAX: u32 = 10;
 
-/// One round of asking.
+/// One round of pre-votes or votes.
 #[derive(Clone, Debug)]
 pub(crate) struct Election {
     granted: BTreeSet<BrokerId>,
+    // RENAME refused rejected
     refused: BTreeSet<BrokerId>,
-    /// Who did not answer, and when to ask again.
+    /// Voters whose request failed, with the time of the next attempt.
+    // RENAME ask_again retry_at
     ask_again: BTreeMap<BrokerId, Instant>,
-    /// When the round ends without a result.
+    /// Time at which the round times out.
     pub(crate) deadline: Instant,
     /// Whether a request of this round has timed out.
     has_timed_out: bool,
-    /// How the member followed before it lost its belief. While it asks for pre-votes it goes on fetching: an answer
-    /// restores the belief.
+    /// The follower state from before the pre-vote. The member keeps fetching during a pre-vote,
+    /// and becomes a follower again if the leader responds.
     pub(crate) follower: Option<Follower>,
 }
 
@@ -40,14 +46,16 @@ impl Election {
 }
 
 impl Quorum {
-    /// Begins a pre-vote, if this member may stand at all.
+    /// Starts a pre-vote, or postpones it if this member may not run for election yet.
+    // RENAME stand start_pre_vote
     pub(crate) fn stand(&mut self, now: Instant, log: &dyn LogFacts, out: &mut Vec<Action>) {
         let wait_until = if now < self.stand_not_before {
             Some(self.stand_not_before)
         } else if !self.membership.full
             && (log.end().offset > Offset::ZERO || !self.settings.may_found)
         {
-            // Catching up after the loss of the directory: it may not even vote for itself.
+            // The member may have lost its log directory and is catching up, so it cannot vote for
+            // itself.
             Some(self.later(now))
         } else {
             None
@@ -63,7 +71,7 @@ impl Quorum {
         let follower = self.follower().cloned();
         let mut election = self.new_round(now);
         election.follower = follower;
-        // A fetch on its way stays so.
+        // Keep in-flight fetches.
         self.in_flight
             .retain(|_, (_, asked)| matches!(asked, Asked::Fetch | Asked::Snapshot));
         self.role = Role::Prospective(election);
@@ -83,6 +91,7 @@ impl Quorum {
         }
     }
 
+    // RENAME ask_all request_votes
     fn ask_all(&mut self, log: &dyn LogFacts, out: &mut Vec<Action>) {
         let others: Vec<_> = self.settings.other_voters().collect();
         for voter in others {
@@ -90,6 +99,7 @@ impl Quorum {
         }
     }
 
+    // RENAME ask request_vote
     fn ask(&mut self, voter: BrokerId, log: &dyn LogFacts, out: &mut Vec<Action>) {
         let request = Request::Vote(VoteRequest {
             cluster_id: self
@@ -115,7 +125,7 @@ impl Quorum {
             return;
         };
         if election.deadline <= now {
-            // Nobody was elected in this epoch. The next try begins with a pre-vote again.
+            // The round timed out without a leader. Start over with a pre-vote.
             let has_timed_out = election.has_timed_out;
             if matches!(self.role, Role::Candidate(_)) {
                 self.lost_elections += 1;
@@ -142,7 +152,8 @@ impl Quorum {
         }
     }
 
-    /// A voter of an earlier release has no pre-votes. They only spare the others an election in vain, so it counts as willing.
+    /// Handles a voter of an older release that does not support pre-votes. It counts as granting,
+    /// which is safe because pre-votes only avoid needless elections.
     pub(crate) fn pre_vote_unsupported(
         &mut self,
         now: Instant,
@@ -182,8 +193,8 @@ impl Quorum {
     }
 
     fn count_votes(&mut self, now: Instant, log: &dyn LogFacts, out: &mut Vec<Action>) {
-        // With an empty log this is the founding of the quorum, and only all voters together can tell that there was none
-        // before: the ones that are not asked might hold records.
+        // An empty log means that the quorum is being bootstrapped. That requires all voters,
+        // because an absent one might hold records of an earlier quorum.
         let founding = log.end().offset == Offset::ZERO;
         let voters = self.settings.voters.len();
         let needed = if founding {
@@ -214,8 +225,9 @@ impl Quorum {
         }
     }
 
-    /// How long a candidate that lost leaves the others alone: at random, from a span that doubles with each loss in a row, so
-    /// that those who take each other's votes come apart.
+    /// Returns a random backoff after a lost election. Its range doubles with each consecutive
+    /// loss, so that competing candidates stop splitting the vote.
+    // RENAME pause_after_loss backoff_after_loss
     fn pause_after_loss(&mut self) -> Duration {
         let doublings = self.lost_elections.saturating_sub(1).min(DOUBLINGS_MAX);
         let span = self.settings.election_timeout / 2 * 2_u32.pow(doublings);
@@ -224,7 +236,7 @@ impl Quorum {
         pause.min(longest)
     }
 
-    /// Back to what it was before the pre-vote.
+    /// Abandons a pre-vote and returns to the previous role.
     pub(crate) fn end_pre_vote(&mut self, now: Instant) {
         let Role::Prospective(election) = &mut self.role else {
             return;
@@ -234,7 +246,7 @@ impl Quorum {
             .retain(|_, (_, asked)| matches!(asked, Asked::Fetch | Asked::Snapshot));
         let stand_at = self.stand_not_before.max(now);
         self.role = match follower {
-            // Others that ask shall not learn a belief that is gone.
+            // Keep treating the leader as dead, so that other members' pre-votes are granted.
             Some(mut follower) => {
                 follower.stand_at = Some(stand_at);
                 Role::Follower(follower)
@@ -279,11 +291,11 @@ impl Quorum {
         assert_eq!(
             self.election.voted,
             Some(self.settings.node),
-            "a leader voted for itself"
+            "a leader must have voted for itself"
         );
         assert!(
             log.end().epoch < epoch,
-            "an epoch is opened by its leader, and once"
+            "the log already has records of the new leader's epoch"
         );
         self.election.leader = Some(self.settings.node);
         self.change_role(Role::Leader(Leader::new(

@@ -1,10 +1,14 @@
-//! Following: fetching, belief in the leader, truncation, snapshots, and catching up after a lost directory.
+//! The follower role: fetching, leader failure detection, truncation and snapshot download.
+//!
+//! A follower has at most one fetch in flight and sends the next only after flushing, so its fetch
+//! offset tells the leader what is durable. It presumes the leader dead after the fetch timeout, or
+//! at once if the leader refuses the connection or rejects the fetch.
 
 use std::time::Duration;
 
 use types::{BrokerId, Instant, LeaderEpoch, Offset};
 
-use crate::quorum::{Asked, RANK_STAGGER, Role};
+use crate::quorum::{Asked, Discovery, RANK_STAGGER, Role};
 use crate::{
     Action, EpochRefusal, Failure, FetchRequest, FetchResponse, LogFacts, LogPosition, Quorum,
     QuorumSettings, Request, SnapshotChunk, SnapshotRequest,
@@ -13,23 +17,28 @@ use crate::{
 #[derive(Clone, Debug)]
 pub(crate) struct Follower {
     pub(crate) leader: BrokerId,
-    /// Whether the leader has presented itself with its cluster id; a member that is not settled fetches nothing before.
+    /// Whether the follower knows the leader's cluster ID, from BeginQuorumEpoch or because its own
+    /// is committed. A voter does not fetch until then.
+    // RENAME greeted knows_cluster_id
     pub(crate) greeted: bool,
-    /// The last answer from the leader, or when it became known.
+    /// Time of the leader's last response, or the time at which it was discovered.
+    // RENAME heard last_contact
     heard: Instant,
-    /// Belief in the leader has ended; the member stands for election then.
+    /// When to start an election. Set once the leader is presumed dead.
+    // RENAME stand_at election_at
     pub(crate) stand_at: Option<Instant>,
-    /// The next fetch leaves no earlier.
+    /// Earliest time of the next fetch.
     pub(crate) retry_at: Instant,
-    /// Failures since the last answer.
+    /// Number of failed fetches since the last response.
     failures: u32,
     leader_high_watermark: Option<Offset>,
-    /// For a member that is catching up: the leader's high watermark at first contact.
+    /// The leader's high watermark at first contact, which a member without voting rights must
+    /// reach.
     catch_up_until: Option<Offset>,
     download: Option<Download>,
-    /// The log is to be cut or replaced before anything else.
+    /// Whether fetching is blocked until the driver has appended to, truncated or replaced the log.
     pub(crate) awaits_log: bool,
-    /// The next fetch leaves when what was fetched is flushed.
+    /// Whether fetching is blocked until the fetched records are flushed.
     awaits_flush: bool,
 }
 
@@ -56,13 +65,15 @@ impl Follower {
         }
     }
 
-    /// Whether the member still takes its leader for alive.
+    /// Returns whether the leader is still presumed alive.
+    // RENAME believes is_leader_alive
     pub(crate) fn believes(&self) -> bool {
         self.stand_at.is_none()
     }
 
-    /// When the member loses its belief, or having lost it, stands. The leader cannot respond while
-    /// this member waits for its own disk, so that time does not count.
+    /// Returns when the leader times out or, if it already has, when to start an election. Time
+    /// spent waiting for the local disk does not count, because no fetch is in flight then.
+    // RENAME stand_deadline election_deadline
     pub(crate) fn stand_deadline(&self, settings: &QuorumSettings) -> Instant {
         match self.stand_at {
             Some(at) => at,
@@ -76,7 +87,8 @@ impl Follower {
         self.stand_at = self.stand_at.map(|at| at + by);
     }
 
-    /// The leader has given a sign of life.
+    /// Records contact with the leader and cancels any scheduled election.
+    // RENAME restore_belief mark_leader_alive
     pub(crate) fn restore_belief(&mut self, now: Instant) {
         self.heard = now;
         self.stand_at = None;
@@ -84,7 +96,7 @@ impl Follower {
 }
 
 impl Quorum {
-    /// The leader's high watermark as far as this member knows it. It may be beyond the end of a follower's log.
+    /// Returns the last known high watermark of the leader, which may exceed a follower's log end.
     #[must_use]
     pub fn leader_high_watermark(&self) -> Option<Offset> {
         match &self.role {
@@ -93,11 +105,12 @@ impl Quorum {
         }
     }
 
+    // RENAME idle is_fetch_idle
     fn idle(&self) -> bool {
         self.asked(Asked::Fetch).is_none() && self.asked(Asked::Snapshot).is_none()
     }
 
-    /// When the next fetch may leave; what else it waits for is an event.
+    /// Returns the time of the next fetch, or [`Instant::NEVER`] if it waits for another event.
     pub(crate) fn fetch_deadline(&self) -> Instant {
         match self.follower() {
             Some(follower)
@@ -112,10 +125,10 @@ impl Quorum {
         }
     }
 
-    /// When an observer without a leader asks the next voter.
+    /// Returns when an observer without a leader queries the next voter.
     pub(crate) fn discovery_deadline(&self) -> Instant {
         if self.idle() {
-            self.discovery.1
+            self.discovery.retry_at
         } else {
             Instant::NEVER
         }
@@ -146,7 +159,9 @@ impl Quorum {
         }
     }
 
-    /// Ends the belief in the leader.
+    /// Presumes the leader dead. A voter schedules an election; an observer restarts leader
+    /// discovery.
+    // RENAME doubt presume_leader_dead
     fn doubt(&mut self, now: Instant, out: &mut Vec<Action>) {
         if !self.settings.is_voter() {
             let epoch = self.election.epoch;
@@ -154,7 +169,7 @@ impl Quorum {
             self.change_role(Role::Unattached {
                 stand_at: Instant::NEVER,
             });
-            self.discovery.1 = now + self.settings.retry_backoff;
+            self.discovery.retry_at = now + self.settings.retry_backoff;
             out.push(Action::LeaderChanged {
                 epoch,
                 leader: None,
@@ -169,7 +184,7 @@ impl Quorum {
         }
     }
 
-    /// Sends the next fetch, unless one is on its way or something must come first.
+    /// Sends the next fetch, unless one is in flight or fetching is blocked.
     pub(crate) fn fetch_when_idle(
         &mut self,
         now: Instant,
@@ -182,7 +197,7 @@ impl Quorum {
         if !self.settings.is_voter() && matches!(self.role, Role::Unattached { .. }) {
             return self.look_for_leader(now, log, out);
         }
-        // Records that this node reports as stored must survive a crash.
+        // The fetch offset acknowledges records, so they must be flushed first.
         let flushed = log.flushed_end() == log.end().offset;
         let Some(follower) = self.follower_mut() else {
             return;
@@ -225,15 +240,22 @@ impl Quorum {
         }
     }
 
-    /// An observer asks one voter after the other until one names the leader.
+    /// Queries the voters in turn until one of them names the leader. Used by observers.
+    // RENAME look_for_leader discover_leader
     fn look_for_leader(&mut self, now: Instant, log: &dyn LogFacts, out: &mut Vec<Action>) {
-        let (next, at) = self.discovery;
-        if at > now {
+        let Discovery {
+            next_voter,
+            retry_at,
+        } = self.discovery;
+        if retry_at > now {
             return;
         }
         let voters = self.settings.voters.len();
-        if let Some(&voter) = self.settings.voters.iter().nth(next % voters) {
-            self.discovery = (next + 1, now + self.settings.retry_backoff);
+        if let Some(&voter) = self.settings.voters.iter().nth(next_voter % voters) {
+            self.discovery = Discovery {
+                next_voter: next_voter + 1,
+                retry_at: now + self.settings.retry_backoff,
+            };
             let request = Request::Fetch(self.fetch_request(log));
             self.send(voter, Asked::Fetch, request, out);
         }
@@ -247,12 +269,13 @@ impl Quorum {
         out: &mut Vec<Action>,
     ) {
         let later = now + self.settings.retry_backoff;
-        self.discovery.1 = later;
+        self.discovery.retry_at = later;
         let Some(follower) = self.follower_mut() else {
             return;
         };
         follower.failures += 1;
-        // A connection that broke says little; the next dial says more, so it is made at once, and once.
+        // A disconnect is inconclusive, so reconnect immediately, but only once, to find out
+        // whether the leader is gone.
         let at_once = failure == Failure::Disconnected && follower.failures == 1;
         follower.retry_at = if at_once { now } else { later };
         if failure == Failure::Refused || failure == Failure::Rejected {
@@ -274,7 +297,7 @@ impl Quorum {
         }
         if response.epoch < self.election.epoch || response.refusal.is_some() {
             let failure = match response.refusal {
-                // It says itself that it does not lead (any more).
+                // The peer itself reports that it is not the leader.
                 Some(EpochRefusal::NotLeader) => Failure::Refused,
                 _ => Failure::TimedOut,
             };
@@ -317,7 +340,7 @@ impl Quorum {
         self.note_caught_up(now, log, out);
     }
 
-    /// Cuts the log where it parts from the leader's; asked for again until they agree.
+    /// Truncates the log at the point of divergence. This may take several fetches to converge.
     fn truncate(&mut self, diverging: LogPosition, log: &dyn LogFacts, out: &mut Vec<Action>) {
         let end = log.end().offset;
         let to = match log.epoch_end(diverging.epoch) {
@@ -365,7 +388,7 @@ impl Quorum {
             && chunk.position == download.position
             && chunk.len > 0;
         if !fits {
-            // The snapshot may have been replaced by a newer one: a fetch tells which.
+            // The snapshot may have been superseded. The next fetch names the current one.
             follower.download = None;
             return self.fetch_failed(now, Failure::TimedOut, log, out);
         }
@@ -406,8 +429,10 @@ impl Quorum {
         }
     }
 
-    /// A member without a voice gains it when it holds all that it may have held before its directory was lost: everything
-    /// up to the first record of this leader's epoch, and what was committed when they first met.
+    /// Restores voting rights once the member has every record that it may have held before losing
+    /// its directory: the log up to the current epoch's first record, and up to the leader's high
+    /// watermark at first contact.
+    // RENAME note_caught_up check_caught_up
     pub(crate) fn note_caught_up(
         &mut self,
         _now: Instant,

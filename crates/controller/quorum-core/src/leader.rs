@@ -1,4 +1,5 @@
-//! Leading: the voters' positions, the high watermark, and knowing when a majority is out of reach.
+//! The leader role: tracks replica positions, advances the high watermark, and resigns when a
+//! majority stops fetching.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -12,29 +13,34 @@ use crate::{
     QuorumSettings, ReplicaProgress,
 };
 
-/// Observers that are remembered for a description.
+/// Maximum number of observers tracked for DescribeQuorum.
 const OBSERVERS_MAX: usize = 1_000;
-/// How long an observer is remembered after its last fetch.
+/// How long an observer is tracked after its last fetch.
+// RENAME OBSERVER_FORGOTTEN_AFTER OBSERVER_EXPIRY
 const OBSERVER_FORGOTTEN_AFTER: Duration = Duration::from_secs(300);
 
 #[derive(Clone, Debug)]
 pub(crate) struct Leader {
-    /// Where the log ended at the election: the first record of the epoch.
+    /// Offset of the epoch's first record, which is the log end offset at the election.
     epoch_start: Offset,
-    /// Whether that first record is committed.
+    /// Whether the epoch's first record is committed.
+    // RENAME won is_established
     pub(crate) won: bool,
-    /// The other voters.
+    /// Progress of the other voters.
     progress: BTreeMap<BrokerId, Progress>,
     observers: BTreeMap<BrokerId, Progress>,
+    // RENAME greet_at begin_epoch_at
     greet_at: Instant,
 }
 
 #[derive(Clone, Copy, Debug)]
 struct Progress {
     position: Option<Offset>,
-    /// A voter that came with an empty log may have lost a fuller one: it counts from where this leader's log ended then.
+    /// The position counts towards commits only from this offset on. A voter that fetches with an
+    /// empty log may have lost records, so it must first reach the leader's log end of that moment.
     counts_from: Offset,
-    /// The last fetch; the election before any.
+    /// Time of the last fetch, or of the election if there has been none.
+    // RENAME heard last_contact
     heard: Instant,
     last_fetch: Option<Instant>,
     last_caught_up: Option<Instant>,
@@ -51,6 +57,7 @@ impl Progress {
         }
     }
 
+    // RENAME counted counted_position
     fn counted(&self) -> Offset {
         self.position
             .filter(|&at| at >= self.counts_from)
@@ -81,7 +88,8 @@ impl Leader {
         }
     }
 
-    /// The others, the most advanced first.
+    /// Returns the other voters, most caught-up first.
+    // RENAME by_progress voters_by_progress
     pub(crate) fn by_progress(&self) -> Vec<BrokerId> {
         let mut voters: Vec<_> = self.progress.iter().collect();
         voters.sort_by_key(|(voter, progress)| (std::cmp::Reverse(progress.counted()), **voter));
@@ -102,7 +110,8 @@ impl Leader {
         }
     }
 
-    /// The latest moment by which a majority, this member included, had fetched.
+    /// Returns the latest time at which the leader had contact with a majority, including itself.
+    // RENAME majority_heard last_majority_contact
     fn majority_heard(&self, settings: &QuorumSettings) -> Instant {
         let mut heard: Vec<_> = self
             .progress
@@ -110,7 +119,7 @@ impl Leader {
             .map(|progress| progress.heard)
             .collect();
         heard.sort_unstable_by(|a, b| b.cmp(a));
-        // This member is one of the majority itself.
+        // The leader itself counts towards the majority.
         settings
             .majority()
             .checked_sub(2)
@@ -118,11 +127,13 @@ impl Leader {
     }
 }
 
-/// A leader steps down when a majority has not fetched for so long: one follower time-out, and half of one for the way.
+/// Returns how long a leader stays in office without fetches from a majority: the fetch timeout
+/// plus half of it for network delay.
 fn majority_timeout(settings: &QuorumSettings) -> Duration {
     settings.fetch_timeout * 3 / 2
 }
 
+// RENAME greet_every begin_epoch_interval
 fn greet_every(settings: &QuorumSettings) -> Duration {
     settings.fetch_timeout / 2
 }
@@ -155,8 +166,9 @@ impl Quorum {
         }
     }
 
-    /// Takes in a fetch and says how to answer it. An answer without records may wait for [`Action::HighWatermark`] or for
-    /// more records; [`Quorum::answer_fetch`] then says what has become of it.
+    /// Records a replica's fetch and returns how to respond. The driver may delay a response
+    /// without records until more records arrive or the high watermark advances, and then call
+    /// [`Quorum::plan_fetch_response`].
     pub fn on_fetch(
         &mut self,
         now: Instant,
@@ -172,8 +184,9 @@ impl Quorum {
         self.answer_fetch(request, log)
     }
 
-    /// How a fetch that was taken in before is to be answered now.
+    /// Returns how to respond now to a fetch that was passed to [`Quorum::on_fetch`] earlier.
     #[must_use]
+    // RENAME answer_fetch plan_fetch_response
     pub fn answer_fetch(&self, request: &FetchRequest, log: &dyn LogFacts) -> FetchAnswer {
         if let Some(refusal) = self.fetch_refusal(request) {
             return FetchAnswer::Refused(refusal);
@@ -192,6 +205,7 @@ impl Quorum {
         FetchAnswer::Read { until }
     }
 
+    // RENAME fetch_refusal fetch_error
     fn fetch_refusal(&self, request: &FetchRequest) -> Option<EpochRefusal> {
         let own = self.membership.cluster_id.as_ref();
         if request
@@ -219,7 +233,9 @@ impl Quorum {
         (!sensible).then_some(EpochRefusal::Invalid)
     }
 
-    /// A follower that fetches is alive. Its position counts only where its log is a prefix of this one.
+    /// Records that a replica is alive. Its position is updated only if its log is a prefix of the
+    /// leader's.
+    // RENAME note_fetch record_fetch
     fn note_fetch(
         &mut self,
         now: Instant,
@@ -261,7 +277,7 @@ impl Quorum {
         }
     }
 
-    /// Recomputes the high watermark after any position has moved.
+    /// Recomputes the high watermark after a replica's position has changed.
     pub(crate) fn advance_high_watermark(
         &mut self,
         now: Instant,
@@ -275,8 +291,8 @@ impl Quorum {
         positions.push(log.flushed_end());
         positions.sort_unstable_by(|a, b| b.cmp(a));
         let committed = positions[self.settings.majority() - 1].min(log.end().offset);
-        // Only records of the own epoch are counted: an older one that a majority holds may still be overwritten by a
-        // leader that does not have it.
+        // Commit only records of the current epoch. An older record can still be overwritten by a
+        // later leader, even if a majority has it.
         if committed <= leader.epoch_start || Some(committed) <= self.high_watermark {
             return;
         }
@@ -289,7 +305,7 @@ impl Quorum {
         }
     }
 
-    /// The quorum as this member sees it, when it leads.
+    /// Describes the quorum, or returns `None` if this member is not the leader.
     #[must_use]
     pub fn describe(&self, now: Instant, log: &dyn LogFacts) -> Option<QuorumDescription> {
         let Role::Leader(leader) = &self.role else {

@@ -1,13 +1,17 @@
-//! The KRaft quorum (KIP-595 with the pre-vote of KIP-996): votes, epochs, followers' positions, commit.
+//! The KRaft consensus protocol (KIP-595, with the pre-vote of KIP-996): elections, epochs,
+//! replication progress and commit.
 //!
-//! A [`Quorum`] is one member: it takes messages, facts about its own log, and the time, and answers with [`Action`]s. It does
-//! no IO, reads no clock and knows no wire format. One voter is the same code as three or five.
+//! A [`Quorum`] is the state machine of one member. It takes messages, information about its local
+//! log and the current time, and emits [`Action`]s. It performs no I/O, reads no clock and is
+//! independent of the wire format. A single voter runs the same code as three or five.
 //!
-//! Invariants, asserted where they could break:
-//! * a vote is durable before it counts, and a voter votes once in an epoch;
-//! * the high watermark never falls, and the leader moves it only over records of its own epoch that a majority has flushed;
-//! * nothing below the high watermark is ever truncated;
-//! * a voter that may have lost its disk neither votes nor counts until it holds all that it may have held before.
+//! The code asserts these invariants:
+//! - A vote is durable before it counts, and a voter votes at most once per epoch.
+//! - The high watermark never decreases. The leader advances it only over records of its own epoch
+//!   that a majority has flushed.
+//! - Records below the high watermark are never truncated.
+//! - A voter that may have lost its disk neither votes nor counts towards a majority until it has
+//!   recovered every record that it may have held.
 
 mod action;
 mod election;

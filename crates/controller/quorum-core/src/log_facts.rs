@@ -1,31 +1,35 @@
-//! What the quorum must know of a member's log.
+//! The quorum's read-only view of a member's log.
 
 use types::{LeaderEpoch, Offset};
 
-/// A place in the log with the epoch of the record before it. Ordered as votes compare logs: epoch first.
+/// An offset and the epoch of the preceding record. Ordered by epoch first, as elections compare
+/// logs.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
 pub struct LogPosition {
-    /// Epoch of the last record below; zero for an empty log.
+    /// Epoch of the record before `offset`, or zero for an empty log.
     pub epoch: LeaderEpoch,
-    /// The offset, exclusive.
+    /// Exclusive end offset.
     pub offset: Offset,
 }
 
-/// A member's log as it is at the moment of a call.
+/// The current state of a member's log.
+// RENAME LogFacts LogView
 pub trait LogFacts {
-    /// The first offset that is kept; a snapshot ends there when it is not zero.
+    /// Returns the log start offset. If it is not zero, a snapshot ends there.
     fn start(&self) -> Offset;
 
-    /// Where the log ends, and the epoch of its last record (of the snapshot that it starts after, when it has none).
+    /// Returns the log end offset and the epoch of the last record, or of the snapshot if the log
+    /// is empty.
     fn end(&self) -> LogPosition;
 
-    /// Everything below is flushed. Never above the end.
+    /// Returns the offset below which all records are flushed. Never exceeds the log end offset.
     fn flushed_end(&self) -> Offset;
 
-    /// Of the largest epoch at or below the given one: the epoch, and where its records end. `None` when all are above.
+    /// Returns the largest epoch that is at most `epoch` and its end offset, or `None` if all
+    /// epochs are larger.
     fn epoch_end(&self, epoch: LeaderEpoch) -> Option<LogPosition>;
 
-    /// The newest snapshot: where it ends, and the epoch of the last record in it.
+    /// Returns the end offset and last epoch of the newest snapshot.
     fn latest_snapshot(&self) -> Option<LogPosition>;
 }
 
@@ -37,7 +41,8 @@ pub(crate) enum Validity {
     Snapshot(LogPosition),
 }
 
-/// Whether the log of a replica that ends at `position` is a prefix of `log`, and if not, where to go.
+/// Checks whether a replica's log that ends at `position` is a prefix of `log`. If not, returns the
+/// point of divergence or the snapshot to fetch.
 pub(crate) fn validate(log: &dyn LogFacts, position: LogPosition) -> Validity {
     if position.offset == Offset::ZERO && log.start() == Offset::ZERO {
         return Validity::Valid;

@@ -1,216 +1,204 @@
-//! What members of a quorum say to each other, free of any wire format.
+//! Messages between quorum members, independent of the wire format.
 
 use types::{BrokerId, LeaderEpoch, Offset};
 
 use crate::LogPosition;
 
-/// Names one sent request; answers to older ones are ignored.
+/// Identifies a sent request. Responses to requests that are no longer tracked are ignored.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct RequestTag(pub u64);
 
-/// What a member asks another.
+/// A request from one member to another.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Request {
-    /// For a vote or a pre-vote.
     Vote(VoteRequest),
-    /// To accept the sender as leader.
     BeginQuorumEpoch(BeginQuorumEpochRequest),
-    /// To elect another leader.
     EndQuorumEpoch(EndQuorumEpochRequest),
-    /// For records.
     Fetch(FetchRequest),
-    /// For a part of a snapshot.
     FetchSnapshot(SnapshotRequest),
 }
 
-/// The answer to a [`Request`].
+/// The response to a [`Request`].
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Response {
-    /// To a vote.
     Vote(VoteResponse),
-    /// To the begin or the end of an epoch.
+    /// The response to BeginQuorumEpoch or EndQuorumEpoch.
     Epoch(EpochAnswer),
-    /// To a fetch.
     Fetch(FetchResponse),
-    /// To a request for a part of a snapshot.
     Snapshot(SnapshotChunk),
 }
 
-/// Why a request has no answer.
+/// The reason why a request got no usable response.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Failure {
-    /// Nobody listens there: the process is gone.
+    /// The connection was refused, so the process is not running.
     Refused,
-    /// The connection ended before the answer.
+    /// The connection closed before the response arrived.
     Disconnected,
-    /// No answer in time.
     TimedOut,
-    /// An answer that makes no sense, or a refusal that says nothing of the epoch.
+    /// The response was malformed, or had an error without epoch information.
     Rejected,
-    /// The member is of an earlier release that does not know such requests.
+    /// The peer runs an older release that does not support this request.
     Unsupported,
 }
 
-/// Asks for a vote.
+/// A request for a vote or pre-vote.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct VoteRequest {
-    /// The cluster, where the candidate is sure of it.
+    /// Set only if the candidate's cluster ID is committed.
     pub cluster_id: Option<String>,
-    /// Who asks.
     pub candidate: BrokerId,
-    /// The epoch to lead; for a pre-vote the candidate's present epoch.
+    /// The epoch that the candidate wants to lead or, for a pre-vote, its current epoch.
     pub epoch: LeaderEpoch,
-    /// Where the candidate's log ends.
+    /// The end of the candidate's log.
     pub log_end: LogPosition,
-    /// Only asks whether a vote would be granted (KIP-996).
+    /// Whether this only asks if a vote would be granted (KIP-996).
     pub pre_vote: bool,
 }
 
-/// Answers a [`VoteRequest`].
+/// The response to a [`VoteRequest`].
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct VoteResponse {
     /// The voter's epoch.
     pub epoch: LeaderEpoch,
-    /// The leader of that epoch, where known.
+    /// The leader of that epoch, if known.
     pub leader: Option<BrokerId>,
-    /// Whether the vote is granted.
     pub granted: bool,
-    /// What was wrong with the request, when it was not only refused.
+    /// Set if the request was invalid, but not if the vote was merely withheld.
+    // RENAME refusal error
     pub refusal: Option<EpochRefusal>,
 }
 
-/// A leader presents itself.
+/// Announces a newly elected leader.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct BeginQuorumEpochRequest {
-    /// The cluster.
     pub cluster_id: Option<String>,
-    /// The leader.
     pub leader: BrokerId,
-    /// Its epoch.
     pub epoch: LeaderEpoch,
 }
 
-/// A leader steps down.
+/// Announces that a leader has resigned.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct EndQuorumEpochRequest {
-    /// The cluster.
     pub cluster_id: Option<String>,
-    /// The leader.
     pub leader: BrokerId,
-    /// Its epoch.
     pub epoch: LeaderEpoch,
-    /// Who should stand first, best first.
+    /// The order in which voters should start elections, most caught-up first.
     pub preferred_successors: Vec<BrokerId>,
 }
 
-/// Why a request about an epoch is not accepted.
+/// The reason why a quorum request was rejected.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+// RENAME EpochRefusal QuorumError
 pub enum EpochRefusal {
     /// The request's epoch is older than the receiver's.
     Fenced,
     /// The request's epoch is newer than the receiver's.
     Unknown,
-    /// Another cluster.
+    /// The cluster IDs differ.
     ClusterId,
-    /// The sender or the receiver is not a voter here.
+    /// The sender or the receiver is not a voter.
     VoterSet,
-    /// It contradicts what is known: a second leader in one epoch.
+    /// The request is invalid, for example because it names a second leader for an epoch.
     Invalid,
-    /// The receiver does not lead.
+    /// The receiver is not the leader.
     NotLeader,
-    /// The snapshot is not here (any more).
+    /// The receiver does not have the snapshot.
     NoSnapshot,
-    /// The position is not within the snapshot.
+    /// The position is outside the snapshot.
     Position,
 }
 
-/// Answers the begin or end of an epoch.
+/// The response to BeginQuorumEpoch or EndQuorumEpoch.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+// RENAME EpochAnswer QuorumEpochResponse
 pub struct EpochAnswer {
     /// The receiver's epoch.
     pub epoch: LeaderEpoch,
-    /// The leader of that epoch, where known.
+    /// The leader of that epoch, if known.
     pub leader: Option<BrokerId>,
-    /// Why not, when not.
+    /// `None` on success.
+    // RENAME refusal error
     pub refusal: Option<EpochRefusal>,
 }
 
-/// Asks for records from where a replica's flushed log ends.
+/// A request for the records that follow a replica's flushed log.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct FetchRequest {
-    /// The cluster, where known.
+    /// `None` if the sender does not know the cluster ID.
     pub cluster_id: Option<String>,
-    /// Who asks; `None` for a reader without an id.
+    /// `None` for a reader without a node ID.
     pub replica: Option<BrokerId>,
-    /// The epoch that the asker believes in.
+    /// The sender's current epoch.
     pub leader_epoch: LeaderEpoch,
-    /// Where its log ends.
+    /// The end of the sender's log.
     pub log_end: LogPosition,
 }
 
-/// What the leader's member makes of a [`FetchRequest`].
+/// How the driver must respond to a [`FetchRequest`].
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+// RENAME FetchAnswer FetchPlan
 pub enum FetchAnswer {
-    /// Send records from the fetch offset up to here (exclusive); wait when there are none.
+    /// Send the records from the fetch offset to `until`, or wait if there are none.
     Read {
-        /// The end of the log for voters, the high watermark for observers.
+        /// Exclusive limit: the log end offset for voters, the high watermark for observers.
         until: Offset,
     },
-    /// The log of the asker is no prefix of this one.
+    /// The replica's log is not a prefix of the leader's.
     Diverging(LogPosition),
-    /// What it asks for is only in a snapshot.
+    /// The requested records are available only in a snapshot.
     Snapshot(LogPosition),
-    /// Not acceptable; the epoch and leader to tell are the member's own.
+    /// Respond with this error and this member's current epoch and leader.
+    // RENAME Refused Rejected
     Refused(EpochRefusal),
 }
 
-/// Answers a fetch, as far as the quorum is concerned.
+/// A fetch response without its record data.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct FetchResponse {
-    /// The answering member's epoch.
+    /// The responder's epoch.
     pub epoch: LeaderEpoch,
-    /// The leader of that epoch, where known.
+    /// The leader of that epoch, if known.
     pub leader: Option<BrokerId>,
-    /// Why not, when not.
+    /// `None` on success.
+    // RENAME refusal error
     pub refusal: Option<EpochRefusal>,
-    /// The leader's high watermark; `None` while it has none.
+    /// The leader's high watermark, or `None` if it is not known yet.
     pub high_watermark: Option<Offset>,
-    /// Where the logs part.
+    /// The point at which the logs diverge.
     pub diverging: Option<LogPosition>,
-    /// The snapshot to take instead.
+    /// The snapshot that the replica must fetch instead of records.
     pub snapshot: Option<LogPosition>,
-    /// Whether records came along.
     pub has_records: bool,
 }
 
-/// Asks for a part of a snapshot.
+/// A request for part of a snapshot.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct SnapshotRequest {
-    /// The cluster, where known.
+    /// `None` if the sender does not know the cluster ID.
     pub cluster_id: Option<String>,
-    /// Who asks.
     pub replica: BrokerId,
-    /// The epoch that the asker believes in.
+    /// The sender's current epoch.
     pub leader_epoch: LeaderEpoch,
-    /// Which snapshot.
     pub snapshot: LogPosition,
-    /// From which byte.
+    /// Byte position to read from.
     pub position: u64,
 }
 
-/// Answers a [`SnapshotRequest`], as far as the quorum is concerned.
+/// The response to a [`SnapshotRequest`], without the snapshot bytes.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct SnapshotChunk {
-    /// The answering member's epoch.
+    /// The responder's epoch.
     pub epoch: LeaderEpoch,
-    /// The leader of that epoch, where known.
+    /// The leader of that epoch, if known.
     pub leader: Option<BrokerId>,
-    /// Why not, when not.
+    /// `None` on success.
+    // RENAME refusal error
     pub refusal: Option<EpochRefusal>,
     /// Length of the whole snapshot in bytes.
     pub size: u64,
-    /// Where the bytes that came along begin.
+    /// Byte position of this chunk.
     pub position: u64,
-    /// How many came.
+    /// Length of this chunk in bytes.
     pub len: u64,
 }

@@ -1,4 +1,4 @@
-//! One member of the quorum: its state, the transitions between roles, and what may be asked of it.
+//! A quorum member's state, its entry points and the transitions between its roles.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -15,33 +15,33 @@ use crate::{
     Response,
 };
 
-/// Candidates stand one after the other, by rank.
+/// Delay per rank before a voter starts an election, which avoids split votes.
 pub(crate) const RANK_STAGGER: Duration = Duration::from_millis(50);
 
-/// No epoch above is believed: half of all that there are, so that nobody can use them up by naming the last one.
+/// Highest epoch accepted from a peer. It is half the range, so that a single message cannot
+/// exhaust the epochs.
 pub(crate) const EPOCH_MAX: LeaderEpoch = LeaderEpoch(i32::MAX / 2);
 
-/// What a member is at the moment.
+/// A member's current role.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum State {
     /// A voter that knows no leader.
     Unattached,
     /// A voter that follows a leader.
     Follower,
-    /// Asking whether it would be elected (KIP-996).
+    /// Running a pre-vote (KIP-996).
     Prospective,
-    /// Asking for votes.
+    /// Requesting votes.
     Candidate,
-    /// Leading.
     Leader,
-    /// Led, and stepped down; it waits for another.
+    /// A former leader that has resigned and waits for a successor.
     Resigned,
-    /// Not a voter.
     Observer,
 }
 
-/// What was asked of whom, for the answer to make sense.
+/// The type of an in-flight request, used to interpret its response.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+// RENAME Asked RequestKind
 pub(crate) enum Asked {
     Vote,
     BeginEpoch,
@@ -52,8 +52,9 @@ pub(crate) enum Asked {
 
 #[derive(Clone, Debug)]
 pub(crate) enum Role {
-    /// No leader known; stands for election at the given time.
+    /// No leader is known. An election starts at `election_at`.
     Unattached {
+        // RENAME stand_at election_at
         stand_at: Instant,
     },
     Follower(Follower),
@@ -61,37 +62,44 @@ pub(crate) enum Role {
     Candidate(Election),
     Leader(Leader),
     Resigned {
+        // RENAME stand_at election_at
         stand_at: Instant,
     },
 }
 
-/// How far a replica of the log is, as its leader sees it.
+/// A replica's replication progress as seen by the leader.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct ReplicaProgress {
-    /// The replica.
     pub replica: BrokerId,
-    /// Where its log ends; `None` before its first fetch from this leader.
+    /// `None` until the replica's first fetch from this leader.
     pub log_end_offset: Option<Offset>,
-    /// When it fetched last.
+    /// Time of the replica's last fetch.
     pub last_fetch: Option<Instant>,
-    /// When it last had all that the leader had.
+    /// Last time at which the replica had all of the leader's records.
     pub last_caught_up: Option<Instant>,
 }
 
-/// The quorum as its leader sees it.
+/// The state of the quorum as seen by its leader.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct QuorumDescription {
-    /// The leader's epoch.
     pub epoch: LeaderEpoch,
-    /// The high watermark; `None` before the epoch's first commit.
+    /// `None` before the epoch's first commit.
     pub high_watermark: Option<Offset>,
-    /// The voters, by id.
+    /// The voters, sorted by ID.
     pub voters: Vec<ReplicaProgress>,
-    /// Who else fetched in the last five minutes, by id.
+    /// Observers that fetched within the last five minutes, sorted by ID.
     pub observers: Vec<ReplicaProgress>,
 }
 
-/// One member of the quorum.
+/// An observer's round-robin search for the leader.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Discovery {
+    /// Index of the voter to query next, modulo the number of voters.
+    pub(crate) next_voter: usize,
+    pub(crate) retry_at: Instant,
+}
+
+/// The state machine of one quorum member, either a voter or an observer.
 #[derive(Clone, Debug)]
 pub struct Quorum {
     pub(crate) settings: QuorumSettings,
@@ -100,22 +108,22 @@ pub struct Quorum {
     pub(crate) role: Role,
     pub(crate) high_watermark: Option<Offset>,
     pub(crate) random: Random,
-    /// Elections in a row in which this member was a candidate and nobody won.
+    /// Number of consecutive elections that this member lost or that timed out.
     pub(crate) lost_elections: u32,
     pub(crate) backoff: Backoff,
-    /// After a lost pre-vote the next one waits at least until then.
+    /// Earliest time of the next pre-vote.
+    // RENAME stand_not_before election_not_before
     pub(crate) stand_not_before: Instant,
     next_tag: u64,
     pub(crate) in_flight: BTreeMap<RequestTag, (BrokerId, Asked)>,
-    /// For observers that look for the leader: whom to ask next, and when.
-    pub(crate) discovery: (usize, Instant),
+    pub(crate) discovery: Discovery,
 }
 
 impl Quorum {
-    /// A member that comes up with what it stored.
+    /// Creates a member from its persisted state.
     ///
     /// # Panics
-    /// When no voters are configured.
+    /// If no voters are configured.
     #[must_use]
     pub fn new(
         settings: QuorumSettings,
@@ -127,8 +135,8 @@ impl Quorum {
             !settings.voters.is_empty(),
             "a quorum has at least one voter"
         );
-        // It led before it went down: what it had not flushed is gone, so it may not go on as the leader of that epoch. Its
-        // vote for itself stays, so that it elects no second one either.
+        // A restarted leader may have lost unflushed records, so it must not resume its epoch. It
+        // keeps its vote for itself, so that it cannot elect a second leader in that epoch.
         let led = election.leader == Some(settings.node);
         if led {
             election.leader = None;
@@ -145,7 +153,10 @@ impl Quorum {
             stand_not_before: now,
             next_tag: 0,
             in_flight: BTreeMap::new(),
-            discovery: (0, now),
+            discovery: Discovery {
+                next_voter: 0,
+                retry_at: now,
+            },
             settings,
             election,
             membership,
@@ -162,7 +173,7 @@ impl Quorum {
         quorum
     }
 
-    /// What the member is.
+    /// Returns the member's current role.
     #[must_use]
     pub fn state(&self) -> State {
         match &self.role {
@@ -176,20 +187,21 @@ impl Quorum {
         }
     }
 
-    /// The newest epoch that the member has seen.
+    /// Returns the newest epoch that the member has seen.
     #[must_use]
     pub fn epoch(&self) -> LeaderEpoch {
         self.election.epoch
     }
 
-    /// The leader of that epoch, where known.
+    /// Returns the leader of the current epoch, if known.
     #[must_use]
     pub fn leader(&self) -> Option<BrokerId> {
         self.election.leader
     }
 
-    /// The epoch that this member leads and whose first batch is committed.
+    /// Returns the current epoch if this member leads it and its first batch is committed.
     #[must_use]
+    // RENAME won_epoch established_epoch
     pub fn won_epoch(&self) -> Option<LeaderEpoch> {
         match &self.role {
             Role::Leader(leader) if leader.won => Some(self.election.epoch),
@@ -197,31 +209,30 @@ impl Quorum {
         }
     }
 
-    /// Records below are committed; `None` until that is known.
+    /// Returns the high watermark, or `None` if it is not known yet.
     #[must_use]
     pub fn high_watermark(&self) -> Option<Offset> {
         self.high_watermark
     }
 
-    /// What the member knows of its past.
+    /// Returns the member's persistent cluster ID and voting rights.
     #[must_use]
     pub fn membership(&self) -> &Membership {
         &self.membership
     }
 
-    /// The vote as it is stored.
+    /// Returns the current epoch, leader and vote.
     #[must_use]
     pub fn election(&self) -> ElectionState {
         self.election
     }
 
-    /// Who the members are.
     #[must_use]
     pub fn settings(&self) -> &QuorumSettings {
         &self.settings
     }
 
-    /// When [`Quorum::tick`] is to be called at the latest.
+    /// Returns the time by which [`Quorum::tick`] must be called.
     #[must_use]
     pub fn next_deadline(&self) -> Instant {
         match &self.role {
@@ -242,7 +253,7 @@ impl Quorum {
         }
     }
 
-    /// Does what is due.
+    /// Runs expired timers.
     pub fn tick(&mut self, now: Instant, log: &dyn LogFacts, out: &mut Vec<Action>) {
         match &self.role {
             Role::Unattached { stand_at } | Role::Resigned { stand_at } => {
@@ -257,7 +268,7 @@ impl Quorum {
         self.fetch_when_idle(now, log, out);
     }
 
-    /// The log grew: by the leader's own records, its epoch's first batch, or fetched ones.
+    /// Reports that records were appended to the log, either as leader or from a fetch.
     pub fn on_appended(&mut self, now: Instant, log: &dyn LogFacts, out: &mut Vec<Action>) {
         if let Some(follower) = self.follower_mut() {
             follower.awaits_log = false;
@@ -266,7 +277,9 @@ impl Quorum {
         self.fetch_when_idle(now, log, out);
     }
 
-    /// The fetched records do not fit and were not appended: they are asked for again, a little later.
+    /// Reports that the log rejected the fetched records. They are fetched again after the retry
+    /// backoff.
+    // RENAME on_append_refused on_append_rejected
     pub fn on_append_refused(&mut self, now: Instant) {
         let retry_at = now + self.settings.retry_backoff;
         if let Some(follower) = self.follower_mut() {
@@ -275,7 +288,7 @@ impl Quorum {
         }
     }
 
-    /// More of the log is flushed.
+    /// Reports that more of the log has been flushed.
     pub fn on_flushed(&mut self, now: Instant, log: &dyn LogFacts, out: &mut Vec<Action>) {
         assert!(
             log.flushed_end() <= log.end().offset,
@@ -286,19 +299,19 @@ impl Quorum {
         self.fetch_when_idle(now, log, out);
     }
 
-    /// The log was cut, or replaced by a snapshot.
+    /// Reports that the log was truncated or replaced by a snapshot.
     pub fn on_truncated(&mut self, now: Instant, log: &dyn LogFacts, out: &mut Vec<Action>) {
         if let Role::Follower(follower) = &mut self.role {
             follower.awaits_log = false;
         }
         if log.start() > self.high_watermark.unwrap_or(Offset::ZERO) {
-            // A snapshot holds committed records only.
+            // A snapshot contains only committed records.
             self.raise_high_watermark(log.start(), out);
         }
         self.fetch_when_idle(now, log, out);
     }
 
-    /// Whether there is a leader, as far as this member knows: itself, or one that answers.
+    /// Returns whether this member is the leader or follows one that it presumes alive.
     #[must_use]
     pub fn has_leader(&self) -> bool {
         match &self.role {
@@ -311,13 +324,14 @@ impl Quorum {
         }
     }
 
-    /// Which voter was asked with this tag, where its answer still counts.
+    /// Returns the destination of the request with this tag, if it is still in flight.
     #[must_use]
+    // RENAME asked_voter request_destination
     pub fn asked_voter(&self, tag: RequestTag) -> Option<BrokerId> {
         self.in_flight.get(&tag).map(|(voter, _)| *voter)
     }
 
-    /// An answer came.
+    /// Handles the response to a request.
     pub fn on_response(
         &mut self,
         now: Instant,
@@ -347,7 +361,7 @@ impl Quorum {
         self.fetch_when_idle(now, log, out);
     }
 
-    /// No answer came.
+    /// Handles a request that failed without a usable response.
     pub fn on_failure(
         &mut self,
         now: Instant,
@@ -378,12 +392,12 @@ impl Quorum {
             }
             Asked::Vote => self.vote_failed(now, from, failure),
             Asked::Fetch | Asked::Snapshot => self.fetch_failed(now, failure, log, out),
-            // The leader presents itself again when the voter has not fetched for a while.
+            // The leader resends BeginQuorumEpoch to voters that do not fetch.
             Asked::BeginEpoch | Asked::EndEpoch => {}
         }
     }
 
-    /// Steps down, so that another may lead: before a stop, or because what leadership needs has failed.
+    /// Gives up leadership, for example before shutdown or after a failure that prevents leading.
     pub fn resign(&mut self, now: Instant, out: &mut Vec<Action>) {
         let Role::Leader(leader) = &self.role else {
             return;
@@ -410,7 +424,7 @@ impl Quorum {
         }
     }
 
-    /// Takes in an epoch that another member sent. Returns whether it was news.
+    /// Applies an epoch and leader reported by another member. Returns whether the state changed.
     pub(crate) fn observe_epoch(
         &mut self,
         now: Instant,
@@ -425,7 +439,7 @@ impl Quorum {
         let newer = epoch > self.election.epoch;
         match leader {
             Some(leader) if newer || self.election.leader.is_none() && !self.leads() => {
-                self.follow(now, epoch, leader, false, out);
+                self.follow(now, epoch, leader, out);
                 true
             }
             None if newer => {
@@ -437,11 +451,13 @@ impl Quorum {
         }
     }
 
+    // RENAME leads is_leader
     pub(crate) fn leads(&self) -> bool {
         matches!(self.role, Role::Leader(_))
     }
 
-    /// Enters a newer epoch without a leader.
+    /// Enters a newer epoch whose leader is unknown.
+    // RENAME detach become_unattached
     pub(crate) fn detach(
         &mut self,
         now: Instant,
@@ -449,7 +465,10 @@ impl Quorum {
         stand_at: Instant,
         out: &mut Vec<Action>,
     ) {
-        assert!(epoch > self.election.epoch, "an epoch is entered once");
+        assert!(
+            epoch > self.election.epoch,
+            "the new epoch must be higher than the current one"
+        );
         self.lose_leadership(out);
         self.election = ElectionState {
             epoch,
@@ -457,7 +476,7 @@ impl Quorum {
             voted: None,
         };
         self.change_role(Role::Unattached { stand_at });
-        self.discovery.1 = now;
+        self.discovery.retry_at = now;
         self.persist_election(out);
         out.push(Action::LeaderChanged {
             epoch,
@@ -465,20 +484,20 @@ impl Quorum {
         });
     }
 
-    /// Follows a leader.
+    /// Becomes a follower of `leader`.
+    // RENAME follow become_follower
     pub(crate) fn follow(
         &mut self,
         now: Instant,
         epoch: LeaderEpoch,
         leader: BrokerId,
-        greeted: bool,
         out: &mut Vec<Action>,
     ) {
         assert!(
             epoch >= self.election.epoch,
-            "nobody follows into an older epoch"
+            "cannot follow a leader of an older epoch"
         );
-        assert_ne!(leader, self.settings.node, "nobody follows itself");
+        assert_ne!(leader, self.settings.node, "a member cannot follow itself");
         self.lose_leadership(out);
         let known = self.election.epoch == epoch && self.election.leader == Some(leader);
         if !known {
@@ -497,8 +516,8 @@ impl Quorum {
                 self.persist_election(out);
             }
         }
-        let greeted = greeted || self.membership.settled;
-        self.change_role(Role::Follower(Follower::new(leader, greeted, now)));
+        let knows_cluster_id = self.membership.settled;
+        self.change_role(Role::Follower(Follower::new(leader, knows_cluster_id, now)));
         if !known {
             out.push(Action::LeaderChanged {
                 epoch,
@@ -513,7 +532,8 @@ impl Quorum {
         }
     }
 
-    /// Where this member stands in following, also while it asks for pre-votes: the leader may yet answer.
+    /// Returns the follower state. It also exists during a pre-vote, because the leader may still
+    /// respond.
     pub(crate) fn follower(&self) -> Option<&Follower> {
         match &self.role {
             Role::Follower(follower) => Some(follower),
@@ -530,7 +550,7 @@ impl Quorum {
         }
     }
 
-    /// Answers to what the former role asked mean nothing to the new one.
+    /// Switches to a new role and discards the previous role's in-flight requests.
     pub(crate) fn change_role(&mut self, role: Role) {
         self.in_flight.clear();
         if matches!(role, Role::Follower(_) | Role::Leader(_)) {
@@ -539,9 +559,12 @@ impl Quorum {
         self.role = role;
     }
 
-    /// Has the epoch and the vote stored: both must survive before anything rests on them. Who leads need not: a vote in an epoch
-    /// that has a leader elects no second one, for a majority has voted for the first. A member that voted for itself stores it
-    /// all the same: else a Kafka that starts on its files is a candidate of an epoch that its log has records of, and ends.
+    /// Persists the epoch and vote, which must be durable before anything depends on them.
+    ///
+    /// The leader's ID need not be durable: a later vote in the same epoch cannot elect a second
+    /// leader, because a majority has already voted. A member that voted for itself persists it
+    /// anyway. Otherwise Kafka, if started on these files, would become a candidate in an epoch
+    /// that its log already has records of, and exit.
     pub(crate) fn persist_election(&self, out: &mut Vec<Action>) {
         out.push(Action::PersistElection(self.election));
     }
@@ -553,7 +576,7 @@ impl Quorum {
     pub(crate) fn raise_high_watermark(&mut self, to: Offset, out: &mut Vec<Action>) {
         assert!(
             Some(to) > self.high_watermark,
-            "the high watermark never falls"
+            "the high watermark must increase"
         );
         self.high_watermark = Some(to);
         if !self.membership.settled && to > Offset::ZERO && self.membership.cluster_id.is_some() {
@@ -576,7 +599,9 @@ impl Quorum {
         out.push(Action::Send { tag, to, request });
     }
 
-    /// The peer of an unanswered request of this kind.
+    /// Returns the destination of an in-flight request of this kind.
+    // RENAME asked in_flight_destination
+    // RENAME what kind
     pub(crate) fn asked(&self, what: Asked) -> Option<BrokerId> {
         self.in_flight
             .values()
@@ -584,7 +609,7 @@ impl Quorum {
             .map(|(peer, _)| *peer)
     }
 
-    /// This voter's place among those that could take over, from zero.
+    /// Returns this voter's zero-based position among the voters that could succeed the leader.
     pub(crate) fn rank(&self) -> u32 {
         let before =
             |&&voter: &&BrokerId| voter < self.settings.node && Some(voter) != self.election.leader;

@@ -1,4 +1,4 @@
-//! A small seeded generator: spreads time-outs, decides nothing else.
+//! A small seeded random generator, used only to add jitter to timeouts.
 
 use std::time::Duration;
 
@@ -10,7 +10,7 @@ impl Random {
         Self(seed)
     }
 
-    /// The next number of the splitmix sequence.
+    /// Returns the next SplitMix64 value.
     fn next(&mut self) -> u64 {
         self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
         let mut mixed = self.0;
@@ -19,7 +19,7 @@ impl Random {
         mixed ^ (mixed >> 31)
     }
 
-    /// A duration from zero up to, not including, `limit`.
+    /// Returns a duration in `0..limit`.
     pub(crate) fn below(&mut self, limit: Duration) -> Duration {
         let nanos = u64::try_from(limit.as_nanos()).unwrap_or(u64::MAX);
         Duration::from_nanos(if nanos == 0 { 0 } else { self.next() % nanos })

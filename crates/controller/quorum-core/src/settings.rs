@@ -1,36 +1,40 @@
-//! The settings of a member, and what it keeps over restarts.
+//! A member's settings and persistent state.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
 
 use types::{BrokerId, LeaderEpoch};
 
-/// Who the members are, and their patience.
+/// The voter set and timeouts of a quorum.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct QuorumSettings {
-    /// This node.
+    /// This node's ID.
     pub node: BrokerId,
-    /// All voters. A node that is not among them observes.
+    /// All voters. A node outside this set is an observer.
     pub voters: BTreeSet<BrokerId>,
-    /// `controller.quorum.election.timeout.ms`: how long a vote may take before it is tried again.
+    /// `controller.quorum.election.timeout.ms`: how long an election may take before it is retried.
     pub election_timeout: Duration,
-    /// `controller.quorum.election.backoff.max.ms`: the longest pause of a candidate that lost. Pauses grow while nobody wins.
+    /// `controller.quorum.election.backoff.max.ms`: maximum backoff after a lost election. The
+    /// backoff grows with consecutive losses.
     pub election_backoff_max: Duration,
-    /// `controller.quorum.fetch.timeout.ms`: how long a follower believes in a leader that does not answer.
+    /// `controller.quorum.fetch.timeout.ms`: how long a follower waits for a response before it
+    /// presumes the leader dead.
     pub fetch_timeout: Duration,
-    /// `controller.quorum.retry.backoff.ms`: between two tries of a request that failed; not zero.
+    /// `controller.quorum.retry.backoff.ms`: delay before a failed request is retried. Must not be
+    /// zero.
     pub retry_backoff: Duration,
-    /// The cluster id to give a fresh quorum if this member becomes its first leader.
+    /// The cluster ID of a new quorum, used if this member becomes its first leader.
     pub proposed_cluster_id: String,
-    /// Whether this member may take part in the vote that founds the quorum. Not where its node holds what only a cluster gives
-    /// it: then an empty log was lost, and is no new one.
+    /// Whether this member may help to bootstrap a new quorum. False if the node holds data of an
+    /// existing cluster, because an empty log then means that the log was lost.
+    // RENAME may_found may_bootstrap
     pub may_found: bool,
-    /// Spreads the times of elections.
+    /// Seed for election jitter.
     pub seed: u64,
 }
 
 impl QuorumSettings {
-    /// Votes (or positions) that decide.
+    /// Returns the number of voters needed to elect a leader or commit a record.
     pub(crate) fn majority(&self) -> usize {
         self.voters.len() / 2 + 1
     }
@@ -47,25 +51,27 @@ impl QuorumSettings {
     }
 }
 
-/// The vote of a member; durable. Kafka keeps it in `quorum-state`.
+/// A member's persistent election state, which Kafka stores in `quorum-state`.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct ElectionState {
-    /// The newest epoch that the member has seen; zero before any.
+    /// The newest epoch that the member has seen, initially zero.
     pub epoch: LeaderEpoch,
-    /// The leader of it, where known. A member that starts again may not know it any more.
+    /// The leader of that epoch, if known. It may be forgotten on restart.
     pub leader: Option<BrokerId>,
-    /// Whom this member voted for in it.
+    /// The candidate that this member voted for in that epoch.
     pub voted: Option<BrokerId>,
 }
 
-/// What a member knows of its own past; durable.
+/// A member's persistent cluster identity and voting rights.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Membership {
-    /// The cluster that it belongs to.
     pub cluster_id: Option<String>,
-    /// Whether something is known to be committed under that id; from then on no other is accepted.
+    /// Whether records have been committed under `cluster_id`. If so, no other ID is accepted.
+    // RENAME settled is_cluster_id_committed
     pub settled: bool,
-    /// Whether the member's memory is whole. A member with an empty directory may have lost what it voted and held: it
-    /// gains its voice by taking part in the vote that founds the quorum, or by catching up with a leader.
+    /// Whether the member may vote. One that starts with an empty directory may have lost votes and
+    /// records. It gains voting rights by taking part in the bootstrap election or by catching up
+    /// with a leader.
+    // RENAME full has_voting_rights
     pub full: bool,
 }

@@ -1,7 +1,8 @@
 //! Election timeouts that adapt to slow disks and links.
 //!
-//! A member that measures its own disk as slow extends the running timeout at once. Slowness
-//! elsewhere shows only as a round without a result, which doubles the timeout of the next rounds.
+//! A member that measures its own disk as slow extends the running timeout immediately. Slowness
+//! elsewhere is visible only as an election round that times out, which doubles the timeout of the
+//! following rounds.
 
 use std::time::Duration;
 
@@ -10,16 +11,18 @@ use types::Instant;
 use crate::quorum::Role;
 use crate::{Quorum, Request};
 
-/// Maximum number of doublings after votes without a result.
+/// Maximum number of doublings after elections that time out.
 pub(crate) const VOTE_DOUBLINGS_MAX: u32 = 3;
-/// Lower, because the pre-votes of a member that is cut off time out too, and it must rejoin quickly.
+/// The limit for pre-votes is lower, because those of an isolated member also time out and it must
+/// rejoin quickly.
 pub(crate) const PRE_VOTE_DOUBLINGS_MAX: u32 = 2;
-/// The timeout halves each time that this long passes without a failed round.
+/// The timeout halves after each such interval without a failed round.
 const HALVED_AFTER: Duration = Duration::from_secs(60);
-/// A stall that is longer than this is no guide to the speed of other disks.
+/// Upper limit on the measured store time. A longer stall says nothing about the speed of other
+/// disks.
 const STORE_TIME_MAX: Duration = Duration::from_secs(5);
 
-/// How often the election timeout is doubled.
+/// The number of times that the election timeout is currently doubled.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Backoff {
     doublings: u32,
@@ -33,7 +36,7 @@ impl Backoff {
             .saturating_sub(u32::try_from(halvings).unwrap_or(u32::MAX))
     }
 
-    /// Records a round without a result. Doubles the timeout unless it has `limit` doublings.
+    /// Records a failed round, doubling the timeout unless it has already doubled `limit` times.
     pub(crate) fn grow(&mut self, now: Instant, limit: u32) {
         let doublings = self.doublings(now);
         self.doublings = doublings + u32::from(doublings < limit);
@@ -46,19 +49,21 @@ impl Quorum {
         self.settings.election_timeout * 2_u32.pow(self.backoff.doublings(now))
     }
 
-    /// When to stand if the election in progress produces no leader.
+    /// Returns a randomized time at which to start an election if the current one produces no
+    /// leader.
+    // RENAME later next_election_time
     pub(crate) fn later(&mut self, now: Instant) -> Instant {
         let timeout = self.election_timeout(now);
         now + timeout + self.random.below(timeout)
     }
 
-    /// How long to wait for the response to a request.
+    /// Returns how long to wait for the response to a request.
     #[must_use]
     pub fn request_timeout(&self, now: Instant, request: &Request) -> Duration {
         let shortest = self.settings.fetch_timeout / 2;
         match request {
             Request::Fetch(_) | Request::FetchSnapshot(_) => self.settings.fetch_timeout,
-            // Both sides store the vote first. The round has its own deadline.
+            // Allow for both sides persisting the vote first. The round has its own deadline.
             Request::Vote(vote) if !vote.pre_vote => {
                 let longest_round = self.settings.election_timeout * 2_u32.pow(VOTE_DOUBLINGS_MAX);
                 longest_round.max(shortest)
@@ -69,8 +74,9 @@ impl Quorum {
         }
     }
 
-    /// Reports how long this member was blocked storing its vote or membership. The running timeout
-    /// is extended by that time, and by twice as much for the peer, which stores its state next.
+    /// Reports how long this member was blocked persisting its vote or membership. The running
+    /// timeout is extended by that time, plus twice as much for the peer, which persists its state
+    /// next.
     pub fn on_stored(&mut self, store_time: Duration) {
         let by = store_time.min(STORE_TIME_MAX) * 3;
         match &mut self.role {
@@ -91,7 +97,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn backoff_grows_to_its_limit_and_shrinks_with_time() {
+    fn backoff_grows_to_limit_and_decays_over_time() {
         let mut backoff = Backoff::default();
         let at = |seconds| Instant(0) + Duration::from_secs(seconds);
         for (limit, doublings) in [(2, 1), (2, 2), (2, 2), (3, 3), (2, 3)] {

@@ -1,4 +1,4 @@
-//! What a member answers to requests about votes and epochs.
+//! Handles Vote, BeginQuorumEpoch and EndQuorumEpoch requests.
 
 use types::{BrokerId, Instant, LeaderEpoch, Offset};
 
@@ -8,12 +8,14 @@ use crate::{
     LogPosition, Quorum, Request, VoteRequest, VoteResponse,
 };
 
+// RENAME is_credible is_valid_epoch
 fn is_credible(epoch: LeaderEpoch) -> bool {
     (LeaderEpoch(0)..=EPOCH_MAX).contains(&epoch)
 }
 
 impl Quorum {
-    /// Answers a request for a vote or a pre-vote. The actions are carried out before the answer leaves.
+    /// Handles a vote or pre-vote request. The actions must be performed before the response is
+    /// sent.
     pub fn on_vote(
         &mut self,
         now: Instant,
@@ -47,6 +49,7 @@ impl Quorum {
         self.vote_response(granted, None)
     }
 
+    // RENAME vote_refusal vote_error
     fn vote_refusal(&self, request: &VoteRequest) -> Option<EpochRefusal> {
         if self.other_cluster(request.cluster_id.as_ref()) {
             return Some(EpochRefusal::ClusterId);
@@ -71,7 +74,8 @@ impl Quorum {
         }
     }
 
-    /// Whether a request names a cluster that is certainly not this one.
+    /// Returns whether a request's cluster ID conflicts with this member's committed one.
+    // RENAME other_cluster is_other_cluster
     pub(crate) fn other_cluster(&self, cluster_id: Option<&String>) -> bool {
         match (cluster_id, &self.membership.cluster_id) {
             (Some(theirs), Some(own)) => self.membership.settled && theirs != own,
@@ -79,14 +83,18 @@ impl Quorum {
         }
     }
 
-    /// A member whose memory may not be whole takes part in the founding vote only: the candidate's log is empty too, and
-    /// such a candidate needs every voter.
+    /// Returns whether this member has the right to vote for the candidate. Without voting rights
+    /// it only takes part in the bootstrap election, in which both logs are empty and the candidate
+    /// needs every voter.
+    // RENAME has_voice_for has_right_to_vote_for
     fn has_voice_for(&self, candidate: LogPosition, log: &dyn LogFacts) -> bool {
         let founding = candidate.offset == Offset::ZERO && log.end().offset == Offset::ZERO;
         self.membership.full || founding && self.settings.may_found
     }
 
-    /// KIP-996: a pre-vote is refused by a leader and by a follower that believes in its leader.
+    /// Returns whether to grant a pre-vote. Leaders and followers of a live leader reject it
+    /// (KIP-996).
+    // RENAME would_vote would_grant_pre_vote
     fn would_vote(&self) -> bool {
         match &self.role {
             Role::Leader(_) => false,
@@ -98,14 +106,15 @@ impl Quorum {
         }
     }
 
-    /// One vote in an epoch, and none once its leader is known.
+    /// Allows one vote per epoch, and none once the epoch's leader is known.
     fn may_vote_for(&self, candidate: BrokerId) -> bool {
         self.election.leader.is_none()
             && self.election.voted.is_none_or(|voted| voted == candidate)
             && !self.leads()
     }
 
-    /// Two that ask at once would split the vote: the one of lower rank steps back.
+    /// Postpones this member's own election after it has granted a pre-vote, to avoid a split vote.
+    /// Of two prospective candidates, the one with the higher ID backs off.
     fn yield_to(&mut self, now: Instant, candidate: BrokerId) {
         let wait = self.settings.election_timeout / 2 + RANK_STAGGER * self.rank();
         let stand_at = now + wait;
@@ -127,7 +136,7 @@ impl Quorum {
     }
 
     fn grant_vote(&mut self, now: Instant, candidate: BrokerId, out: &mut Vec<Action>) {
-        assert!(!self.leads(), "a leader votes for nobody");
+        assert!(!self.leads(), "a leader must not grant votes");
         if self.election.voted == Some(candidate) {
             return;
         }
@@ -138,7 +147,8 @@ impl Quorum {
         self.gain_voice(out);
     }
 
-    /// From here on the member's memory is whole: it holds all that it ever promised.
+    /// Grants this member voting rights, once it is known to hold everything it ever acknowledged.
+    // RENAME gain_voice gain_voting_rights
     pub(crate) fn gain_voice(&mut self, out: &mut Vec<Action>) {
         if !self.membership.full {
             self.membership.full = true;
@@ -146,13 +156,17 @@ impl Quorum {
         }
     }
 
-    /// A voter that asks the leader for its vote does not know of it.
+    /// If this member is the leader, announces that to a voter that has requested a vote and so is
+    /// evidently unaware of it.
+    // RENAME greet_asker announce_leader_to_candidate
+    // RENAME asker candidate
     fn greet_asker(&mut self, asker: BrokerId, out: &mut Vec<Action>) {
         if self.leads() && asker != self.settings.node && self.settings.voters.contains(&asker) {
             self.greet(asker, out);
         }
     }
 
+    // RENAME greet send_begin_epoch
     pub(crate) fn greet(&mut self, voter: BrokerId, out: &mut Vec<Action>) {
         let request = Request::BeginQuorumEpoch(BeginQuorumEpochRequest {
             cluster_id: self.membership.cluster_id.clone(),
@@ -162,7 +176,7 @@ impl Quorum {
         self.send(voter, Asked::BeginEpoch, request, out);
     }
 
-    /// Answers a leader that presents itself.
+    /// Handles a new leader's BeginQuorumEpoch request.
     pub fn on_begin_quorum_epoch(
         &mut self,
         now: Instant,
@@ -187,13 +201,19 @@ impl Quorum {
                     follower.greeted = true;
                     follower.restore_belief(now);
                 }
-                _ => self.follow(now, request.epoch, request.leader, true, out),
+                _ => {
+                    self.follow(now, request.epoch, request.leader, out);
+                    if let Some(follower) = self.follower_mut() {
+                        follower.greeted = true;
+                    }
+                }
             }
             self.fetch_when_idle(now, log, out);
         }
         self.epoch_answer(refusal)
     }
 
+    // RENAME begin_refusal begin_epoch_error
     fn begin_refusal(&self, request: &BeginQuorumEpochRequest) -> Option<EpochRefusal> {
         if self.other_cluster(request.cluster_id.as_ref()) {
             return Some(EpochRefusal::ClusterId);
@@ -213,7 +233,7 @@ impl Quorum {
         (second || itself || !is_credible(request.epoch)).then_some(EpochRefusal::Invalid)
     }
 
-    /// Answers a leader that steps down.
+    /// Handles a resigning leader's EndQuorumEpoch request.
     pub fn on_end_quorum_epoch(
         &mut self,
         now: Instant,
@@ -250,6 +270,7 @@ impl Quorum {
         self.epoch_answer(None)
     }
 
+    // RENAME epoch_answer epoch_response
     pub(crate) fn epoch_answer(&self, refusal: Option<EpochRefusal>) -> EpochAnswer {
         EpochAnswer {
             epoch: self.election.epoch,

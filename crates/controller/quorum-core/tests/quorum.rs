@@ -1,4 +1,4 @@
-//! What the quorum promises, shown scene by scene, and then under everything at once.
+//! Scenario tests and seeded fault histories for the quorum protocol.
 
 mod simulation;
 
@@ -20,21 +20,27 @@ fn ms(ms: u64) -> Duration {
     Duration::from_millis(ms)
 }
 
+// RENAME founded bootstrapped
 fn founded(voters: i32, seed: u64) -> Simulation {
     let mut simulation = Simulation::new(voters, seed);
     simulation.start_all();
     simulation.run_until("a first leader", ms(3_000), |simulation| {
         simulation.leader().is_some()
     });
-    simulation.run_until("everybody knows it", ms(3_000), |simulation| {
-        simulation
-            .members
-            .values()
-            .all(|member| member.membership.settled && member.membership.full)
-    });
+    simulation.run_until(
+        "all voters have joined the quorum",
+        ms(3_000),
+        |simulation| {
+            simulation
+                .members
+                .values()
+                .all(|member| member.membership.settled && member.membership.full)
+        },
+    );
     simulation
 }
 
+// RENAME commits commit_one_record
 fn commits(simulation: &mut Simulation, what: &str) {
     let leader = simulation.leader().expect("a leader");
     let wanted = simulation.committed.len() + 1;
@@ -44,8 +50,9 @@ fn commits(simulation: &mut Simulation, what: &str) {
     });
 }
 
-/// A Kafka that starts on the files of a member goes on as a candidate where that voted for itself and stored no leader. It
-/// ends at once if its log has records of that epoch.
+/// Returns whether Kafka could start on every member's files. Kafka resumes as a candidate if the
+/// member voted for itself and stored no leader, and then exits if the log has records of that
+/// epoch.
 fn kafka_could_start(simulation: &Simulation) -> bool {
     simulation.members.iter().all(|(id, member)| {
         let stored = member.election;
@@ -55,7 +62,7 @@ fn kafka_could_start(simulation: &Simulation) -> bool {
 }
 
 #[test]
-fn a_leader_stores_that_it_leads_so_that_kafka_can_start_from_its_files() {
+fn leader_persists_its_id_so_kafka_can_start_from_its_files() {
     let mut simulation = founded(3, 12);
     commits(&mut simulation, "a commit");
     let leader = simulation.leader().expect("a leader");
@@ -65,7 +72,7 @@ fn a_leader_stores_that_it_leads_so_that_kafka_can_start_from_its_files() {
 }
 
 #[test]
-fn one_voter_elects_itself_without_waiting_for_anything_but_its_disk() {
+fn single_voter_elects_itself_immediately() {
     let mut simulation = Simulation::new(1, 1);
     simulation.start_all();
     simulation.run_for(ms(10));
@@ -77,12 +84,12 @@ fn one_voter_elects_itself_without_waiting_for_anything_but_its_disk() {
     assert_eq!(simulation.leader(), Some(A));
     assert!(
         simulation.committed.len() >= 3,
-        "two epochs began, and one record"
+        "expected two leader change records and one data record"
     );
 }
 
 #[test]
-fn a_fresh_quorum_forms_once_all_voters_are_there_and_agrees_on_one_cluster_id() {
+fn new_quorum_needs_all_voters_and_agrees_on_cluster_id() {
     let mut simulation = Simulation::new(3, 2);
     simulation.start(A);
     simulation.start(B);
@@ -102,7 +109,7 @@ fn a_fresh_quorum_forms_once_all_voters_are_there_and_agrees_on_one_cluster_id()
 }
 
 #[test]
-fn a_dead_leader_is_replaced_at_once_when_its_port_refuses() {
+fn crashed_leader_is_replaced_quickly_after_connection_refused() {
     let mut simulation = founded(3, 3);
     let leader = simulation.leader().expect("a leader");
     commits(&mut simulation, "a commit");
@@ -117,7 +124,7 @@ fn a_dead_leader_is_replaced_at_once_when_its_port_refuses() {
         "after {:?}",
         simulation.now.since(died)
     );
-    commits(&mut simulation, "a commit by the other");
+    commits(&mut simulation, "a commit by the new leader");
     simulation.start(leader);
     simulation.run_until("the old one follows", ms(3_000), |simulation| {
         simulation.members[&leader].log.entries
@@ -128,7 +135,7 @@ fn a_dead_leader_is_replaced_at_once_when_its_port_refuses() {
 }
 
 #[test]
-fn a_leader_that_hangs_is_replaced_when_nobody_hears_of_it() {
+fn isolated_leader_is_replaced_and_resigns() {
     let mut simulation = founded(3, 4);
     let leader = simulation.leader().expect("a leader");
     simulation.cut_off(leader);
@@ -143,7 +150,7 @@ fn a_leader_that_hangs_is_replaced_when_nobody_hears_of_it() {
 }
 
 #[test]
-fn one_voter_that_wrongly_takes_the_leader_for_dead_moves_nothing() {
+fn voter_partitioned_from_leader_cannot_force_election() {
     let mut simulation = founded(3, 5);
     let leader = simulation.leader().expect("a leader");
     let epoch = simulation.members[&leader].won;
@@ -151,7 +158,8 @@ fn one_voter_that_wrongly_takes_the_leader_for_dead_moves_nothing() {
         .into_iter()
         .find(|&voter| voter != leader)
         .expect("another");
-    // It asks for pre-votes as long as it cannot reach the leader; the third voter believes and refuses.
+    // The voter keeps requesting pre-votes, but the third voter still reaches the leader and
+    // rejects them.
     simulation.cuts.insert((leader, other));
     simulation.cuts.insert((other, leader));
     simulation.run_for(ms(5_000));
@@ -166,7 +174,7 @@ fn one_voter_that_wrongly_takes_the_leader_for_dead_moves_nothing() {
 }
 
 #[test]
-fn records_of_a_leader_without_majority_vanish_and_nobody_was_reported_of_them() {
+fn isolated_leader_never_commits_its_records() {
     let mut simulation = founded(3, 6);
     let leader = simulation.leader().expect("a leader");
     commits(&mut simulation, "a commit");
@@ -179,7 +187,7 @@ fn records_of_a_leader_without_majority_vanish_and_nobody_was_reported_of_them()
     assert_eq!(
         simulation.committed.len(),
         before + 1,
-        "only the other's first record"
+        "only the new leader's first record is committed"
     );
     simulation.heal();
     simulation.run_until("the logs agree", ms(4_000), |simulation| {
@@ -192,7 +200,7 @@ fn records_of_a_leader_without_majority_vanish_and_nobody_was_reported_of_them()
 }
 
 #[test]
-fn a_voter_that_lost_its_directory_has_no_voice_until_it_has_caught_up() {
+fn wiped_voter_cannot_vote_until_it_has_caught_up() {
     let mut simulation = founded(3, 7);
     let leader = simulation.leader().expect("a leader");
     simulation.append(leader, 20);
@@ -201,7 +209,8 @@ fn a_voter_that_lost_its_directory_has_no_voice_until_it_has_caught_up() {
         .into_iter()
         .filter(|&voter| voter != leader)
         .collect();
-    // One follower misses the last records, the other loses its disk, and the leader dies: only the leader has them all.
+    // One follower misses the last records, the other loses its disk, and the leader, which now has
+    // the only copy, crashes.
     simulation.cut_off(others[0]);
     simulation.append(leader, 5);
     simulation.run_for(ms(200));
@@ -215,20 +224,22 @@ fn a_voter_that_lost_its_directory_has_no_voice_until_it_has_caught_up() {
     assert_eq!(
         simulation.leader(),
         None,
-        "the two that are left may not have what is committed"
+        "the remaining voters may lack committed records"
     );
     simulation.start(leader);
     simulation.run_until("a leader that has it all", ms(3_000), |simulation| {
         simulation.leader().is_some()
     });
     assert!(simulation.committed.len() >= committed);
-    simulation.run_until("the third gains its voice", ms(3_000), |simulation| {
-        simulation.members[&others[1]].membership.full
-    });
+    simulation.run_until(
+        "the wiped voter regains its voting rights",
+        ms(3_000),
+        |simulation| simulation.members[&others[1]].membership.full,
+    );
 }
 
 #[test]
-fn nobody_founds_a_quorum_again_with_one_that_knows_of_the_one_before() {
+fn node_with_cluster_data_prevents_second_bootstrap() {
     for bereft in [vec![A, B, C], vec![B], vec![C]] {
         let mut simulation = founded(3, 7);
         simulation.run_for(ms(500));
@@ -241,7 +252,7 @@ fn nobody_founds_a_quorum_again_with_one_that_knows_of_the_one_before() {
         simulation.run_for(ms(10_000));
         assert_eq!(simulation.leader(), None, "{bereft:?}");
     }
-    // Where the others have what was committed, it is given that and has its voice again.
+    // If the other voters still have the log, such a node catches up and regains its voting rights.
     let mut simulation = founded(3, 7);
     let leader = simulation.leader().expect("a leader");
     simulation.append(leader, 20);
@@ -251,9 +262,11 @@ fn nobody_founds_a_quorum_again_with_one_that_knows_of_the_one_before() {
     simulation.wipe(member);
     simulation.bereft = BTreeSet::from([member]);
     simulation.start(member);
-    simulation.run_until("it gains its voice", ms(3_000), |simulation| {
-        simulation.members[&member].membership.full
-    });
+    simulation.run_until(
+        "the wiped voter regains its voting rights",
+        ms(3_000),
+        |simulation| simulation.members[&member].membership.full,
+    );
     simulation.crash(leader);
     simulation.run_until("another leader", ms(5_000), |simulation| {
         simulation.leader().is_some()
@@ -261,7 +274,7 @@ fn nobody_founds_a_quorum_again_with_one_that_knows_of_the_one_before() {
 }
 
 #[test]
-fn a_follower_far_behind_gets_a_snapshot() {
+fn lagging_follower_catches_up_from_snapshot() {
     let mut simulation = founded(3, 8);
     let leader = simulation.leader().expect("a leader");
     let other = [A, B, C]
@@ -281,7 +294,7 @@ fn a_follower_far_behind_gets_a_snapshot() {
 }
 
 #[test]
-fn a_log_that_parts_from_the_leader_s_counts_for_nothing_however_long_it_is() {
+fn diverging_log_never_counts_towards_commit() {
     let mut simulation = founded(3, 10);
     let leader = simulation.leader().expect("a leader");
     simulation.cut_off(leader);
@@ -296,7 +309,7 @@ fn a_log_that_parts_from_the_leader_s_counts_for_nothing_however_long_it_is() {
     simulation.run_until("the old one steps down", ms(3_000), |simulation| {
         simulation.members[&leader].won.is_none()
     });
-    commits(&mut simulation, "a commit by the other");
+    commits(&mut simulation, "a commit by the new leader");
     simulation.snapshot(other);
     simulation.crash(third.expect("a third"));
     simulation.heal();
@@ -314,7 +327,7 @@ fn a_log_that_parts_from_the_leader_s_counts_for_nothing_however_long_it_is() {
 }
 
 #[test]
-fn nobody_is_talked_into_the_last_epoch() {
+fn vote_request_with_maximum_epoch_is_rejected() {
     let mut simulation = founded(3, 11);
     let leader = simulation.leader().expect("a leader");
     for pre_vote in [true, false] {
@@ -325,7 +338,7 @@ fn nobody_is_talked_into_the_last_epoch() {
 }
 
 #[test]
-fn a_leader_that_resigns_is_followed_by_one_that_has_everything() {
+fn resigning_leader_is_replaced_quickly() {
     let mut simulation = founded(3, 9);
     let leader = simulation.leader().expect("a leader");
     commits(&mut simulation, "a commit");
@@ -343,7 +356,9 @@ fn a_leader_that_resigns_is_followed_by_one_that_has_everything() {
     commits(&mut simulation, "a commit");
 }
 
-/// Everything at once, then peace: nothing committed is lost, no epoch has two leaders, and the quorum goes on.
+/// Injects random faults, then heals them. Checks that no committed record is lost, no epoch has
+/// two leaders, and the quorum makes progress afterwards.
+// RENAME history run_history
 fn history(voters: i32, seed: u64) {
     let mut simulation = Simulation::new(voters, seed);
     simulation.start_all();
@@ -357,7 +372,7 @@ fn history(voters: i32, seed: u64) {
                 let others = simulation.members.iter().filter(|(other, _)| **other != id);
                 let whole = others.clone().all(|(_, member)| member.membership.full);
                 simulation.crash(id);
-                // A majority must keep its memory.
+                // Wipe a disk only if a majority keeps its state.
                 if whole && voters > 2 {
                     simulation.wipe(id);
                 }
@@ -403,27 +418,27 @@ fn history(voters: i32, seed: u64) {
 }
 
 #[test]
-fn histories_with_three_voters() {
+fn three_voters_survive_random_faults() {
     for seed in 0..150 {
         history(3, seed);
     }
 }
 
 #[test]
-fn histories_with_five_voters() {
+fn five_voters_survive_random_faults() {
     for seed in 1_000..1_060 {
         history(5, seed);
     }
 }
 
 #[test]
-fn histories_with_one_voter() {
+fn single_voter_survives_random_faults() {
     for seed in 2_000..2_030 {
         history(1, seed);
     }
 }
 
-/// A log with one record that is flushed.
+/// A log with a single flushed record.
 struct OneRecord;
 
 impl LogFacts for OneRecord {
@@ -451,7 +466,8 @@ impl LogFacts for OneRecord {
     }
 }
 
-/// A member of three that has [`OneRecord`], knows of no leader, and starts now.
+/// Creates one of three voters, with a [`OneRecord`] log and no known leader.
+// RENAME alone standalone_voter
 fn alone(now: Instant, election_backoff_max: Duration, retry_backoff: Duration) -> Quorum {
     let settings = QuorumSettings {
         node: C,
@@ -475,7 +491,8 @@ fn alone(now: Instant, election_backoff_max: Duration, retry_backoff: Duration) 
     Quorum::new(settings, election, membership, now)
 }
 
-/// The pauses of a member that stands again and again, has every pre-vote, and never a vote.
+/// Returns the backoffs of a candidate that repeatedly wins the pre-vote and loses the vote.
+// RENAME pauses_after_losses backoffs_after_losses
 fn pauses_after_losses(longest: Duration) -> Vec<Duration> {
     let mut now = Instant(1);
     let mut quorum = alone(now, longest, ms(20));
@@ -512,7 +529,7 @@ fn pauses_after_losses(longest: Duration) -> Vec<Duration> {
 }
 
 #[test]
-fn a_candidate_that_loses_again_and_again_waits_longer_and_never_longer_than_the_limit() {
+fn election_backoff_grows_up_to_its_limit() {
     let pauses = pauses_after_losses(ms(60_000));
     let longest = |pauses: &[Duration]| pauses.iter().max().copied();
     assert!(longest(&pauses[..2]) < longest(&pauses[5..]), "{pauses:?}");
@@ -522,7 +539,8 @@ fn a_candidate_that_loses_again_and_again_waits_longer_and_never_longer_than_the
     assert_eq!(pauses_after_losses(ms(0)), [ms(0); 8]);
 }
 
-/// When a member that stands asks a voter that refuses its connections, from the first time on.
+/// Returns the intervals between vote requests to a voter that refuses connections.
+// RENAME asked_in_vain vote_retry_intervals
 fn asked_in_vain(retry_backoff: Duration) -> Vec<Duration> {
     let mut now = Instant(1);
     let mut quorum = alone(now, ms(1_000), retry_backoff);
@@ -547,14 +565,14 @@ fn asked_in_vain(retry_backoff: Duration) -> Vec<Duration> {
 }
 
 #[test]
-fn a_voter_that_refuses_is_asked_again_after_the_back_off() {
+fn failed_vote_request_is_retried_after_backoff() {
     for pause in [ms(20), ms(90)] {
         assert_eq!(asked_in_vain(pause), [pause; 3]);
     }
 }
 
 #[test]
-fn voters_without_pre_votes_are_asked_for_their_vote_at_once() {
+fn unsupported_pre_vote_counts_as_granted() {
     let mut quorum = alone(Instant(1), ms(1_000), ms(20));
     let mut asks = |failure| {
         let mut actions = Vec::new();

@@ -1,5 +1,5 @@
-//! A quorum in one thread: members with logs that flush late, a network that delays, drops and cuts, and the promises checked
-//! at every step. The same seed gives the same history.
+//! A deterministic single-threaded quorum simulation. Logs flush with a delay, the network delays,
+//! drops and partitions messages, and invariants are checked at every step.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet, BinaryHeap};
@@ -17,12 +17,12 @@ const CHUNK_BYTES: u64 = 40;
 const RECORDS_PER_FETCH: usize = 5;
 const POLL: Duration = Duration::from_millis(400);
 
-/// One record: the epoch that wrote it, and a number that tells it from all others.
+/// A record: the epoch in which it was written and a unique number.
 pub(crate) type Entry = (LeaderEpoch, u64);
 
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Log {
-    /// All records that ever counted, those in the snapshot too.
+    /// All records, including those covered by the snapshot.
     pub(crate) entries: Vec<Entry>,
     pub(crate) start: usize,
     pub(crate) flushed: usize,
@@ -42,7 +42,7 @@ impl LogFacts for Log {
     }
 
     fn epoch_end(&self, epoch: LeaderEpoch) -> Option<LogPosition> {
-        // The epoch of the last record in the snapshot is known too.
+        // The epoch of the snapshot's last record is also known.
         let known = self
             .entries
             .get(self.start.saturating_sub(1)..)
@@ -76,31 +76,39 @@ fn position(entries: &[Entry], end: usize) -> LogPosition {
     }
 }
 
+struct ParkedFetch {
+    deadline: Instant,
+    from: BrokerId,
+    /// The sender's incarnation.
+    run: u64,
+    tag: RequestTag,
+    request: FetchRequest,
+    /// The high watermark when the request arrived.
+    reported: Option<Offset>,
+}
+
 pub(crate) struct Member {
     pub(crate) quorum: Option<Quorum>,
     pub(crate) log: Log,
     pub(crate) election: ElectionState,
     pub(crate) membership: Membership,
-    /// Counts starts, so that what was under way before a crash does not arrive after it.
+    /// Incarnation counter, used to discard events from before a crash or truncation.
+    // RENAME run incarnation
     run: u64,
-    /// Fetches that wait here, with their end.
-    parked: Vec<(
-        Instant,
-        BrokerId,
-        u64,
-        RequestTag,
-        FetchRequest,
-        Option<Offset>,
-    )>,
-    /// A snapshot that is being fetched, and how far.
+    /// Fetches that wait for new records or a new high watermark.
+    parked: Vec<ParkedFetch>,
+    /// The snapshot being downloaded and the current byte position.
     download: Option<(LogPosition, u64)>,
+    // RENAME won established_epoch
     pub(crate) won: Option<LeaderEpoch>,
-    /// How much the member held when it lost its directory.
+    /// The member's flushed log length when it lost its directory.
+    // RENAME lost lost_length
     lost: usize,
-    /// What the response that is being handled brings along.
+    /// The records of the response that is being handled.
     payload: Vec<Entry>,
 }
 
+/// A scheduled event. The `u64` is the incarnation of the member that started the operation.
 enum Event {
     Tick(BrokerId, u64),
     Request(BrokerId, u64, BrokerId, RequestTag, Request),
@@ -119,13 +127,15 @@ pub(crate) struct Simulation {
     voters: BTreeSet<BrokerId>,
     pub(crate) delay: Duration,
     pub(crate) drop_per_mille: u64,
+    // RENAME cuts broken_links
     pub(crate) cuts: BTreeSet<(BrokerId, BrokerId)>,
-    /// What is committed, as the first member that knew it reported.
+    /// The committed records, as first reported by any member.
     pub(crate) committed: Vec<Entry>,
     leaders: BTreeMap<LeaderEpoch, BrokerId>,
     next_record: u64,
     pub(crate) cluster_ids: BTreeSet<String>,
-    /// Members whose nodes know that there was a cluster, whatever their logs say.
+    /// Members whose nodes hold data of an existing cluster and therefore must not bootstrap.
+    // RENAME bereft with_cluster_data
     pub(crate) bereft: BTreeSet<BrokerId>,
 }
 
@@ -220,7 +230,7 @@ impl Simulation {
         }
     }
 
-    /// What was not flushed may be lost, from its end.
+    /// Crashes a member, which loses a random part of its unflushed records.
     pub(crate) fn crash(&mut self, id: BrokerId) {
         let member = &self.members[&id];
         let (flushed, end) = (member.log.flushed, member.log.entries.len());
@@ -233,7 +243,7 @@ impl Simulation {
         let parked = std::mem::take(&mut member.parked);
         member.download = None;
         member.won = None;
-        for (_, from, run, tag, ..) in parked {
+        for ParkedFetch { from, run, tag, .. } in parked {
             self.schedule(
                 Duration::from_micros(50),
                 Event::Failed(from, run, tag, Failure::Disconnected),
@@ -241,7 +251,7 @@ impl Simulation {
         }
     }
 
-    /// Loses the directory of a member that is down.
+    /// Erases the directory of a stopped member.
     pub(crate) fn wipe(&mut self, id: BrokerId) {
         let member = self.members.get_mut(&id).expect("a member");
         assert!(member.quorum.is_none(), "it is still running");
@@ -251,6 +261,7 @@ impl Simulation {
         member.membership = Membership::default();
     }
 
+    // RENAME cut_off isolate
     pub(crate) fn cut_off(&mut self, id: BrokerId) {
         for other in self.voters.clone() {
             self.cuts.insert((id, other));
@@ -264,7 +275,7 @@ impl Simulation {
         self.delay = Duration::from_millis(1);
     }
 
-    /// Who has won, in the highest epoch.
+    /// Returns the established leader with the highest epoch.
     pub(crate) fn leader(&self) -> Option<BrokerId> {
         let won = self
             .members
@@ -273,7 +284,7 @@ impl Simulation {
         won.max().map(|(_, id)| id)
     }
 
-    /// A controller's records, as one append.
+    /// Appends `count` records in one batch, if the member is an established leader.
     pub(crate) fn append(&mut self, id: BrokerId, count: usize) {
         let Some(epoch) = self.members[&id].won else {
             return;
@@ -294,7 +305,8 @@ impl Simulation {
         self.flush_later(id);
     }
 
-    /// A vote request as nobody here sends it.
+    /// Sends a crafted vote request to the member `of`.
+    // RENAME ask_for_vote send_vote_request
     pub(crate) fn ask_for_vote(
         &mut self,
         of: BrokerId,
@@ -321,7 +333,7 @@ impl Simulation {
         self.with(id, |quorum, _, now, out| quorum.resign(now, out));
     }
 
-    /// Drops the log below what is committed at a member, as after a snapshot.
+    /// Takes a snapshot, advancing the member's log start offset to its high watermark.
     pub(crate) fn snapshot(&mut self, id: BrokerId) {
         let member = self.members.get_mut(&id).expect("a member");
         let Some(quorum) = &member.quorum else { return };
@@ -345,7 +357,7 @@ impl Simulation {
         self.now = end;
     }
 
-    /// Runs until `done`, or fails.
+    /// Runs until `done` returns true. Panics after `limit`.
     pub(crate) fn run_until(&mut self, what: &str, limit: Duration, done: impl Fn(&Self) -> bool) {
         let end = self.now + limit;
         while !done(self) {
@@ -381,6 +393,7 @@ impl Simulation {
         member.run == run && member.quorum.is_some()
     }
 
+    // RENAME take handle_event
     fn take(&mut self, event: Event) {
         match event {
             Event::Tick(id, run) if self.running(id, run) => {
@@ -408,7 +421,8 @@ impl Simulation {
         }
     }
 
-    /// Calls a member and carries out what it wants.
+    /// Calls a member's state machine and performs the resulting actions.
+    // RENAME with call_member
     fn with<T>(
         &mut self,
         id: BrokerId,
@@ -433,6 +447,7 @@ impl Simulation {
         answer
     }
 
+    // RENAME carry_out perform_actions
     fn carry_out(&mut self, id: BrokerId, actions: Vec<Action>) {
         let (mut appended, mut truncated) = (false, false);
         for action in actions {
@@ -460,10 +475,14 @@ impl Simulation {
                 }
                 Action::Truncate(to) => {
                     let to = index(to);
-                    assert!(to >= member.log.start, "cut below its start");
+                    assert!(
+                        to >= member.log.start,
+                        "truncated below the log start offset"
+                    );
                     member.log.entries.truncate(to);
                     member.log.flushed = member.log.flushed.min(to);
-                    // A flush that is under way is not one of what comes in its place.
+                    // An in-flight flush must not cover the records that replace the truncated
+                    // ones.
                     member.run += 1;
                     let run = member.run;
                     self.rename_run(id, run);
@@ -518,7 +537,8 @@ impl Simulation {
         }
     }
 
-    /// Events of the member's present life go on under another number; flushes do not.
+    /// Moves the member's pending events, except flushes, to its new incarnation.
+    // RENAME rename_run retag_events
     fn rename_run(&mut self, id: BrokerId, run: u64) {
         for event in self.events.values_mut() {
             match event {
@@ -535,12 +555,12 @@ impl Simulation {
         }
     }
 
-    /// What a leader takes for committed is flushed, and the same, at a majority.
+    /// Asserts that a majority has flushed the same records as the leader, up to `to`.
     fn check_majority(&self, leader: BrokerId, to: usize) {
         let own = &self.members[&leader].log.entries;
         let holds = |member: &&Member| {
             let has = member.log.flushed >= to && member.log.entries.get(..to) == own.get(..to);
-            // It may have said so before it lost its directory.
+            // The member may have acknowledged the records before it lost its directory.
             has || member.lost >= to
         };
         let count = self.members.values().filter(holds).count();
@@ -555,14 +575,14 @@ impl Simulation {
         let log = &self.members[&id].log;
         assert!(
             log.entries.len() >= to,
-            "{id} lacks what is committed\n{}",
+            "{id} lacks committed records\n{}",
             self.describe()
         );
         let known = self.committed.len().min(to);
         assert_eq!(
             log.entries[..known],
             self.committed[..known],
-            "{id} has other records"
+            "{id} has diverging committed records"
         );
         let news = log.entries[known..to].to_vec();
         self.committed.extend(news);
@@ -631,9 +651,14 @@ impl Simulation {
                     quorum.on_fetch(now, &request, log, out);
                 });
                 let member = self.members.get_mut(&id).expect("a member");
-                member
-                    .parked
-                    .push((deadline, from, run, tag, request, reported));
+                member.parked.push(ParkedFetch {
+                    deadline,
+                    from,
+                    run,
+                    tag,
+                    request,
+                    reported,
+                });
                 self.serve_parked(id);
                 self.schedule(POLL, Event::Tick(id, self.members[&id].run));
             }
@@ -657,12 +682,12 @@ impl Simulation {
     fn serve_parked(&mut self, id: BrokerId) {
         let now = self.now;
         let parked = std::mem::take(&mut self.members.get_mut(&id).expect("a member").parked);
-        for (deadline, from, run, tag, request, reported) in parked {
+        for fetch in parked {
             let member = self.members.get_mut(&id).expect("a member");
             let Some(quorum) = member.quorum.take() else {
                 return;
             };
-            let answer = quorum.answer_fetch(&request, &member.log);
+            let answer = quorum.answer_fetch(&fetch.request, &member.log);
             let high_watermark = quorum.high_watermark();
             let mut response = FetchResponse {
                 epoch: quorum.epoch(),
@@ -677,7 +702,7 @@ impl Simulation {
             let mut payload = Vec::new();
             match answer {
                 FetchAnswer::Read { until } => {
-                    let from = index(request.log_end.offset);
+                    let from = index(fetch.request.log_end.offset);
                     let until = index(until).min(from + RECORDS_PER_FETCH);
                     payload = member.log.entries[from..until].to_vec();
                     response.has_records = !payload.is_empty();
@@ -688,13 +713,12 @@ impl Simulation {
             }
             let waits = matches!(answer, FetchAnswer::Read { .. })
                 && payload.is_empty()
-                && deadline > now
-                && reported == high_watermark;
+                && fetch.deadline > now
+                && fetch.reported == high_watermark;
             if waits {
-                member
-                    .parked
-                    .push((deadline, from, run, tag, request, reported));
+                member.parked.push(fetch);
             } else {
+                let ParkedFetch { from, run, tag, .. } = fetch;
                 self.respond(id, from, run, tag, Response::Fetch(response), payload);
             }
         }
