@@ -1,6 +1,5 @@
-//! What a coordinator answers.
+//! Responses and errors of the group coordinator.
 
-use std::fmt;
 use std::sync::Arc;
 
 use bytes::Bytes;
@@ -9,119 +8,70 @@ use types::{PartitionIndex, TopicName};
 
 use crate::{CommittedOffset, Generation, GroupId, GroupState, InstanceId, MemberId};
 
-/// Why a request is refused.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+/// The reason why a group request was rejected.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum GroupError {
-    /// The group id is empty.
+    #[error("The group id is empty; set group.id")]
     InvalidGroupId,
-    /// The session time-out is outside of the limits.
+    /// The session timeout is outside the range that the broker allows.
+    #[error(
+        "The session timeout of {requested_ms} ms is not between group.min.session.timeout.ms ({min_ms}) and group.max.session.timeout.ms ({max_ms}); change session.timeout.ms of the client or the limits of the broker"
+    )]
     InvalidSessionTimeout {
-        /// What was asked for, in milliseconds.
         requested_ms: i32,
-        /// The shortest allowed, in milliseconds.
         min_ms: u128,
-        /// The longest allowed, in milliseconds.
         max_ms: u128,
     },
-    /// No such member, or no such group.
+    /// The member or its group does not exist.
+    #[error("The coordinator does not know this member")]
     UnknownMember,
-    /// Another member has taken this instance id over.
+    /// Another member has taken over this instance ID.
+    #[error("Another member has taken over this group.instance.id")]
     FencedInstance,
-    /// The generation is not the group's.
+    /// The request's generation is not the current one.
+    #[error("The generation ID does not match the group's current generation")]
     IllegalGeneration,
-    /// No protocol in common with the group, or none at all.
+    /// The member has no protocol in common with the group, or none at all.
+    #[error("The group has a different protocol type, or its members have no assignor in common")]
     InconsistentProtocol,
-    /// The member must join again.
+    /// The member must rejoin.
+    #[error("The group is rebalancing, so a rejoin is needed")]
     RebalanceInProgress,
-    /// The member must join again with the id in the answer.
+    /// The member must rejoin with the member ID in the response.
+    #[error("The member must join again with its new member id")]
     MemberIdRequired,
-    /// The group has as many members as it may.
-    GroupFull {
-        /// The limit.
-        members_max: usize,
-    },
-    /// No such group.
+    /// The group has reached `group.max.size`.
+    #[error("The group has reached group.max.size ({members_max} members); raise it on the broker")]
+    GroupFull { members_max: usize },
+    #[error("The group does not exist")]
     GroupNotFound,
-    /// The group has members.
+    #[error("The group is not empty")]
     NonEmptyGroup,
-    /// A member subscribes to the topic.
+    /// The offset cannot be deleted because a member subscribes to the topic.
+    #[error("The group subscribes to the topic")]
     SubscribedToTopic,
-    /// The text that goes with an offset is too long.
-    OffsetMetadataTooLarge {
-        /// The limit.
-        metadata_max: usize,
-    },
-    /// The records could not be committed now, or the group is just being deleted: try again.
+    /// The offset's metadata exceeds `offset.metadata.max.bytes`.
+    #[error("The offset metadata exceeds offset.metadata.max.bytes ({metadata_max})")]
+    OffsetMetadataTooLarge { metadata_max: usize },
+    /// The records could not be committed, or the group is being deleted. Retriable.
+    #[error("The coordinator is not available")]
     NotAvailable,
-    /// This is no longer the group's coordinator.
+    /// This broker is no longer the group's coordinator.
+    #[error("This broker is not the coordinator of the group")]
     NotCoordinator,
-    /// The records cannot be appended: they are larger than the log accepts, or something is wrong with it.
+    /// The append failed because the records are too large or the log has an error.
+    #[error("The group's records could not be written")]
     NotAppended,
-    /// A newer epoch of the producer has committed offsets.
+    /// A newer producer epoch has committed offsets.
+    #[error("The producer has been fenced by a newer epoch")]
     ProducerFenced,
-    /// The transaction does not have this group, or is over.
+    /// The group is not part of the transaction, or the transaction has ended.
+    #[error("The group is not part of the transaction, or the transaction has ended")]
     NotInTransaction,
-    /// Another coordinator of the transaction has taken over.
+    /// A newer transaction coordinator has taken over.
+    #[error("A newer transaction coordinator has taken over")]
     TransactionCoordinatorFenced,
 }
-
-impl fmt::Display for GroupError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::InvalidGroupId => f.write_str("The group id is empty; set group.id"),
-            Self::InvalidSessionTimeout {
-                requested_ms,
-                min_ms,
-                max_ms,
-            } => write!(
-                f,
-                "The session timeout of {requested_ms} ms is not between group.min.session.timeout.ms ({min_ms}) and \
-                 group.max.session.timeout.ms ({max_ms}); change session.timeout.ms of the client or the limits of the broker"
-            ),
-            Self::UnknownMember => f.write_str("The coordinator does not know this member"),
-            Self::FencedInstance => {
-                f.write_str("Another member has taken over this group.instance.id")
-            }
-            Self::IllegalGeneration => f.write_str("The group has another generation"),
-            Self::InconsistentProtocol => f.write_str(
-                "The group has another protocol type, or its members have no assignor in common",
-            ),
-            Self::RebalanceInProgress => {
-                f.write_str("The group is rebalancing, so a rejoin is needed")
-            }
-            Self::MemberIdRequired => {
-                f.write_str("The member must join again with its new member id")
-            }
-            Self::GroupFull { members_max } => {
-                write!(
-                    f,
-                    "The group has reached group.max.size ({members_max} members); raise it on the broker"
-                )
-            }
-            Self::GroupNotFound => f.write_str("The group does not exist"),
-            Self::NonEmptyGroup => f.write_str("The group is not empty"),
-            Self::SubscribedToTopic => f.write_str("The group subscribes to the topic"),
-            Self::OffsetMetadataTooLarge { metadata_max } => {
-                write!(
-                    f,
-                    "The metadata of the offset is above offset.metadata.max.bytes ({metadata_max})"
-                )
-            }
-            Self::NotAvailable => f.write_str("The coordinator is not available"),
-            Self::NotCoordinator => f.write_str("This broker is not the coordinator of the group"),
-            Self::NotAppended => f.write_str("The records of the group could not be written"),
-            Self::ProducerFenced => f.write_str("A newer epoch of the producer has written"),
-            Self::NotInTransaction => {
-                f.write_str("The transaction does not have this group, or is over")
-            }
-            Self::TransactionCoordinatorFenced => {
-                f.write_str("Another coordinator of the transaction has taken over")
-            }
-        }
-    }
-}
-
-impl std::error::Error for GroupError {}
 
 impl From<NotCommitted> for GroupError {
     fn from(why: NotCommitted) -> Self {
@@ -136,123 +86,109 @@ impl From<NotCommitted> for GroupError {
     }
 }
 
-/// One member, as the answer to the leader lists it.
+/// A member as listed in the leader's JoinGroup response.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct JoinedMember {
-    /// The member.
     pub member: MemberId,
-    /// Set for a static member.
+    /// `group.instance.id` of a static member.
     pub instance: Option<InstanceId>,
-    /// What it said under the chosen protocol.
+    /// The member's metadata for the selected protocol.
     pub metadata: Bytes,
 }
 
-/// A member is in.
+/// The result of a successful JoinGroup request.
 #[derive(Clone, PartialEq, Eq, Debug)]
+// RENAME Joined JoinSuccess
 pub struct Joined {
-    /// The generation.
     pub generation: Generation,
-    /// What the members are.
+    /// The group's protocol type, such as `consumer`.
     pub protocol_type: Option<Arc<str>>,
-    /// The chosen protocol.
+    /// The selected protocol.
     pub protocol: Option<Arc<str>>,
-    /// Who assigns.
+    /// The member that computes the assignment.
     pub leader: MemberId,
-    /// For a leader: the assignment stands, there is nothing to do.
+    /// Tells the leader that the current assignment remains valid (KIP-814).
     pub skip_assignment: bool,
-    /// The member that is in.
     pub member: MemberId,
-    /// For the leader: everybody.
+    /// All members if the recipient is the leader, otherwise empty.
     pub members: Vec<JoinedMember>,
 }
 
-/// A member is not in.
+/// The result of a rejected JoinGroup request.
 #[derive(Clone, PartialEq, Eq, Debug)]
+// RENAME JoinRefused JoinFailure
 pub struct JoinRefused {
-    /// The id to go on with, or empty.
+    /// The member ID to retry with, or empty.
     pub member: MemberId,
-    /// Why.
     pub error: GroupError,
 }
 
-/// A member's part of a generation.
+/// The result of a successful SyncGroup request.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct SyncedMember {
-    /// What the members are.
+    /// The group's protocol type, such as `consumer`.
     pub protocol_type: Option<Arc<str>>,
-    /// The chosen protocol.
+    /// The selected protocol.
     pub protocol: Option<Arc<str>>,
-    /// What the leader gave it.
+    /// The assignment that the leader computed for this member.
     pub assignment: Bytes,
 }
 
-/// What became of one that leaves.
+/// The result for one member of a LeaveGroup request.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct LeaveOutcome {
-    /// As in the request.
     pub member: MemberId,
-    /// As in the request.
     pub instance: Option<InstanceId>,
-    /// Why it did not.
+    /// `None` if the member was removed.
     pub error: Option<GroupError>,
 }
 
-/// What became of one partition.
+/// The result for one partition of an offset commit or deletion.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct PartitionOutcome {
-    /// The topic.
     pub topic: TopicName,
-    /// The partition.
     pub partition: PartitionIndex,
-    /// Why nothing was done.
+    /// `None` on success.
     pub error: Option<GroupError>,
 }
 
 /// The committed offset of one partition.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct FetchedOffset {
-    /// The partition.
     pub partition: PartitionIndex,
-    /// Where the group stands in it; none when it has committed nothing.
+    /// `None` if the group has no committed offset for the partition.
     pub value: Option<CommittedOffset>,
-    /// An open transaction may change it, and who asks wants to wait for that.
+    /// Whether the client requires stable offsets and an open transaction may change this one.
     pub is_unstable: bool,
 }
 
 /// The committed offsets of one topic.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct FetchedTopic {
-    /// The topic.
     pub topic: TopicName,
-    /// Its partitions.
     pub partitions: Vec<FetchedOffset>,
 }
 
-/// The answer to one request.
+/// The response to one group request.
 #[derive(Clone, PartialEq, Eq, Debug)]
+// RENAME Answer GroupResponse
 pub enum Answer {
-    /// To [`crate::Join`].
     Join(Result<Joined, JoinRefused>),
-    /// To [`crate::Sync`].
     Sync(Result<SyncedMember, GroupError>),
-    /// To [`crate::Heartbeat`].
     Heartbeat(Result<(), GroupError>),
-    /// To [`crate::Leave`].
     Leave(Result<Vec<LeaveOutcome>, GroupError>),
-    /// To [`crate::Commit`]; partitions in the order of the request.
+    /// Lists the partitions in request order.
     Commit(Result<Vec<PartitionOutcome>, GroupError>),
-    /// To [`crate::FetchOffsets`].
     Fetch(Result<Vec<FetchedTopic>, GroupError>),
-    /// To [`crate::DeleteOffsets`]; partitions in the order of the request.
+    /// Lists the partitions in request order.
     DeleteOffsets(Result<Vec<PartitionOutcome>, GroupError>),
-    /// To the deletion of a group.
     DeleteGroup(Result<(), GroupError>),
-    /// To the end of a transaction.
     EndTransaction(Result<(), GroupError>),
 }
 
 impl Answer {
-    /// The answer to the same request when what it rests on has failed.
+    /// Returns an error response of the same request type.
+    // RENAME failed with_error
     pub(crate) fn failed(&self, error: GroupError) -> Self {
         match self {
             Self::Join(_) => Self::Join(Err(JoinRefused {
@@ -271,43 +207,37 @@ impl Answer {
     }
 }
 
-/// One line in the list of groups.
+/// One entry of a ListGroups response.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct ListedGroup {
-    /// The group.
     pub group: GroupId,
-    /// What its members are; empty when it never had any.
+    /// The protocol type, or empty if the group has never had members.
     pub protocol_type: Arc<str>,
-    /// Its state.
     pub state: GroupState,
 }
 
 /// One member in a [`DescribedGroup`].
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct DescribedMember {
-    /// The member.
     pub member: MemberId,
-    /// Set for a static member.
+    /// `group.instance.id` of a static member.
     pub instance: Option<InstanceId>,
-    /// Its client id.
     pub client_id: Arc<str>,
-    /// The address that it joined from.
+    /// The address that the member joined from.
     pub client_host: Arc<str>,
-    /// What it said under the chosen protocol; empty unless the group is stable.
+    /// The member's metadata for the selected protocol. Empty unless the group is stable.
     pub metadata: Bytes,
-    /// What the leader gave it.
+    /// The assignment that the leader computed for this member.
     pub assignment: Bytes,
 }
 
-/// A group with its members.
+/// One entry of a DescribeGroups response.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct DescribedGroup {
-    /// Its state.
     pub state: GroupState,
-    /// What its members are; empty when it never had any.
+    /// The protocol type, or empty if the group has never had members.
     pub protocol_type: Arc<str>,
-    /// The chosen protocol; empty unless the group is stable.
+    /// The selected protocol. Empty unless the group is stable.
     pub protocol: Arc<str>,
-    /// The members.
     pub members: Vec<DescribedMember>,
 }

@@ -1,4 +1,4 @@
-//! The groups of one coordinator partition: what goes in, and what follows when records are committed.
+//! The groups of one coordinator partition: request entry points and commit callbacks.
 
 use std::collections::BTreeMap;
 
@@ -6,7 +6,7 @@ use coordinator_core::{NotCommitted, Shard, Step, Ticket};
 use types::{Instant, ProducerId, Timestamp};
 
 use crate::classic::{Group, GroupStep, Timer, Timers, nobody_left, refuse_join};
-use crate::offsets::{Offsets, tombstones};
+use crate::offsets::{Offsets, RecordOrigin, tombstones};
 use crate::records::append_in_batches;
 use crate::settings::milliseconds;
 use crate::{
@@ -14,7 +14,7 @@ use crate::{
     GroupSettings, GroupState, Heartbeat, Join, Leave, ListedGroup, Sync,
 };
 
-/// The groups of one coordinator partition, for as long as it is led here.
+/// The groups of one coordinator partition that this broker leads.
 #[derive(Debug)]
 pub struct Groups {
     pub(crate) settings: GroupSettings,
@@ -25,7 +25,7 @@ pub struct Groups {
 }
 
 impl Groups {
-    /// No groups yet: first the log is replayed.
+    /// Creates an empty shard, ready to replay the log.
     #[must_use]
     pub fn new(settings: GroupSettings) -> Self {
         Self {
@@ -50,7 +50,7 @@ impl Groups {
         })
     }
 
-    /// A member wants in, or to take part in the next generation.
+    /// Handles a JoinGroup request, creating the group if necessary.
     pub fn join(&mut self, ticket: Ticket, request: Join, step: &mut Step<'_, Self>) {
         if let Err(error) = self.check_join(&request) {
             return refuse_join(step, ticket, request.member, error);
@@ -95,7 +95,7 @@ impl Groups {
         Ok(())
     }
 
-    /// A member asks for its part of the generation.
+    /// Handles a SyncGroup request.
     pub fn sync(&mut self, ticket: Ticket, request: Sync, step: &mut Step<'_, Self>) {
         if request.group.is_empty() {
             return step.answer_now(ticket, Answer::Sync(Err(GroupError::InvalidGroupId)));
@@ -106,7 +106,7 @@ impl Groups {
         }
     }
 
-    /// A member says that it lives.
+    /// Handles a Heartbeat request.
     pub fn heartbeat(&mut self, ticket: Ticket, request: &Heartbeat, step: &mut Step<'_, Self>) {
         let outcome = if request.group.is_empty() {
             Err(GroupError::InvalidGroupId)
@@ -119,7 +119,7 @@ impl Groups {
         step.answer_now(ticket, Answer::Heartbeat(outcome));
     }
 
-    /// Members leave, or are removed.
+    /// Handles a LeaveGroup request.
     pub fn leave(&mut self, ticket: Ticket, request: &Leave, step: &mut Step<'_, Self>) {
         if request.group.is_empty() {
             return step.answer_now(ticket, Answer::Leave(Err(GroupError::InvalidGroupId)));
@@ -131,7 +131,7 @@ impl Groups {
         answer_after_records(ticket, Answer::Leave(Ok(outcomes)), step);
     }
 
-    /// Removes an empty group with its offsets.
+    /// Deletes an empty group and its offsets.
     pub fn delete_group(&mut self, ticket: Ticket, group: &GroupId, step: &mut Step<'_, Self>) {
         let found = self
             .groups
@@ -153,7 +153,7 @@ impl Groups {
         step.answer(ticket, Answer::DeleteGroup(Ok(())));
     }
 
-    /// The groups that exist, by name.
+    /// Lists all groups, sorted by ID.
     pub fn list(&self) -> impl Iterator<Item = ListedGroup> {
         self.groups
             .values()
@@ -165,7 +165,7 @@ impl Groups {
             })
     }
 
-    /// One group with its members; none when it does not exist.
+    /// Describes a group and its members, or returns `None` if it does not exist.
     #[must_use]
     pub fn describe(&self, group: &GroupId) -> Option<DescribedGroup> {
         let group = self.groups.get(group).filter(|group| group.is_durable)?;
@@ -193,13 +193,15 @@ impl Groups {
         })
     }
 
-    /// A group that is being deleted.
+    /// Returns the group if it is being deleted.
+    // RENAME dead dead_group
     fn dead(&mut self, group: &GroupId) -> Option<&mut Group> {
         let group = self.groups.get_mut(group);
         group.filter(|group| group.state == GroupState::Dead)
     }
 
-    /// A commit creates its group.
+    /// Creates the group of an offset commit record if it does not exist yet.
+    // RENAME note_group ensure_group_exists
     fn note_group(&mut self, record: &GroupRecord, now: Option<Timestamp>) {
         if let GroupRecord::Offset {
             group,
@@ -218,7 +220,7 @@ impl Groups {
         match record {
             GroupRecord::Offset { .. } => {
                 self.note_group(record, None);
-                self.offsets.replay(record, false);
+                self.offsets.replay(record, RecordOrigin::Log);
             }
             GroupRecord::Group {
                 group,
@@ -242,7 +244,7 @@ impl Shard for Groups {
         match transaction {
             Some(producer) => {
                 self.note_group(record, None);
-                self.offsets.hold(producer, record, false);
+                self.offsets.hold(producer, record, RecordOrigin::Log);
             }
             None => self.replay_committed(record),
         }
@@ -264,11 +266,12 @@ impl Shard for Groups {
     ) {
         for record in records {
             self.note_group(record, Some(step.now.wall));
-            self.offsets.hold(producer, record, true);
+            self.offsets
+                .hold(producer, record, RecordOrigin::PendingWrite);
         }
     }
 
-    /// Sessions start again.
+    /// Restarts all sessions and rebalances groups that exceed `group.max.size`.
     fn loaded(&mut self, step: &mut Step<'_, Self>) {
         self.next_sweep = step.now.instant + self.settings.offsets_retention_check_interval;
         let ids: Vec<GroupId> = self.groups.keys().cloned().collect();
@@ -290,7 +293,7 @@ impl Shard for Groups {
         self.timers.next().min(self.next_sweep)
     }
 
-    /// Sessions and waits that end, offsets that expire.
+    /// Runs expired session and rebalance timers, and expires offsets.
     fn tick(&mut self, step: &mut Step<'_, Self>) {
         let now = step.now.instant;
         while let Some((at, timer)) = self.timers.pop(now) {
@@ -306,7 +309,7 @@ impl Shard for Groups {
         }
     }
 
-    /// Only notes that offsets are under way: readers see what is committed, and members are asked to wait for it.
+    /// Only marks the offsets as pending, because readers must see committed state only.
     fn written(&mut self, records: &[GroupRecord]) {
         self.offsets.begin(records);
     }
@@ -330,7 +333,7 @@ impl Shard for Groups {
                     }
                 }
             }
-            self.offsets.replay(record, true);
+            self.offsets.replay(record, RecordOrigin::PendingWrite);
         }
     }
 
@@ -346,13 +349,13 @@ impl Shard for Groups {
                 continue;
             };
             match value {
-                // The group stays.
+                // The deletion failed, so the group still exists.
                 None if is_refused => {
                     if let Some(group) = self.dead(id) {
                         group.state = GroupState::Empty;
                     }
                 }
-                // The group never was.
+                // The group's first record failed, so undo its creation.
                 Some(value) if value.generation == Generation(0) && is_refused => {
                     if let Some(mut group) = self.group(id, step) {
                         group.fail_everybody(why.into());
@@ -364,7 +367,7 @@ impl Shard for Groups {
                         group.not_committed(value, why.into());
                     }
                 }
-                // A late commit still counts.
+                // A write that timed out may still be committed.
                 None | Some(_) => {}
             }
         }
@@ -384,7 +387,9 @@ impl Shard for Groups {
     }
 }
 
-/// Answers when the records of this step are committed. Members are not kept in the log, so that others need not be waited for.
+/// Responds once this step's records are committed, or immediately if it has none. Membership is
+/// soft state, so the response does not depend on earlier writes.
+// RENAME answer_after_records respond_after_own_writes
 pub(crate) fn answer_after_records(ticket: Ticket, answer: Answer, step: &mut Step<'_, Groups>) {
     if step.has_appended() {
         step.answer(ticket, answer);
@@ -393,7 +398,8 @@ pub(crate) fn answer_after_records(ticket: Ticket, answer: Answer, step: &mut St
     }
 }
 
-/// A group that is being deleted is shown as what it was, until it is gone.
+/// Returns the state to report to clients. A group appears empty until its deletion is committed.
+// RENAME shown visible_state
 fn shown(state: GroupState) -> GroupState {
     if state == GroupState::Dead {
         GroupState::Empty

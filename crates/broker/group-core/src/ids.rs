@@ -1,4 +1,4 @@
-//! Names of groups and members, and generations.
+//! Group, member and generation IDs.
 
 use std::fmt;
 use std::sync::Arc;
@@ -12,19 +12,16 @@ macro_rules! name {
         pub struct $name(Arc<str>);
 
         impl $name {
-            /// The name with this text.
             #[must_use]
             pub fn new(text: &str) -> Self {
                 Self(text.into())
             }
 
-            /// The text.
             #[must_use]
             pub fn as_str(&self) -> &str {
                 &self.0
             }
 
-            /// Whether the text is empty.
             #[must_use]
             pub fn is_empty(&self) -> bool {
                 self.0.is_empty()
@@ -52,25 +49,26 @@ macro_rules! name {
 }
 
 name! {
-    /// A group: `group.id`. The empty one is refused for membership, and kept for offsets as old clients use it.
+    /// A `group.id`. The empty ID is rejected for membership, but accepted for offsets because old
+    /// clients use it.
     GroupId
 }
 name! {
-    /// A member of a group, named by its coordinator. Empty in a request: the sender has no name yet.
+    /// A member ID, assigned by the coordinator. Empty in requests from clients that have none yet.
     MemberId
 }
 name! {
-    /// A static member (KIP-345): `group.instance.id`, which outlives the member ids that it is given.
+    /// The `group.instance.id` of a static member (KIP-345), which is stable across member IDs.
     InstanceId
 }
 
 impl MemberId {
-    /// Makes the name of a new member: its instance or client id, and a random part in the usual form of a UUID.
+    /// Generates a member ID from the instance ID (or else the client ID) and a random UUID.
     #[must_use]
     pub fn generate(client_id: &str, instance: Option<&InstanceId>, random: Uuid) -> Self {
         let prefix = instance.map_or(client_id, InstanceId::as_str);
         let value = u128::from_be_bytes(random.0);
-        // Version 4, variant 1 of RFC 9562: what a reader of the id takes it for.
+        // Set the version (4) and variant bits of RFC 9562, so that the suffix is a valid UUID.
         let value = value & !(0xf << 76) | 0x4 << 76;
         let value = value & !(0x3 << 62) | 0x2 << 62;
         let text = format!("{value:032x}");
@@ -82,15 +80,15 @@ impl MemberId {
     }
 }
 
-/// Rises with every rebalance that completes; what a member presents to show that it knows of the latest.
+/// A group's generation ID, incremented by every completed rebalance.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
 pub struct Generation(pub i32);
 
 impl Generation {
-    /// In a request: the sender is no member, it only keeps offsets here.
+    /// Sent by clients that only store offsets and are not group members.
     pub const NONE: Self = Self(-1);
 
-    /// The generation after this one. At the end of the range it starts again, above [`Generation::NONE`].
+    /// Returns the next generation, wrapping to zero on overflow.
     pub(crate) fn next(self) -> Self {
         Self(self.0.checked_add(1).unwrap_or(0))
     }

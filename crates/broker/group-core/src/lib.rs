@@ -1,12 +1,15 @@
-//! Decides for consumer groups: membership, generations, committed offsets.
+//! The group coordinator's state machine: membership, generations and committed offsets.
 //!
-//! [`Groups`] holds the groups of one coordinator partition, and is driven by a [`coordinator_core::Coordinator`]. Committed
-//! offsets are seen when their records are committed, and answers that depend on a record leave only then. Who is joining, and
-//! whose session lives, is soft: it changes at once, and a successor learns it again from the members.
+//! [`Groups`] holds the groups of one coordinator partition and is driven by a
+//! [`coordinator_core::Coordinator`]. Offsets become visible only when their records are committed,
+//! and responses that depend on a record wait for that commit. Pending joins and sessions are soft
+//! state: they change immediately, and a new coordinator rebuilds them from the members' requests.
 //!
-//! Nothing here knows the wire, the log's bytes, a clock or chance: member ids are made from a [`types::Uuid`] handed in.
-//! Groups of the newer protocol (KIP-848) and share groups have no state here yet; their records are for the caller to skip.
+//! This crate contains no serialization, clock access or randomness; member IDs are derived from a
+//! [`types::Uuid`] that the caller supplies. KIP-848 consumer groups and share groups are not
+//! implemented yet, so the caller must skip their records.
 
+// RENAME answers responses
 mod answers;
 mod classic;
 mod groups;

@@ -1,4 +1,4 @@
-//! The durable facts about groups, without their encoding.
+//! Decoded records of the `__consumer_offsets` topic.
 
 use std::sync::Arc;
 
@@ -8,86 +8,74 @@ use types::{LeaderEpoch, Offset, PartitionIndex, Timestamp, TopicId, TopicName};
 
 use crate::{Generation, GroupId, Groups, InstanceId, MemberId};
 
-/// Where a group stands in one partition.
+/// A group's committed position in one partition.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct CommittedOffset {
-    /// The next record to be read.
+    /// Offset of the next record to consume.
     pub offset: Offset,
-    /// The epoch of the last record read, or [`LeaderEpoch::NONE`].
+    /// Leader epoch of the last consumed record, or [`LeaderEpoch::NONE`].
     pub leader_epoch: LeaderEpoch,
-    /// Whatever the member wanted kept with it.
+    /// Opaque client data stored with the offset.
     pub metadata: Arc<str>,
-    /// When it was committed.
     pub commit_timestamp: Timestamp,
-    /// When it ends, when its sender chose; else retention rules.
+    /// Expiry time chosen by the client. If `None`, the broker's retention applies.
     pub expire_timestamp: Option<Timestamp>,
-    /// The topic's id, or zero when it is not known.
+    /// Zero if the topic ID is unknown.
     pub topic_id: TopicId,
 }
 
 /// One member in a [`GroupMetadata`].
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct MemberMetadata {
-    /// The member.
     pub member: MemberId,
-    /// Set for a static member.
+    /// `group.instance.id` of a static member.
     pub instance: Option<InstanceId>,
-    /// Its client id.
     pub client_id: Arc<str>,
-    /// The address that it joined from.
+    /// The address that the member joined from.
     pub client_host: Arc<str>,
-    /// In milliseconds; −1 in the oldest records, where the session's is meant.
+    /// -1 in the oldest record version, where the session timeout applies instead.
     pub rebalance_timeout_ms: i32,
-    /// In milliseconds.
     pub session_timeout_ms: i32,
-    /// What it said under the chosen protocol.
+    /// The member's metadata for the selected protocol.
     pub subscription: Bytes,
-    /// What the leader gave it.
+    /// The assignment that the leader computed for this member.
     pub assignment: Bytes,
 }
 
-/// A generation of a group with its members, or the emptiness that it ended in.
+/// The stored state of one generation of a group, which may have no members.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct GroupMetadata {
-    /// What the members are; empty for a group that never had any.
+    /// The protocol type, or empty if the group has never had members.
     pub protocol_type: Arc<str>,
-    /// The generation.
     pub generation: Generation,
-    /// The chosen protocol; none without members.
+    /// The selected protocol, or `None` if the group is empty.
     pub protocol: Option<Arc<str>>,
-    /// Who assigns; none without members.
+    /// `None` if the group is empty.
     pub leader: Option<MemberId>,
-    /// When the group came into its state, or [`Timestamp::NONE`].
+    /// Time of the last state change, or [`Timestamp::NONE`].
     pub current_state_timestamp: Timestamp,
-    /// The members.
     pub members: Vec<MemberMetadata>,
 }
 
-/// One fact. A value of `None` ends what the key named (a tombstone).
+/// One log record. A value of `None` is a tombstone.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum GroupRecord {
-    /// A group committed an offset, or lost it.
+    /// An offset was committed or deleted.
     Offset {
-        /// The group.
         group: GroupId,
-        /// The topic.
         topic: TopicName,
-        /// The partition.
         partition: PartitionIndex,
-        /// Where it stands.
         value: Option<CommittedOffset>,
     },
-    /// A generation was completed, or the group is gone.
+    /// A generation was completed, or the group was deleted.
     Group {
-        /// The group.
         group: GroupId,
-        /// The generation.
         value: Option<GroupMetadata>,
     },
 }
 
 impl GroupRecord {
-    /// About how many bytes the record takes in a log.
+    /// Returns the approximate encoded size in bytes.
     pub(crate) fn size_estimate(&self) -> usize {
         const FIXED: usize = 64;
         match self {
@@ -111,9 +99,9 @@ impl GroupRecord {
     }
 }
 
-/// Appends any number of records, in batches that every log accepts.
+/// Appends records, split into batches that stay below the log's size limit.
 pub(crate) fn append_in_batches(records: Vec<GroupRecord>, step: &mut Step<'_, Groups>) {
-    /// Well below the smallest sensible `max.message.bytes`.
+    /// Well below any reasonable `max.message.bytes`.
     const BATCH_BYTES: usize = 256 * 1024;
     let mut batch = Vec::new();
     let mut bytes = 0;

@@ -1,4 +1,4 @@
-//! What is asked of a coordinator.
+//! Requests to the group coordinator, independent of the wire format.
 
 use std::sync::Arc;
 
@@ -7,155 +7,138 @@ use types::{LeaderEpoch, Offset, PartitionIndex, TopicId, TopicName, Uuid};
 
 use crate::{Generation, GroupId, InstanceId, MemberId};
 
-/// One way of assigning that a member understands, with what it says to the leader under it.
+/// An assignment protocol that a member supports, with the metadata it sends to the leader.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct JoinProtocol {
-    /// Such as `range`.
+    /// Protocol name, such as `range`.
     pub name: Arc<str>,
-    /// For consumers, the subscription. The bytes are kept: they must not be a slice of something larger.
+    /// For consumers, the subscription. These bytes are retained, so they must not be a slice of a
+    /// larger buffer.
     pub metadata: Bytes,
 }
 
-/// A member wants in, or to take part in the next generation.
+/// A JoinGroup request.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Join {
-    /// The group.
     pub group: GroupId,
-    /// Empty for a member that has no id yet.
+    /// Empty if the member has no ID yet.
     pub member: MemberId,
-    /// Set for a static member.
+    /// `group.instance.id` of a static member.
     pub instance: Option<InstanceId>,
-    /// From the request's header: the start of the id that a new member is given.
+    /// Client ID from the request header, used as the prefix of a new member ID.
     pub client_id: Arc<str>,
-    /// The address that the request came from.
     pub client_host: Arc<str>,
-    /// How long the member may be silent, in milliseconds.
     pub session_timeout_ms: i32,
-    /// How long the member needs to rejoin, in milliseconds.
+    /// Maximum time that the member may take to rejoin during a rebalance.
     pub rebalance_timeout_ms: i32,
-    /// What the members are, such as `consumer` or `connect`.
+    /// Protocol type, such as `consumer` or `connect`.
     pub protocol_type: Arc<str>,
-    /// In the order of preference.
+    /// Supported protocols, in order of preference.
     pub protocols: Vec<JoinProtocol>,
-    /// Whether a dynamic member without an id gets one and must ask again with it (KIP-394).
+    /// Whether a new dynamic member must retry with the ID that it is given (KIP-394).
     pub requires_known_member_id: bool,
-    /// Whether the sender can become leader without having to assign (KIP-814).
+    /// Whether the client can become leader without computing an assignment (KIP-814).
     pub supports_skipping_assignment: bool,
-    /// Where the id of a new member comes from; used for nothing else.
+    /// Randomness for generating a new member ID.
     pub random: Uuid,
 }
 
-/// A member asks for its part of the new generation; the leader brings everybody's.
+/// A SyncGroup request. The leader's request carries the assignments of all members.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Sync {
-    /// The group.
     pub group: GroupId,
-    /// The member.
     pub member: MemberId,
-    /// Set for a static member.
+    /// `group.instance.id` of a static member.
     pub instance: Option<InstanceId>,
-    /// The generation that the answer to its join named.
+    /// The generation from the JoinGroup response.
     pub generation: Generation,
-    /// What it takes the group's protocol type for, when it says.
+    /// The protocol type that the client expects, if it sent one.
     pub protocol_type: Option<Arc<str>>,
-    /// What it takes the chosen protocol for, when it says.
+    /// The selected protocol that the client expects, if it sent one.
     pub protocol: Option<Arc<str>>,
-    /// From the leader: each member's assignment. The bytes are kept, as in [`JoinProtocol::metadata`].
+    /// Each member's assignment, sent by the leader only. The bytes are retained, like
+    /// [`JoinProtocol::metadata`].
     pub assignments: Vec<(MemberId, Bytes)>,
 }
 
-/// A member says that it lives.
+/// A Heartbeat request.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Heartbeat {
-    /// The group.
     pub group: GroupId,
-    /// The member.
     pub member: MemberId,
-    /// Set for a static member.
+    /// `group.instance.id` of a static member.
     pub instance: Option<InstanceId>,
-    /// The generation that it is in.
     pub generation: Generation,
 }
 
-/// One of those that leave.
+/// One member in a [`Leave`] request.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct LeavingMember {
-    /// Empty when an administrator removes a static member by its instance.
+    /// Empty if an administrator removes a static member by its instance ID.
     pub member: MemberId,
-    /// Set for a static member.
+    /// `group.instance.id` of a static member.
     pub instance: Option<InstanceId>,
 }
 
-/// Members leave, or are removed.
+/// A LeaveGroup request.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Leave {
-    /// The group.
     pub group: GroupId,
-    /// Who leaves.
     pub members: Vec<LeavingMember>,
 }
 
 /// One offset of a [`Commit`].
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct OffsetToCommit {
-    /// The topic.
     pub topic: TopicName,
-    /// Its id, or zero when the sender named the topic only.
+    /// Zero if the client identified the topic by name only.
     pub topic_id: TopicId,
-    /// The partition.
     pub partition: PartitionIndex,
-    /// The next record to be read.
+    /// Offset of the next record to consume.
     pub offset: Offset,
-    /// The epoch of the last record read, or [`LeaderEpoch::NONE`].
+    /// Leader epoch of the last consumed record, or [`LeaderEpoch::NONE`].
     pub leader_epoch: LeaderEpoch,
-    /// Kept with the offset.
+    /// Opaque client data stored with the offset.
     pub metadata: Arc<str>,
 }
 
-/// A member, or somebody who keeps offsets without being one, commits.
+/// An OffsetCommit request from a member or a standalone consumer.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Commit {
-    /// The group.
     pub group: GroupId,
-    /// Empty for a sender that is no member.
+    /// Empty if the client is not a group member.
     pub member: MemberId,
-    /// Set for a static member.
+    /// `group.instance.id` of a static member.
     pub instance: Option<InstanceId>,
-    /// [`Generation::NONE`] for a sender that is no member.
+    /// [`Generation::NONE`] if the client is not a group member.
     pub generation: Generation,
-    /// How long the offsets are kept, in milliseconds, when the sender says (older clients do).
+    /// Retention time of these offsets. Only older clients specify it.
     pub retention_ms: Option<i64>,
-    /// What to commit.
     pub offsets: Vec<OffsetToCommit>,
 }
 
 /// One topic of a [`FetchOffsets`].
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct TopicToFetch {
-    /// The topic.
     pub topic: TopicName,
-    /// Its id, or zero: an offset that was committed under another id is not of this topic.
+    /// Zero if unknown. Otherwise, offsets committed under a different topic ID are ignored.
     pub topic_id: TopicId,
-    /// Which partitions.
     pub partitions: Vec<PartitionIndex>,
 }
 
-/// Somebody asks for committed offsets.
+/// An OffsetFetch request.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct FetchOffsets {
-    /// The group.
     pub group: GroupId,
-    /// Which topics, or all that have an offset.
+    /// The topics to fetch, or `None` for all topics with committed offsets.
     pub topics: Option<Vec<TopicToFetch>>,
-    /// Whether the answer waits until every commit under way is decided (KIP-447).
+    /// Whether to wait for pending writes and flag offsets of open transactions (KIP-447).
     pub require_stable: bool,
 }
 
-/// An administrator removes offsets of topics that no member subscribes to.
+/// An OffsetDelete request, allowed only for topics that no member subscribes to.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct DeleteOffsets {
-    /// The group.
     pub group: GroupId,
-    /// Which.
     pub topics: Vec<(TopicName, Vec<PartitionIndex>)>,
 }

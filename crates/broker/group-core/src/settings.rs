@@ -1,25 +1,28 @@
-//! The limits and times that govern groups.
+//! Group coordinator settings.
 
 use std::time::Duration;
 
-/// The limits and times that govern groups; each is a setting of the broker.
+/// Limits and timeouts of the group coordinator.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct GroupSettings {
-    /// `group.min.session.timeout.ms`: the shortest session a member may ask for.
+    /// `group.min.session.timeout.ms`: minimum session timeout that a member may request.
     pub session_timeout_min: Duration,
-    /// `group.max.session.timeout.ms`: the longest session a member may ask for.
+    /// `group.max.session.timeout.ms`: maximum session timeout that a member may request.
     pub session_timeout_max: Duration,
-    /// `group.max.size`: members of one group.
+    /// `group.max.size`: maximum number of members per group.
     pub members_max: usize,
     /// `group.initial.rebalance.delay.ms`: how long the first rebalance of an empty group waits for more members.
     pub initial_rebalance_delay: Duration,
-    /// How long a new member stays without its join having been answered. It cannot send heartbeats before.
+    /// Maximum time that a new member may wait for its first JoinGroup response. It cannot send
+    /// heartbeats until then.
     pub new_member_join_timeout: Duration,
-    /// `offset.metadata.max.bytes`: the text that may go with an offset, counted as Kafka does in UTF-16 units.
+    /// `offset.metadata.max.bytes`: maximum length of offset metadata, in UTF-16 code units as in
+    /// Kafka.
     pub offset_metadata_max: usize,
-    /// `offsets.retention.minutes`: how long offsets outlive the last member, or the last commit.
+    /// `offsets.retention.minutes`: how long offsets are kept after the group becomes empty or
+    /// after the last commit.
     pub offsets_retention: Duration,
-    /// `offsets.retention.check.interval.ms`: how often expired offsets are looked for.
+    /// `offsets.retention.check.interval.ms`: interval between checks for expired offsets.
     pub offsets_retention_check_interval: Duration,
 }
 
@@ -38,7 +41,7 @@ impl Default for GroupSettings {
     }
 }
 
-/// A time-out as a request or a record carries it: milliseconds, where a negative one is none at all.
+/// Converts a timeout from a request or record. Negative values become zero.
 pub(crate) fn milliseconds(value: i32) -> Duration {
     Duration::from_millis(u64::try_from(value).unwrap_or(0))
 }

@@ -1,4 +1,4 @@
-//! One classic group: its members, its state, and the rules that need nothing but these.
+//! The state of one classic group, and the operations that need no timers or log.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -15,32 +15,32 @@ use crate::{
     JoinedMember, MemberId,
 };
 
-/// Where a group is in its life.
+/// The lifecycle state of a group.
 ///
 /// | from | to | when |
 /// |---|---|---|
 /// | Empty | PreparingRebalance | the first member joins |
-/// | PreparingRebalance | CompletingRebalance | all known members have joined, or the time is up |
-/// | PreparingRebalance | Empty | nobody is left |
+/// | PreparingRebalance | CompletingRebalance | all members have joined, or the timeout expires |
+/// | PreparingRebalance | Empty | no members remain |
 /// | CompletingRebalance | Stable | the leader's assignment is committed |
-/// | CompletingRebalance, Stable | PreparingRebalance | a member comes, goes or changes what it says |
-/// | Empty | Dead | its tombstone is appended; it is gone when that is committed |
+/// | CompletingRebalance, Stable | PreparingRebalance | membership or member metadata changes |
+/// | Empty | Dead | the group's tombstone is appended |
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum GroupState {
-    /// No members; perhaps offsets.
+    /// The group has no members, but may have offsets.
     Empty,
-    /// Members join the next generation.
+    /// Waiting for members to join the next generation.
     PreparingRebalance,
-    /// The members are known; the leader assigns.
+    /// Waiting for the leader's assignment.
     CompletingRebalance,
-    /// Every member has, or can have, its assignment.
+    /// The assignment is committed and available to every member.
     Stable,
-    /// About to be removed.
+    /// The group will be removed once its tombstone is committed.
     Dead,
 }
 
 impl GroupState {
-    /// Kafka's name for it.
+    /// Returns Kafka's name for the state.
     #[must_use]
     pub fn name(self) -> &'static str {
         match self {
@@ -53,15 +53,16 @@ impl GroupState {
     }
 }
 
-/// The wait for members to join.
+/// The timer of a rebalance's join phase.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct JoinWait {
     pub(crate) until: Instant,
-    /// For the first rebalance of an empty group: how long this wait is, and what it may still be extended by.
+    /// Set only during the first rebalance of an empty group.
     pub(crate) initial: Option<InitialWait>,
 }
 
-/// How the first rebalance waits for more members: in slices, as long as each brought one.
+/// The initial rebalance delay. It is extended by one slice at a time while new members keep
+/// arriving, until `remaining` is used up.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct InitialWait {
     pub(crate) slice: Duration,
@@ -72,9 +73,9 @@ pub(crate) struct InitialWait {
 pub(crate) struct Group {
     pub(crate) id: GroupId,
     pub(crate) state: GroupState,
-    /// Whether the rebalance under way is the first of an empty group.
+    /// Whether the current rebalance started from the empty state.
     pub(crate) is_initial_rebalance: bool,
-    /// When the group came into its state; none when the log does not say.
+    /// Time of the last state change, or `None` if the log does not record it.
     pub(crate) state_since: Option<Timestamp>,
     pub(crate) protocol_type: Option<Arc<str>>,
     pub(crate) protocol: Option<Arc<str>>,
@@ -82,20 +83,23 @@ pub(crate) struct Group {
     pub(crate) leader: Option<MemberId>,
     pub(crate) members: BTreeMap<MemberId, Member>,
     pub(crate) static_members: BTreeMap<InstanceId, MemberId>,
-    /// Those who were promised an id and have not come back with it, and when they are forgotten.
+    /// Member IDs that were handed out but have not joined yet, with their expiry times.
     pub(crate) pending_joins: BTreeMap<MemberId, Instant>,
-    /// Those who have joined the generation and not asked for their assignment.
+    /// Members of the current generation that have not sent SyncGroup yet.
     pub(crate) pending_syncs: BTreeSet<MemberId>,
-    /// The topics that consumers subscribe to; none when the group is not of consumers, or what they say cannot be read.
+    /// Subscribed topics, or `None` if this is not a consumer group or a subscription cannot be
+    /// parsed.
+    // RENAME subscribed subscribed_topics
     pub(crate) subscribed: Option<BTreeSet<TopicName>>,
-    /// Whether somebody came while the first rebalance waited.
+    /// Whether a member joined during the current slice of the initial rebalance delay.
     pub(crate) new_member_added: bool,
     pub(crate) join_wait: Option<JoinWait>,
     pub(crate) sync_deadline: Option<Instant>,
-    /// Whether a committed record says that the group exists; until then it is not shown.
+    /// Whether a record for the group has been committed. The group is hidden until then.
     pub(crate) is_durable: bool,
     awaiting_join_count: usize,
-    /// How many members understand each protocol.
+    /// Number of members that support each protocol.
+    // RENAME supported protocol_counts
     supported: BTreeMap<Arc<str>, usize>,
 }
 
@@ -124,7 +128,7 @@ impl Group {
         }
     }
 
-    /// The group that a record tells of: stable with its members, whose sessions are still to be started.
+    /// Restores a group from its record. The caller must start the members' sessions.
     pub(crate) fn from_record(id: GroupId, value: GroupMetadata) -> Self {
         let mut group = Self::new(id, None);
         let protocol = value.protocol.clone().unwrap_or_default();
@@ -166,7 +170,7 @@ impl Group {
         group.protocol_type = (!value.protocol_type.is_empty()).then_some(value.protocol_type);
         group.protocol = value.protocol;
         group.generation = value.generation;
-        // A leader that is not among the members could never assign.
+        // Replace a leader that is not a member, because it could never send an assignment.
         let leader = value
             .leader
             .filter(|leader| group.members.contains_key(leader));
@@ -176,6 +180,7 @@ impl Group {
         group
     }
 
+    // RENAME enter transition_to
     pub(crate) fn enter(&mut self, state: GroupState, now: Timestamp) {
         let allowed = match state {
             GroupState::Empty | GroupState::CompletingRebalance => {
@@ -187,7 +192,7 @@ impl Group {
         };
         assert!(
             allowed,
-            "group {}: {} cannot follow {}",
+            "group {}: invalid transition to {} from {}",
             self.id,
             state.name(),
             self.state.name()
@@ -211,33 +216,29 @@ impl Group {
         self.members.len() == self.awaiting_join_count && self.pending_joins.is_empty()
     }
 
-    /// Adds a member, without a parked join.
+    /// Adds a member, which must not have a pending JoinGroup request yet.
     pub(crate) fn insert(&mut self, member: Member) {
         assert!(
             member.awaiting_join.is_none(),
-            "a member is added before its join is parked"
+            "a new member must not have a pending join"
         );
         if let Some(instance) = &member.instance {
             self.static_members
                 .insert(instance.clone(), member.id.clone());
         }
-        self.count_protocols(&member.protocols, true);
+        self.add_protocols(&member.protocols);
         self.pending_joins.remove(&member.id);
         self.leader.get_or_insert_with(|| member.id.clone());
         let previous = self.members.insert(member.id.clone(), member);
-        assert!(
-            previous.is_none(),
-            "group {}: a member is added once",
-            self.id
-        );
+        assert!(previous.is_none(), "group {}: member added twice", self.id);
     }
 
-    /// Takes a member out, or one that was promised an id, with whatever it waits for.
+    /// Removes a member or a pending member ID. The caller must fail its pending requests.
     pub(crate) fn remove(&mut self, id: &MemberId) -> Option<Member> {
         self.pending_joins.remove(id);
         self.pending_syncs.remove(id);
         let member = self.members.remove(id)?;
-        self.count_protocols(&member.protocols, false);
+        self.remove_protocols(&member.protocols);
         self.awaiting_join_count -= usize::from(member.awaiting_join.is_some());
         if let Some(instance) = &member.instance {
             self.static_members.remove(instance);
@@ -248,8 +249,8 @@ impl Group {
         Some(member)
     }
 
-    /// Gives the static member `old` the id `new`. The rest stays: its place, its assignment, its being leader. Its join, which
-    /// follows, keeps it in the group as long as it waits.
+    /// Changes a static member's ID from `old` to `new`, keeping its assignment and leadership. The
+    /// session is cleared; the pending JoinGroup request that follows keeps the member alive.
     pub(crate) fn rename_static(&mut self, instance: &InstanceId, old: &MemberId, new: &MemberId) {
         let Some(mut member) = self.members.remove(old) else {
             return;
@@ -257,12 +258,12 @@ impl Group {
         assert_eq!(
             member.instance.as_ref(),
             Some(instance),
-            "group {}: only its own instance renames a member",
+            "group {}: instance ID does not match the renamed member",
             self.id
         );
         member.id = new.clone();
         member.is_new = false;
-        // The entry of the timers names the old id.
+        // The queued timer refers to the old ID.
         member.session = Session {
             deadline: Instant::NEVER,
             queued: Instant::NEVER,
@@ -277,7 +278,7 @@ impl Group {
         }
     }
 
-    /// Takes in what a member says when it joins again.
+    /// Updates the protocols and timeouts of a rejoining member.
     pub(crate) fn update(
         &mut self,
         id: &MemberId,
@@ -291,11 +292,11 @@ impl Group {
         let old = std::mem::replace(&mut member.protocols, protocols.clone());
         member.rebalance_timeout_ms = rebalance_ms;
         member.session_timeout_ms = session_ms;
-        self.count_protocols(&old, false);
-        self.count_protocols(&protocols, true);
+        self.remove_protocols(&old);
+        self.add_protocols(&protocols);
     }
 
-    /// Parks a member's join, or takes it out; returns the one that was there.
+    /// Sets or clears a member's pending JoinGroup request and returns the previous one.
     pub(crate) fn set_awaiting_join(
         &mut self,
         id: &MemberId,
@@ -308,11 +309,15 @@ impl Group {
         previous
     }
 
-    fn count_protocols(&mut self, protocols: &[JoinProtocol], added: bool) {
+    fn add_protocols(&mut self, protocols: &[JoinProtocol]) {
         for protocol in protocols {
-            if added {
-                *self.supported.entry(protocol.name.clone()).or_default() += 1;
-            } else if let Some(count) = self.supported.get_mut(&protocol.name) {
+            *self.supported.entry(protocol.name.clone()).or_default() += 1;
+        }
+    }
+
+    fn remove_protocols(&mut self, protocols: &[JoinProtocol]) {
+        for protocol in protocols {
+            if let Some(count) = self.supported.get_mut(&protocol.name) {
                 *count -= 1;
                 if *count == 0 {
                     self.supported.remove(&protocol.name);
@@ -321,7 +326,7 @@ impl Group {
         }
     }
 
-    /// Whether one who is this and understands these may be a member.
+    /// Returns whether a client with this protocol type and these protocols may join.
     pub(crate) fn accepts_protocols(
         &self,
         protocol_type: &str,
@@ -340,12 +345,13 @@ impl Group {
         self.protocol_type.as_deref() == Some(protocol_type) && protocols.iter().any(all)
     }
 
-    /// Whether a member of this id may take part in the coming generation, by the limit on members.
+    /// Returns whether the group's size limit lets this member join the next generation.
     pub(crate) fn has_space(&self, member: &MemberId, members_max: usize) -> bool {
         let known = self.members.get(member);
         match self.state {
             GroupState::Empty | GroupState::Dead => true,
-            // Counting those who wait sends the last to rejoin away when the limit has become smaller.
+            // Count only members that have rejoined. If the limit was lowered, this evicts the last
+            // ones to arrive.
             GroupState::PreparingRebalance => {
                 known.is_some_and(|member| member.awaiting_join.is_some())
                     || self.awaiting_join_count < members_max
@@ -356,7 +362,7 @@ impl Group {
         }
     }
 
-    /// The protocol that most members like best among those that all understand.
+    /// Selects the protocol with the most votes among those that all members support.
     pub(crate) fn select_protocol(&self) -> Option<Arc<str>> {
         let common = self
             .supported
@@ -371,14 +377,14 @@ impl Group {
         {
             *votes.entry(choice).or_default() += 1;
         }
-        // On a tie, the first by name.
+        // Break ties by name.
         votes
             .iter()
             .max_by(|(a, x), (b, y)| x.cmp(y).then(b.cmp(a)))
             .map(|(name, _)| Arc::clone(name))
     }
 
-    /// Sees to it that the leader is one who has joined. False: nobody has.
+    /// Ensures that the leader is a member that has rejoined. Returns `false` if none has.
     pub(crate) fn elect_joined_leader(&mut self) -> bool {
         let Some(leader) = &self.leader else {
             return false;
@@ -399,7 +405,7 @@ impl Group {
         true
     }
 
-    /// Starts the next generation, with those who are in.
+    /// Starts the next generation with the current members.
     pub(crate) fn start_generation(&mut self, now: Timestamp) {
         self.generation = self.generation.next();
         self.pending_syncs.clear();
@@ -410,7 +416,7 @@ impl Group {
             self.protocol = self.select_protocol();
             assert!(
                 self.protocol.is_some(),
-                "group {}: members without a protocol in common",
+                "group {}: members have no common protocol",
                 self.id
             );
             self.enter(GroupState::CompletingRebalance, now);
@@ -432,18 +438,20 @@ impl Group {
         Some(topics)
     }
 
+    // RENAME is_of_consumers is_consumer_group
     pub(crate) fn is_of_consumers(&self) -> bool {
         self.protocol_type.as_deref() == Some(CONSUMER_PROTOCOL_TYPE)
     }
 
-    /// Whether a member may be reading the topic. Of consumers whose subscription cannot be read, all are.
+    /// Returns whether a member may be consuming the topic. If a consumer's subscription cannot be
+    /// parsed, every topic counts as subscribed.
     pub(crate) fn is_subscribed(&self, topic: &TopicName) -> bool {
         self.subscribed
             .as_ref()
             .map_or_else(|| self.is_of_consumers(), |topics| topics.contains(topic))
     }
 
-    /// Checks that one who claims to be a member is.
+    /// Checks that the member exists and that its instance ID has not been fenced.
     pub(crate) fn check_member(
         &self,
         id: &MemberId,
@@ -463,7 +471,7 @@ impl Group {
         }
     }
 
-    /// All members, for the leader.
+    /// Returns the member list for the leader's JoinGroup response.
     pub(crate) fn joined_members(&self) -> Vec<JoinedMember> {
         let protocol = self.protocol.as_deref().unwrap_or_default();
         self.members
@@ -472,7 +480,7 @@ impl Group {
             .collect()
     }
 
-    /// The longest time that a member needs to rejoin.
+    /// Returns the largest rebalance timeout of any member.
     pub(crate) fn rebalance_timeout(&self) -> Duration {
         self.members
             .values()
@@ -481,7 +489,8 @@ impl Group {
             .unwrap_or_default()
     }
 
-    /// The record of the present generation, where a member's assignment is what `assignment` says.
+    /// Builds the record of the current generation, taking each member's assignment from
+    /// `assignment`.
     pub(crate) fn record(&self, assignment: impl Fn(&Member) -> Bytes) -> GroupRecord {
         let protocol = self.protocol.as_deref().unwrap_or_default();
         let members = self
@@ -501,7 +510,7 @@ impl Group {
         }
     }
 
-    /// The record that says no more than that the group exists.
+    /// Builds the initial record of a new group, without members.
     pub(crate) fn empty_record(&self) -> GroupRecord {
         GroupRecord::Group {
             group: self.id.clone(),

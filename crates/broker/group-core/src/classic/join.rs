@@ -1,4 +1,4 @@
-//! Members join: new, known, promised an id, or static under a new id.
+//! JoinGroup handling for new, pending, rejoining and restarted static members.
 
 use coordinator_core::Ticket;
 use types::Instant;
@@ -77,7 +77,9 @@ impl GroupStep<'_, '_> {
         }
     }
 
-    /// One that was promised its id comes with it. Only dynamic members are, so one that now claims to be static is not it.
+    /// Adds a member that returns with the ID it was given (KIP-394). Only dynamic members get an
+    /// ID this way, so a request with an instance ID is rejected.
+    // RENAME join_promised join_pending_member
     fn join_promised(&mut self, ticket: Ticket, request: Join) {
         if request.instance.is_some() {
             self.refuse_join(ticket, request.member, GroupError::UnknownMember);
@@ -113,11 +115,12 @@ impl GroupStep<'_, '_> {
             replacement: None,
         });
         self.park_join(&id, ticket);
-        // It cannot send heartbeats before it knows its id, and its client may be gone: the wait must end some time.
+        // A new member cannot send heartbeats yet and its client may have died, so limit the wait.
         self.extend_session(&id, self.settings.new_member_join_timeout);
         self.rebalance_or_complete_join();
     }
 
+    // RENAME join_again rejoin
     fn join_again(&mut self, ticket: Ticket, request: Join) {
         let Some(member) = self.group.members.get(&request.member) else {
             return;
@@ -126,13 +129,14 @@ impl GroupStep<'_, '_> {
         let is_leader = self.group.is_leader(&request.member);
         match self.group.state {
             GroupState::PreparingRebalance => self.update_member(ticket, request),
-            // The answer to its first join may be lost: it gets the same again.
+            // The previous JoinGroup response may have been lost, so send it again.
             GroupState::CompletingRebalance if unchanged => {
-                self.answer_joined(ticket, &request.member, is_leader)
+                self.answer_joined(ticket, &request.member)
             }
-            // A leader may join to have topics that have changed assigned again.
+            // Only followers skip the rebalance: a leader rejoins to reassign topics that have
+            // changed.
             GroupState::Stable if unchanged && !is_leader => {
-                self.answer_joined(ticket, &request.member, false)
+                self.answer_joined(ticket, &request.member)
             }
             GroupState::CompletingRebalance | GroupState::Stable => {
                 self.update_member(ticket, request)
@@ -157,13 +161,14 @@ impl GroupStep<'_, '_> {
 
     fn park_join(&mut self, member: &MemberId, ticket: Ticket) {
         if let Some(displaced) = self.group.set_awaiting_join(member, Some(ticket)) {
-            // Its client has asked again and does not listen any more.
+            // The client has retried and no longer waits for the earlier response.
             self.refuse_join(displaced, member.clone(), GroupError::RebalanceInProgress);
         }
     }
 
-    /// Answers a join with the generation as it is.
-    pub(crate) fn answer_joined(&mut self, ticket: Ticket, member: &MemberId, with_members: bool) {
+    /// Sends a JoinGroup response for the current generation. Only the leader's lists the members.
+    // RENAME answer_joined send_join_response
+    pub(crate) fn answer_joined(&mut self, ticket: Ticket, member: &MemberId) {
         let joined = Joined {
             generation: self.group.generation,
             protocol_type: self.group.protocol_type.clone(),
@@ -171,7 +176,7 @@ impl GroupStep<'_, '_> {
             leader: self.group.leader.clone().unwrap_or_default(),
             skip_assignment: false,
             member: member.clone(),
-            members: if with_members {
+            members: if self.group.is_leader(member) {
                 self.group.joined_members()
             } else {
                 Vec::new()
@@ -180,8 +185,8 @@ impl GroupStep<'_, '_> {
         self.step.answer_now(ticket, Answer::Join(Ok(joined)));
     }
 
-    /// A static member has started again: it takes its old place under a new id. While the group is stable and the choice of
-    /// protocol stays, nobody else notices.
+    /// Replaces a restarted static member's ID. This causes no rebalance if the group is stable and
+    /// the selected protocol is unchanged.
     fn replace_static(
         &mut self,
         ticket: Ticket,
@@ -215,7 +220,8 @@ impl GroupStep<'_, '_> {
                 self.step.append(vec![record]);
             }
             GroupState::Stable => self.rebalance_or_complete_join(),
-            // The old id may be with the leader already, and then the new one would get nothing.
+            // The leader may already be assigning to the old ID, which would leave the new one
+            // without an assignment.
             GroupState::CompletingRebalance => self.prepare_rebalance(),
             GroupState::PreparingRebalance => self.complete_join_phase_if_all_joined(),
             GroupState::Empty | GroupState::Dead => {
@@ -224,14 +230,16 @@ impl GroupStep<'_, '_> {
         }
     }
 
-    /// Takes out how a member is being replaced, unless a rebalance has begun meanwhile: that answers its join.
+    /// Takes the member's pending replacement. Returns `None` if a rebalance has completed its
+    /// JoinGroup request in the meantime.
     fn take_replacement(&mut self, id: &MemberId) -> Option<Replacement> {
         let member = self.group.members.get_mut(id)?;
         let replacement = member.replacement.take()?;
         (member.awaiting_join == Some(replacement.ticket)).then_some(replacement)
     }
 
-    /// The new id of a static member is committed.
+    /// Completes the JoinGroup request of a static member whose new ID is committed.
+    // RENAME replaced complete_replacement
     pub(super) fn replaced(&mut self, id: &MemberId) {
         let replacement = self.take_replacement(id);
         let Some(replacement) = replacement.filter(|_| self.group.state == GroupState::Stable)
@@ -241,7 +249,8 @@ impl GroupStep<'_, '_> {
         self.group.set_awaiting_join(id, None);
         self.restart_session(id);
         let skip = replacement.supports_skipping_assignment && self.group.is_leader(id);
-        // An older client that found itself leader would assign: it learns who led before.
+        // An older client would compute an assignment if it saw itself as leader, so report the
+        // previous leader.
         let leader = if replacement.supports_skipping_assignment {
             self.group.leader.clone()
         } else {
@@ -264,7 +273,8 @@ impl GroupStep<'_, '_> {
             .answer_now(replacement.ticket, Answer::Join(Ok(joined)));
     }
 
-    /// The new id of a static member could not be committed: the old one stands.
+    /// Restores a static member's old ID after the new one could not be committed.
+    // RENAME not_replaced revert_replacement
     pub(super) fn not_replaced(&mut self, id: &MemberId, error: GroupError) {
         let Some(replacement) = self.take_replacement(id) else {
             return;

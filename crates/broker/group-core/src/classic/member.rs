@@ -11,27 +11,27 @@ use types::Instant;
 use crate::settings::milliseconds;
 use crate::{InstanceId, JoinProtocol, JoinedMember, MemberId, MemberMetadata};
 
-/// When a member's session ends, and which entry of the timers will look at it.
+/// A member's session deadline and the timer that checks it.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Session {
-    /// When it ends.
     pub(crate) deadline: Instant,
-    /// The entry that counts; a session that is extended keeps it, so that a heartbeat costs no entry.
+    /// Expiry time of the active timer. Extending the session keeps this timer, so heartbeats do
+    /// not touch the timer queue.
     pub(crate) queued: Instant,
 }
 
-/// A static member has started again, and its new id is not committed yet.
+/// State of a restarted static member whose new ID is not committed yet.
 #[derive(Clone, Debug)]
 pub(crate) struct Replacement {
     pub(crate) old: MemberId,
-    /// Its join, which is parked as well.
+    /// The member's pending JoinGroup request.
     pub(crate) ticket: Ticket,
-    /// Who led when it came.
+    /// The group leader before the replacement.
     pub(crate) leader: Option<MemberId>,
     pub(crate) supports_skipping_assignment: bool,
 }
 
-/// One member: what it said when it joined, what it was given, and what it waits for.
+/// A group member with its join metadata, assignment and pending requests.
 #[derive(Clone, Debug)]
 pub(crate) struct Member {
     pub(crate) id: MemberId,
@@ -40,14 +40,14 @@ pub(crate) struct Member {
     pub(crate) client_host: Arc<str>,
     pub(crate) rebalance_timeout_ms: i32,
     pub(crate) session_timeout_ms: i32,
-    /// In the order of preference, each name once.
+    /// Supported protocols in order of preference, without duplicates.
     pub(crate) protocols: Vec<JoinProtocol>,
     pub(crate) assignment: Bytes,
-    /// Whether no join of it has been answered yet, so that it cannot know its id.
+    /// Whether the member is still waiting for its first JoinGroup response.
     pub(crate) is_new: bool,
-    /// Its join that is parked. Changed only by the group, which counts them.
+    /// The pending JoinGroup request. Only `Group` may change it, because it counts them.
     pub(crate) awaiting_join: Option<Ticket>,
-    /// Its sync that is parked.
+    /// The pending SyncGroup request.
     pub(crate) awaiting_sync: Option<Ticket>,
     pub(crate) session: Session,
     pub(crate) replacement: Option<Replacement>,
@@ -66,7 +66,7 @@ impl Member {
         milliseconds(self.rebalance_timeout_ms)
     }
 
-    /// What the member said under a protocol.
+    /// Returns the member's metadata for a protocol.
     pub(crate) fn metadata(&self, protocol: &str) -> Bytes {
         let known = self.protocols.iter().find(|known| &*known.name == protocol);
         known
@@ -74,13 +74,14 @@ impl Member {
             .unwrap_or_default()
     }
 
-    /// Whether a waiting request stands for the heartbeat. A new member's does not: it could wait for ever for a client
-    /// that is gone.
+    /// Returns whether a pending request keeps the session alive in place of heartbeats. This does
+    /// not apply to new members, which could otherwise wait forever for a dead client.
+    // RENAME is_alive_by_waiting is_kept_alive_by_request
     pub(crate) fn is_alive_by_waiting(&self) -> bool {
         !self.is_new && (self.awaiting_join.is_some() || self.awaiting_sync.is_some())
     }
 
-    /// The protocol it likes best among those that all understand.
+    /// Returns the member's preferred protocol among `candidates`.
     pub(crate) fn vote<'a>(&self, candidates: &BTreeSet<&'a Arc<str>>) -> Option<&'a Arc<str>> {
         self.protocols
             .iter()
@@ -109,7 +110,7 @@ impl Member {
     }
 }
 
-/// A member's protocols with each name once, the first of it.
+/// Removes protocols with duplicate names, keeping the first of each.
 pub(crate) fn distinct_protocols(protocols: Vec<JoinProtocol>) -> Vec<JoinProtocol> {
     let mut seen = BTreeSet::new();
     protocols

@@ -1,4 +1,5 @@
-//! The classic protocol: members join, the leader assigns, and a generation lasts until somebody comes or goes.
+//! The classic rebalance protocol: members join, the leader computes the assignment, and the
+//! generation lasts until membership changes.
 
 mod group;
 mod join;
@@ -17,7 +18,7 @@ pub use group::GroupState;
 pub(crate) use sync::nobody_left;
 pub(crate) use timers::{Timer, Timers};
 
-/// One group at one moment, with what a change of it may touch beside it.
+/// Mutable access to one group and the shared state that an operation on it needs.
 pub(crate) struct GroupStep<'a, 'b> {
     pub(crate) settings: &'a GroupSettings,
     pub(crate) group: &'a mut Group,
@@ -26,7 +27,8 @@ pub(crate) struct GroupStep<'a, 'b> {
 }
 
 impl GroupStep<'_, '_> {
-    /// A generation is committed with what its members are assigned, or with the new id of a static member.
+    /// Handles a committed group record, which holds new assignments or a static member's new ID.
+    // RENAME committed on_committed
     pub(crate) fn committed(&mut self, generation: &GroupMetadata) {
         self.assigned(generation);
         for member in &generation.members {
@@ -34,7 +36,8 @@ impl GroupStep<'_, '_> {
         }
     }
 
-    /// What [`GroupStep::committed`] would have done cannot be done.
+    /// Handles a group record that could not be committed.
+    // RENAME not_committed on_write_failed
     pub(crate) fn not_committed(&mut self, generation: &GroupMetadata, error: GroupError) {
         self.not_assigned(generation.generation, error);
         for member in &generation.members {
@@ -42,11 +45,13 @@ impl GroupStep<'_, '_> {
         }
     }
 
+    // RENAME refuse_join reject_join
     fn refuse_join(&mut self, ticket: Ticket, member: MemberId, error: GroupError) {
         refuse_join(self.step, ticket, member, error);
     }
 }
 
+// RENAME refuse_join reject_join
 pub(crate) fn refuse_join(
     step: &mut Step<'_, Groups>,
     ticket: Ticket,

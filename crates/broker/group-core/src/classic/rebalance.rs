@@ -1,4 +1,7 @@
-//! A rebalance from its beginning to the answers to all who joined, and the time-outs around it.
+//! The join phase of a rebalance, and the join, sync and session timeouts.
+//!
+//! The join phase ends when all members have rejoined or the rebalance timeout expires. A new
+//! generation then starts, and members have another rebalance timeout to send SyncGroup.
 
 use std::time::Duration;
 
@@ -10,7 +13,8 @@ use super::timers::Timer;
 use crate::{Answer, GroupError, GroupState, MemberId};
 
 impl GroupStep<'_, '_> {
-    /// Something has changed: a rebalance begins, or the one under way may be complete.
+    /// Starts a rebalance after a membership change, or completes the current join phase if
+    /// possible.
     pub(crate) fn rebalance_or_complete_join(&mut self) {
         if self.group.can_rebalance() {
             self.prepare_rebalance();
@@ -19,7 +23,7 @@ impl GroupStep<'_, '_> {
         }
     }
 
-    /// Calls the members together.
+    /// Starts a rebalance, which requires all members to rejoin.
     pub(crate) fn prepare_rebalance(&mut self) {
         if self.group.state == GroupState::CompletingRebalance {
             self.fail_assignments(GroupError::RebalanceInProgress);
@@ -70,8 +74,8 @@ impl GroupStep<'_, '_> {
         }
     }
 
-    /// Ends the wait for joins when there is nobody left to wait for. The first rebalance waits its time in any case, for
-    /// members that are not known yet.
+    /// Ends the join phase if all members have joined. The initial rebalance always waits for its
+    /// full delay, because more members may arrive.
     pub(crate) fn complete_join_phase_if_all_joined(&mut self) {
         let waiting =
             self.group.state == GroupState::PreparingRebalance && !self.group.is_initial_rebalance;
@@ -80,7 +84,8 @@ impl GroupStep<'_, '_> {
         }
     }
 
-    /// Ends the wait for joins: who has not joined is out, unless static; a new generation begins with the others.
+    /// Ends the join phase: removes dynamic members that have not rejoined and starts the next
+    /// generation.
     pub(crate) fn complete_join(&mut self) {
         self.cancel_join_wait();
         let members = self.group.members.values();
@@ -90,7 +95,7 @@ impl GroupStep<'_, '_> {
             self.remove_member(member, GroupError::UnknownMember);
         }
         if !self.group.elect_joined_leader() && !self.group.members.is_empty() {
-            // Only static members that are away: their sessions decide.
+            // Only absent static members remain. Wait until they rejoin or their sessions expire.
             return self.wait_for_joins(self.group.rebalance_timeout(), None);
         }
         self.group.start_generation(self.step.now.wall);
@@ -101,8 +106,7 @@ impl GroupStep<'_, '_> {
         let members: Vec<MemberId> = self.group.members.keys().cloned().collect();
         for member in &members {
             if let Some(ticket) = self.group.set_awaiting_join(member, None) {
-                let with_members = self.group.is_leader(member);
-                self.answer_joined(ticket, member, with_members);
+                self.answer_joined(ticket, member);
             }
             if let Some(member) = self.group.members.get_mut(member) {
                 member.is_new = false;
@@ -129,6 +133,7 @@ impl GroupStep<'_, '_> {
         }
     }
 
+    // RENAME on_join_wait_over on_join_timeout
     fn on_join_wait_over(&mut self) {
         let initial = self.group.join_wait.take().and_then(|wait| wait.initial);
         let Some(InitialWait { slice, remaining }) = initial else {
@@ -150,7 +155,8 @@ impl GroupStep<'_, '_> {
         }
     }
 
-    /// Who has not asked for its assignment in time is out.
+    /// Removes members that have not sent SyncGroup in time and starts a rebalance.
+    // RENAME on_sync_wait_over on_sync_timeout
     fn on_sync_wait_over(&mut self) {
         self.group.sync_deadline = None;
         let completing = matches!(
@@ -184,7 +190,7 @@ impl GroupStep<'_, '_> {
             self.timers
                 .add(deadline, Timer::Session(self.group.id.clone(), id.clone()));
         } else if member.is_alive_by_waiting() {
-            // What it waits for restarts its session; until then, no entry looks at it.
+            // No timer is needed: completing the pending request restarts the session.
             member.session.queued = Instant::NEVER;
         } else {
             self.remove_member(id, GroupError::UnknownMember);
@@ -192,7 +198,8 @@ impl GroupStep<'_, '_> {
         }
     }
 
-    /// Members are gone: the others rebalance, or need not wait any longer.
+    /// Starts a rebalance after members were removed, or completes the current join phase if
+    /// possible.
     pub(crate) fn after_removal(&mut self) {
         match self.group.state {
             GroupState::Stable | GroupState::CompletingRebalance => self.prepare_rebalance(),
@@ -201,7 +208,7 @@ impl GroupStep<'_, '_> {
         }
     }
 
-    /// Starts a member's session with its own time-out.
+    /// Restarts a member's session with its own session timeout.
     pub(crate) fn restart_session(&mut self, id: &MemberId) {
         if let Some(timeout) = self
             .group
@@ -226,7 +233,7 @@ impl GroupStep<'_, '_> {
         }
     }
 
-    /// Answers what a member waits for with an error.
+    /// Fails a member's pending JoinGroup and SyncGroup requests.
     pub(crate) fn fail_member(&mut self, id: &MemberId, error: GroupError) {
         if let Some(ticket) = self.group.set_awaiting_join(id, None) {
             let member = if error == GroupError::UnknownMember {
@@ -246,13 +253,14 @@ impl GroupStep<'_, '_> {
         }
     }
 
-    /// Takes a member out; what it waits for is answered, so that a client that lives joins again.
+    /// Removes a member and fails its pending requests, so that a live client rejoins.
     pub(crate) fn remove_member(&mut self, id: &MemberId, error: GroupError) {
         self.fail_member(id, error);
         self.group.remove(id);
     }
 
-    /// Answers everything that anybody waits for with an error.
+    /// Fails the pending requests of all members.
+    // RENAME fail_everybody fail_all_members
     pub(crate) fn fail_everybody(&mut self, error: GroupError) {
         let members: Vec<MemberId> = self.group.members.keys().cloned().collect();
         for member in &members {

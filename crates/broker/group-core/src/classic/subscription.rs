@@ -1,4 +1,4 @@
-//! The one thing that a coordinator reads in a consumer's metadata: the topics it subscribes to.
+//! Parses the subscribed topics, the only part of consumer metadata that the coordinator reads.
 
 use std::collections::BTreeSet;
 
@@ -8,8 +8,8 @@ use types::TopicName;
 /// The protocol type whose metadata is a subscription.
 pub(crate) const CONSUMER_PROTOCOL_TYPE: &str = "consumer";
 
-/// The topics of a subscription. Every version of it starts with the fields of version 0, and only those are read.
-/// `None`: the bytes are something else.
+/// Returns the topics of a subscription, or `None` if it is malformed. Only the fields of version 0
+/// are read; every later version starts with them.
 pub(crate) fn subscribed_topics(metadata: &Bytes) -> Option<BTreeSet<TopicName>> {
     let mut bytes: &[u8] = metadata;
     let version = bytes.try_get_i16().ok()?;
@@ -32,7 +32,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn topics_are_read_and_what_follows_them_is_not() {
+    fn topics_are_parsed_and_trailing_fields_ignored() {
         let bytes = b"\x00\x03\x00\x00\x00\x02\x00\x01a\x00\x02bc\xff\xff\xff\xff";
         let topics = subscribed_topics(&Bytes::from_static(bytes)).expect("a subscription");
         assert_eq!(
@@ -42,7 +42,7 @@ mod tests {
     }
 
     #[test]
-    fn other_bytes_are_no_subscription() {
+    fn malformed_subscription_returns_none() {
         for bytes in [
             &b""[..],
             b"\x00\x00",

@@ -1,4 +1,4 @@
-//! Members ask for their assignment, say that they live, and leave.
+//! SyncGroup, Heartbeat and LeaveGroup handling.
 
 use std::collections::BTreeMap;
 
@@ -59,6 +59,7 @@ impl GroupStep<'_, '_> {
         Ok(())
     }
 
+    // RENAME note_sync remove_pending_sync
     fn note_sync(&mut self, member: &MemberId) {
         self.group.pending_syncs.remove(member);
         if self.group.pending_syncs.is_empty() {
@@ -66,7 +67,7 @@ impl GroupStep<'_, '_> {
         }
     }
 
-    /// The leader has assigned: that is written down before any member learns of it.
+    /// Appends the leader's assignment. Members receive it only after it is committed.
     fn assign(&mut self, assignments: Vec<(MemberId, Bytes)>) {
         let mut given: BTreeMap<MemberId, Bytes> = assignments.into_iter().collect();
         given.retain(|member, _| self.group.members.contains_key(member));
@@ -76,7 +77,8 @@ impl GroupStep<'_, '_> {
         self.step.append(vec![record]);
     }
 
-    /// The assignment of a generation is committed. When the next rebalance has begun meanwhile, it is void.
+    /// Distributes a committed assignment, unless another rebalance has started since.
+    // RENAME assigned on_assignment_committed
     pub(super) fn assigned(&mut self, committed: &GroupMetadata) {
         if !self.awaits_assignment(committed.generation) {
             return;
@@ -101,7 +103,8 @@ impl GroupStep<'_, '_> {
         }
     }
 
-    /// The assignment of a generation could not be committed: the members must try again.
+    /// Starts a new rebalance after the assignment could not be committed.
+    // RENAME not_assigned on_assignment_failed
     pub(super) fn not_assigned(&mut self, generation: Generation, error: GroupError) {
         if self.awaits_assignment(generation) {
             self.fail_assignments(error);
@@ -113,12 +116,12 @@ impl GroupStep<'_, '_> {
         self.group.state == GroupState::CompletingRebalance && self.group.generation == generation
     }
 
-    /// Sends away all who wait for an assignment of this generation.
+    /// Clears all assignments and fails the pending SyncGroup requests.
     pub(crate) fn fail_assignments(&mut self, error: GroupError) {
         assert_eq!(
             self.group.state,
             GroupState::CompletingRebalance,
-            "assignments are awaited in that state only"
+            "the group is not waiting for an assignment"
         );
         let members: Vec<MemberId> = self.group.members.keys().cloned().collect();
         for id in &members {
@@ -133,6 +136,7 @@ impl GroupStep<'_, '_> {
         }
     }
 
+    // RENAME answer_synced send_sync_response
     fn answer_synced(&mut self, ticket: Ticket, member: &MemberId) {
         let assignment = self
             .group
@@ -192,7 +196,8 @@ impl GroupStep<'_, '_> {
     }
 }
 
-/// The outcome of leaving a group that does not exist.
+/// Returns the LeaveGroup results for a group that does not exist.
+// RENAME nobody_left unknown_group_outcomes
 pub(crate) fn nobody_left(request: &Leave) -> Vec<LeaveOutcome> {
     let outcomes = request.members.iter().map(|leaving| LeaveOutcome {
         member: leaving.member.clone(),

@@ -1,6 +1,7 @@
-//! What is to happen when, over all groups of a coordinator.
+//! The timer queue shared by all groups of a coordinator.
 //!
-//! An entry that is no longer wanted may stay in the queue: who is named by it holds the deadline that counts, and compares.
+//! Stale entries may remain in the queue. The group or member holds the authoritative deadline and
+//! compares it with the entry when the timer fires.
 
 use std::collections::BTreeSet;
 
@@ -8,18 +9,16 @@ use types::Instant;
 
 use crate::{GroupId, MemberId};
 
-/// What a deadline is for.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(crate) enum Timer {
-    /// A member, or one that has been promised its id, has been silent for long.
+    /// Session timeout of a member or a pending member ID.
     Session(GroupId, MemberId),
-    /// The wait for members to join ends.
+    /// End of the join phase.
     Join(GroupId),
-    /// The wait for members to ask for their assignment ends.
+    /// Deadline for members to send SyncGroup.
     Sync(GroupId),
 }
 
-/// The queue.
 #[derive(Default, Debug)]
 pub(crate) struct Timers {
     queue: BTreeSet<(Instant, Timer)>,
@@ -34,14 +33,14 @@ impl Timers {
         self.queue.remove(&(at, timer));
     }
 
-    /// The next entry that is due, taken out.
+    /// Removes and returns the next expired timer.
     pub(crate) fn pop(&mut self, now: Instant) -> Option<(Instant, Timer)> {
         (self.next() <= now)
             .then(|| self.queue.pop_first())
             .flatten()
     }
 
-    /// When the next entry is due.
+    /// Returns the earliest expiry time.
     pub(crate) fn next(&self) -> Instant {
         self.queue.first().map_or(Instant::NEVER, |(at, _)| *at)
     }

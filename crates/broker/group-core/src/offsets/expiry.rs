@@ -1,13 +1,13 @@
-//! Offsets that nobody needs any more, and groups that hold nothing (KIP-211).
+//! Expiry of unused offsets and empty groups (KIP-211).
 //!
 //! | group | an offset expires |
 //! |---|---|
-//! | kept for offsets only | when its retention has passed since the commit |
-//! | had members, is empty | when the retention has passed since it became empty |
-//! | stable, of consumers | when no member subscribes to its topic and the retention has passed since the commit |
+//! | never had members | one retention period after the commit |
+//! | empty, but had members | one retention period after the group became empty |
+//! | stable consumer group | one retention period after the commit, if the topic is unsubscribed |
 //! | any other | never |
 //!
-//! An offset whose sender chose a time of its own expires then, where one could expire at all.
+//! If the client chose an expiry time, it replaces the retention period in the first three cases.
 
 use coordinator_core::Step;
 use types::Timestamp;
@@ -44,7 +44,8 @@ impl Groups {
     }
 }
 
-/// Adds the tombstones of a group's expired offsets; true when nothing is left then.
+/// Adds tombstones for a group's expired offsets to `records`. Returns `true` if no offsets remain.
+// RENAME expired collect_expired_offsets
 fn expired(
     group: &Group,
     offsets: &Offsets,

@@ -1,4 +1,4 @@
-//! The offsets of all groups of a coordinator: what is committed, and which partitions have a write under way.
+//! Committed offsets and pending offset writes of all groups of a coordinator.
 
 mod expiry;
 mod requests;
@@ -12,31 +12,45 @@ use crate::{CommittedOffset, FetchedOffset, FetchedTopic, GroupId, GroupRecord, 
 
 use transactions::Transactions;
 
-/// One partition of one group. It exists while a committed offset, an open transaction with one, or a write under way does.
+/// Offset state of one group and partition. It exists while there is a committed offset, an open
+/// transaction or a pending write.
 #[derive(Default, Debug)]
+// RENAME Slot OffsetEntry
 pub(crate) struct Slot {
-    /// What readers see.
+    /// The offset that readers see.
     pub(crate) committed: Option<CommittedOffset>,
-    /// Where its record is, counted from the beginning of the replay.
+    /// Sequence number of the record that set `committed`, counted from the start of replay.
+    // RENAME place sequence
     place: u64,
-    /// Writes that are appended and not yet committed.
+    /// Number of writes that are appended but not yet committed.
     pub(crate) writes_pending: u32,
-    /// Open transactions that have committed an offset here.
+    /// Number of open transactions with an offset for this partition.
     pub(crate) transactions: u32,
+}
+
+/// The source of a replicated record.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum RecordOrigin {
+    /// Read while loading the log.
+    Log,
+    /// Appended by this coordinator and counted by [`Offsets::mark_pending`].
+    PendingWrite,
 }
 
 pub(crate) type GroupOffsets = BTreeMap<TopicName, BTreeMap<PartitionIndex, Slot>>;
 
-/// The store. It changes by [`Offsets::replay`] alone; writes under way are only counted.
+/// The offset store. Only committed records change offsets; pending writes are merely counted.
 #[derive(Default, Debug)]
 pub(crate) struct Offsets {
     groups: BTreeMap<GroupId, GroupOffsets>,
     transactions: Transactions,
-    /// Counts the records.
+    /// Sequence number of the last replayed record.
+    // RENAME last_place last_sequence
     last_place: u64,
 }
 
 impl Offsets {
+    // RENAME of of_group
     pub(crate) fn of(&self, group: &GroupId) -> Option<&GroupOffsets> {
         self.groups.get(group)
     }
@@ -45,7 +59,8 @@ impl Offsets {
         self.groups.iter()
     }
 
-    /// Whether the partition has an offset, or may get one from a write under way.
+    /// Returns whether the partition has an offset or a pending write.
+    // RENAME has contains
     pub(crate) fn has(
         &self,
         group: &GroupId,
@@ -57,7 +72,8 @@ impl Offsets {
             .is_some_and(|slots| slots.contains_key(&partition))
     }
 
-    /// Notes the writes of records that were just appended.
+    /// Counts newly appended records as pending writes.
+    // RENAME begin mark_pending
     pub(crate) fn begin(&mut self, records: &[GroupRecord]) {
         for record in records {
             let GroupRecord::Offset {
@@ -79,7 +95,8 @@ impl Offsets {
         slots.entry(partition).or_default()
     }
 
-    /// Removes a slot that holds nothing.
+    /// Removes the entry, and then its topic and group, if they are empty.
+    // RENAME tidy remove_if_empty
     fn tidy(&mut self, group: &GroupId, topic: &TopicName, partition: PartitionIndex) {
         let Some(topics) = self.groups.get_mut(group) else {
             return;
@@ -97,8 +114,8 @@ impl Offsets {
         }
     }
 
-    /// Makes a committed record true; `was_pending` when [`Offsets::begin`] noted it.
-    pub(crate) fn replay(&mut self, record: &GroupRecord, was_pending: bool) {
+    /// Applies a committed record.
+    pub(crate) fn replay(&mut self, record: &GroupRecord, origin: RecordOrigin) {
         let GroupRecord::Offset {
             group,
             topic,
@@ -119,11 +136,12 @@ impl Offsets {
         let slot = self.slot(group, topic, *partition);
         slot.committed.clone_from(value);
         slot.place = place;
-        slot.writes_pending -= u32::from(was_pending);
+        slot.writes_pending -= u32::from(origin == RecordOrigin::PendingWrite);
         self.tidy(group, topic, *partition);
     }
 
-    /// What readers see of a group. Those that `require_stable` learn where a transaction may still change it.
+    /// Returns a group's committed offsets. With `require_stable`, offsets that an open transaction
+    /// may change are flagged as unstable.
     pub(crate) fn fetch(
         &self,
         group: &GroupId,
@@ -182,7 +200,7 @@ impl Slot {
     }
 }
 
-/// The record that ends one offset.
+/// Returns the tombstone for one offset.
 pub(crate) fn tombstone(
     group: &GroupId,
     topic: &TopicName,
@@ -196,7 +214,7 @@ pub(crate) fn tombstone(
     }
 }
 
-/// The records that end all offsets of a group.
+/// Returns tombstones for all offsets of a group.
 pub(crate) fn tombstones(group: &GroupId, offsets: Option<&GroupOffsets>) -> Vec<GroupRecord> {
     let slots = offsets
         .into_iter()

@@ -1,4 +1,4 @@
-//! Offsets are committed, read and deleted.
+//! Offset commit, fetch and delete requests.
 
 use std::sync::Arc;
 
@@ -15,11 +15,11 @@ use crate::{
 };
 
 impl Groups {
-    /// A member, or somebody who keeps offsets without being one, commits.
+    /// Handles an OffsetCommit request from a member or a standalone consumer.
     pub fn commit(&mut self, ticket: Ticket, request: Commit, step: &mut Step<'_, Self>) {
         let check = match self.groups.get(&request.group) {
-            Some(group) => check_commit(group, &request, false),
-            // A client that only keeps offsets makes a group by it.
+            Some(group) => check_commit(group, &request, CommitKind::Plain),
+            // A standalone consumer's first commit creates the group.
             None if request.generation < Generation(0) => Ok(()),
             None => Err(GroupError::GroupNotFound),
         };
@@ -40,7 +40,8 @@ impl Groups {
         answer_after_records(ticket, Answer::Commit(Ok(outcomes)), step);
     }
 
-    /// A producer commits in its transaction (KIP-447): the offsets count when the transaction is committed.
+    /// Handles a TxnOffsetCommit request (KIP-447). The offsets take effect when the transaction
+    /// commits.
     pub fn commit_in_transaction(
         &mut self,
         ticket: Ticket,
@@ -50,7 +51,7 @@ impl Groups {
     ) {
         let check = match self.groups.get(&request.group) {
             _ if request.group.is_empty() => Err(GroupError::InvalidGroupId),
-            Some(group) => check_commit(group, &request, true),
+            Some(group) => check_commit(group, &request, CommitKind::Transactional),
             None if request.generation < Generation(0) => Ok(()),
             None => Err(GroupError::IllegalGeneration),
         };
@@ -62,7 +63,8 @@ impl Groups {
         answer_after_records(ticket, Answer::Commit(Ok(outcomes)), step);
     }
 
-    /// The records of a commit, and what is answered for each partition.
+    /// Returns the per-partition results and the records of an offset commit.
+    // RENAME decide_offsets build_offset_records
     fn decide_offsets(
         &self,
         request: Commit,
@@ -93,7 +95,7 @@ impl Groups {
         (outcomes, records)
     }
 
-    /// The coordinator of a transaction ends it in this partition. The answer leaves when that is committed.
+    /// Appends a transaction marker and responds once it is committed.
     pub fn end_transaction(
         &mut self,
         ticket: Ticket,
@@ -104,7 +106,7 @@ impl Groups {
         step.answer(ticket, Answer::EndTransaction(Ok(())));
     }
 
-    /// Somebody asks for committed offsets.
+    /// Handles an OffsetFetch request.
     pub fn fetch_offsets(
         &mut self,
         ticket: Ticket,
@@ -124,7 +126,7 @@ impl Groups {
         }
     }
 
-    /// An administrator removes offsets.
+    /// Handles an OffsetDelete request.
     pub fn delete_offsets(
         &mut self,
         ticket: Ticket,
@@ -165,14 +167,14 @@ impl Groups {
             .get(&request.group)
             .filter(|group| group.state != GroupState::Dead);
         let group = group.ok_or(GroupError::GroupNotFound)?;
-        // What other members than consumers read is not known.
+        // Subscriptions are known only for consumer groups.
         if group.state != GroupState::Empty && !group.is_of_consumers() {
             return Err(GroupError::NonEmptyGroup);
         }
         Ok(group)
     }
 
-    /// Topics are gone: so are the offsets in them.
+    /// Deletes all offsets of deleted topics.
     pub fn topics_deleted(&mut self, topics: &[TopicName], step: &mut Step<'_, Self>) {
         let mut records = Vec::new();
         for (group, offsets) in self.offsets.groups() {
@@ -185,9 +187,15 @@ impl Groups {
     }
 }
 
-/// Whether a group takes a commit from this sender now. Older producers do not say for whom they commit in a transaction, and a
-/// rebalance is no obstacle there.
-fn check_commit(group: &Group, request: &Commit, in_transaction: bool) -> Result<(), GroupError> {
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum CommitKind {
+    Plain,
+    Transactional,
+}
+
+/// Checks that the client may commit offsets now. Transactional commits are also accepted during a
+/// rebalance, and without a member ID, which older producers do not send.
+fn check_commit(group: &Group, request: &Commit, kind: CommitKind) -> Result<(), GroupError> {
     if group.state == GroupState::Dead {
         return Err(GroupError::NotAvailable);
     }
@@ -196,21 +204,21 @@ fn check_commit(group: &Group, request: &Commit, in_transaction: bool) -> Result
         return Ok(());
     }
     if !claims_generation && request.member.is_empty() && request.instance.is_none() {
-        // No member, while the group has some.
-        return match in_transaction {
-            true => Ok(()),
-            false => Err(GroupError::UnknownMember),
+        // The client is not a member, but the group has members.
+        return match kind {
+            CommitKind::Transactional => Ok(()),
+            CommitKind::Plain => Err(GroupError::UnknownMember),
         };
     }
     group.check_member(&request.member, request.instance.as_ref())?;
     if request.generation != group.generation {
         return Err(GroupError::IllegalGeneration);
     }
-    if in_transaction {
+    if kind == CommitKind::Transactional {
         return Ok(());
     }
     if group.state == GroupState::CompletingRebalance {
-        // It knows of the new generation and does not own anything in it yet.
+        // The member has joined the new generation but has no assignment yet.
         return Err(GroupError::RebalanceInProgress);
     }
     Ok(())
@@ -231,7 +239,8 @@ fn committed_offset(
     }
 }
 
-/// Compares the length in UTF-16 units, as Kafka counts.
+/// Returns whether `text` exceeds `limit` in UTF-16 code units, which is how Kafka counts.
+// RENAME is_longer exceeds_utf16_length
 fn is_longer(text: &Arc<str>, limit: usize) -> bool {
     text.len() > limit && text.encode_utf16().count() > limit
 }

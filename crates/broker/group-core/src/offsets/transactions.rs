@@ -1,20 +1,26 @@
-//! Offsets that were committed in transactions whose end is not in the log yet.
+//! Offsets committed by transactions that are still open.
 
 use std::collections::BTreeMap;
 
 use types::{PartitionIndex, ProducerId, TopicName};
 
-use super::Offsets;
+use super::{Offsets, RecordOrigin};
 use crate::{CommittedOffset, GroupId, GroupRecord};
 
 type Key = (GroupId, TopicName, PartitionIndex);
 
-/// What one transaction has committed, with the place of each record in the log.
+/// The offsets of each open transaction, with the sequence numbers of their records.
 pub(super) type Transactions = BTreeMap<ProducerId, BTreeMap<Key, (u64, CommittedOffset)>>;
 
 impl Offsets {
-    /// Keeps a record until the transaction of its producer ends; `was_pending` when [`Offsets::begin`] noted it.
-    pub(crate) fn hold(&mut self, producer: ProducerId, record: &GroupRecord, was_pending: bool) {
+    /// Holds a replicated record back until its producer's transaction ends.
+    // RENAME hold add_transactional
+    pub(crate) fn hold(
+        &mut self,
+        producer: ProducerId,
+        record: &GroupRecord,
+        origin: RecordOrigin,
+    ) {
         let GroupRecord::Offset {
             group,
             topic,
@@ -29,11 +35,13 @@ impl Offsets {
         let held = self.transactions.entry(producer).or_default();
         let earlier = held.insert(key, (self.last_place, value.clone()));
         let slot = self.slot(group, topic, *partition);
-        slot.writes_pending -= u32::from(was_pending);
+        slot.writes_pending -= u32::from(origin == RecordOrigin::PendingWrite);
         slot.transactions += u32::from(earlier.is_none());
     }
 
-    /// A transaction has ended: what it has committed counts, unless something later does.
+    /// Ends a transaction. On commit its offsets take effect, unless a later record has superseded
+    /// them.
+    // RENAME release complete_transaction
     pub(crate) fn release(&mut self, producer: ProducerId, is_committed: bool) {
         let held = self.transactions.remove(&producer).unwrap_or_default();
         for ((group, topic, partition), (place, value)) in held {
@@ -47,7 +55,8 @@ impl Offsets {
         }
     }
 
-    /// An offset was deleted: so is what open transactions have committed for the same partition.
+    /// Drops a partition's offsets from all open transactions after its offset was deleted.
+    // RENAME cancel discard_transactional
     pub(super) fn cancel(&mut self, group: &GroupId, topic: &TopicName, partition: PartitionIndex) {
         let key = (group.clone(), topic.clone(), partition);
         for held in self.transactions.values_mut() {

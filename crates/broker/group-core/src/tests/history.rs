@@ -1,10 +1,11 @@
-//! Seeded random histories of clients that join, die, commit and come back, with a log that is late, refuses and is lost.
+//! Seeded random histories in which clients join, crash, commit and return, while the log lags,
+//! rejects appends and loses its uncommitted tail.
 //!
-//! What must hold in every one of them:
-//! - a partition has one owner in a generation;
-//! - a group's generation never goes back, as far as a member knows of it;
-//! - a committed offset changes only to what somebody tried to commit, and never back to an older one;
-//! - a request is answered at most once, and when everybody has gone, nothing waits.
+//! Every history must satisfy these invariants:
+//! - A partition has at most one owner per generation.
+//! - The generation that members observe never decreases.
+//! - A committed offset only changes to a value that a client sent, and never to an older one.
+//! - Each request gets at most one response, and none is pending after all clients have gone.
 
 use std::collections::BTreeMap;
 
@@ -36,17 +37,20 @@ impl Random {
 }
 
 #[derive(Clone, Debug)]
+// RENAME Doing ClientState
 enum Doing {
+    // RENAME Nothing Idle
     Nothing,
     Joining(Ticket),
     Syncing(Ticket, Joined),
     Owning(Joined, Vec<i32>),
 }
 
-/// A client as a consumer behaves, with a will of its own.
+/// A simulated consumer that acts at random.
 struct Client {
     member: MemberId,
     instance: Option<InstanceId>,
+    // RENAME doing state
     doing: Doing,
 }
 
@@ -56,11 +60,12 @@ struct History {
     simulation: Simulation,
     random: Random,
     clients: Vec<Client>,
-    /// Who owns a partition in a generation.
+    /// The owner of each partition in each generation.
     owners: BTreeMap<(Generation, i32), MemberId>,
     last_generation: Generation,
-    /// The next offset that an owner commits, over all partitions: rises always.
+    /// The next offset to commit. It increases across all partitions.
     next_offset: i64,
+    // RENAME seen fetched_offsets
     seen: BTreeMap<i32, i64>,
 }
 
@@ -126,12 +131,12 @@ impl History {
         self.check_offsets();
     }
 
-    /// The coordinator changes: what was not committed is gone, and so is every request that waited.
+    /// Fails over to a new coordinator, dropping uncommitted records and pending requests.
     fn lose_leadership(&mut self) {
         self.simulation.resign();
         self.simulation.restart();
-        // What a member knows was committed, so a successor cannot be behind it. Generations that were only joined may be
-        // given again, to others: nobody owns anything in them.
+        // Assignments that members have received are committed, so the new coordinator has them. A
+        // generation that only completed its join phase has no owners and may be reused.
         let generation = self
             .owners
             .keys()
@@ -171,6 +176,7 @@ impl History {
         }
     }
 
+    // RENAME die crash_client
     fn die(&mut self, number: usize) {
         self.clients[number].member = MemberId::default();
         self.clients[number].doing = Doing::Nothing;
@@ -225,7 +231,7 @@ impl History {
                 let sync = self.simulation.sync(&joined, &given);
                 self.clients[number].doing = Doing::Syncing(sync, joined);
             }
-            Some(other) => panic!("{other:?} to a join"),
+            Some(other) => panic!("unexpected JoinGroup response: {other:?}"),
         }
     }
 
@@ -256,7 +262,7 @@ impl History {
                         .owners
                         .entry((joined.generation, *partition))
                         .or_insert(joined.member.clone());
-                    // A static member that comes back under a new id is the same owner.
+                    // A static member that returns with a new ID is still the same owner.
                     let same_instance = self.clients[number].instance.is_some()
                         && owner.as_str().split('-').next()
                             == joined.member.as_str().split('-').next();
@@ -269,7 +275,7 @@ impl History {
                 }
                 self.clients[number].doing = Doing::Owning(joined, partitions);
             }
-            Some(other) => panic!("{other:?} to a sync"),
+            Some(other) => panic!("unexpected SyncGroup response: {other:?}"),
         }
     }
 
@@ -286,7 +292,7 @@ impl History {
         );
     }
 
-    /// Offsets are committed in rising order, so what readers see must rise.
+    /// Checks that fetched offsets never decrease, since clients commit in increasing order.
     fn check_offsets(&mut self) {
         for partition in 0..PARTITIONS {
             let now = self.simulation.fetch("t", partition).unwrap_or(0);
@@ -298,7 +304,7 @@ impl History {
         }
     }
 
-    /// Everybody goes; the group comes to rest.
+    /// Lets all sessions expire and checks that the group ends up empty with no pending requests.
     fn finish(&mut self) {
         self.simulation.log.refuses = None;
         self.simulation.commits_at_once = true;
@@ -306,7 +312,10 @@ impl History {
         self.simulation.seconds(900);
         for client in &self.clients {
             if let Doing::Joining(ticket) | Doing::Syncing(ticket, _) = &client.doing {
-                assert!(!self.simulation.waits(*ticket), "{ticket:?} waits for ever");
+                assert!(
+                    !self.simulation.waits(*ticket),
+                    "{ticket:?} never got a response"
+                );
             }
         }
         assert!(
@@ -318,7 +327,7 @@ impl History {
 }
 
 #[test]
-fn random_histories_keep_their_promises() {
+fn random_histories_preserve_invariants() {
     let mut owned = 0;
     let mut committed = 0;
     for seed in 0..200 {
@@ -346,6 +355,6 @@ fn random_histories_keep_their_promises() {
     }
     assert!(
         owned > 2_000 && committed > 300,
-        "the histories do too little: {owned} owners, {committed} offsets"
+        "the histories made too little progress: {owned} owners, {committed} offsets"
     );
 }

@@ -1,11 +1,11 @@
-//! Who is in a group, and what happens when that changes.
+//! Group membership and rebalances.
 
 use coordinator_core::NotCommitted;
 
 use super::simulation::*;
 use crate::*;
 
-/// The static member `instance` joins, with or without an id.
+/// Builds a JoinGroup request for a static member. `member` may be empty.
 fn join_static(instance: &str, member: &str, random: u128) -> Join {
     let mut request = join("client", member);
     request.instance = Some(instance.into());
@@ -13,7 +13,7 @@ fn join_static(instance: &str, member: &str, random: u128) -> Join {
     request
 }
 
-/// Two static members and one dynamic in a stable group.
+/// Forms a stable group of two static members and one dynamic member.
 fn with_static_members(simulation: &mut Simulation) -> Vec<Joined> {
     let tickets = [
         simulation.join(join_static("a", "", 1)),
@@ -30,7 +30,7 @@ fn with_static_members(simulation: &mut Simulation) -> Vec<Joined> {
 }
 
 #[test]
-fn three_members_form_a_group_and_a_fourth_makes_them_rebalance() {
+fn new_member_triggers_rebalance_of_stable_group() {
     let mut simulation = Simulation::new();
     let members = simulation.stable(&["a", "b", "c"]);
     assert!(
@@ -42,7 +42,7 @@ fn three_members_form_a_group_and_a_fourth_makes_them_rebalance() {
         .iter()
         .filter(|member| !member.members.is_empty())
         .collect();
-    assert_eq!(leaders.len(), 1, "only the leader learns of everybody");
+    assert_eq!(leaders.len(), 1, "only the leader receives the member list");
     assert_eq!(leaders[0].members.len(), 3);
 
     let (_, fourth) = simulation.come("d");
@@ -77,7 +77,7 @@ fn three_members_form_a_group_and_a_fourth_makes_them_rebalance() {
 }
 
 #[test]
-fn the_first_rebalance_waits_for_more_members_as_long_as_they_come() {
+fn initial_rebalance_delay_extends_while_members_arrive() {
     let mut simulation = Simulation::new();
     let (_, first) = simulation.come("a");
     simulation.seconds(2);
@@ -93,7 +93,7 @@ fn the_first_rebalance_waits_for_more_members_as_long_as_they_come() {
 }
 
 #[test]
-fn one_that_was_promised_an_id_holds_the_rebalance_until_its_session_ends() {
+fn pending_member_blocks_rebalance_until_session_timeout() {
     let mut simulation = Simulation::new();
     let members = simulation.stable(&["a"]);
     simulation.join(join("late", ""));
@@ -104,7 +104,7 @@ fn one_that_was_promised_an_id_holds_the_rebalance_until_its_session_ends() {
 }
 
 #[test]
-fn a_silent_member_is_out_and_the_others_go_on() {
+fn member_without_heartbeats_is_removed_and_others_rejoin() {
     let mut simulation = Simulation::new();
     let members = simulation.stable(&["a", "b", "c"]);
     for _ in 0..5 {
@@ -130,7 +130,7 @@ fn a_silent_member_is_out_and_the_others_go_on() {
 }
 
 #[test]
-fn a_session_that_ends_during_a_rebalance_ends_the_wait_for_it() {
+fn session_expiry_during_rebalance_completes_join_phase() {
     let mut simulation = Simulation::new();
     let members = simulation.stable(&["a", "b"]);
     let ticket = simulation.join(join("a", members[0].leader.as_str()));
@@ -147,7 +147,7 @@ fn a_session_that_ends_during_a_rebalance_ends_the_wait_for_it() {
 }
 
 #[test]
-fn a_member_that_never_rejoins_is_out_when_the_rebalance_time_is_up() {
+fn member_that_does_not_rejoin_is_removed_at_rebalance_timeout() {
     let mut simulation = Simulation::new();
     let members = simulation.stable(&["a", "b"]);
     let (_, third) = simulation.come("c");
@@ -165,7 +165,7 @@ fn a_member_that_never_rejoins_is_out_when_the_rebalance_time_is_up() {
 }
 
 #[test]
-fn when_the_leader_leaves_another_leads() {
+fn new_leader_is_elected_when_leader_leaves() {
     let mut simulation = Simulation::new();
     let members = simulation.stable(&["a", "b"]);
     let leader = members[0].leader.clone();
@@ -186,7 +186,7 @@ fn when_the_leader_leaves_another_leads() {
 }
 
 #[test]
-fn when_all_have_left_the_group_is_empty_and_its_generation_stays() {
+fn empty_group_keeps_its_generation_counter() {
     let mut simulation = Simulation::new();
     let members = simulation.stable(&["a", "b"]);
     let ids: Vec<_> = members
@@ -200,7 +200,7 @@ fn when_all_have_left_the_group_is_empty_and_its_generation_stays() {
 }
 
 #[test]
-fn members_that_do_not_ask_for_their_assignment_are_out() {
+fn member_that_never_syncs_is_removed() {
     let mut simulation = Simulation::new();
     let (_, a) = simulation.come("a");
     let (_, b) = simulation.come("b");
@@ -225,7 +225,7 @@ fn members_that_do_not_ask_for_their_assignment_are_out() {
 }
 
 #[test]
-fn an_assignment_counts_when_it_is_committed() {
+fn assignment_is_distributed_only_after_commit() {
     let mut simulation = Simulation::new();
     let (_, ticket) = simulation.come("a");
     simulation.seconds(6);
@@ -240,7 +240,7 @@ fn an_assignment_counts_when_it_is_committed() {
 }
 
 #[test]
-fn an_assignment_of_a_generation_that_is_over_is_void() {
+fn assignment_of_superseded_generation_is_ignored() {
     let mut simulation = Simulation::new();
     let (member, ticket) = simulation.come("a");
     simulation.seconds(6);
@@ -260,7 +260,7 @@ fn an_assignment_of_a_generation_that_is_over_is_void() {
 }
 
 #[test]
-fn an_assignment_that_the_log_refuses_makes_the_members_join_again() {
+fn failed_assignment_write_triggers_rebalance() {
     let mut simulation = Simulation::new();
     let (member, ticket) = simulation.come("a");
     simulation.seconds(6);
@@ -274,7 +274,7 @@ fn an_assignment_that_the_log_refuses_makes_the_members_join_again() {
 }
 
 #[test]
-fn a_static_member_that_restarts_takes_its_place_without_a_rebalance() {
+fn restarted_static_member_rejoins_without_rebalance() {
     let mut simulation = Simulation::new();
     let members = with_static_members(&mut simulation);
     let old = &members[0].member;
@@ -292,7 +292,7 @@ fn a_static_member_that_restarts_takes_its_place_without_a_rebalance() {
     assert_eq!(
         simulation.heartbeat(&members[1].member, Generation(1)),
         Ok(()),
-        "nobody else notices"
+        "other members are unaffected"
     );
 
     assert_eq!(
@@ -310,7 +310,7 @@ fn a_static_member_that_restarts_takes_its_place_without_a_rebalance() {
 }
 
 #[test]
-fn a_static_member_whose_new_id_is_refused_keeps_the_old_one() {
+fn static_member_keeps_old_id_if_write_fails() {
     let mut simulation = Simulation::new();
     let members = with_static_members(&mut simulation);
     simulation.log.refuses = Some(NotCommitted::NotAvailable);
@@ -323,7 +323,7 @@ fn a_static_member_whose_new_id_is_refused_keeps_the_old_one() {
 }
 
 #[test]
-fn a_static_member_fences_its_twin_that_still_waits() {
+fn duplicate_instance_id_fences_pending_join() {
     let mut simulation = Simulation::new();
     let first = simulation.join(join_static("a", "", 1));
     assert!(simulation.waits(first));
@@ -334,7 +334,7 @@ fn a_static_member_fences_its_twin_that_still_waits() {
 }
 
 #[test]
-fn a_static_member_that_joins_twice_in_a_rebalance_stays_however_long_it_takes() {
+fn replaced_static_member_survives_long_rebalance() {
     let mut simulation = Simulation::new();
     let slow = simulation.stable(&["slow"]).remove(0).member;
     let first = simulation.join(join_static("a", "", 1));
@@ -352,7 +352,7 @@ fn a_static_member_that_joins_twice_in_a_rebalance_stays_however_long_it_takes()
 }
 
 #[test]
-fn a_static_member_may_be_away_for_a_rebalance_and_is_not_forgotten() {
+fn absent_static_member_stays_in_group_after_rebalance() {
     let mut simulation = Simulation::new();
     let members = with_static_members(&mut simulation);
     let mut request = join_static("b", members[1].member.as_str(), 9);
@@ -375,12 +375,12 @@ fn a_static_member_may_be_away_for_a_rebalance_and_is_not_forgotten() {
     assert_eq!(
         leader.members.len(),
         3,
-        "the one that is away is assigned to as well"
+        "the absent static member is still listed"
     );
 }
 
 #[test]
-fn an_administrator_removes_a_static_member_by_its_instance() {
+fn static_member_can_be_removed_by_instance_id() {
     let mut simulation = Simulation::new();
     with_static_members(&mut simulation);
     assert_eq!(
@@ -391,7 +391,7 @@ fn an_administrator_removes_a_static_member_by_its_instance() {
 }
 
 #[test]
-fn a_full_group_refuses_one_more() {
+fn full_group_rejects_new_member() {
     let mut simulation = Simulation::with(GroupSettings {
         members_max: 2,
         ..GroupSettings::default()
@@ -405,7 +405,7 @@ fn a_full_group_refuses_one_more() {
 }
 
 #[test]
-fn requests_that_cannot_be_right_are_refused() {
+fn invalid_join_requests_are_rejected() {
     let mut simulation = Simulation::new();
     let mut request = join("a", "");
     request.session_timeout_ms = 5_999;
@@ -433,7 +433,7 @@ fn requests_that_cannot_be_right_are_refused() {
     assert_eq!(
         simulation.groups().list().count(),
         0,
-        "none of them makes a group"
+        "rejected requests must not create a group"
     );
 
     simulation.stable(&["a"]);
@@ -454,7 +454,7 @@ fn requests_that_cannot_be_right_are_refused() {
 }
 
 #[test]
-fn the_protocol_that_most_like_best_among_those_that_all_know_is_chosen() {
+fn common_protocol_with_most_votes_is_selected() {
     let mut simulation = Simulation::new();
     let mut tickets = Vec::new();
     for (client, names) in [
@@ -473,7 +473,7 @@ fn the_protocol_that_most_like_best_among_those_that_all_know_is_chosen() {
 }
 
 #[test]
-fn a_follower_that_joins_again_unchanged_disturbs_nobody_and_a_leader_does() {
+fn unchanged_rejoin_triggers_rebalance_only_for_leader() {
     let mut simulation = Simulation::new();
     let members = simulation.stable(&["a", "b"]);
     let leader = members[0].leader.clone();
@@ -492,7 +492,7 @@ fn a_follower_that_joins_again_unchanged_disturbs_nobody_and_a_leader_does() {
 }
 
 #[test]
-fn a_new_coordinator_knows_the_members_and_starts_their_sessions() {
+fn new_coordinator_restores_members_and_restarts_sessions() {
     let mut simulation = Simulation::new();
     let members = simulation.stable(&["a", "b"]);
     simulation.seconds(9);
@@ -520,13 +520,13 @@ fn a_new_coordinator_knows_the_members_and_starts_their_sessions() {
 }
 
 #[test]
-fn everybody_who_waits_is_informed_when_leadership_is_lost() {
+fn pending_requests_fail_when_leadership_is_lost() {
     let mut simulation = Simulation::new();
     let (_, a) = simulation.come("a");
     simulation.commits_at_once = false;
     let commit = simulation.commit("", -1, &[("t", 0, 1)]);
     let reported = simulation.resign();
-    // The commit of a stranger to a group with members is refused at once.
+    // A non-member's commit to a non-empty group is rejected immediately.
     assert_eq!(
         simulation.committed(commit),
         Some(Err(GroupError::UnknownMember))

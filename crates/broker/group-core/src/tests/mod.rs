@@ -1,4 +1,4 @@
-//! Scenarios and seeded histories.
+//! Scenario tests and seeded random tests of the group coordinator.
 
 mod history;
 mod membership;

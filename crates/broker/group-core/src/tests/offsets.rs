@@ -1,4 +1,4 @@
-//! Committed offsets: when they count, who may commit, and when they end.
+//! Visibility, validation, deletion and expiry of committed offsets.
 
 use coordinator_core::{NotCommitted, Ticket};
 use types::TopicName;
@@ -9,7 +9,7 @@ use crate::*;
 const WEEK_SECONDS: u64 = 7 * 24 * 60 * 60;
 
 #[test]
-fn a_commit_is_seen_and_answered_when_the_watermark_has_passed_it() {
+fn commit_is_visible_and_acked_once_below_high_watermark() {
     let mut simulation = Simulation::new();
     simulation.commits_at_once = false;
     let first = simulation.commit("", -1, &[("t", 0, 10)]);
@@ -25,13 +25,13 @@ fn a_commit_is_seen_and_answered_when_the_watermark_has_passed_it() {
         (Some(Ok(())), None)
     );
     assert_eq!(simulation.fetch("t", 0), Some(10));
-    assert!(simulation.waits(stable), "a commit is still under way");
+    assert!(simulation.waits(stable), "a commit is still in flight");
     simulation.commit_to(2);
     assert_eq!(simulation.fetched(stable), Some(Some(20)));
 }
 
 #[test]
-fn a_commit_that_takes_too_long_is_answered_and_may_still_count() {
+fn timed_out_commit_fails_but_can_still_take_effect() {
     let mut simulation = Simulation::new();
     simulation.commits_at_once = false;
     let ticket = simulation.commit("", -1, &[("t", 0, 10)]);
@@ -45,7 +45,7 @@ fn a_commit_that_takes_too_long_is_answered_and_may_still_count() {
 }
 
 #[test]
-fn a_commit_that_the_log_refuses_changes_nothing() {
+fn failed_append_leaves_offsets_unchanged() {
     let mut simulation = Simulation::new();
     simulation.log.refuses = Some(NotCommitted::NotAvailable);
     let ticket = simulation.commit("", -1, &[("t", 0, 10)]);
@@ -60,7 +60,7 @@ fn a_commit_that_the_log_refuses_changes_nothing() {
 }
 
 #[test]
-fn only_a_member_of_the_current_generation_commits() {
+fn only_members_of_current_generation_can_commit() {
     let mut simulation = Simulation::new();
     let unknown = simulation.commit("a", 1, &[("t", 0, 1)]);
     assert_eq!(
@@ -89,7 +89,7 @@ fn only_a_member_of_the_current_generation_commits() {
     assert_eq!(
         simulation.committed(ticket),
         Some(Ok(())),
-        "before it rejoins a member commits what it has read"
+        "a member may commit before it rejoins"
     );
     for member in [a, b] {
         simulation.join(join("x", member));
@@ -98,7 +98,7 @@ fn only_a_member_of_the_current_generation_commits() {
     assert_eq!(
         simulation.committed(ticket),
         Some(Err(GroupError::IllegalGeneration)),
-        "it knows of the next one"
+        "the next generation has started"
     );
     let ticket = simulation.commit(a, 2, &[("t", 0, 7)]);
     assert_eq!(
@@ -111,7 +111,7 @@ fn only_a_member_of_the_current_generation_commits() {
 }
 
 #[test]
-fn a_commit_keeps_the_session() {
+fn offset_commit_extends_session() {
     let mut simulation = Simulation::new();
     let members = simulation.stable(&["a"]);
     for offset in 0..5 {
@@ -122,7 +122,7 @@ fn a_commit_keeps_the_session() {
 }
 
 #[test]
-fn metadata_over_the_limit_is_refused_for_its_partition_only() {
+fn oversized_metadata_fails_only_its_partition() {
     let mut simulation = Simulation::with(GroupSettings {
         offset_metadata_max: 4,
         ..GroupSettings::default()
@@ -141,7 +141,7 @@ fn metadata_over_the_limit_is_refused_for_its_partition_only() {
     };
     simulation.run(|groups, step| groups.commit(Ticket(99), request, step));
     let Some(Answer::Commit(Ok(outcomes))) = simulation.answers.get(&Ticket(99)) else {
-        panic!("an answer")
+        panic!("expected an OffsetCommit response")
     };
     let errors: Vec<_> = outcomes.iter().map(|outcome| outcome.error).collect();
     assert_eq!(
@@ -158,7 +158,7 @@ fn metadata_over_the_limit_is_refused_for_its_partition_only() {
 }
 
 #[test]
-fn offsets_survive_a_new_coordinator_as_far_as_they_were_committed() {
+fn only_replicated_offsets_survive_failover() {
     let mut simulation = Simulation::new();
     simulation.commit("", -1, &[("t", 0, 1), ("u", 3, 7)]);
     simulation.commits_at_once = false;
@@ -172,7 +172,7 @@ fn offsets_survive_a_new_coordinator_as_far_as_they_were_committed() {
 }
 
 #[test]
-fn offsets_of_a_topic_that_is_subscribed_to_are_not_deleted() {
+fn offsets_of_subscribed_topic_cannot_be_deleted() {
     let mut simulation = Simulation::new();
     assert_eq!(
         simulation.delete_offset("t", 0),
@@ -197,7 +197,7 @@ fn offsets_of_a_topic_that_is_subscribed_to_are_not_deleted() {
 }
 
 #[test]
-fn a_delete_decides_on_a_commit_that_is_under_way() {
+fn group_deletion_also_removes_in_flight_commits() {
     let mut simulation = Simulation::new();
     simulation.commit("", -1, &[("u", 0, 1)]);
     simulation.commits_at_once = false;
@@ -211,7 +211,7 @@ fn a_delete_decides_on_a_commit_that_is_under_way() {
     assert_eq!(
         simulation.committed(ticket),
         Some(Err(GroupError::NotAvailable)),
-        "it is going"
+        "the group is being deleted"
     );
     simulation.commit_all();
     assert_eq!(simulation.deleted(delete), Some(Ok(())));
@@ -227,12 +227,12 @@ fn a_delete_decides_on_a_commit_that_is_under_way() {
     assert_eq!(
         (simulation.fetch("t", 0), simulation.state()),
         (None, None),
-        "and so says the log"
+        "the deletion survives a reload"
     );
 }
 
 #[test]
-fn a_group_with_members_is_not_deleted() {
+fn non_empty_group_cannot_be_deleted() {
     let mut simulation = Simulation::new();
     let none = simulation.delete_group();
     assert_eq!(
@@ -252,7 +252,7 @@ fn a_group_with_members_is_not_deleted() {
 }
 
 #[test]
-fn offsets_of_a_deleted_topic_go_with_it() {
+fn topic_deletion_removes_its_offsets() {
     let mut simulation = Simulation::new();
     simulation.commit("", -1, &[("t", 0, 1), ("t", 1, 1), ("u", 0, 1)]);
     simulation.run(|groups, step| groups.topics_deleted(&[TopicName::trusted("t")], step));
@@ -267,7 +267,7 @@ fn offsets_of_a_deleted_topic_go_with_it() {
 }
 
 #[test]
-fn offsets_without_members_expire_after_their_commit() {
+fn standalone_offsets_expire_relative_to_commit_time() {
     let mut simulation = Simulation::new();
     simulation.commit("", -1, &[("t", 0, 1)]);
     simulation.seconds(WEEK_SECONDS / 2);
@@ -281,7 +281,7 @@ fn offsets_without_members_expire_after_their_commit() {
     assert_eq!(
         (simulation.fetch("u", 0), simulation.state()),
         (None, None),
-        "and the group with the last"
+        "the group expires with its last offset"
     );
     assert!(
         simulation
@@ -293,7 +293,7 @@ fn offsets_without_members_expire_after_their_commit() {
 }
 
 #[test]
-fn offsets_of_a_group_that_had_members_expire_after_it_became_empty() {
+fn group_offsets_expire_relative_to_time_group_became_empty() {
     let mut simulation = Simulation::new();
     let members = simulation.stable(&["a"]);
     let member = members[0].member.as_str();
@@ -307,7 +307,11 @@ fn offsets_of_a_group_that_had_members_expire_after_it_became_empty() {
             Ok(())
         );
     }
-    assert_eq!(simulation.fetch("t", 0), Some(1), "it is subscribed to");
+    assert_eq!(
+        simulation.fetch("t", 0),
+        Some(1),
+        "the topic is still subscribed"
+    );
     simulation.leave(&[(member, None)]);
     simulation.seconds(WEEK_SECONDS - 600);
     assert_eq!(simulation.fetch("t", 0), Some(1));
@@ -316,7 +320,7 @@ fn offsets_of_a_group_that_had_members_expire_after_it_became_empty() {
 }
 
 #[test]
-fn offsets_of_topics_that_nobody_subscribes_to_any_more_expire_while_the_group_lives() {
+fn offsets_of_unsubscribed_topics_expire_in_stable_group() {
     let mut simulation = Simulation::new();
     let members = simulation.stable(&["a"]);
     simulation.commit(members[0].member.as_str(), 1, &[("t", 0, 1), ("old", 0, 1)]);
@@ -334,7 +338,7 @@ fn offsets_of_topics_that_nobody_subscribes_to_any_more_expire_while_the_group_l
 }
 
 #[test]
-fn a_commit_with_its_own_retention_ends_by_it() {
+fn client_retention_overrides_broker_retention() {
     let mut simulation = Simulation::new();
     let request = Commit {
         group: GROUP.into(),

@@ -1,4 +1,4 @@
-//! A coordinator with a log in memory: what tests talk to.
+//! Test fixture: a group coordinator with an in-memory log.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -17,23 +17,24 @@ use crate::*;
 
 pub(super) const GROUP: &str = "readers";
 
-/// How long a commit may take.
 const COMMIT_TIMEOUT: Duration = Duration::from_secs(5);
 
 #[derive(Clone, Copy)]
+// RENAME InTransaction TransactionalEntry
 enum InTransaction {
     Record(ProducerId),
     End(ProducerId, bool),
 }
 
-/// A log of which only a part may be committed.
+/// An in-memory log whose tail may be uncommitted.
 #[derive(Default)]
 pub(super) struct MemoryLog {
-    /// Every record appended; the end of a transaction is one that says nothing.
+    /// All appended records. A transaction marker is stored as a placeholder record.
     pub(super) records: Vec<GroupRecord>,
-    /// Which of them belong to transactions, by their place.
+    /// Transactional records and markers, by index in `records`.
     transactions: BTreeMap<usize, InTransaction>,
-    /// Why the log takes nothing, when it does not.
+    /// If set, every append fails with this error.
+    // RENAME refuses append_error
     pub(super) refuses: Option<NotCommitted>,
 }
 
@@ -85,18 +86,20 @@ fn offset(records: usize) -> Offset {
     Offset(i64::try_from(records).expect("short"))
 }
 
-/// A coordinator, its log, and all answers so far.
+/// A coordinator with its log and all responses so far.
 pub(super) struct Simulation {
     pub(super) coordinator: Coordinator<Groups>,
     pub(super) settings: GroupSettings,
     pub(super) now: Now,
     pub(super) log: MemoryLog,
-    /// How much of the log is committed.
+    /// Number of committed records.
     pub(super) high_watermark: usize,
-    /// Whether everything is committed as soon as it is appended.
+    /// Whether records are committed as soon as they are appended.
+    // RENAME commits_at_once auto_commit
     pub(super) commits_at_once: bool,
+    // RENAME answers responses
     pub(super) answers: BTreeMap<Ticket, Answer>,
-    /// The generations that members know of, in order.
+    /// The generations in all successful JoinGroup responses, in order.
     pub(super) generations: Vec<Generation>,
     next_ticket: u64,
 }
@@ -129,7 +132,7 @@ impl Simulation {
         self.coordinator.shard()
     }
 
-    /// Has the groups decide.
+    /// Runs an operation on the shard.
     pub(super) fn run(&mut self, act: impl FnOnce(&mut Groups, &mut Step<'_, Groups>)) {
         let answers = self.coordinator.act(self.now, &mut self.log, act);
         self.take(answers);
@@ -138,13 +141,14 @@ impl Simulation {
         }
     }
 
+    // RENAME take collect_responses
     pub(super) fn take(&mut self, answers: Answers<Groups>) {
         for (ticket, answer) in answers {
             if let Answer::Join(Ok(joined)) = &answer {
                 self.generations.push(joined.generation);
             }
             let previous = self.answers.insert(ticket, answer);
-            assert!(previous.is_none(), "{ticket:?} is answered twice");
+            assert!(previous.is_none(), "{ticket:?} got two responses");
         }
     }
 
@@ -163,7 +167,8 @@ impl Simulation {
         }
     }
 
-    /// Lets time pass, stopping at every deadline on the way.
+    /// Advances time, firing every timer along the way.
+    // RENAME pass advance
     pub(super) fn pass(&mut self, time: Duration) {
         let end = self.now.instant + time;
         loop {
@@ -186,6 +191,7 @@ impl Simulation {
         }
     }
 
+    // RENAME seconds advance_seconds
     pub(super) fn seconds(&mut self, seconds: u64) {
         self.pass(Duration::from_secs(seconds));
     }
@@ -195,7 +201,7 @@ impl Simulation {
         Ticket(self.next_ticket)
     }
 
-    /// Ends the leadership; whom that answered.
+    /// Gives up leadership and returns the tickets of the requests that this failed.
     pub(super) fn resign(&mut self) -> Vec<Ticket> {
         let next = Coordinator::new(Groups::new(self.settings.clone()), COMMIT_TIMEOUT);
         let answers = std::mem::replace(&mut self.coordinator, next).resign(self.now);
@@ -204,7 +210,7 @@ impl Simulation {
         answered
     }
 
-    /// Starts again from the committed part of the log, as a new leader does.
+    /// Reloads the shard from the committed part of the log, as a new leader would.
     pub(super) fn restart(&mut self) {
         self.log.records.truncate(self.high_watermark);
         let mut groups = Groups::new(self.settings.clone());
@@ -261,7 +267,7 @@ impl Simulation {
         self.run(|groups, step| groups.heartbeat(ticket, &request, step));
         match self.answers.get(&ticket) {
             Some(Answer::Heartbeat(outcome)) => *outcome,
-            other => panic!("a heartbeat is answered at once, not {other:?}"),
+            other => panic!("expected an immediate Heartbeat response, got {other:?}"),
         }
     }
 
@@ -280,7 +286,7 @@ impl Simulation {
             Some(Answer::Leave(Ok(outcomes))) => {
                 outcomes.iter().map(|outcome| outcome.error).collect()
             }
-            other => panic!("leaving is answered, not {other:?}"),
+            other => panic!("expected a LeaveGroup response, got {other:?}"),
         }
     }
 
@@ -306,7 +312,7 @@ impl Simulation {
         ticket
     }
 
-    /// A producer commits for the group, as a member or as nobody.
+    /// Commits an offset in a producer's transaction.
     pub(super) fn commit_in_transaction(
         &mut self,
         producer: i64,
@@ -327,7 +333,7 @@ impl Simulation {
         ticket
     }
 
-    /// The end of a transaction is written.
+    /// Appends a transaction marker.
     pub(super) fn end_transaction(&mut self, producer: i64, committed: bool) -> Ticket {
         let ticket = self.ticket();
         let end = TransactionEnd {
@@ -340,29 +346,32 @@ impl Simulation {
         ticket
     }
 
-    /// What somebody reads who wants to wait for open transactions: an offset, or that he has to.
+    /// Fetches an offset with `require_stable`. Returns `Err` if the offset is unstable.
     pub(super) fn fetch_stable(&mut self, topic: &str, partition: i32) -> Result<Option<i64>, ()> {
         let ticket = self.fetch_later(topic, partition, true);
         match self.answers.get(&ticket) {
             Some(Answer::Fetch(Ok(topics))) if topics[0].partitions[0].is_unstable => Err(()),
-            _ => Ok(self.fetched(ticket).expect("nothing is under way")),
+            _ => Ok(self.fetched(ticket).expect("no write is in flight")),
         }
     }
 
-    /// The outcome of a commit of one partition; none while it waits.
+    /// Returns the result of a single-partition commit, or `None` while it is pending.
+    // RENAME committed commit_result
     pub(super) fn committed(&self, ticket: Ticket) -> Option<Result<(), GroupError>> {
         match self.answers.get(&ticket)? {
             Answer::Commit(Ok(outcomes)) => Some(outcomes[0].error.map_or(Ok(()), Err)),
             Answer::Commit(Err(error)) => Some(Err(*error)),
-            other => panic!("{other:?} is no answer to a commit"),
+            other => panic!("expected an OffsetCommit response, got {other:?}"),
         }
     }
 
     pub(super) fn fetch(&mut self, topic: &str, partition: i32) -> Option<i64> {
         let ticket = self.fetch_later(topic, partition, false);
-        self.fetched(ticket).expect("a fetch is answered at once")
+        self.fetched(ticket)
+            .expect("immediate OffsetFetch response")
     }
 
+    // RENAME fetch_later send_fetch
     pub(super) fn fetch_later(
         &mut self,
         topic: &str,
@@ -384,6 +393,7 @@ impl Simulation {
         ticket
     }
 
+    // RENAME fetched fetch_result
     pub(super) fn fetched(&self, ticket: Ticket) -> Option<Option<i64>> {
         match self.answers.get(&ticket)? {
             Answer::Fetch(Ok(topics)) => Some(
@@ -392,7 +402,7 @@ impl Simulation {
                     .as_ref()
                     .map(|value| value.offset.0),
             ),
-            other => panic!("{other:?} is no offset"),
+            other => panic!("expected an OffsetFetch response, got {other:?}"),
         }
     }
 
@@ -411,7 +421,7 @@ impl Simulation {
         match self.answers.get(&ticket) {
             Some(Answer::DeleteOffsets(Ok(outcomes))) => Ok(outcomes[0].error),
             Some(Answer::DeleteOffsets(Err(error))) => Err(*error),
-            other => panic!("{other:?} is no answer to a deletion"),
+            other => panic!("expected a deletion response, got {other:?}"),
         }
     }
 
@@ -421,10 +431,11 @@ impl Simulation {
         ticket
     }
 
+    // RENAME deleted delete_result
     pub(super) fn deleted(&self, ticket: Ticket) -> Option<Result<(), GroupError>> {
         match self.answers.get(&ticket)? {
             Answer::DeleteGroup(outcome) => Some(*outcome),
-            other => panic!("{other:?} is no answer to a deletion"),
+            other => panic!("expected a deletion response, got {other:?}"),
         }
     }
 
@@ -434,11 +445,13 @@ impl Simulation {
             .map(|group| group.state)
     }
 
+    // RENAME waits is_pending
     pub(super) fn waits(&self, ticket: Ticket) -> bool {
         !self.answers.contains_key(&ticket)
     }
 
     #[track_caller]
+    // RENAME joined expect_joined
     pub(super) fn joined(&self, ticket: Ticket) -> Joined {
         match self.answers.get(&ticket) {
             Some(Answer::Join(Ok(joined))) => joined.clone(),
@@ -447,14 +460,16 @@ impl Simulation {
     }
 
     #[track_caller]
+    // RENAME refused expect_join_failure
     pub(super) fn refused(&self, ticket: Ticket) -> JoinRefused {
         match self.answers.get(&ticket) {
             Some(Answer::Join(Err(refused))) => refused.clone(),
-            other => panic!("{ticket:?} is not refused: {other:?}"),
+            other => panic!("{ticket:?} was not rejected: {other:?}"),
         }
     }
 
     #[track_caller]
+    // RENAME synced sync_result
     pub(super) fn synced(&self, ticket: Ticket) -> Result<String, GroupError> {
         match self.answers.get(&ticket) {
             Some(Answer::Sync(Ok(synced))) => {
@@ -465,7 +480,8 @@ impl Simulation {
         }
     }
 
-    /// A dynamic member asks for an id and comes back with it; its join is parked.
+    /// Obtains a member ID for a dynamic member and joins with it, leaving the request pending.
+    // RENAME come join_new_member
     pub(super) fn come(&mut self, client: &str) -> (MemberId, Ticket) {
         let first = self.join(join(client, ""));
         let refused = self.refused(first);
@@ -474,7 +490,8 @@ impl Simulation {
         (refused.member, second)
     }
 
-    /// Members named by the clients form a stable group, in which each is assigned its own name.
+    /// Forms a stable group of these clients. Each member's assignment is its own ID.
+    // RENAME stable form_stable_group
     pub(super) fn stable(&mut self, clients: &[&str]) -> Vec<Joined> {
         let tickets: Vec<_> = clients.iter().map(|client| self.come(client).1).collect();
         self.seconds(7);
@@ -484,7 +501,7 @@ impl Simulation {
         members
     }
 
-    /// All members ask for their assignment, the leader last; each is given its own id.
+    /// Syncs all members, the leader last. Each member's assignment is its own ID.
     pub(super) fn assign(&mut self, members: &[Joined]) {
         let (leader, others): (Vec<_>, Vec<_>) = members
             .iter()
@@ -504,6 +521,7 @@ impl Simulation {
     }
 }
 
+// RENAME of producer_with_id
 fn of(producer: i64) -> Producer {
     Producer {
         id: ProducerId(producer),
@@ -515,7 +533,7 @@ pub(super) fn bytes(text: &str) -> Bytes {
     Bytes::copy_from_slice(text.as_bytes())
 }
 
-/// A consumer's metadata that subscribes to topics.
+/// Encodes a consumer subscription to these topics.
 pub(super) fn subscription(topics: &[&str]) -> Bytes {
     let mut bytes = vec![0, 1];
     bytes.extend(u32::try_from(topics.len()).expect("few").to_be_bytes());
@@ -526,7 +544,8 @@ pub(super) fn subscription(topics: &[&str]) -> Bytes {
     bytes.into()
 }
 
-/// A consumer of topic `t` that understands `range` and has 10 s of session and 30 s to rejoin.
+/// Builds a JoinGroup request for topic `t` with the `range` assignor, a 10 s session timeout and a
+/// 30 s rebalance timeout.
 pub(super) fn join(client: &str, member: &str) -> Join {
     let random = client.bytes().fold(7_u128, |sum, byte| {
         sum.wrapping_mul(0x1_0001).wrapping_add(u128::from(byte))

@@ -1,12 +1,13 @@
-//! Offsets that producers commit in transactions.
+//! Transactional offset commits.
 
 use super::simulation::*;
 use crate::*;
 
+// RENAME NOBODY NO_MEMBER
 const NOBODY: (&str, i32) = ("", -1);
 
 #[test]
-fn an_offset_of_a_transaction_counts_when_the_transaction_does() {
+fn transactional_offset_takes_effect_only_on_commit() {
     let mut simulation = Simulation::new();
     simulation.commit("", -1, &[("t", 0, 1)]);
     let ticket = simulation.commit_in_transaction(7, NOBODY, ("t", 0, 5));
@@ -28,14 +29,14 @@ fn an_offset_of_a_transaction_counts_when_the_transaction_does() {
     assert_eq!(
         simulation.fetch_stable("t", 0),
         Err(()),
-        "somebody else's transaction"
+        "another producer's transaction ended"
     );
     simulation.end_transaction(7, false);
     assert_eq!(simulation.fetch_stable("t", 0), Ok(Some(5)), "aborted");
 }
 
 #[test]
-fn a_transaction_ends_when_its_end_is_committed() {
+fn transaction_ends_once_its_marker_is_replicated() {
     let mut simulation = Simulation::new();
     simulation.commit_in_transaction(7, NOBODY, ("t", 0, 5));
     simulation.commits_at_once = false;
@@ -53,7 +54,7 @@ fn a_transaction_ends_when_its_end_is_committed() {
 }
 
 #[test]
-fn a_new_coordinator_knows_of_open_transactions() {
+fn new_coordinator_restores_open_transactions() {
     let mut simulation = Simulation::new();
     simulation.commit_in_transaction(7, NOBODY, ("t", 0, 5));
     simulation.commit_in_transaction(8, NOBODY, ("t", 1, 6));
@@ -68,9 +69,10 @@ fn a_new_coordinator_knows_of_open_transactions() {
     assert_eq!(simulation.fetch_stable("t", 0), Ok(Some(5)));
 }
 
-/// Compaction keeps the newest record of a key: what was written later has to count, whichever transaction ends last.
+/// Compaction keeps the newest record per key, so the later write must win regardless of which
+/// transaction ends last.
 #[test]
-fn what_was_written_later_counts() {
+fn later_write_wins_regardless_of_commit_order() {
     let mut simulation = Simulation::new();
     simulation.commit_in_transaction(7, NOBODY, ("t", 0, 5));
     simulation.commit_in_transaction(8, NOBODY, ("t", 0, 6));
@@ -89,7 +91,7 @@ fn what_was_written_later_counts() {
 }
 
 #[test]
-fn a_deletion_takes_what_open_transactions_have_committed() {
+fn offset_deletion_discards_pending_transactional_offsets() {
     let mut simulation = Simulation::new();
     simulation.commit_in_transaction(7, NOBODY, ("t", 0, 5));
     simulation.commit_in_transaction(7, NOBODY, ("t", 1, 5));
@@ -103,7 +105,7 @@ fn a_deletion_takes_what_open_transactions_have_committed() {
 }
 
 #[test]
-fn offsets_and_groups_outlive_their_time_while_a_transaction_is_open() {
+fn open_transaction_prevents_offset_and_group_expiry() {
     const WEEKS_SECONDS: u64 = 2 * 7 * 24 * 60 * 60;
     let mut simulation = Simulation::new();
     simulation.commit("", -1, &[("t", 0, 1)]);
@@ -119,7 +121,7 @@ fn offsets_and_groups_outlive_their_time_while_a_transaction_is_open() {
 }
 
 #[test]
-fn a_member_of_an_old_generation_commits_nothing() {
+fn transactional_commit_from_stale_generation_is_rejected() {
     let mut simulation = Simulation::new();
     let unknown = simulation.commit_in_transaction(7, ("a", 1), ("t", 0, 1));
     assert_eq!(
@@ -132,7 +134,7 @@ fn a_member_of_an_old_generation_commits_nothing() {
         ((member, 1), Ok(())),
         ((member, 0), Err(GroupError::IllegalGeneration)),
         (("stranger", 1), Err(GroupError::UnknownMember)),
-        // Producers before KIP-447 do not say who they are.
+        // Producers that predate KIP-447 send no member ID or generation.
         (("", -1), Ok(())),
     ] {
         let ticket = simulation.commit_in_transaction(7, who, ("t", 0, 5));
