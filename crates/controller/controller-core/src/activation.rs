@@ -1,4 +1,4 @@
-//! What a controller writes first when it becomes the active one.
+//! The first records that a newly active controller writes.
 
 use metadata::records::AbortTransactionRecord;
 use metadata::{METADATA_VERSION, Record};
@@ -7,8 +7,8 @@ use crate::decision::Decision;
 use crate::features::bootstrap_records;
 use crate::policy::Cluster;
 
-/// What a new controller begins with: it aborts a transaction that its predecessor left open, and
-/// gives a log without content what every cluster begins with.
+/// Aborts any metadata transaction that the previous controller left open, and bootstraps an empty
+/// metadata log.
 pub fn decide_activation(cluster: Cluster<'_>) -> Decision<()> {
     let mut records: Vec<Record> = Vec::new();
     if cluster.image.open_transaction().is_some() {

@@ -1,4 +1,4 @@
-//! Configuration set at run time: of topics, of one broker, of all brokers.
+//! Dynamic configuration changes for topics, individual brokers and the cluster-wide default.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -12,19 +12,19 @@ use crate::decision::Decision;
 use crate::partitions::change::PartitionChange;
 use crate::policy::{Cluster, MIN_IN_SYNC_REPLICAS, TopicPolicy};
 
-/// The longest key or value, in bytes: what a string in a record can hold.
+/// Maximum length of a key or value in bytes, limited by the record's string encoding.
 pub const VALUE_BYTES_MAX: usize = 32_767;
 
-/// What to do with one key.
+/// An IncrementalAlterConfigs operation on one key.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum ConfigOperation {
-    /// Give it this value; `None` is refused.
+    /// Sets the value. `None` is rejected.
     Set(Option<String>),
-    /// Take its value away, so that the default holds.
+    /// Removes the value, so that the default applies.
     Delete,
-    /// Add these entries, separated by commas, to a list, those that it has left out.
+    /// Adds these comma-separated entries to a list, skipping duplicates.
     Append(String),
-    /// Take these entries, separated by commas, out of a list.
+    /// Removes these comma-separated entries from a list.
     Subtract(String),
 }
 
@@ -42,48 +42,49 @@ impl ConfigOperation {
     }
 }
 
-/// How a request to alter configurations is handled.
+/// Options of a request to alter configurations.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct AlterOptions {
-    /// The outcome is the same, but nothing is recorded.
+    /// Validate the request without writing any records.
     pub validate_only: bool,
-    /// A broker forwarded the request, and has validated its TLS and SASL settings.
+    /// Whether a broker forwarded the request after validating its TLS and SASL settings.
     pub is_forwarded: bool,
 }
 
-/// What to do with the configuration of one resource.
+/// The requested changes to one resource's configuration.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct ConfigAlteration<Operation> {
-    /// The resource.
     pub resource: ConfigResource,
-    /// The keys, each with what to do.
     pub keys: Vec<(String, Operation)>,
 }
 
-/// Why the configuration of a resource is not altered.
+/// The reason why a resource's configuration change was rejected.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum AlterConfigError {
-    /// There is no such topic.
     UnknownTopic(String),
-    /// The resource's kind has no configuration here.
+    /// The resource type is not configurable.
     UnsupportedResource(ConfigResource),
-    /// A broker's name is not its id.
+    /// The broker resource's name is not a valid broker ID.
     NotABrokerId(String),
-    /// A resource or a key is named twice.
+    /// The request lists a resource or key more than once.
+    // RENAME NamedTwice Duplicate
     NamedTwice(String),
-    /// These keys have no value.
+    /// The request has a null value for these keys.
     NullValue(String),
-    /// A key does not exist or does not take its value.
+    /// The key is unknown or its value is invalid.
     Invalid(ConfigError),
-    /// Entries are added to or taken from what is no list.
+    /// An append or subtract operation targets a key that is not a list.
     NotAList(String),
-    /// The value is longer than a record can hold.
+    /// The key or value exceeds [`VALUE_BYTES_MAX`].
     ValueTooLong(String),
-    /// One broker's `min.insync.replicas`, while eligible leader replicas are on.
+    /// `min.insync.replicas` cannot be set per broker while ELR is enabled.
+    // RENAME MinimumOfOneBroker BrokerLevelMinIsr
     MinimumOfOneBroker,
-    /// The cluster's `min.insync.replicas` would go, while eligible leader replicas are on.
+    /// The cluster-wide `min.insync.replicas` cannot be removed while ELR is enabled.
+    // RENAME MinimumOfClusterRemoved ClusterMinIsrRemoved
     MinimumOfClusterRemoved,
-    /// The broker with this name has not validated a change of its TLS or SASL settings. The name is empty for all brokers.
+    /// The named broker has not validated a change to its TLS or SASL settings. The name is empty
+    /// for the cluster-wide default.
     UnvalidatedSecurity(String),
 }
 
@@ -143,11 +144,11 @@ impl fmt::Display for AlterConfigError {
 
 impl std::error::Error for AlterConfigError {}
 
-/// One answer for each resource, in order.
+/// One result per resource, in request order.
+// RENAME AlterConfigAnswers AlterConfigResults
 pub type AlterConfigAnswers = Vec<Result<(), AlterConfigError>>;
 
-/// Changes single keys (KIP-339): one answer for each resource, in order; a resource is changed as
-/// a whole or not at all.
+/// Handles IncrementalAlterConfigs (KIP-339). The changes to each resource are atomic.
 pub fn decide_incremental_alter_configs(
     cluster: Cluster<'_>,
     alterations: &[ConfigAlteration<ConfigOperation>],
@@ -156,8 +157,8 @@ pub fn decide_incremental_alter_configs(
     decide(cluster, alterations, options, incremental_values)
 }
 
-/// Replaces whole configurations: keys that are not named lose their value. One answer for each
-/// resource, in order.
+/// Handles AlterConfigs, which replaces each resource's whole configuration and deletes the keys
+/// that are not listed.
 pub fn decide_alter_configs(
     cluster: Cluster<'_>,
     alterations: &[ConfigAlteration<Option<String>>],
@@ -171,10 +172,8 @@ pub fn decide_alter_configs(
 /// The new value of each altered key; `None` for a deleted key.
 pub type NewValues = BTreeMap<String, Option<String>>;
 
-/// Returns the values that result from applying operations to `current`.
-///
-/// # Errors
-/// If an operation has no value or does not fit the type of its key.
+/// Returns the values that result from applying operations to `current`. Fails if an operation has
+/// no value or does not match its key's type.
 pub fn incremental_values(
     resource: &ConfigResource,
     current: &Config,
@@ -187,10 +186,7 @@ pub fn incremental_values(
     Ok(values)
 }
 
-/// Returns the values that result from replacing `current` with `keys`.
-///
-/// # Errors
-/// If a key has no value.
+/// Returns the values that result from replacing `current` with `keys`. Fails on a null value.
 pub fn replacing_values(
     current: &Config,
     keys: &[(String, Option<String>)],
@@ -205,10 +201,10 @@ pub fn replacing_values(
     Ok(values)
 }
 
-/// Returns whether a change of broker settings must be validated by the broker that it configures.
+/// Returns whether a change of broker settings must be validated by the affected broker.
 ///
-/// That is every change of TLS or SASL settings except deleting all of them, which restores the properties file and
-/// must be possible while the broker is unreachable.
+/// This applies to every change of TLS or SASL settings except deleting all of them. That falls
+/// back to the properties file and must be possible while the broker is unreachable.
 pub fn needs_broker_validation(current: &Config, values: &NewValues) -> bool {
     let is_security = |key: &str| settings::security_setting(key).is_some();
     let mut altered = values.iter().filter(|(key, _)| is_security(key)).peekable();
@@ -365,7 +361,7 @@ fn check_values(
         };
         checked.map_err(AlterConfigError::Invalid)?;
     }
-    // As in Kafka, this is looked at when all values are good.
+    // Like Kafka, check this only after all values have been validated.
     let minimum = values.get(MIN_IN_SYNC_REPLICAS);
     match minimum.filter(|_| !is_topic && image.eligible_leader_replicas_enabled()) {
         Some(_) if !all_brokers => return Err(AlterConfigError::MinimumOfOneBroker),
@@ -373,7 +369,8 @@ fn check_values(
         _ => {}
     }
     if is_topic {
-        // What was set before and is served no longer must not forbid changing the rest.
+        // Ignore stored values that are no longer supported, so that they do not block other
+        // changes.
         let kept = current
             .iter()
             .filter(|(key, _)| !values.contains_key(&***key));
@@ -388,7 +385,7 @@ fn check_values(
 }
 
 fn changed_records(resource: &ConfigResource, current: &Config, values: &NewValues) -> Vec<Record> {
-    // A broker reads again what a value names, such as a key store, also when the value stays.
+    // Brokers reload files such as key stores even if the value is unchanged.
     let always = resource.resource_type == ConfigResourceType::BROKER;
     let differs = |key: &str, value: &Option<String>| {
         current.get(key).map(|value| &**value) != value.as_deref()
@@ -408,9 +405,8 @@ fn changed_records(resource: &ConfigResource, current: &Config, values: &NewValu
         .collect()
 }
 
-/// A lower `min.insync.replicas` may let records be committed that eligible leaders lack: where as
-/// many replicas are in sync as the new value asks for, they are eligible no longer, by the same
-/// decision.
+/// Clears the ELR of partitions whose ISR satisfies the new `min.insync.replicas`. Those partitions
+/// can now commit records that the ELR members lack, so this must be part of the same decision.
 fn clear_eligible_leaders(
     cluster: Cluster<'_>,
     minimum: &[(ConfigResource, Option<String>)],

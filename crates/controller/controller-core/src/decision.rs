@@ -1,24 +1,25 @@
-//! What a decision is.
+//! The result type of all controller operations.
 
 use metadata::Record;
 
-/// Records that make something true, and what to answer the client that asked. Nothing is true before the
-/// records are committed.
+/// The records to append and the response to send. The decision takes effect only when the records
+/// are committed.
 #[derive(Clone, PartialEq, Debug)]
 #[must_use]
 pub struct Decision<T> {
-    /// The records, in the order in which they must be committed: all or none of them, where the
-    /// store can do that. A store that must cut them may do so between any two partitions of
-    /// [`Decision::may_be_cut`]; the rest is then decided again.
+    /// The records in commit order. They are committed atomically if the store supports it. If
+    /// [`Decision::is_splittable`] is set, the store may commit only a prefix, and the rest is
+    /// decided again.
     pub records: Vec<Record>,
-    /// What to answer once the records are committed; at once when there are none.
+    /// The response, sent once the records are committed, or immediately if there are none.
     pub outcome: T,
-    /// Whether a prefix of the records is safe by itself.
+    /// Whether it is safe to commit only a prefix of the records.
+    // RENAME may_be_cut is_splittable
     pub may_be_cut: bool,
 }
 
 impl<T> Decision<T> {
-    /// All records or none.
+    /// Creates a decision whose records must be committed together.
     pub fn atomic(records: Vec<Record>, outcome: T) -> Self {
         Self {
             records,
@@ -27,7 +28,8 @@ impl<T> Decision<T> {
         }
     }
 
-    /// Records of which any prefix is safe.
+    /// Creates a decision of which any prefix may be committed on its own.
+    // RENAME in_parts splittable
     pub fn in_parts(records: Vec<Record>, outcome: T) -> Self {
         Self {
             records,
@@ -36,7 +38,8 @@ impl<T> Decision<T> {
         }
     }
 
-    /// Nothing changes.
+    /// Creates a decision without records.
+    // RENAME nothing no_change
     pub fn nothing(outcome: T) -> Self {
         Self::atomic(Vec::new(), outcome)
     }

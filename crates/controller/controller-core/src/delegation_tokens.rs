@@ -1,6 +1,5 @@
-//! Delegation tokens: who has them, and until when.
+//! Creation, renewal and expiry of delegation tokens.
 
-use std::fmt;
 use std::sync::Arc;
 
 use authentication::DelegationTokenKey;
@@ -12,56 +11,47 @@ use types::{Principal, Timestamp};
 use crate::decision::Decision;
 use crate::policy::Cluster;
 
-/// Logins with a token make users, and so only users have tokens.
+/// The only principal type that can hold tokens, because token authentication always yields a
+/// `User` principal.
 const USER: &str = "User";
 
-/// A token that somebody asks for.
+/// A request to create a delegation token.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct NewDelegationToken {
-    /// Its id, which nobody has foreseen.
+    /// Token ID. It must be unpredictable.
     pub id: String,
-    /// Who logs in with it.
+    /// The principal that the token authenticates as.
     pub owner: Principal,
-    /// Who asks for it.
+    /// The principal that sent the request.
     pub requester: Principal,
-    /// Who else may renew it.
+    /// Principals other than the owner that may renew the token.
     pub renewers: Vec<Principal>,
-    /// How long it may be renewed, if less than the most; zero and less mean the most.
+    /// Requested maximum lifetime, capped at the configured limit. Zero or less selects that limit.
     pub lifetime_ms: i64,
 }
 
-/// Why a token is not made or changed.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+/// The reason why a delegation token request was rejected.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum DelegationTokenError {
-    /// This node has no key for them.
+    /// This node has no `delegation.token.secret.key`.
+    #[error("the controller has no delegation.token.secret.key")]
     Disabled,
-    /// The metadata cannot hold tokens yet.
+    /// The `metadata.version` does not support delegation tokens.
+    #[error("metadata.version is too low for delegation tokens")]
     MetadataVersion,
-    /// Its owner or a renewer is not a user.
+    /// The owner or a renewer is not a `User` principal.
+    #[error("only principals of the type User have delegation tokens")]
     NotUser,
-    /// There is no such token.
+    #[error("there is no such delegation token")]
     Unknown,
-    /// It has expired.
+    #[error("the delegation token has expired")]
     Expired,
-    /// Somebody else may change it.
+    /// The requester is neither the owner nor a renewer.
+    #[error("only its owner and its renewers may change a delegation token")]
     NotRenewer,
 }
 
-impl fmt::Display for DelegationTokenError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match self {
-            Self::Disabled => "the controller has no delegation.token.secret.key",
-            Self::MetadataVersion => "metadata.version is too low for delegation tokens",
-            Self::NotUser => "only principals of the type User have delegation tokens",
-            Self::Unknown => "there is no such delegation token",
-            Self::Expired => "the delegation token has expired",
-            Self::NotRenewer => "only its owner and its renewers may change a delegation token",
-        })
-    }
-}
-
-impl std::error::Error for DelegationTokenError {}
-
+// RENAME enabled require_enabled
 fn enabled<'c>(
     cluster: Cluster<'_>,
     config: Option<&'c DelegationTokensConfig>,
@@ -73,10 +63,11 @@ fn enabled<'c>(
     }
 }
 
-/// Makes a token. The outcome is its record.
+/// Creates a token and returns its record as the outcome.
 pub fn decide_create_delegation_token(
     cluster: Cluster<'_>,
     config: Option<&DelegationTokensConfig>,
+    // RENAME asked request
     asked: NewDelegationToken,
     now: Timestamp,
 ) -> Decision<Result<DelegationTokenRecord, DelegationTokenError>> {
@@ -112,7 +103,9 @@ pub fn decide_create_delegation_token(
     Decision::atomic(vec![token.clone().into()], Ok(token))
 }
 
-/// The token of an HMAC, if `user` may change it.
+/// Finds the token with this HMAC and checks that `user` may change it. Also returns the configured
+/// expiry time in milliseconds.
+// RENAME find find_renewable_token
 fn find<'a>(
     cluster: Cluster<'a>,
     config: Option<&DelegationTokensConfig>,
@@ -133,13 +126,14 @@ fn find<'a>(
     }
 }
 
-/// Whether nobody can log in with a token any more.
+/// Returns whether the token can no longer be used to authenticate.
 #[must_use]
 pub fn is_expired(token: &DelegationTokenRecord, now: Timestamp) -> bool {
     token.expiration_timestamp.min(token.max_timestamp) < now.0
 }
 
-/// The same token with another end, no later than it may have.
+/// Sets a token's expiry time, capped at its maximum lifetime.
+// RENAME until set_expiry
 fn until(token: &DelegationTokenRecord, end: i64) -> Decision<Result<i64, DelegationTokenError>> {
     let end = end.min(token.max_timestamp);
     let changed = DelegationTokenRecord {
@@ -149,7 +143,8 @@ fn until(token: &DelegationTokenRecord, end: i64) -> Decision<Result<i64, Delega
     Decision::atomic(vec![changed.into()], Ok(end))
 }
 
-/// Renews a token for `period_ms`, or for as long as the settings say. The outcome is when it expires then.
+/// Renews a token for `period_ms`, at most for the configured expiry time. The outcome is the new
+/// expiry timestamp.
 pub fn decide_renew_delegation_token(
     cluster: Cluster<'_>,
     config: Option<&DelegationTokensConfig>,
@@ -173,7 +168,8 @@ pub fn decide_renew_delegation_token(
     }
 }
 
-/// Has a token end after `period_ms`; a negative one removes it at once. The outcome is when it expires.
+/// Expires a token after `period_ms`, or removes it immediately if the period is negative. The
+/// outcome is the new expiry timestamp.
 pub fn decide_expire_delegation_token(
     cluster: Cluster<'_>,
     config: Option<&DelegationTokensConfig>,
@@ -191,12 +187,13 @@ pub fn decide_expire_delegation_token(
     }
 }
 
+// RENAME removed removal_record
 fn removed(token: &DelegationTokenRecord) -> Record {
     let token_id = token.token_id.clone();
     RemoveDelegationTokenRecord { token_id }.into()
 }
 
-/// Removes all tokens that have expired. The outcome is how many there are.
+/// Removes all expired tokens. The outcome is their number.
 pub fn decide_remove_expired_delegation_tokens(
     cluster: Cluster<'_>,
     now: Timestamp,

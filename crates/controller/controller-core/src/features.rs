@@ -1,5 +1,5 @@
-//! Features: what this software supports, what a fresh cluster begins with, and changes of the
-//! finalized levels (KIP-584).
+//! Feature levels (KIP-584): the supported ranges, the initial levels of a new cluster, and updates
+//! to the finalized levels.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -16,11 +16,11 @@ use metadata::{
 use crate::decision::Decision;
 use crate::policy::{Cluster, ClusterSettings, MIN_IN_SYNC_REPLICAS, MIN_IN_SYNC_REPLICAS_DEFAULT};
 
-/// The feature that lets the quorum's voters change at run time.
+/// The feature that enables dynamic quorum membership.
 const KRAFT_VERSION: &str = "kraft.version";
 
-/// What a controller of this software supports: what a broker does, but the quorum's voters stay as
-/// they are configured.
+/// Returns the feature ranges that this controller supports. They equal a broker's, except that
+/// dynamic quorum membership is not supported.
 #[must_use]
 pub fn supported_features() -> BTreeMap<Arc<str>, FeatureRange> {
     let fixed = FeatureRange { min: 0, max: 0 };
@@ -34,8 +34,9 @@ pub fn supported_features() -> BTreeMap<Arc<str>, FeatureRange> {
         .collect()
 }
 
-/// The feature levels that a new cluster begins with, that of `metadata.version` first: those for which its directories were
-/// formatted as far as they are supported, else the newest.
+/// Returns a new cluster's feature levels, `metadata.version` first. These are the levels chosen
+/// when the log directories were formatted, limited to the supported ranges, or else the latest.
+// RENAME first_levels initial_levels
 fn first_levels(settings: &ClusterSettings) -> Vec<(&str, i16)> {
     let formatted = &settings.formatted_features;
     let Some(&metadata_version) = formatted.get(METADATA_VERSION) else {
@@ -59,11 +60,11 @@ fn first_levels(settings: &ClusterSettings) -> Vec<(&str, i16)> {
         .collect()
 }
 
-/// What a new cluster begins with, in one transaction where its `metadata.version` has them: its feature levels, and
-/// `min.insync.replicas` where eligible leader replicas need it to be the same on every broker.
-/// Users of SCRAM follow where the directories were formatted with them.
+/// Returns the first records of a new cluster: its feature levels, a cluster-wide
+/// `min.insync.replicas` if ELR is enabled, and any SCRAM users from formatting. They form one
+/// transaction if the `metadata.version` supports that.
 ///
-/// A tree of Kafka's that was taken over may have the setting already.
+/// An existing `min.insync.replicas`, such as one in ZooKeeper data taken over from Kafka, is kept.
 pub(crate) fn bootstrap_records(cluster: Cluster<'_>) -> Vec<Record> {
     let levels = first_levels(cluster.settings);
     let level_of = |feature: &str| {
@@ -95,6 +96,7 @@ pub(crate) fn bootstrap_records(cluster: Cluster<'_>) -> Vec<Record> {
     records
 }
 
+// RENAME minimum_record min_isr_record
 fn minimum_record(settings: &ClusterSettings) -> Record {
     let minimum = match settings.min_in_sync_replicas {
         Some(minimum) => minimum.to_string(),
@@ -109,68 +111,59 @@ fn minimum_record(settings: &ClusterSettings) -> Record {
     .into()
 }
 
-/// Which way a level may go.
+/// The permitted direction of a feature update.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum UpgradeType {
-    /// Up only.
+    /// The level may only increase.
     Upgrade,
-    /// Down, if nothing is lost by it.
+    /// The level may decrease if no metadata is lost.
     SafeDowngrade,
-    /// Down, whatever is lost by it.
+    /// The client accepts metadata loss. Lossy downgrades are nevertheless rejected.
     UnsafeDowngrade,
 }
 
-/// A level that is wanted.
+/// A requested change to one feature's level.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct FeatureUpdate {
-    /// The feature; any text.
+    /// Feature name, not yet validated.
     pub feature: String,
-    /// The level; zero takes the feature away.
+    /// Target level. Zero disables the feature.
     pub level: i16,
-    /// Which way it may go.
     pub upgrade_type: UpgradeType,
 }
 
-/// Why a level is not changed.
+/// The reason why a feature update was rejected.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum UpdateFeaturesError {
     /// A node does not support the level.
     Unsupported {
-        /// The feature.
         feature: String,
-        /// The level.
         level: i16,
-        /// Whose support is missing, and what it supports.
+        /// Names the node that lacks support, and its supported range.
+        // RENAME why reason
         why: String,
     },
-    /// The level would go the other way than allowed.
+    /// The upgrade type does not allow a change in this direction.
     WrongDirection {
-        /// The feature.
         feature: String,
-        /// Its level now.
         current: i16,
-        /// The level wanted.
         level: i16,
     },
-    /// The metadata log holds what the lower level does not allow.
+    /// The downgrade would lose metadata.
     LosesMetadata {
-        /// The level of `metadata.version` now.
         current: Level,
-        /// The level wanted.
         level: Level,
     },
-    /// The feature needs a higher level of `metadata.version`.
+    /// The feature requires a higher `metadata.version`.
     NeedsMetadataVersion {
-        /// The feature.
         feature: String,
-        /// The level wanted.
         level: i16,
-        /// The lowest level of `metadata.version` that allows it.
+        /// The lowest `metadata.version` that supports the level.
         needs: Level,
     },
-    /// The level is negative.
     Negative(String, i16),
-    /// A feature is named twice.
+    /// The request lists a feature more than once.
+    // RENAME NamedTwice DuplicateFeature
     NamedTwice(String),
 }
 
@@ -234,10 +227,7 @@ impl fmt::Display for UpdateFeaturesError {
 
 impl std::error::Error for UpdateFeaturesError {}
 
-/// Changes finalized levels, all or none.
-///
-/// # Errors
-/// The first thing that is wrong, with nothing decided.
+/// Updates finalized feature levels atomically. Fails on the first invalid update.
 pub fn decide_update_features(
     cluster: Cluster<'_>,
     updates: &[FeatureUpdate],
@@ -278,7 +268,8 @@ pub fn decide_update_features(
     Ok(Decision::atomic(records, ()))
 }
 
-/// The metadata log must be able to hold what the features need.
+/// Checks that the resulting `metadata.version` can represent the existing metadata and the
+/// feature.
 fn check_metadata_version(
     cluster: Cluster<'_>,
     update: &FeatureUpdate,

@@ -1,13 +1,13 @@
-//! Decides for the cluster: brokers, topics, partitions, configurations.
+//! The controller's decision logic for brokers, topics, partitions and configurations.
 //!
-//! Every `decide_*` function looks at a [`Cluster`] (an image and the controller's settings), at
-//! at the request and at the given facts of the moment, and returns a [`Decision`]: the records
-//! that make it true and what to answer. Nothing is changed here, and nothing is true before the
-//! records are committed and replayed.
+//! Each `decide_*` function takes a [`Cluster`] (the metadata image and the controller's settings),
+//! a request and any other inputs it needs, and returns a [`Decision`]: the records to append and
+//! the response to send. These functions change nothing themselves. A decision takes effect only
+//! when its records are committed and replayed.
 //!
-//! What never enters: clocks, randomness (ids and seeds are arguments), wire structs and error
-//! codes, liveness (sessions and heartbeats belong to the crate `controller`, which passes in what
-//! a decision needs of them).
+//! This crate has no access to clocks or randomness (IDs and seeds are arguments), wire types or
+//! error codes. Broker sessions and heartbeats are tracked by the `controller` crate, which passes
+//! in the liveness information that a decision needs.
 
 mod activation;
 mod brokers;

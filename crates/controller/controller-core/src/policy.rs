@@ -1,4 +1,4 @@
-//! What a decision looks at: the image, and the settings that hold where the image says nothing.
+//! The inputs of a decision: the metadata image and the controller's static settings.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -6,63 +6,62 @@ use metadata::records::UserScramCredentialRecord;
 use metadata::{ConfigResource, Image, Topic};
 use types::{BrokerId, DirectoryId};
 
-/// Kafka's key for how many replicas must be in sync before `acks=all` is accepted.
 pub(crate) const MIN_IN_SYNC_REPLICAS: &str = "min.insync.replicas";
-/// Kafka's key for whether a replica that may lack committed records may lead.
 pub(crate) const UNCLEAN_LEADER_ELECTION: &str = "unclean.leader.election.enable";
-/// What `min.insync.replicas` is when nobody sets it.
+/// Kafka's default for `min.insync.replicas`.
 pub(crate) const MIN_IN_SYNC_REPLICAS_DEFAULT: usize = 1;
 
-/// The controller's own settings that decisions need.
+/// The controller's static settings that affect decisions.
 #[derive(Clone, PartialEq, Debug)]
 pub struct ClusterSettings {
-    /// The controller's own id: settings of one broker may be for it.
+    /// The controller's own `node.id`, used to look up its dynamic per-node configuration.
     pub node: BrokerId,
-    /// The cluster's id; a broker that names another is refused.
+    /// Brokers with a different cluster ID are rejected.
     pub cluster_id: String,
-    /// `default.replication.factor`: for topics created without one.
+    /// `default.replication.factor`.
     pub default_replication_factor: i16,
-    /// `num.partitions`: for topics created without a number.
+    /// `num.partitions`.
     pub default_partition_count: i32,
-    /// `min.insync.replicas`, if the controller's file sets it.
+    /// `min.insync.replicas`, if the controller's properties file sets it.
     pub min_in_sync_replicas: Option<i32>,
     /// `unclean.leader.election.enable`.
     pub unclean_leader_election_enabled: bool,
     /// `delete.topic.enable`.
     pub delete_topics: bool,
-    /// Most bytes that the assignment of one topic may take as JSON, where the store keeps it in one piece.
+    /// Maximum size of one topic's assignment as JSON, if the store writes it as a single value.
     pub topic_bytes_max: Option<usize>,
-    /// Whether a reassignment ends only when all replicas that stay are in sync, as in a cluster that is kept in ZooKeeper.
+    /// Whether a reassignment completes only when all target replicas are in the ISR, as in
+    /// ZooKeeper mode.
     pub reassignment_waits_for_all: bool,
-    /// The controllers that vote: a feature may rise only when all of them are known to support it. None where the store is not
-    /// theirs.
+    /// The quorum's voters. A feature can be upgraded only if all of them are known to support it.
+    /// Empty if the metadata is not stored in a controller quorum.
     pub voters: BTreeSet<BrokerId>,
-    /// The feature levels that `kafka-storage.sh format` has chosen for a new cluster; none where it was not used.
+    /// Feature levels chosen by `kafka-storage.sh format`, or empty if it was not used.
     pub formatted_features: BTreeMap<String, i16>,
-    /// Who can log in to a new cluster with SCRAM, as `kafka-storage.sh format` named them.
+    /// Initial SCRAM credentials added by `kafka-storage.sh format`.
     pub formatted_users: Vec<UserScramCredentialRecord>,
 }
 
-/// The cluster as a decision sees it.
+/// The cluster state on which a decision is based.
 #[derive(Clone, Copy, Debug)]
 pub struct Cluster<'a> {
-    /// What is so.
     pub image: &'a Image,
-    /// What holds where the image says nothing.
+    /// Static settings, which also supply the defaults for values missing from the image.
     pub settings: &'a ClusterSettings,
 }
 
-/// What one topic's configuration means for its partitions.
+/// The topic settings that affect partition changes.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) struct TopicPolicy {
-    /// `min.insync.replicas`, as configured; a partition with fewer replicas needs only those.
+    /// The configured `min.insync.replicas`, not yet capped at the replication factor.
     pub(crate) min_in_sync_replicas: usize,
-    /// Whether a replica outside the in-sync and eligible sets may lead when nobody else can.
+    /// Whether a replica outside the ISR and ELR may be elected as a last resort.
     pub(crate) unclean_leader_election: bool,
 }
 
 impl<'a> Cluster<'a> {
-    /// A value that is set for a topic: its own, else what was set at run time for this node, else for all brokers.
+    /// Looks up a dynamic value for a topic: first the topic's own, then this node's, then the
+    /// cluster-wide default.
     fn topic_value(&self, topic: &str, key: &str) -> Option<&'a str> {
         let own = self
             .image
@@ -77,7 +76,7 @@ impl<'a> Cluster<'a> {
         value.map(|value| &**value)
     }
 
-    /// What a topic's configuration means now.
+    /// Returns the topic's effective settings.
     pub(crate) fn topic_policy(&self, topic: &Topic) -> TopicPolicy {
         let name = topic.name.as_str();
         let min = self
@@ -93,7 +92,7 @@ impl<'a> Cluster<'a> {
         }
     }
 
-    /// `min.insync.replicas` where no record sets it.
+    /// Returns the `min.insync.replicas` that applies if there is no dynamic value.
     pub(crate) fn static_min_in_sync_replicas(&self) -> usize {
         let own = self
             .settings
@@ -102,9 +101,9 @@ impl<'a> Cluster<'a> {
         own.unwrap_or(MIN_IN_SYNC_REPLICAS_DEFAULT)
     }
 
-    /// Whether `replica` may lead as far as its broker and `directory` go: registered, unfenced, not
-    /// about to stop, and the directory online, or none recorded. `returning` counts as unfenced:
-    /// its unfencing is part of the same decision.
+    /// Returns whether `replica` is available for leadership: its broker is registered, unfenced
+    /// and not shutting down, and `directory` is online or unknown. The `returning` broker counts
+    /// as unfenced, because the same decision unfences it.
     pub(crate) fn may_host_leader(
         &self,
         replica: BrokerId,
@@ -118,7 +117,7 @@ impl<'a> Cluster<'a> {
         available && directory.is_none_or(|directory| broker.has_online_directory(directory))
     }
 
-    /// The directory to record for a new replica on `broker`.
+    /// Returns the log directory to record for a new replica on `broker`.
     pub(crate) fn default_directory(&self, broker: BrokerId) -> DirectoryId {
         self.image
             .broker(broker)

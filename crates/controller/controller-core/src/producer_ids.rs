@@ -1,6 +1,4 @@
-//! Blocks of producer ids (KIP-730).
-
-use std::fmt;
+//! Allocation of producer ID blocks (KIP-730).
 
 use metadata::records::ProducerIdsRecord;
 use types::{BrokerEpoch, BrokerId, ProducerId};
@@ -9,49 +7,30 @@ use crate::brokers::{StaleBrokerEpoch, check_broker_epoch};
 use crate::decision::Decision;
 use crate::policy::Cluster;
 
-/// How many ids a broker gets at once.
+/// Number of producer IDs per block.
 pub const PRODUCER_ID_BLOCK: i64 = 1_000;
 
-/// Ids that only one broker may hand out, and that nobody had before.
+/// A range of unused producer IDs, reserved for one broker.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct ProducerIdBlock {
-    /// The first of them.
     pub first: ProducerId,
-    /// How many.
     pub count: i32,
 }
 
-/// Why no ids are handed out.
-#[derive(Clone, PartialEq, Eq, Debug)]
+/// The reason why a block could not be allocated.
+#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum AllocateProducerIdsError {
-    /// The broker is not registered with that epoch.
+    /// The broker is not registered with the request's epoch.
+    #[error("{0}")]
     StaleBrokerEpoch(StaleBrokerEpoch),
-    /// There are none left.
+    /// The producer ID space is exhausted.
+    #[error(
+        "Exhausted all producerIds as the next block's end producerId has exceeded the int64 type limit: the next would be {0}."
+    )]
     Exhausted(ProducerId),
 }
 
-impl fmt::Display for AllocateProducerIdsError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::StaleBrokerEpoch(error) => error.fmt(f),
-            Self::Exhausted(next) => {
-                write!(
-                    f,
-                    "Exhausted all producerIds as the next block's end producerId has exceeded the \
-                     int64 type limit: \
-                           the next would be {next}."
-                )
-            }
-        }
-    }
-}
-
-impl std::error::Error for AllocateProducerIdsError {}
-
-/// Hands the next block to a broker.
-///
-/// # Errors
-/// When the broker is not registered with that epoch, or no block is left.
+/// Allocates the next block of producer IDs to a broker.
 pub fn decide_allocate_producer_ids(
     cluster: Cluster<'_>,
     broker: BrokerId,

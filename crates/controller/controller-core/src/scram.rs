@@ -1,7 +1,6 @@
-//! Users of SCRAM: what is kept of their passwords.
+//! Changes to users' SCRAM credentials.
 
 use std::collections::BTreeMap;
-use std::fmt;
 use std::sync::Arc;
 
 use authentication::{Hash, ITERATIONS_MAX, ITERATIONS_MIN, ScramKeys};
@@ -11,67 +10,57 @@ use metadata::{Level, Record};
 use crate::decision::Decision;
 use crate::policy::Cluster;
 
-/// A change of one user's credentials for one mechanism.
+/// A change to one user's credential for one mechanism.
 #[derive(Clone, PartialEq, Eq)]
 pub struct ScramAlteration {
-    /// The user.
     pub user: String,
-    /// The number of the mechanism.
+    /// Kafka's code for the SCRAM mechanism.
     pub mechanism: i8,
-    /// What the user gets; none if its credentials are removed.
+    /// The new password, or `None` to delete the credential.
     pub password: Option<SaltedPassword>,
 }
 
-/// A password as the client has salted it.
+/// A password that the client has already salted and hashed.
 #[derive(Clone, PartialEq, Eq)]
 pub struct SaltedPassword {
-    /// What was added to it.
     pub salt: Vec<u8>,
-    /// The result.
+    /// The `SaltedPassword` value of RFC 5802.
     pub salted: Vec<u8>,
-    /// How often it was hashed.
     pub iterations: i32,
 }
 
-/// Why a user's credentials stay as they are.
-#[derive(Clone, PartialEq, Eq, Debug)]
+/// The reason why a credential change was rejected.
+#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum AlterScramError {
-    /// The request names the user twice.
+    /// The request lists the user more than once.
+    #[error("A user credential cannot be altered twice in the same request")]
+    // RENAME Twice DuplicateUser
     Twice,
-    /// The metadata cannot hold credentials yet.
+    /// The `metadata.version` does not support SCRAM.
+    #[error("The current metadata.version does not support SCRAM")]
     MetadataVersion,
-    /// The user has no name.
+    #[error("Username must not be empty")]
+    // RENAME NoName EmptyUserName
     NoName,
-    /// There is no mechanism of this number.
+    #[error("Unknown SCRAM mechanism")]
     UnknownMechanism,
-    /// Guessing the password would be too cheap.
+    /// The iteration count would make brute-force attacks too cheap.
+    #[error("Too few iterations")]
     TooFewIterations,
-    /// Logging in would be too expensive.
+    /// The iteration count would make authentication too expensive.
+    #[error("Too many iterations")]
     TooManyIterations,
-    /// There is nothing to remove.
+    /// The credential to delete does not exist.
+    #[error("Attempt to delete a user credential that does not exist")]
     Unknown,
 }
 
-impl fmt::Display for AlterScramError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match self {
-            Self::Twice => "A user credential cannot be altered twice in the same request",
-            Self::MetadataVersion => "The current metadata.version does not support SCRAM",
-            Self::NoName => "Username must not be empty",
-            Self::UnknownMechanism => "Unknown SCRAM mechanism",
-            Self::TooFewIterations => "Too few iterations",
-            Self::TooManyIterations => "Too many iterations",
-            Self::Unknown => "Attempt to delete a user credential that does not exist",
-        })
-    }
-}
-
-impl std::error::Error for AlterScramError {}
-
-/// What became of each user, by name.
+/// The result for each user name.
+// RENAME AlterScramAnswers AlterScramResults
 pub type AlterScramAnswers = BTreeMap<String, Result<(), AlterScramError>>;
 
-/// Changes credentials. A user that is named twice keeps what it has.
+/// Handles AlterUserScramCredentials. All changes for a user are rejected if the user is listed
+/// more than once.
 pub fn decide_alter_scram_credentials(
     cluster: Cluster<'_>,
     alterations: &[ScramAlteration],
@@ -79,7 +68,7 @@ pub fn decide_alter_scram_credentials(
     let mut decided: BTreeMap<String, Result<Record, AlterScramError>> = BTreeMap::new();
     for alteration in alterations {
         let record = match decided.get(&alteration.user) {
-            // The first fault is reported.
+            // Report the user's first error.
             Some(Err(_)) => continue,
             Some(Ok(_)) => Err(AlterScramError::Twice),
             None => record(cluster, alteration),

@@ -1,7 +1,6 @@
-//! Controllers that make themselves known (KIP-919), and their removal (KIP-1312).
+//! Controller registration (KIP-919) and unregistration (KIP-1312).
 
 use std::collections::BTreeMap;
-use std::fmt;
 use std::sync::Arc;
 
 use metadata::records::UnregisterControllerRecord;
@@ -11,21 +10,19 @@ use types::{BrokerId, IncarnationId};
 use crate::decision::Decision;
 use crate::policy::Cluster;
 
-/// What a controller says of itself.
+/// The contents of a ControllerRegistration request.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct ControllerRegistrationRequest {
-    /// `node.id`.
     pub id: BrokerId,
-    /// The run of its process.
+    /// Identifies one run of the controller process.
     pub incarnation_id: IncarnationId,
-    /// Where it listens.
     pub endpoints: Vec<Endpoint>,
-    /// What it supports.
+    /// The supported range of each feature.
     pub features: BTreeMap<Arc<str>, FeatureRange>,
 }
 
-/// Registers a controller, or replaces its registration. Nothing is recorded when it says what is
-/// known.
+/// Registers a controller or replaces its registration. Writes nothing if the registration is
+/// unchanged.
 pub fn decide_register_controller(
     cluster: Cluster<'_>,
     request: ControllerRegistrationRequest,
@@ -49,41 +46,21 @@ pub fn decide_register_controller(
     Decision::atomic(vec![registration.to_record().into()], ())
 }
 
-/// Why a controller stays registered.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+/// The reason why a controller cannot be unregistered.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum UnregisterControllerError {
-    /// It is the one that decides.
+    /// The controller is the active one.
+    #[error("Controller {0} is active. Stop it first, and retry when another controller is active")]
     Active(BrokerId),
-    /// There is no such controller.
+    #[error("Controller ID {0} is not currently registered")]
     Unknown(BrokerId),
-    /// Nodes of the level that the cluster has now cannot read the record.
+    /// The current `metadata.version` does not support the unregistration record.
+    #[error("{METADATA_VERSION} is {0}, and controllers can be unregistered from {needed} on. Run `kafka-features.sh --bootstrap-server HOST:PORT upgrade --feature {METADATA_VERSION}={needed}` when all nodes support it", needed = Level::CONTROLLER_REMOVAL)]
     MetadataVersion(Level),
 }
 
-impl fmt::Display for UnregisterControllerError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Active(id) => write!(
-                f,
-                "Controller {id} is active. Stop it first, and ask again when another one is active"
-            ),
-            Self::Unknown(id) => write!(f, "Controller ID {id} is not currently registered"),
-            Self::MetadataVersion(level) => write!(
-                f,
-                "{METADATA_VERSION} is {level}, and controllers can be unregistered from {needed} on. Run `kafka-features.sh \
-                 --bootstrap-server HOST:PORT upgrade --feature {METADATA_VERSION}={needed}` when all nodes support it",
-                needed = Level::CONTROLLER_REMOVAL
-            ),
-        }
-    }
-}
-
-impl std::error::Error for UnregisterControllerError {}
-
-/// Forgets a controller. One that still runs registers again when the active controller changes.
-///
-/// # Errors
-/// When it is `active` or not registered, or when `metadata.version` is too low.
+/// Unregisters a standby controller. If it is still running, it registers again when the active
+/// controller changes.
 pub fn decide_unregister_controller(
     cluster: Cluster<'_>,
     controller: BrokerId,

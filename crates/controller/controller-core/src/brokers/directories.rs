@@ -1,4 +1,4 @@
-//! Log directories: which replica is in which, and what the loss of one means (KIP-858).
+//! Assignment of replicas to log directories, and log directory failures (KIP-858).
 
 use std::collections::BTreeMap;
 
@@ -11,46 +11,28 @@ use crate::decision::Decision;
 use crate::partitions::change::PartitionChange;
 use crate::policy::Cluster;
 
-/// One replica, found in one directory.
+/// The log directory in which a broker stores one replica.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct DirectoryAssignment {
-    /// The directory.
     pub directory: DirectoryId,
-    /// The partition's topic.
     pub topic: TopicId,
-    /// The partition.
     pub partition: PartitionIndex,
 }
 
-/// Why a replica is not recorded to be there.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+/// The reason why a directory assignment was rejected.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum AssignDirectoryError {
-    /// No topic has that id.
+    #[error("No topic has that id.")]
     UnknownTopic,
-    /// The topic has no such partition.
+    #[error("The topic has no such partition.")]
     UnknownPartition,
-    /// The broker is no replica of the partition.
+    /// The broker is not a replica of the partition.
+    #[error("The broker is not a replica of the partition.")]
     NotAReplica,
 }
 
-impl std::fmt::Display for AssignDirectoryError {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.write_str(match self {
-            Self::UnknownTopic => "No topic has that id.",
-            Self::UnknownPartition => "The topic has no such partition.",
-            Self::NotAReplica => "The broker is not a replica of the partition.",
-        })
-    }
-}
-
-impl std::error::Error for AssignDirectoryError {}
-
-/// Records in which of its directories a broker keeps its replicas: one answer for each, in order.
-/// A replica in a directory that is not online leaves the in-sync set, and its leadership goes to
-/// another.
-///
-/// # Errors
-/// When the broker is not registered with that epoch.
+/// Handles AssignReplicasToDirs, returning one result per assignment in request order. A replica in
+/// an offline directory leaves the ISR and loses leadership. Fails if the broker epoch is stale.
 pub fn decide_assign_replicas_to_directories(
     cluster: Cluster<'_>,
     broker: BrokerId,
@@ -87,12 +69,12 @@ pub fn decide_assign_replicas_to_directories(
         });
         if !registration.has_online_directory(directory) {
             leave(&mut change, broker);
-            // A replica in the lost directory is only withdrawn for a while, and keeps its log.
+            // `LOST_DIRECTORY` only withdraws the replica temporarily; its log is intact.
             if directory != metadata::LOST_DIRECTORY {
                 lose(&mut change, broker);
             }
         } else if is_gone && before != Some(directory) {
-            // The log that it had is not there: this one was begun again.
+            // The replica's old directory is gone, so this log was recreated from scratch.
             lose(&mut change, broker);
         }
         records.extend(change.build().map(Record::from));
@@ -100,6 +82,7 @@ pub fn decide_assign_replicas_to_directories(
     Ok(Decision::in_parts(records, answers))
 }
 
+// RENAME check check_replica
 fn check(
     cluster: Cluster<'_>,
     broker: BrokerId,
@@ -120,20 +103,22 @@ fn check(
     }
 }
 
+// RENAME leave withdraw_replica
 fn leave(change: &mut PartitionChange<'_>, broker: BrokerId) {
     change.in_sync.retain(|&member| member != broker);
     change.not_leading.push(broker);
 }
 
-/// The replica may lack what it acknowledged.
+/// Removes a replica that may have lost acknowledged records from the ISR and the ELR.
+// RENAME lose mark_data_lost
 fn lose(change: &mut PartitionChange<'_>, broker: BrokerId) {
     change.in_sync.retain(|&member| member != broker);
     change.lost_data.push(broker);
 }
 
-/// The records for directories of a broker that have just become unusable: its replicas in them
-/// leave the in-sync sets, and the eligible ones too, since a disk that failed may come back
-/// without what it was given last; then the directories are no longer named as online.
+/// Appends the records for a broker's newly failed log directories. Their replicas leave the ISR
+/// and also the ELR, because a failed disk may come back without its latest writes. The directories
+/// are then removed from the registration.
 pub(super) fn fail_directories_into(
     cluster: Cluster<'_>,
     broker: &BrokerRegistration,
@@ -176,7 +161,7 @@ pub(super) fn fail_directories_into(
         .copied()
         .filter(|directory| !offline.contains(directory))
         .collect();
-    // A record cannot say that none is left; such a broker stops.
+    // The record cannot express an empty list. A broker without log directories shuts down.
     if !online.is_empty() {
         records.push(registration_change(broker, |change| {
             change.log_dirs = online

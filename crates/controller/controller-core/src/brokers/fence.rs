@@ -1,4 +1,4 @@
-//! Taking brokers out of service.
+//! Broker fencing.
 
 use metadata::Record;
 use metadata::records::BrokerRegistrationChangeRecord;
@@ -8,24 +8,25 @@ use crate::decision::Decision;
 use crate::partitions::leadership::{Passage, change_all};
 use crate::policy::Cluster;
 
-/// What `BrokerRegistrationChangeRecord` says for a broker that is taken out of service, and for
-/// one that is put into it.
+/// Values of the `fenced` field in `BrokerRegistrationChangeRecord`.
 pub(crate) const FENCE: i8 = 1;
 pub(crate) const UNFENCE: i8 = -1;
 
-/// What fencing came to.
+/// The result of fencing brokers.
 #[derive(Clone, PartialEq, Eq, Debug)]
+// RENAME Fenced FenceOutcome
 pub struct Fenced {
-    /// The brokers that were not fenced before.
+    /// The newly fenced brokers.
     pub brokers: Vec<BrokerId>,
-    /// How many partitions it changes.
+    /// Number of partitions that changed.
     pub partitions: usize,
 }
 
-/// Fences `brokers`, all at once: they leave every in-sync set, and every partition that one of
-/// them led is led by another that may, in the same decision. Brokers that are fenced or not
-/// registered are left out. The fencing itself comes last: until it is recorded, a successor finds
-/// the rest to be decided again.
+/// Fences `brokers` in one decision, removing them from all ISRs and electing new leaders for their
+/// partitions. Brokers that are already fenced or not registered are skipped.
+///
+/// The fencing records come last, so that a new controller repeats the decision if only a prefix
+/// was committed.
 pub fn decide_fence(cluster: Cluster<'_>, brokers: &[BrokerId]) -> Decision<Fenced> {
     let unfenced = |id: &BrokerId| {
         cluster
@@ -48,7 +49,7 @@ pub fn decide_fence(cluster: Cluster<'_>, brokers: &[BrokerId]) -> Decision<Fenc
     )
 }
 
-/// The records that fence `brokers`, which are registered.
+/// Appends the records that fence `brokers`, which must be registered.
 pub(crate) fn fence_into(cluster: Cluster<'_>, brokers: &[BrokerId], records: &mut Vec<Record>) {
     if brokers.is_empty() {
         return;

@@ -1,4 +1,4 @@
-//! What a heartbeat changes: a broker comes into service, leaves it, or transfers leadership and stops.
+//! The broker state machine driven by heartbeats: unfencing, fencing and controlled shutdown.
 
 use std::sync::Arc;
 
@@ -13,84 +13,76 @@ use crate::decision::Decision;
 use crate::partitions::leadership::{Passage, change_all, leads_any};
 use crate::policy::Cluster;
 
-/// What `BrokerRegistrationChangeRecord` says for a broker that begins to transfer leadership.
+/// Value of the `in_controlled_shutdown` field in `BrokerRegistrationChangeRecord`.
 const IN_CONTROLLED_SHUTDOWN: i8 = 1;
 
-/// What a broker reports.
+/// The contents of a BrokerHeartbeat request.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Heartbeat {
-    /// Who.
     pub broker: BrokerId,
-    /// Its registration.
     pub broker_epoch: BrokerEpoch,
-    /// How far into the metadata log it has applied.
+    /// The highest metadata offset that the broker has applied.
     pub metadata_offset: Offset,
-    /// It wants to stay or get out of service.
+    /// Whether the broker asks to be fenced or to remain fenced.
     pub wants_fence: bool,
-    /// It wants to stop.
     pub wants_shutdown: bool,
-    /// Its directories that are not usable.
+    /// The broker's failed log directories.
     pub offline_log_dirs: Vec<DirectoryId>,
-    /// Its directories that take no new replicas; `None` when the request could not say.
+    /// Log directories that accept no new replicas, or `None` if the request version lacks the
+    /// field.
     pub cordoned_log_dirs: Option<Vec<DirectoryId>>,
 }
 
-/// What the controller knows of the brokers' lives, which no record says.
+/// Liveness information that the active controller tracks outside the metadata log.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Liveness {
-    /// Whether nothing but the image speaks against unfencing the broker: it has a session with the
-    /// store, and nothing proves that it is dead.
+    /// Whether the broker has a session with the store and is not known to be dead.
     pub may_unfence: bool,
-    /// Where the records end by which the broker's leaderships were transferred; `None` while that
-    /// is not known to this controller.
+    /// End offset of the records that moved the broker's leaderships, or `None` if this controller
+    /// does not know it.
     pub shutdown_offset: Option<Offset>,
-    /// The lowest metadata offset that an active broker has reported: all have seen what is not
-    /// above it. [`Offset::MAX`] when there is no active broker.
+    /// The lowest metadata offset reported by any active broker, or [`Offset::MAX`] if there is
+    /// none.
     pub lowest_active_offset: Offset,
 }
 
-/// The states of a broker that its heartbeats lead through.
+/// A broker's lifecycle state.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum BrokerState {
-    /// Registered and out of service.
+    /// Registered, but not serving clients.
     Fenced,
-    /// In service.
+    /// Serving clients.
     Unfenced,
-    /// Handing over its leaderships.
+    /// Transferring its leaderships before shutdown.
     ControlledShutdown,
-    /// Free to stop.
+    /// Allowed to shut down.
     ShutdownNow,
 }
 
-/// What to answer, and what the broker is once the decision is committed.
+/// The broker's state transition, from which the heartbeat response is built.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct HeartbeatOutcome {
-    /// What it was.
+    /// The state before the heartbeat.
     pub before: BrokerState,
-    /// What it is.
+    /// The state once the decision is committed.
     pub state: BrokerState,
-    /// Whether it has applied its own registration.
+    /// Whether the broker has applied its own registration record.
     pub is_caught_up: bool,
 }
 
 impl HeartbeatOutcome {
-    /// Whether it is out of service.
     #[must_use]
     pub fn is_fenced(&self) -> bool {
         matches!(self.state, BrokerState::Fenced | BrokerState::ShutdownNow)
     }
 
-    /// Whether it may stop.
     #[must_use]
     pub fn should_shut_down(&self) -> bool {
         self.state == BrokerState::ShutdownNow
     }
 }
 
-/// Decides on a heartbeat.
-///
-/// # Errors
-/// When the broker is not registered with that epoch.
+/// Handles a broker heartbeat. Fails if the broker epoch is stale.
 pub fn decide_heartbeat(
     cluster: Cluster<'_>,
     heartbeat: &Heartbeat,
@@ -100,8 +92,8 @@ pub fn decide_heartbeat(
     let is_caught_up = heartbeat.metadata_offset >= broker.registered_at;
     let before = state_of(broker);
     let mut records = Vec::new();
-    // A directory that has just failed comes first, and alone: what the broker leads after it is
-    // decided on what is left. The rest follows with the next heartbeat.
+    // Handle a new directory failure on its own, because other changes must be based on the
+    // resulting leaderships. They follow with the next heartbeat.
     fail_directories_into(cluster, broker, &heartbeat.offline_log_dirs, &mut records);
     if !records.is_empty() {
         let outcome = HeartbeatOutcome {
@@ -167,7 +159,7 @@ fn next_state(
 ) -> BrokerState {
     match state_of(broker) {
         BrokerState::Fenced if heartbeat.wants_shutdown => BrokerState::ShutdownNow,
-        // What began to stop does not come back into service: its next run registers again.
+        // A broker that has started to shut down must register again before it is unfenced.
         BrokerState::Fenced if broker.in_controlled_shutdown => BrokerState::Fenced,
         BrokerState::Fenced if !heartbeat.wants_fence && is_caught_up && liveness.may_unfence => {
             BrokerState::Unfenced
@@ -183,7 +175,8 @@ fn next_state(
         BrokerState::Unfenced if heartbeat.wants_shutdown => BrokerState::ShutdownNow,
         BrokerState::Unfenced => BrokerState::Unfenced,
         BrokerState::ControlledShutdown | BrokerState::ShutdownNow => {
-            // Its peers must have seen the moves before it goes, or they would still turn to it.
+            // Wait until all active brokers have seen the new leaders, or they would keep sending
+            // requests to this broker.
             let seen = liveness
                 .shutdown_offset
                 .is_some_and(|offset| offset <= liveness.lowest_active_offset);
@@ -196,7 +189,7 @@ fn next_state(
     }
 }
 
-/// Puts the broker into service, then lets it lead what nobody leads.
+/// Appends the records that unfence the broker and elect it for leaderless partitions.
 fn unfence_into(cluster: Cluster<'_>, broker: &Arc<BrokerRegistration>, records: &mut Vec<Record>) {
     records.push(registration_change(broker, |change| {
         change.fenced = UNFENCE
@@ -204,7 +197,7 @@ fn unfence_into(cluster: Cluster<'_>, broker: &Arc<BrokerRegistration>, records:
     change_all(cluster, Passage::Returns(broker.id), records);
 }
 
-/// A change of what is registered.
+/// Builds a `BrokerRegistrationChangeRecord` for the broker.
 pub(super) fn registration_change(
     broker: &BrokerRegistration,
     set: impl FnOnce(&mut BrokerRegistrationChangeRecord),

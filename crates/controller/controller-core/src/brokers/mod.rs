@@ -1,4 +1,4 @@
-//! Brokers: how they join, report, stop, and are taken out of service.
+//! The broker lifecycle: registration, heartbeats, controlled shutdown and fencing.
 
 pub(crate) mod controllers;
 pub(crate) mod directories;
@@ -13,14 +13,13 @@ use std::sync::Arc;
 use metadata::{BrokerRegistration, Image};
 use types::{BrokerEpoch, BrokerId};
 
-/// The request is from another registration of the broker than the one that stands (KIP-903).
+/// The request's broker epoch does not match the current registration (KIP-903).
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct StaleBrokerEpoch {
-    /// Who asked.
     pub broker: BrokerId,
-    /// The registration that it named.
+    /// The epoch in the request.
     pub given: BrokerEpoch,
-    /// The registration that stands; `None` when there is none.
+    /// The current epoch, or `None` if the broker is not registered.
     pub registered: Option<BrokerEpoch>,
 }
 
@@ -43,10 +42,7 @@ impl fmt::Display for StaleBrokerEpoch {
 
 impl std::error::Error for StaleBrokerEpoch {}
 
-/// The registration of `broker`, if it is the one it names.
-///
-/// # Errors
-/// When it is not registered, or under another epoch.
+/// Returns the broker's registration, or fails if it is not registered with the `given` epoch.
 pub fn check_broker_epoch(
     image: &Image,
     broker: BrokerId,

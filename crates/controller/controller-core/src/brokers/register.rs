@@ -1,7 +1,6 @@
-//! A broker joins, or says again what it is.
+//! Broker registration.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fmt;
 use std::sync::Arc;
 
 use metadata::{BrokerRegistration, Endpoint, FeatureRange, UnsupportedLevels};
@@ -11,125 +10,97 @@ use crate::decision::Decision;
 use crate::partitions::leadership::{Passage, change_all};
 use crate::policy::Cluster;
 
-/// What a broker says of itself.
+/// The contents of a BrokerRegistration request.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct BrokerRegistrationRequest {
-    /// `node.id`.
     pub id: BrokerId,
-    /// The cluster that it belongs to.
     pub cluster_id: String,
-    /// The run of its process.
+    /// Identifies one run of the broker process.
     pub incarnation_id: IncarnationId,
-    /// `broker.rack`.
     pub rack: Option<Arc<str>>,
-    /// Where it listens.
     pub endpoints: Vec<Endpoint>,
-    /// The levels of each feature that it supports.
+    /// The supported range of each feature.
     pub features: BTreeMap<Arc<str>, FeatureRange>,
-    /// Its log directories that are online.
+    /// The broker's online log directories.
     pub log_dirs: Vec<DirectoryId>,
-    /// The epoch of its last registration, if it knows that it lost nothing since: it stopped
-    /// cleanly, or only its process died (KIP-966). [`BrokerEpoch::NONE`] if it does not; `None`
-    /// when the request could not say.
+    /// The broker's previous epoch if it is certain to have lost no data, because it shut down
+    /// cleanly or only its process crashed (KIP-966). Otherwise [`BrokerEpoch::NONE`]. `None` if
+    /// the request version lacks the field.
     pub previous_broker_epoch: Option<BrokerEpoch>,
 }
 
-/// What the controller knows of the process that is registered under an id.
+/// The status of the process that is currently registered under a broker ID.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum RegisteredProcess {
-    /// Its session lasts: it may be running, even if it is paused, slow or disconnected.
+    /// The session is active, so the process may be running, even if it is paused, slow or
+    /// disconnected.
+    // RENAME MayRun PossiblyRunning
     MayRun,
-    /// Its session lasts, but the process has ended: it was allowed to stop, or its address refuses
-    /// connections.
+    /// The session is active, but the process has exited: it was allowed to shut down, or its
+    /// address refuses connections.
+    // RENAME HasEnded Exited
     HasEnded,
-    /// It has no session any more.
+    /// The session has expired.
     WithoutSession,
 }
 
-/// What the controller knows that the image does not say.
+/// Inputs for a registration that do not come from the metadata image.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+// RENAME RegistrationTerms RegistrationContext
 pub struct RegistrationTerms {
-    /// The epoch of the registration: above every earlier one. With a log of our own, the offset at
+    /// The new broker epoch, higher than all earlier ones. With a metadata log, it is the offset at
     /// which the decision will be written.
     pub epoch: BrokerEpoch,
-    /// What became of the process that is registered under this id.
+    /// The status of the process that is currently registered under this ID.
     pub registered: RegisteredProcess,
-    /// Whether a registration by the same run of the process gets the new epoch too. It does where
-    /// the epoch is that of a session with the store; else it keeps its epoch.
+    /// Whether the same incarnation also gets the new epoch when it registers again. This is the
+    /// case if epochs identify sessions with the store.
     pub renews_epoch: bool,
 }
 
-/// What to answer.
+/// The result of a successful registration.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+// RENAME Registered RegistrationOutcome
 pub struct Registered {
-    /// The epoch that every request of the broker carries from now on.
+    /// The epoch that the broker must send with all further requests.
     pub epoch: BrokerEpoch,
-    /// Whether it is another run of the process than the one that was registered.
+    /// Whether the incarnation ID differs from the previous registration.
     pub is_new_incarnation: bool,
-    /// Whether it counts as having lost what was not flushed.
+    /// Whether the broker is assumed to have lost unflushed data.
     pub lost_data: bool,
 }
 
-/// Why a broker is not registered.
-#[derive(Clone, PartialEq, Eq, Debug)]
+/// The reason why a registration was rejected.
+#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum RegistrationError {
-    /// It belongs to another cluster.
-    InconsistentClusterId {
-        /// This cluster's id.
-        expected: String,
-        /// The broker's.
-        given: String,
-    },
-    /// Another process is registered with that id, and has not lost it.
+    /// The broker belongs to a different cluster.
+    #[error(
+        "Expected cluster ID {expected}, but got cluster ID {given}. The broker's log directories belong to another cluster: check its log.dirs, and controller.quorum.voters or zookeeper.connect."
+    )]
+    InconsistentClusterId { expected: String, given: String },
+    /// Another process still holds this broker ID.
+    #[error(
+        "Another broker is registered with that broker id. If broker {0} was restarted, its old session ends within broker.session.timeout.ms, and this registration then succeeds. If not, give this broker another node.id."
+    )]
     DuplicateBrokerRegistration(BrokerId),
-    /// It named no directories.
+    #[error("No directories specified in request")]
     NoDirectories,
-    /// It named a directory by an id that has a meaning of its own.
+    /// A log directory has a reserved ID.
+    #[error("Reserved directory ID in request: {0}")]
     ReservedDirectory(DirectoryId),
-    /// It named a directory twice.
+    #[error("Duplicate directory ID in request: {0}")]
     DuplicateDirectory(DirectoryId),
-    /// Another broker has that directory.
+    /// The log directory is registered to another broker.
+    #[error("Broker {1} is already registered with directory {0}")]
     DirectoryOfAnotherBroker(DirectoryId, BrokerId),
-    /// It cannot work at finalized levels of features.
+    /// The broker does not support the cluster's finalized feature levels.
+    #[error("{0}")]
     UnsupportedFeatures(UnsupportedLevels),
 }
 
-impl fmt::Display for RegistrationError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::InconsistentClusterId { expected, given } => write!(
-                f,
-                "Expected cluster ID {expected}, but got cluster ID {given}. The broker's log \
-                 directories belong to \
-                 another cluster: check its log.dirs, and controller.quorum.voters or zookeeper.connect."
-            ),
-            Self::DuplicateBrokerRegistration(id) => write!(
-                f,
-                "Another broker is registered with that broker id. If broker {id} was restarted, its old session ends within \
-                 broker.session.timeout.ms, and this registration then succeeds. If not, give this broker another node.id."
-            ),
-            Self::NoDirectories => f.write_str("No directories specified in request"),
-            Self::ReservedDirectory(id) => write!(f, "Reserved directory ID in request: {id}"),
-            Self::DuplicateDirectory(id) => write!(f, "Duplicate directory ID in request: {id}"),
-            Self::DirectoryOfAnotherBroker(directory, broker) => {
-                write!(
-                    f,
-                    "Broker {broker} is already registered with directory {directory}"
-                )
-            }
-            Self::UnsupportedFeatures(levels) => levels.fmt(f),
-        }
-    }
-}
-
-impl std::error::Error for RegistrationError {}
-
-/// Registers a broker, fenced. Another run of its process than the registered one leaves every
-/// in-sync set first, in the same decision; if it may have lost what it acknowledged, the eligible
-/// sets too (KIP-903, KIP-966). The same run amends its registration and stays as it is.
-///
-/// # Errors
-/// When it may not register.
+/// Registers a broker. A new incarnation starts out fenced and is removed from all ISRs in the same
+/// decision, and also from all ELRs if it may have lost acknowledged records (KIP-903, KIP-966).
+/// The same incarnation only updates its registration and keeps its state.
 pub fn decide_register_broker(
     cluster: Cluster<'_>,
     request: &BrokerRegistrationRequest,
@@ -200,8 +171,9 @@ pub fn decide_register_broker(
     Ok(Decision::atomic(records, outcome))
 }
 
-/// Whether another process may have the id of a registered one. Within a session only the next run on the same directories may:
-/// it knows the epoch of the registration, which its predecessor wrote down there.
+/// Returns whether a new process may take over a registered broker ID. While the session is active,
+/// only a restart on the same log directories may. It proves this with the broker epoch that its
+/// predecessor stored there.
 fn may_replace(
     existing: &BrokerRegistration,
     request: &BrokerRegistrationRequest,

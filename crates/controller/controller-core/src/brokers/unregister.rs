@@ -1,6 +1,4 @@
-//! Forgetting a broker.
-
-use std::fmt;
+//! Broker unregistration.
 
 use metadata::records::UnregisterBrokerRecord;
 use types::BrokerId;
@@ -9,28 +7,17 @@ use crate::decision::Decision;
 use crate::partitions::leadership::{Passage, change_all};
 use crate::policy::Cluster;
 
-/// There is no such broker to forget.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct UnknownBroker(
-    /// Who was named.
-    pub BrokerId,
-);
+/// The broker is not registered.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
+#[error("Broker ID {0} is not currently registered")]
+pub struct UnknownBroker(pub BrokerId);
 
-impl fmt::Display for UnknownBroker {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "Broker ID {} is not currently registered", self.0)
-    }
-}
-
-impl std::error::Error for UnknownBroker {}
-
-/// Forgets a broker: it leaves every in-sync set and its registration is removed. It stays assigned
-/// to its replicas, and eligible where it may be the last to hold a committed record: an operator who gives
-/// those up says so by an unclean election. A broker of that id that registers later counts as one
-/// that lost its data, since nothing is left to tell.
+/// Removes a broker's registration and takes it out of all ISRs.
 ///
-/// # Errors
-/// When no such broker is registered.
+/// The broker keeps its replica assignments, and stays in the ELR because it may hold the last copy
+/// of committed records. An operator can give those up with an unclean election. A broker that
+/// later registers with this ID is assumed to have lost its data, since there is no previous epoch
+/// to compare.
 pub fn decide_unregister_broker(
     cluster: Cluster<'_>,
     broker: BrokerId,

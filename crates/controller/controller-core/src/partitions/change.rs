@@ -1,4 +1,7 @@
-//! One change of one partition: what is asked of it, and everything that follows from that.
+//! Builds a `PartitionChangeRecord`, like Kafka's `PartitionChangeBuilder`.
+//!
+//! The caller sets the target ISR, replicas or exclusions. [`PartitionChange::build`] derives the
+//! consequences: reassignment completion, the ELR, the leader and the leader epoch.
 
 use std::collections::BTreeMap;
 
@@ -11,38 +14,38 @@ use super::invariants::assert_valid_change;
 use super::reassignment::completed;
 use crate::policy::{Cluster, TopicPolicy};
 
-/// What a change record says of the leader when it says nothing; naming the leader, even the same,
-/// begins a new epoch.
+/// The record's `leader` value for no change. Any other value, even the current leader, bumps the
+/// leader epoch.
 const LEADER_UNCHANGED: i32 = -2;
 
-/// A change of one partition in the making. Fields that nobody sets stay as they are recorded.
+/// A builder for one partition change. Fields start with the partition's current values.
 pub(crate) struct PartitionChange<'a> {
     cluster: Cluster<'a>,
     topic: TopicId,
     index: PartitionIndex,
     before: &'a PartitionRegistration,
     policy: TopicPolicy,
-    /// How far the election may go that every change ends with.
+    /// The kind of election that [`PartitionChange::build`] runs.
     pub(crate) election: Election,
     pub(crate) in_sync: Vec<BrokerId>,
     pub(crate) replicas: Vec<BrokerId>,
     pub(crate) adding_replicas: Vec<BrokerId>,
     pub(crate) removing_replicas: Vec<BrokerId>,
     pub(crate) leader_recovery_state: LeaderRecoveryState,
-    /// Brokers that may not lead, whatever the image says of them.
+    /// Brokers that must not be elected, regardless of the metadata image.
+    // RENAME not_leading excluded_leaders
     pub(crate) not_leading: Vec<BrokerId>,
-    /// Brokers that may have lost what they acknowledged: they leave the eligible leaders too, and
-    /// may not lead.
+    /// Brokers that may have lost acknowledged records. They leave the ELR and cannot be elected.
     pub(crate) lost_data: Vec<BrokerId>,
-    /// A broker whose unfencing is part of the same decision.
+    /// A broker that the same decision unfences.
     pub(crate) returning: Option<BrokerId>,
-    /// Directories that replicas were found in.
+    /// Log directories that brokers have reported for their replicas.
     pub(crate) directories: BTreeMap<BrokerId, DirectoryId>,
     eligible_leaders: Vec<BrokerId>,
 }
 
 impl<'a> PartitionChange<'a> {
-    /// No change yet. The election may go as far as the topic allows.
+    /// Starts an empty change. Unclean election is enabled if the topic allows it.
     pub(crate) fn new(
         cluster: Cluster<'a>,
         policy: TopicPolicy,
@@ -74,11 +77,11 @@ impl<'a> PartitionChange<'a> {
         }
     }
 
-    /// The record that makes the change; `None` when nothing changes.
+    /// Returns the change record, or `None` if nothing changes.
     ///
-    /// The order matters: a reassignment that can complete does so first, since it decides who is
-    /// in sync; then who is eligible; then who leads, from those sets; an unclean leader empties
-    /// them again.
+    /// The order matters. A reassignment completes first, because that changes the ISR. The ELR is
+    /// derived from the ISR, and the leader is elected from both. An unclean election then resets
+    /// both sets.
     pub(crate) fn build(mut self) -> Option<PartitionChangeRecord> {
         self.complete_reassignment();
         self.update_eligible_leaders();
@@ -88,7 +91,8 @@ impl<'a> PartitionChange<'a> {
             ..Default::default()
         };
         self.elect(&mut record);
-        // An eligible leader may be all that it takes to commit again. Without the feature nobody is eligible beside a leader.
+        // Electing an ELR member may satisfy the minimum ISR again. With ELR disabled, a partition
+        // with a non-empty ISR has no ELR.
         let enabled = self.cluster.image.eligible_leader_replicas_enabled();
         if self.in_sync.len() >= self.effective_min_in_sync()
             || (!enabled && !self.in_sync.is_empty())
@@ -115,7 +119,7 @@ impl<'a> PartitionChange<'a> {
 
     fn assert_invariants(&self, record: &PartitionChangeRecord) {
         let after = self.before.changed(record);
-        let after = after.expect("a change has a directory for each replica");
+        let after = after.expect("the change has a directory for each replica");
         let is_active = |broker| self.cluster.may_host_leader(broker, None, self.returning);
         assert_valid_change(self.before, &after, is_active, &self.lost_data);
     }
@@ -128,7 +132,7 @@ impl<'a> PartitionChange<'a> {
             &self.in_sync,
             self.cluster.settings.reassignment_waits_for_all,
         );
-        // The replicas that go may be the ones that it takes to commit.
+        // Do not complete if removing replicas would shrink the ISR below the minimum.
         let min_in_sync = self.policy.min_in_sync_replicas;
         let suffice = |replicas: &[BrokerId], in_sync: &[BrokerId]| {
             in_sync.len() >= min_in_sync.min(replicas.len()) || in_sync.len() == self.in_sync.len()
@@ -143,14 +147,17 @@ impl<'a> PartitionChange<'a> {
         }
     }
 
-    /// How many replicas must be in sync for a record to be committed.
+    /// Returns the minimum ISR size for committing records, capped at the number of replicas.
     fn effective_min_in_sync(&self) -> usize {
         self.policy.min_in_sync_replicas.min(self.replicas.len())
     }
 
-    /// KIP-966: while too few are in sync nothing is committed, so a replica that leaves the in-sync set
-    /// then still holds everything that ever was, unless it lost its disk's unflushed part. Where the feature was disabled while
-    /// nobody was in sync, nothing has been committed since: who was eligible then stays so until somebody leads.
+    /// Updates the ELR (KIP-966). Nothing is committed while the ISR is below its minimum size, so
+    /// a replica that leaves it then still has all committed records, unless it loses unflushed
+    /// data.
+    ///
+    /// If the feature was disabled while the ISR was empty, nothing has been committed since. The
+    /// ELR then remains valid until a leader is elected.
     fn update_eligible_leaders(&mut self) {
         let counts =
             self.cluster.image.eligible_leader_replicas_enabled() || self.before.in_sync.is_empty();
@@ -169,7 +176,7 @@ impl<'a> PartitionChange<'a> {
         });
     }
 
-    /// The directory that a replica was found in, or else the one that is recorded.
+    /// Returns the replica's newly reported log directory, or else the recorded one.
     fn directory(&self, replica: BrokerId) -> Option<DirectoryId> {
         let found = self.directories.get(&replica).copied();
         found.or_else(|| self.before.directory(replica))
@@ -195,7 +202,8 @@ impl<'a> PartitionChange<'a> {
         if elected.leader != self.before.leader {
             record.leader = elected.leader.0;
             if elected.unclean {
-                // Nobody else can be called in sync: the leader may lack what they have.
+                // The new leader may lack records that other replicas have, so it is alone in the
+                // ISR.
                 self.in_sync = vec![elected.leader];
                 self.eligible_leaders.clear();
                 self.leader_recovery_state = LeaderRecoveryState::Recovering;
@@ -210,24 +218,26 @@ impl<'a> PartitionChange<'a> {
             .iter()
             .any(|replica| !self.replicas.contains(replica))
         {
-            // A replica that was removed must not go on fetching as one: a new epoch tells it and
-            // the leader.
+            // Bump the leader epoch so that a removed replica stops fetching as a follower.
             record.leader = self.before.leader.0;
         }
     }
 
+    // RENAME set_sets set_isr_and_elr
     fn set_sets(&self, record: &mut PartitionChangeRecord) {
         let enabled = self.cluster.image.eligible_leader_replicas_enabled();
         if self.eligible_leaders != self.before.eligible_leaders {
             record.eligible_leader_replicas = Some(numbers(&self.eligible_leaders));
         }
-        // Without eligible leaders the last member stays in sync, or nobody could ever lead again.
+        // With ELR disabled, the last member must stay in the ISR, or no leader could ever be
+        // elected.
         if self.in_sync != self.before.in_sync && (enabled || !self.in_sync.is_empty()) {
             record.isr = Some(numbers(&self.in_sync));
         }
     }
 
-    /// Remembers who led when nobody can any more, and forgets it when somebody does.
+    /// Records the last leader when the partition becomes leaderless, and clears it after an
+    /// election.
     fn set_last_known_leader(&self, record: &mut PartitionChangeRecord) {
         let known = !self.before.last_known_eligible_leaders.is_empty();
         if record.leader == BrokerId::NONE.0 && !known && self.before.has_leader() {
@@ -260,12 +270,13 @@ impl<'a> PartitionChange<'a> {
     }
 }
 
-/// Whether a record begins a new leadership, and whose.
+/// Returns the leader if the record starts a new leader epoch.
 pub(crate) fn new_leader(record: &PartitionChangeRecord) -> Option<BrokerId> {
     (record.leader != LEADER_UNCHANGED).then_some(BrokerId(record.leader))
 }
 
-/// Broker ids as records hold them.
+/// Converts broker IDs to their record representation.
+// RENAME numbers raw_ids
 pub(crate) fn numbers(ids: &[BrokerId]) -> Vec<i32> {
     ids.iter().map(|id| id.0).collect()
 }

@@ -1,10 +1,11 @@
-//! Partitions whose followers cannot reach a leader that is alive.
+//! Handles partitions whose followers cannot reach a live leader.
 //!
 //! Such followers leave the ISR if `min.insync.replicas` members remain. Otherwise one of them
-//! takes over, provided that enough replicas may reach it. The old leader leaves the ISR, and
-//! is not elected again while too many replicas report it as unreachable.
+//! takes over, provided that enough replicas can reach it. The old leader leaves the ISR and is not
+//! re-elected while too many replicas report it as unreachable.
 //!
-//! A transaction coordinator must reach every leader, so it also moves off both ends of a broken link.
+//! A transaction coordinator must reach every leader, so it is also moved away from both ends of a
+//! broken link.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -21,16 +22,17 @@ use crate::policy::Cluster;
 pub enum Suspicion {
     /// Too recent to act on.
     Recent,
-    /// The fault has lasted, and both brokers have sent heartbeats during it.
+    /// The failure has persisted, and both brokers have sent heartbeats since it began.
     Confirmed,
 }
 
-/// What the brokers report about their links.
+/// The brokers' reports of unreachable peers.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Connectivity {
-    /// The brokers that have sent a heartbeat recently, each with the brokers that it cannot reach.
+    /// Maps each broker with a recent heartbeat to the brokers that it cannot reach.
     pub reports: BTreeMap<BrokerId, BTreeMap<BrokerId, Suspicion>>,
-    /// The brokers that a member of the ELR may replace, because they lack only recent records.
+    /// Leaders that an ELR member may replace, because the ELR lacks only recent records.
+    // RENAME yielding_to_elr replaceable_by_elr
     pub yielding_to_elr: BTreeSet<BrokerId>,
 }
 
@@ -43,12 +45,13 @@ impl Connectivity {
         self.reports.get(&from)?.get(&to).copied()
     }
 
-    /// Whether `from` reports that it cannot reach `to`.
+    /// Returns whether `from` reports that it cannot reach `to`.
+    // RENAME is_cut is_unreachable
     pub(super) fn is_cut(&self, from: BrokerId, to: BrokerId) -> bool {
         self.suspicion(from, to).is_some()
     }
 
-    /// The reports about the links between `broker` and the other live brokers, in both directions.
+    /// Returns the reports about links between `broker` and other live brokers, in both directions.
     fn broken_links(&self, broker: BrokerId) -> impl Iterator<Item = Suspicion> {
         let others = self.reports.keys().filter(move |_| self.is_alive(broker));
         let both_ways = move |&other| [(broker, other), (other, broker)];
@@ -56,12 +59,12 @@ impl Connectivity {
         links.filter_map(|(from, to)| self.suspicion(from, to))
     }
 
-    /// Whether `broker` would be a transaction coordinator that cannot reach some leaders.
+    /// Returns whether `broker` would be a transaction coordinator that cannot reach some leaders.
     pub(super) fn is_unfit_coordinator(&self, topic: &Topic, broker: BrokerId) -> bool {
         topic.name.as_str() == TRANSACTION_STATE && self.broken_links(broker).next().is_some()
     }
 
-    /// The replicas that may replace the leader if they cannot reach it.
+    /// Returns the replicas that may replace the leader if they cannot reach it.
     fn candidates<'a>(&self, partition: &'a PartitionRegistration) -> &'a [BrokerId] {
         let leader = partition.leader;
         match partition.in_sync == [leader] && self.yielding_to_elr.contains(&leader) {
@@ -71,12 +74,13 @@ impl Connectivity {
     }
 }
 
-/// The number of partitions that a decision changes.
+/// Counts of the partitions that a connectivity decision changed.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+// RENAME Rerouted ConnectivityChanges
 pub struct Rerouted {
-    /// Followers were removed from the ISR.
+    /// Partitions whose ISR was shrunk.
     pub shrunk: usize,
-    /// The leadership was transferred.
+    /// Partitions whose leadership was transferred.
     pub transferred: usize,
 }
 
@@ -87,8 +91,8 @@ enum Remedy {
     MoveCoordinatorTo(BrokerId),
 }
 
-/// Changes the partitions that depend on `follower` although it cannot reach their leader, and
-/// moves the transaction coordinators that a broken link affects.
+/// Repairs the partitions that depend on `follower` although it cannot reach their leader, and
+/// moves transaction coordinators away from broken links.
 pub fn decide_unreachable_leaders(
     cluster: Cluster<'_>,
     connectivity: &Connectivity,
@@ -180,7 +184,7 @@ fn choose_remedy(
         .copied()
         .filter(is_cut_member)
         .collect();
-    // The reports of one fault arrive at different times, and are decided together.
+    // Reports of one failure arrive at different times. Wait, so that they are handled together.
     if cut
         .iter()
         .any(|&id| connectivity.suspicion(id, leader) == Some(Suspicion::Recent))
@@ -198,7 +202,7 @@ fn choose_remedy(
     if are_enough(&partition.in_sync, &reaches_leader) {
         return Some(Remedy::RemoveFollowers(cut));
     }
-    // A replica outside the ISR can catch up with this leader as well as with a successor.
+    // Replicas outside the ISR can catch up with this leader just as well as with a new one.
     if are_enough(&partition.replicas, &reaches_leader) {
         return None;
     }

@@ -1,7 +1,6 @@
-//! Elections that somebody asks for (KIP-460).
+//! Leader elections requested by an administrator (KIP-460).
 
 use std::collections::BTreeMap;
-use std::fmt;
 
 use metadata::{PartitionRegistration, Record, Topic};
 use types::PartitionIndex;
@@ -11,72 +10,51 @@ use super::election::Election;
 use crate::decision::Decision;
 use crate::policy::Cluster;
 
-/// Which leader is wanted.
+/// The election type of an ElectLeaders request.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum ElectionType {
-    /// The first replica.
+    /// Elect the first replica.
     Preferred,
-    /// Any, where there is none: also one that may lack committed records, whatever the topic's
-    /// configuration says.
+    /// Elect any live replica of a leaderless partition, even if it lacks committed records and the
+    /// topic disallows unclean elections.
     Unclean,
 }
 
-/// One partition to elect a leader for.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct ElectionTarget {
-    /// The topic's name; any text.
+    /// Topic name, not yet validated.
     pub topic: String,
-    /// The partition.
     pub partition: PartitionIndex,
 }
 
-/// Which partitions are meant.
+/// The partitions of an ElectLeaders request.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum PartitionsToElect {
-    /// All; those that need no election are left out of the answer.
+    /// All partitions. The response omits those that need no election.
     All,
-    /// These.
+    // RENAME These Listed
     These(Vec<ElectionTarget>),
 }
 
-/// Why no leader was elected.
-#[derive(Clone, PartialEq, Eq, Debug)]
+/// The reason why no leader was elected.
+#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum ElectLeaderError {
-    /// There is no such topic.
+    #[error("No such topic as {0}")]
     UnknownTopic(String),
-    /// There is no such partition.
+    #[error("No such partition as {}-{}", .0.topic, .0.partition)]
     UnknownPartition(ElectionTarget),
-    /// The first replica leads, or, for an unclean election, anybody does.
+    /// The preferred replica already leads or, for an unclean election, the partition has a leader.
+    #[error("Leader election not needed for topic partition.")]
     NotNeeded,
-    /// The first replica is not in sync, or not up.
+    /// The preferred replica is offline or not in the ISR.
+    #[error("The preferred leader was not available.")]
     PreferredLeaderNotAvailable,
-    /// No replica is up.
+    /// All replicas are offline.
+    #[error("Eligible topic partition leaders are not available.")]
     EligibleLeadersNotAvailable,
 }
 
-impl fmt::Display for ElectLeaderError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::UnknownTopic(topic) => write!(f, "No such topic as {topic}"),
-            Self::UnknownPartition(target) => write!(
-                f,
-                "No such partition as {}-{}",
-                target.topic, target.partition
-            ),
-            Self::NotNeeded => f.write_str("Leader election not needed for topic partition."),
-            Self::PreferredLeaderNotAvailable => {
-                f.write_str("The preferred leader was not available.")
-            }
-            Self::EligibleLeadersNotAvailable => {
-                f.write_str("Eligible topic partition leaders are not available.")
-            }
-        }
-    }
-}
-
-impl std::error::Error for ElectLeaderError {}
-
-/// Elects leaders where that is asked for and possible: one answer for each partition.
+/// Handles ElectLeaders, returning one result per partition.
 pub fn decide_elect_leaders(
     cluster: Cluster<'_>,
     election: ElectionType,
@@ -103,7 +81,7 @@ pub fn decide_elect_leaders(
         }
         PartitionsToElect::These(targets) => {
             for target in targets {
-                // A partition that is named twice is elected for once.
+                // Skip duplicate partitions.
                 if !answers.contains_key(target) {
                     let answer = elect_target(cluster, election, target, &mut records);
                     answers.insert(target.clone(), answer);

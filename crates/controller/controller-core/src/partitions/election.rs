@@ -1,47 +1,51 @@
-//! Who leads a partition.
+//! The rules for choosing a partition's leader.
 
 use types::BrokerId;
 
-/// How far an election may go.
+/// An election strategy.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Election {
-    /// The first replica if it may lead, else the current leader, else any that may.
+    /// Tries the preferred replica, then the current leader, then any electable replica.
     Preferred,
-    /// The current leader, else any replica that may.
+    /// Tries the current leader, then any electable replica.
     Online,
-    /// As online; if nobody may lead, the first replica that is up, whatever it lacks.
+    /// Like `Online`, but falls back to a live replica that may lack committed records.
     Unclean,
-    /// As online; if the ISR and the ELR are empty, the replica that unclean recovery chose.
+    /// Like `Online`, but elects the replica chosen by unclean recovery if the ISR and ELR are
+    /// empty.
     Recovered(BrokerId),
 }
 
-/// What an election looks at: the sets as they are about to be, not as they are recorded.
+/// The inputs of an election. The sets already include the pending change.
 pub(crate) struct Candidates<'a> {
     pub(crate) replicas: &'a [BrokerId],
     pub(crate) in_sync: &'a [BrokerId],
     pub(crate) eligible_leaders: &'a [BrokerId],
-    /// The recorded list: it names who led last only while nobody leads.
+    /// The recorded value, which holds the last leader only while the partition is leaderless.
     pub(crate) last_known_eligible_leaders: &'a [BrokerId],
-    /// Who leads now.
+    /// The current leader.
     pub(crate) leader: BrokerId,
-    /// Whether a replica's broker and directory are up.
+    /// Returns whether a replica's broker and log directory are online.
     pub(crate) is_up: &'a dyn Fn(BrokerId) -> bool,
 }
 
-/// Whom an election chose.
+/// The result of an election.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+// RENAME Elected ElectionResult
 pub(crate) struct Elected {
-    /// The leader; [`BrokerId::NONE`] when nobody may lead.
+    /// The new leader, or [`BrokerId::NONE`] if no replica is electable.
     pub(crate) leader: BrokerId,
-    /// Whether it may lack committed records.
+    /// Whether the leader may lack committed records.
     pub(crate) unclean: bool,
 }
 
 impl Candidates<'_> {
-    /// Chooses. A replica may lead if it is up and in sync, or, when no replica is in sync,
-    /// eligible (KIP-966). When both sets are empty and the last known leader is up, the
-    /// election is unclean and waits for [`super::recovery`] to compare the logs, unless there is
-    /// only one replica or unclean elections are allowed.
+    /// Chooses a leader. A replica is electable if it is online and in the ISR, or in the ELR while
+    /// the ISR is empty (KIP-966).
+    ///
+    /// If both sets are empty and the last known leader is online, the election is unclean. It then
+    /// waits for [`super::recovery`] to compare the logs, unless there is only one replica or
+    /// unclean elections are allowed.
     pub(crate) fn elect(&self, election: Election) -> Elected {
         let clean = |leader| Elected {
             leader,
@@ -87,7 +91,7 @@ impl Candidates<'_> {
         let nobody_else = self.in_sync.is_empty() && self.eligible_leaders.is_empty();
         match self.last_known_eligible_leaders {
             [last] if nobody_else && (self.is_up)(*last) => {
-                // It may have been reassigned away since.
+                // The last leader may have been removed by a reassignment.
                 self.replicas.contains(last).then_some(*last)
             }
             _ => None,

@@ -1,7 +1,7 @@
-//! Assertions on the partition states that the controller decides.
+//! Assertions on the partition states that the controller produces.
 //!
-//! Stored metadata may come from Kafka, an older release or ZooKeeper, and may break these rules.
-//! A decision must only not break them for a partition that satisfied them.
+//! Stored metadata may come from Kafka, an older release or ZooKeeper, and may already violate
+//! these invariants. Changes are therefore checked only for partitions that satisfied them.
 
 use metadata::{LeaderRecoveryState, PartitionRegistration};
 use types::BrokerId;
@@ -13,7 +13,7 @@ pub(crate) fn assert_consistent(partition: &PartitionRegistration) {
     }
 }
 
-/// Panics if a change of a consistent partition breaks a rule.
+/// Panics if a change to a consistent partition violates an invariant.
 ///
 /// `is_active` returns whether a broker is unfenced and not shutting down after the decision.
 /// `lost_data` lists the replicas that may have lost acknowledged records.
@@ -103,7 +103,8 @@ fn broken_change_rule(
             "a new leader is on an active broker",
         ),
         (
-            // Without the ELR feature a cancelled reassignment may leave an offline replica there.
+            // With ELR disabled, a cancelled reassignment may leave an offline replica in the ISR
+            // of a leaderless partition.
             !after.has_leader() || joining.all(|&id| is_active(id)),
             "a new ISR member is on an active broker",
         ),
@@ -154,14 +155,14 @@ mod tests {
 
     #[test]
     #[should_panic(expected = "the ISR and the ELR are disjoint")]
-    fn change_that_introduces_an_inconsistency_panics() {
+    fn inconsistent_change_panics() {
         let (before, after) = (partition(0, 1, &[1, 2], &[]), partition(1, 1, &[1], &[1]));
         assert_valid_change(&before, &after, |_| true, &[]);
     }
 
     #[test]
     #[should_panic(expected = "a new leader is on an active broker")]
-    fn election_of_a_fenced_broker_panics() {
+    fn electing_fenced_broker_panics() {
         let (before, after) = (partition(0, 1, &[1, 2], &[]), partition(1, 2, &[2], &[]));
         assert_valid_change(&before, &after, |_| false, &[]);
     }

@@ -1,4 +1,4 @@
-//! What a leader proposes for its in-sync set (KIP-497), and what of it is decided.
+//! Validates and applies the ISR changes that leaders send in AlterPartition requests (KIP-497).
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -11,64 +11,59 @@ use crate::brokers::{StaleBrokerEpoch, check_broker_epoch};
 use crate::decision::Decision;
 use crate::policy::Cluster;
 
-/// What the leader of one partition proposes.
+/// A leader's proposed ISR for one partition.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct IsrProposal {
-    /// The partition's topic.
     pub topic: TopicId,
-    /// The partition.
     pub partition: PartitionIndex,
-    /// The leadership under which it is proposed.
+    /// The leader epoch on which the proposal is based.
     pub leader_epoch: LeaderEpoch,
-    /// The state of the partition that it is proposed for.
+    /// The partition epoch on which the proposal is based.
     pub partition_epoch: PartitionEpoch,
-    /// The proposed set, each member with the epoch under which it was seen to be in sync
-    /// (KIP-903); [`BrokerEpoch::NONE`] where that is not known.
+    /// The proposed ISR, with the broker epoch under which each member was in sync (KIP-903), or
+    /// [`BrokerEpoch::NONE`] if unknown.
     pub in_sync: Vec<(BrokerId, BrokerEpoch)>,
     /// Whether the leader has recovered from an unclean election.
     pub leader_recovery_state: LeaderRecoveryState,
 }
 
-/// Why a proposal is not applied. Except for [`AlterPartitionError::NewLeaderElected`] nothing is
-/// recorded.
+/// The reason why a proposal failed. No record is written, except for
+/// [`AlterPartitionError::NewLeaderElected`].
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum AlterPartitionError {
-    /// No topic has that id.
     UnknownTopic(TopicId),
-    /// The topic has no such partition.
     UnknownPartition(PartitionIndex),
-    /// The leader has seen a later state than this controller: another one must have decided since.
+    /// The leader has newer epochs than this controller, so another controller must be active.
     ControllerIsBehind,
-    /// The leadership has ended.
+    /// The proposal's leader epoch is stale.
     FencedLeaderEpoch {
-        /// The leadership that stands.
         current: LeaderEpoch,
     },
-    /// Another broker leads.
+    /// The sender is not the partition's leader.
     NotLeader {
-        /// Who leads.
         leader: BrokerId,
     },
-    /// The partition has changed since.
+    /// The partition has changed since the proposal was made.
     StalePartitionEpoch {
-        /// Its epoch now.
         current: PartitionEpoch,
     },
-    /// A member is no replica, or is named twice.
+    /// The ISR contains a duplicate or a broker that is not a replica.
+    // RENAME NotReplicas InvalidIsrMembers
     NotReplicas,
-    /// The leader leaves itself out.
+    /// The ISR does not contain the leader.
+    // RENAME WithoutLeader LeaderNotInIsr
     WithoutLeader,
-    /// A leader that is still recovering has nobody in sync but itself.
+    /// A recovering leader must be the only ISR member.
     RecoveringWithOthers,
-    /// A leader that has recovered cannot become recovering.
+    /// A recovered leader cannot return to the recovering state.
+    // RENAME RecoveryTakenBack RecoveryStateRegressed
     RecoveryTakenBack,
-    /// A member is not registered, fenced, about to stop, or was seen in sync before it registered
-    /// again. The proposal was not applied and never will be.
+    /// A member is unregistered, fenced, shutting down or listed with a stale broker epoch. The
+    /// proposal will never be applied.
     IneligibleReplicas(Vec<(BrokerId, &'static str)>),
-    /// The proposal completed a reassignment, which moved the leadership: it **is** recorded, and
-    /// the leader must wait for it.
+    /// The proposal completed a reassignment, which moved the leadership. The change **is**
+    /// recorded, and the old leader must wait for the new metadata.
     NewLeaderElected {
-        /// Who leads now.
         leader: BrokerId,
     },
 }
@@ -79,7 +74,7 @@ impl fmt::Display for AlterPartitionError {
             Self::UnknownTopic(id) => write!(f, "No topic has the id {id}."),
             Self::UnknownPartition(index) => write!(f, "The topic has no partition {index}."),
             Self::ControllerIsBehind => f.write_str(
-                "The epochs are above this controller's, which is not the active one any more.",
+                "The request has newer epochs than this controller, which is no longer active.",
             ),
             Self::FencedLeaderEpoch { current } => {
                 write!(f, "The current leader epoch is {current}.")
@@ -89,7 +84,7 @@ impl fmt::Display for AlterPartitionError {
                 write!(f, "The current partition epoch is {current}.")
             }
             Self::NotReplicas => {
-                f.write_str("The ISR names brokers that are not replicas, or one twice.")
+                f.write_str("The ISR contains duplicates or brokers that are not replicas.")
             }
             Self::WithoutLeader => f.write_str("The ISR does not include the leader."),
             Self::RecoveringWithOthers => f.write_str(
@@ -99,7 +94,7 @@ impl fmt::Display for AlterPartitionError {
                 f.write_str("The leader recovery state cannot change from RECOVERED to RECOVERING.")
             }
             Self::IneligibleReplicas(replicas) => {
-                f.write_str("The ISR includes replicas that may not be in it:")?;
+                f.write_str("The ISR includes ineligible replicas:")?;
                 replicas
                     .iter()
                     .try_for_each(|(replica, why)| write!(f, " {replica} ({why})"))
@@ -116,11 +111,8 @@ impl fmt::Display for AlterPartitionError {
 
 impl std::error::Error for AlterPartitionError {}
 
-/// Decides on what one broker proposes for partitions it leads: one answer for each proposal, in
-/// order.
-///
-/// # Errors
-/// When the broker is not registered with that epoch; nothing is decided then.
+/// Handles AlterPartition, returning one result per proposal in request order. The whole request
+/// fails if the broker epoch is stale.
 pub fn decide_alter_partitions(
     cluster: Cluster<'_>,
     broker: BrokerId,
@@ -130,7 +122,7 @@ pub fn decide_alter_partitions(
     check_broker_epoch(cluster.image, broker, broker_epoch)?;
     let mut records = Vec::new();
     let mut answers = Vec::with_capacity(proposals.len());
-    // A second proposal for one partition meets the partition as the first leaves it.
+    // A later proposal for the same partition is validated against the result of the earlier one.
     let mut changed = BTreeMap::<(TopicId, PartitionIndex), PartitionRegistration>::new();
     for proposal in proposals {
         let key = (proposal.topic, proposal.partition);
@@ -149,10 +141,13 @@ pub fn decide_alter_partitions(
     Ok(Decision::in_parts(records, answers))
 }
 
+// RENAME Altered AppliedProposal
 enum Altered {
-    /// The partition as the proposer leads it on.
+    /// The sender is still the leader.
+    // RENAME To SameLeader
     To(PartitionRegistration),
-    /// Another leads now.
+    /// The change elected a different leader.
+    // RENAME Away NewLeader
     Away(PartitionRegistration),
 }
 
@@ -260,6 +255,7 @@ fn check_members(
     }
 }
 
+// RENAME why_ineligible ineligibility_reason
 fn why_ineligible(
     cluster: Cluster<'_>,
     member: BrokerId,

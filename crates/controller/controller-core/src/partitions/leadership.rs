@@ -1,4 +1,4 @@
-//! What the coming and going of a broker means for the partitions it keeps.
+//! Updates ISRs and leaders when a broker goes offline or comes back.
 
 use metadata::{PartitionRegistration, Record};
 use types::BrokerId;
@@ -6,19 +6,22 @@ use types::BrokerId;
 use super::change::PartitionChange;
 use crate::policy::Cluster;
 
-/// A broker that comes or goes.
+/// A change in broker availability.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+// RENAME Passage BrokerTransition
 pub(crate) enum Passage<'a> {
-    /// These stop serving, with their disks as they are: they leave every in-sync set.
+    /// The brokers go offline with their data intact. They leave all ISRs.
+    // RENAME Leaves Offline
     Leaves(&'a [BrokerId]),
-    /// It came back without what it may have acknowledged: it leaves every in-sync and eligible
-    /// set.
+    /// The broker restarted and may have lost acknowledged records. It leaves all ISRs and ELRs.
     LostData(BrokerId),
-    /// It is being unfenced: it may lead what nobody leads.
+    /// The broker is being unfenced and can be elected for leaderless partitions.
+    // RENAME Returns Unfenced
     Returns(BrokerId),
 }
 
 impl Passage<'_> {
+    // RENAME concerns affects
     fn concerns(self, partition: &PartitionRegistration) -> bool {
         match self {
             Self::Leaves(brokers) => partition
@@ -35,7 +38,9 @@ impl Passage<'_> {
     }
 }
 
-/// The changes of all partitions that `passage` concerns, as one list of records.
+/// Appends the change records for all partitions that the transition affects.
+// RENAME change_all update_affected_partitions
+// RENAME passage transition
 pub(crate) fn change_all(cluster: Cluster<'_>, passage: Passage<'_>, records: &mut Vec<Record>) {
     for topic in cluster.image.topics().iter() {
         let mut concerned = topic
@@ -65,7 +70,7 @@ pub(crate) fn change_all(cluster: Cluster<'_>, passage: Passage<'_>, records: &m
     }
 }
 
-/// Whether the broker leads any partition.
+/// Returns whether the broker leads any partition.
 pub(crate) fn leads_any(cluster: Cluster<'_>, broker: BrokerId) -> bool {
     let mut partitions = cluster
         .image

@@ -1,4 +1,4 @@
-//! Partitions: who is in sync, who may lead, who leads, who keeps a copy.
+//! Partition state changes: ISR, ELR, leader election and reassignment.
 
 pub(crate) mod change;
 pub(crate) mod connectivity;

@@ -1,8 +1,7 @@
-//! Moving replicas (KIP-455): first the new ones are added, then, once they are in sync, the old
-//! ones removed.
+//! Partition reassignment (KIP-455). New replicas are added first, and the old ones are removed
+//! once the new ones are in sync.
 
 use std::collections::BTreeMap;
-use std::fmt;
 
 use metadata::{LeaderRecoveryState, PartitionRegistration, Record, Topic};
 use types::{BrokerId, PartitionIndex, TopicName};
@@ -13,72 +12,46 @@ use crate::decision::Decision;
 use crate::policy::Cluster;
 use crate::topics::{AssignmentError, check_assignment};
 
-/// What is wanted of one partition.
+/// The requested reassignment of one partition.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct ReassignmentTarget {
-    /// The topic's name; any text.
+    /// Topic name, not yet validated.
     pub topic: String,
-    /// The partition.
     pub partition: PartitionIndex,
-    /// The replicas that it shall have, preferred leader first; `None` to go back to those it had.
+    /// The target replicas, preferred leader first, or `None` to cancel the reassignment.
     pub replicas: Option<Vec<BrokerId>>,
 }
 
-/// Why a reassignment is not begun or not cancelled.
-#[derive(Clone, PartialEq, Eq, Debug)]
+/// The reason why a reassignment could not be started or cancelled.
+#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum ReassignError {
-    /// There is no such topic.
+    #[error("Unable to find a topic named {0}.")]
     UnknownTopic(String),
-    /// There is no such partition.
+    #[error("Unable to find partition {0}:{1}.")]
     UnknownPartition(String, PartitionIndex),
-    /// There is nothing to cancel.
+    /// There is no reassignment to cancel.
+    #[error("No partition reassignment is in progress.")]
     NoReassignmentInProgress,
-    /// The replicas cannot be those.
+    /// The target replica list is invalid.
+    #[error("{0}")]
     InvalidAssignment(AssignmentError),
-    /// The number of replicas would change, and the request does not allow that.
-    ReplicationFactorChanges {
-        /// How many it has.
-        from: usize,
-        /// How many it would have.
-        to: usize,
-    },
-    /// None of the replicas to go back to is in sync, and the topic does not allow an unclean
-    /// election.
+    /// The replication factor would change, which the request does not allow.
+    #[error("The replication factor is changed from {from} to {to}")]
+    ReplicationFactorChanges { from: usize, to: usize },
+    /// Cancelling requires an unclean election, which the topic does not allow, because none of the
+    /// original replicas is in sync.
+    #[error(
+        "Unable to revert partition assignment for {0}:{1} because it would require an unclean leader election. Set unclean.leader.election.enable=true on the topic to allow it."
+    )]
     WouldBeUnclean(String, PartitionIndex),
 }
 
-impl fmt::Display for ReassignError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::UnknownTopic(topic) => write!(f, "Unable to find a topic named {topic}."),
-            Self::UnknownPartition(topic, index) => {
-                write!(f, "Unable to find partition {topic}:{index}.")
-            }
-            Self::NoReassignmentInProgress => {
-                f.write_str("No partition reassignment is in progress.")
-            }
-            Self::InvalidAssignment(error) => error.fmt(f),
-            Self::ReplicationFactorChanges { from, to } => {
-                write!(f, "The replication factor is changed from {from} to {to}")
-            }
-            Self::WouldBeUnclean(topic, index) => write!(
-                f,
-                "Unable to revert partition assignment for {topic}:{index} because it would require \
-                 an unclean \
-                 leader election. Set unclean.leader.election.enable=true on the topic to allow it."
-            ),
-        }
-    }
-}
-
-impl std::error::Error for ReassignError {}
-
-/// The answers to a list of targets, in order.
+/// One result per target, in request order.
+// RENAME ReassignAnswers ReassignResults
 pub type ReassignAnswers = Vec<Result<(), ReassignError>>;
 
-/// Begins, changes or cancels reassignments: one answer for each target, in order. With
-/// `factor_may_change` false a target must have as many replicas as the partition has without the
-/// reassignment in progress.
+/// Starts, changes or cancels reassignments. Unless `factor_may_change` is set, each target must
+/// keep the replication factor that the partition had before any ongoing reassignment.
 pub fn decide_alter_reassignments(
     cluster: Cluster<'_>,
     targets: &[ReassignmentTarget],
@@ -88,7 +61,7 @@ pub fn decide_alter_reassignments(
     let mut answers = Vec::with_capacity(targets.len());
     let mut seen = BTreeMap::new();
     for (place, target) in targets.iter().enumerate() {
-        // A partition that is named twice gets the last target.
+        // If a partition is listed more than once, the last target wins.
         seen.insert((target.topic.as_str(), target.partition), place);
     }
     for (place, target) in targets.iter().enumerate() {
@@ -126,7 +99,7 @@ fn reassign(
     }
 }
 
-/// How many replicas the partition has apart from the reassignment in progress.
+/// Returns the replication factor, not counting replicas that are being added.
 fn factor_without_reassignment(partition: &PartitionRegistration) -> usize {
     partition
         .replicas
@@ -135,6 +108,7 @@ fn factor_without_reassignment(partition: &PartitionRegistration) -> usize {
         .count()
 }
 
+// RENAME begin start_reassignment
 fn begin(
     cluster: Cluster<'_>,
     topic: &Topic,
@@ -160,11 +134,11 @@ fn begin(
         index,
         partition,
     );
-    // Moving replicas never is a reason to lose records.
+    // A reassignment must never trigger an unclean election.
     change.election = Election::Online;
     change.removing_replicas = difference(current, target);
-    // What an earlier target added stays marked as added, also where it is to go again: cancelling
-    // goes back to the replicas from before the first of them.
+    // Replicas added by an earlier target stay marked as adding, even if they are now to be
+    // removed, so that cancelling restores the original assignment.
     change.adding_replicas.extend(difference(target, current));
     change.adding_replicas.sort_unstable();
     change.replicas = target
@@ -175,6 +149,7 @@ fn begin(
     Ok(change.build().map(Record::from))
 }
 
+// RENAME cancel cancel_reassignment
 fn cancel(
     cluster: Cluster<'_>,
     topic: &Topic,
@@ -200,7 +175,7 @@ fn cancel(
         let error = AssignmentError::Empty;
         return Err(ReassignError::InvalidAssignment(error));
     }
-    // Without the feature those count only that were eligible before nobody was in sync.
+    // With the feature disabled, the ELR is valid only while the ISR is empty.
     let eligible_count =
         cluster.image.eligible_leader_replicas_enabled() || partition.in_sync.is_empty();
     let no_eligible_kept = !eligible_count || kept(&partition.eligible_leaders).is_empty();
@@ -211,7 +186,8 @@ fn cancel(
             return Err(ReassignError::WouldBeUnclean(topic.name.to_string(), index));
         }
         if !cluster.image.eligible_leader_replicas_enabled() {
-            // Somebody has to stay in the set; what it lacks is lost, and it says so.
+            // The ISR cannot be empty, so keep one replica and mark it as recovering, since it may
+            // lack committed records.
             change.in_sync = change.replicas.iter().take(1).copied().collect();
             change.leader_recovery_state = LeaderRecoveryState::Recovering;
         }
@@ -219,8 +195,10 @@ fn cancel(
     Ok(change.build().map(Record::from))
 }
 
-/// The replicas and the in-sync set that a reassignment ends with, if it can end now: every added replica is in sync. Where the
-/// partition gets fewer replicas than before, or with `waits_for_all`, every replica that stays has to be.
+/// Returns the final replicas and ISR if the reassignment can complete, which requires all added
+/// replicas to be in sync. If the replication factor decreases or `waits_for_all` is set, all
+/// remaining replicas must be in sync.
+// RENAME completed completed_assignment
 pub(super) fn completed(
     replicas: &[BrokerId],
     adding: &[BrokerId],
@@ -246,22 +224,17 @@ pub(super) fn completed(
     complete.then_some((replicas, in_sync))
 }
 
-/// One reassignment in progress.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct OngoingReassignment {
-    /// The topic.
     pub topic: TopicName,
-    /// The partition.
     pub partition: PartitionIndex,
-    /// All replicas, those being added and removed among them.
+    /// All replicas, including those being added or removed.
     pub replicas: Vec<BrokerId>,
-    /// Those being added.
     pub adding_replicas: Vec<BrokerId>,
-    /// Those being removed.
     pub removing_replicas: Vec<BrokerId>,
 }
 
-/// The reassignments in progress, by topic and partition: all of them, or those among `partitions`.
+/// Lists the ongoing reassignments among `partitions`, or all of them if it is `None`.
 #[must_use]
 pub fn list_reassignments(
     cluster: Cluster<'_>,

@@ -1,9 +1,9 @@
-//! Unclean recovery (KIP-966): elects the most complete log of a partition whose ISR and ELR are
-//! both empty.
+//! Unclean recovery (KIP-966): elects the replica with the most complete log when a partition's ISR
+//! and ELR are both empty.
 //!
-//! A recovery starts when the last known leader is up. It ends when every replica has reported the
-//! end of its log, or after [`RECOVERY_TIMEOUT`]. Reports are not persisted: brokers repeat them
-//! until the partition has a leader, so a new controller starts over.
+//! A recovery starts when the last known leader is online. It ends when every replica has reported
+//! the end of its log, or after [`RECOVERY_TIMEOUT`]. Reports are not persisted. Brokers repeat
+//! them until the partition has a leader, so a new controller simply starts over.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -21,13 +21,14 @@ use crate::policy::Cluster;
 /// How long a recovery waits for replicas that are down or do not send reports.
 pub const RECOVERY_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// How far a log's epoch may be ahead of the metadata. Each epoch takes one record to skip.
+/// Maximum number of epochs by which a log may be ahead of the metadata. Skipping an epoch costs
+/// one record.
 const EPOCHS_AHEAD_MAX: i32 = 1_000;
 
-/// A broker's report of where its log of a leaderless partition ends.
+/// A broker's report of its log end for a leaderless partition.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct LogReport {
-    /// The registration under which the broker sent the report.
+    /// The broker's epoch when it sent the report.
     pub broker_epoch: BrokerEpoch,
     /// The partition's leader epoch when the log was read.
     pub leader_epoch: LeaderEpoch,
@@ -51,7 +52,8 @@ struct Recovery {
 }
 
 impl Recoveries {
-    /// Whether `record` may start or unblock a recovery. `image` already includes the record.
+    /// Returns whether `record` may start or unblock a recovery. `image` already includes the
+    /// record.
     #[must_use]
     pub fn are_affected_by(record: &Record, image: &Image) -> bool {
         let is_leaderless = |topic, index| {
@@ -102,13 +104,13 @@ impl Recoveries {
             .is_some_and(|recovery| recovery.reports.insert(broker, report) != Some(report))
     }
 
-    /// Whether no recovery is in progress.
+    /// Returns whether no recovery is in progress.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.partitions.is_empty()
     }
 
-    /// The first timeout after `now`; [`Instant::NEVER`] if there is none.
+    /// Returns the first timeout after `now`, or [`Instant::NEVER`] if there is none.
     #[must_use]
     pub fn next_deadline(&self, now: Instant) -> Instant {
         let deadlines = self.partitions.values().map(|recovery| recovery.deadline);
@@ -117,7 +119,7 @@ impl Recoveries {
     }
 }
 
-/// Elects leaders for the recoveries that can end. Stops once it has `records_max` records.
+/// Elects leaders for the recoveries that can complete, stopping after `records_max` records.
 pub fn decide_recoveries(
     cluster: Cluster<'_>,
     recoveries: &Recoveries,
@@ -164,7 +166,7 @@ pub fn decide_recoveries(
 }
 
 impl Recovery {
-    /// The replica to elect; `None` if the recovery has to wait or is obsolete.
+    /// Returns the replica to elect, or `None` if the recovery must wait or is obsolete.
     fn choose_leader(
         &self,
         cluster: Cluster<'_>,
@@ -185,7 +187,7 @@ impl Recovery {
             }
             return most_complete(reports, last_leader).filter(|&replica| is_up(replica));
         }
-        // Without its report, no other log is known to be longer than the last leader's.
+        // Without the last leader's report, no other log is known to be longer than its own.
         if self.current_report(cluster, last_leader).is_none() {
             return Some(last_leader);
         }
@@ -193,7 +195,7 @@ impl Recovery {
         most_complete(reports, last_leader)
     }
 
-    /// The broker's report, unless it has registered again since and may have lost records.
+    /// Returns the broker's report, unless it has since registered again and may have lost records.
     fn current_report(&self, cluster: Cluster<'_>, broker: BrokerId) -> Option<LogReport> {
         let epoch = cluster.image.broker(broker)?.epoch;
         let report = self.reports.get(&broker).copied();
@@ -201,8 +203,8 @@ impl Recovery {
     }
 }
 
-/// The replica with the highest last epoch, then the highest end offset. Ties go to a log with
-/// records, then to the last leader, then to the first replica.
+/// Returns the replica with the highest last epoch, then the highest end offset. Ties go to a
+/// non-empty log, then to the last leader, then to the first replica.
 fn most_complete(
     mut reports: Vec<(BrokerId, LogReport)>,
     last_leader: BrokerId,
@@ -226,8 +228,8 @@ fn most_complete(
     best.map(|(replica, _)| *replica)
 }
 
-/// The last known leader of a partition that needs a recovery, if that replica is up. A recovery
-/// continues if the ELR feature is disabled, because nothing else could fill the empty ISR.
+/// Returns the last known leader if the partition needs a recovery and that replica is online.
+/// Recovery also runs with ELR disabled, because nothing else could refill the empty ISR.
 fn available_last_leader(
     cluster: Cluster<'_>,
     partition: &PartitionRegistration,

@@ -1,5 +1,4 @@
-//! Elections that nobody asks for: preferred leaders restored, and leaders found for partitions
-//! without one.
+//! Automatic elections, which restore preferred leaders and find leaders for leaderless partitions.
 
 use metadata::Record;
 
@@ -9,17 +8,19 @@ use super::election::Election;
 use crate::decision::Decision;
 use crate::policy::Cluster;
 
-/// What a sweep over the partitions did.
+/// The result of one pass over all partitions.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+// RENAME Swept SweepOutcome
 pub struct Swept {
-    /// How many leaders it elected.
+    /// Number of leaders elected.
     pub elected: usize,
-    /// Whether it stopped at its limit: there may be more to elect.
+    /// Whether the pass stopped at its limit, so that more elections may be needed.
     pub more: bool,
 }
 
-/// Gives leadership back to first replicas that are in sync and up, for at most `elections_max`
-/// partitions (`auto.leader.rebalance.enable`). Skips a replica that another one cannot reach.
+/// Moves leadership back to preferred replicas that are online and in sync, for at most
+/// `elections_max` partitions (`auto.leader.rebalance.enable`). Skips a preferred replica that
+/// another replica cannot reach.
 pub fn decide_preferred_leaders(
     cluster: Cluster<'_>,
     connectivity: &Connectivity,
@@ -28,9 +29,9 @@ pub fn decide_preferred_leaders(
     sweep(cluster, elections_max, Need::PreferredLeader(connectivity))
 }
 
-/// Finds leaders for partitions that have none, as far as each topic allows, for at most
-/// `elections_max` of them. A controller that takes over does this once: the one before it may have
-/// stopped between a broker's return and its elections.
+/// Elects leaders for at most `elections_max` leaderless partitions, as far as each topic's
+/// settings allow. A new controller runs this once, because its predecessor may have failed between
+/// unfencing a broker and electing it.
 pub fn decide_leaders_for_leaderless(
     cluster: Cluster<'_>,
     elections_max: usize,
@@ -39,6 +40,7 @@ pub fn decide_leaders_for_leaderless(
 }
 
 #[derive(Clone, Copy)]
+// RENAME Need SweepGoal
 enum Need<'a> {
     PreferredLeader(&'a Connectivity),
     AnyLeader,

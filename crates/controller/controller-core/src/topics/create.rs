@@ -1,7 +1,6 @@
-//! Creating topics.
+//! Topic creation.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fmt;
 use std::sync::Arc;
 
 use metadata::records::{ConfigRecord, TopicRecord};
@@ -14,168 +13,113 @@ use super::{AssignmentError, check_assignment, new_partition, partition_records}
 use crate::decision::Decision;
 use crate::policy::{Cluster, MIN_IN_SYNC_REPLICAS, MIN_IN_SYNC_REPLICAS_DEFAULT};
 
-/// The most partitions that one request may create.
+/// Maximum number of partitions that one request may create.
 pub const PARTITIONS_PER_REQUEST_MAX: usize = 10_000;
 
-/// What a topic with that many replicas or more gets as its own `min.insync.replicas` when nothing
-/// sets it: one broker may then die, and no acknowledged record is on one broker only.
+/// Topics with at least this many replicas get their own `min.insync.replicas` if it is not set
+/// anywhere. They then tolerate one broker failure and never acknowledge a record that only one
+/// broker has.
+// RENAME FACTOR_WITH_SAFE_MINIMUM SAFE_MIN_ISR_REPLICATION_FACTOR
 const FACTOR_WITH_SAFE_MINIMUM: usize = 3;
+// RENAME SAFE_MINIMUM SAFE_MIN_ISR
 const SAFE_MINIMUM: &str = "2";
 
-/// A topic that is wanted.
+/// One topic of a CreateTopics request.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct NewTopic {
-    /// Its name; any text.
+    /// Topic name, not yet validated.
     pub name: String,
-    /// The id that it gets: random, and never used before ([`crate::random_topic_id`]).
+    /// A random, previously unused ID from [`crate::random_topic_id`].
     pub id: TopicId,
-    /// How many partitions; `None` for `num.partitions`, or with `assignments`.
+    /// `None` to use `num.partitions` or `assignments`.
     pub partition_count: Option<i32>,
-    /// How many replicas of each; `None` for `default.replication.factor`, or with `assignments`.
+    /// `None` to use `default.replication.factor` or `assignments`.
     pub replication_factor: Option<i16>,
-    /// The replicas of each partition, if the client chose them.
+    /// The manual replica assignment, or empty for automatic placement.
     pub assignments: Vec<(PartitionIndex, Vec<BrokerId>)>,
-    /// Its configuration.
     pub configs: Vec<(String, Option<String>)>,
-    /// Where its placement begins: any number, another for each topic.
+    /// Random seed for replica placement. It should differ between topics.
     pub seed: u64,
 }
 
-/// A topic that will exist.
+/// A topic that exists once the decision is committed.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct CreatedTopic {
-    /// Its name.
     pub name: TopicName,
-    /// Its id.
     pub id: TopicId,
-    /// How many partitions it has.
     pub partition_count: usize,
-    /// How many replicas each has.
     pub replication_factor: usize,
-    /// Its own configuration, with what was added to what the client asked for.
+    /// The topic's own configuration, including values added by the controller.
     pub config: Config,
 }
 
-/// Why a topic is not created.
-#[derive(Clone, PartialEq, Eq, Debug)]
+/// The reason why a topic could not be created.
+#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum CreateTopicError {
-    /// Its name cannot be one.
+    #[error("{0}")]
     InvalidName(TopicNameError),
-    /// Its metrics could not be distinguished from those of another topic: dots and underscores count as the
-    /// same.
-    NameCollides {
-        /// The topic.
-        name: String,
-        /// The other.
-        existing: String,
-    },
-    /// It exists.
+    /// The name collides with another topic in metrics, where dots and underscores are equivalent.
+    #[error("Topic '{name}' collides with existing topic: {existing}")]
+    NameCollides { name: String, existing: String },
+    #[error("Topic '{0}' already exists.")]
     AlreadyExists(String),
-    /// The request names it twice.
+    /// The request lists the topic more than once.
+    #[error("Duplicate topic name: '{0}' is in the request more than once.")]
+    // RENAME NamedTwice DuplicateTopic
     NamedTwice(String),
-    /// Both assignments and a number that they already say.
+    /// The request has both a manual assignment and the named count.
+    #[error("A manual partition assignment was specified, but {0} was not set to -1.")]
+    // RENAME AssignmentsAndNumber AssignmentWithCount
     AssignmentsAndNumber(&'static str),
-    /// The assignments are not those of partitions from zero up.
+    /// The assigned partitions are not numbered consecutively from zero.
+    #[error("partitions should be a consecutive 0-based integer sequence")]
     PartitionsNotConsecutive,
-    /// One partition is assigned twice.
+    /// The partition is assigned more than once.
+    #[error("Found multiple manual partition assignments for partition {0}")]
+    // RENAME PartitionTwice DuplicatePartition
     PartitionTwice(PartitionIndex),
-    /// One assignment cannot be.
+    #[error("{0}")]
     InvalidAssignment(AssignmentError),
-    /// None of the brokers assigned to a partition is in service.
+    /// All brokers assigned to the partition are fenced or shutting down.
+    #[error(
+        "All brokers specified in the manual partition assignment for partition {0} are fenced or in controlled shutdown."
+    )]
     AssignedBrokersFenced(PartitionIndex),
-    /// The number of partitions is zero or less.
+    /// The partition count is not positive.
+    #[error(
+        "Number of partitions was set to an invalid non-positive value: {0}. Set it to 1 or more, or to -1 for num.partitions."
+    )]
     InvalidPartitionCount(i32),
-    /// The number of replicas is zero or less.
+    /// The replication factor is not positive.
+    #[error(
+        "Replication factor must be larger than 0, or -1 to use the default value (default.replication.factor); it is {0}."
+    )]
     InvalidReplicationFactor(i16),
-    /// That many replicas cannot be placed.
+    /// Automatic replica placement failed.
+    #[error("Unable to replicate the partition {factor} time(s): {reason}")]
     CannotPlace {
-        /// How many replicas are wanted.
         factor: usize,
-        /// Why not.
-        why: PlacementError,
+        reason: PlacementError,
     },
-    /// The request creates more partitions than [`PARTITIONS_PER_REQUEST_MAX`].
+    /// The request exceeds [`PARTITIONS_PER_REQUEST_MAX`].
+    #[error(
+        "Excessively large number of partitions per request: {0} are above the limit of {PARTITIONS_PER_REQUEST_MAX}. Create the topics in several requests."
+    )]
     TooManyPartitions(usize),
-    /// These keys have no value.
+    /// These configuration keys have null values.
+    #[error("Null value not supported for topic configs: {}", .0.join(","))]
     NullConfig(Vec<String>),
-    /// A setting does not exist or does not take its value.
+    /// A configuration key is unknown or has an invalid value.
+    #[error("{0}")]
     InvalidConfig(settings::ConfigError),
 }
 
-impl fmt::Display for CreateTopicError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::InvalidName(error) => error.fmt(f),
-            Self::NameCollides { name, existing } => {
-                write!(f, "Topic '{name}' collides with existing topic: {existing}")
-            }
-            Self::AlreadyExists(name) => write!(f, "Topic '{name}' already exists."),
-            Self::NamedTwice(name) => write!(
-                f,
-                "Duplicate topic name: '{name}' is in the request more than once."
-            ),
-            Self::AssignmentsAndNumber(number) => {
-                write!(
-                    f,
-                    "A manual partition assignment was specified, but {number} was not set to -1."
-                )
-            }
-            Self::PartitionsNotConsecutive => {
-                f.write_str("partitions should be a consecutive 0-based integer sequence")
-            }
-            Self::PartitionTwice(index) => {
-                write!(
-                    f,
-                    "Found multiple manual partition assignments for partition {index}"
-                )
-            }
-            Self::InvalidAssignment(error) => error.fmt(f),
-            Self::AssignedBrokersFenced(index) => write!(
-                f,
-                "All brokers specified in the manual partition assignment for partition {index} are \
-                 fenced or in \
-                 controlled shutdown."
-            ),
-            Self::InvalidPartitionCount(count) => write!(
-                f,
-                "Number of partitions was set to an invalid non-positive value: {count}. Set it to \
-                 1 or more, or to -1 \
-                 for num.partitions."
-            ),
-            Self::InvalidReplicationFactor(factor) => write!(
-                f,
-                "Replication factor must be larger than 0, or -1 to use the default value \
-                 (default.replication.factor); \
-                 it is {factor}."
-            ),
-            Self::CannotPlace { factor, why } => {
-                write!(
-                    f,
-                    "Unable to replicate the partition {factor} time(s): {why}"
-                )
-            }
-            Self::TooManyPartitions(count) => write!(
-                f,
-                "Excessively large number of partitions per request: {count} are above the limit of \
-                 {PARTITIONS_PER_REQUEST_MAX}. Create the topics in several requests."
-            ),
-            Self::NullConfig(keys) => write!(
-                f,
-                "Null value not supported for topic configs: {}",
-                keys.join(",")
-            ),
-            Self::InvalidConfig(error) => error.fmt(f),
-        }
-    }
-}
-
-impl std::error::Error for CreateTopicError {}
-
-/// Answers by the name that was asked for.
+/// One result per topic, in request order.
+// RENAME CreateTopicAnswers CreateTopicResults
 pub type CreateTopicAnswers = Vec<Result<CreatedTopic, CreateTopicError>>;
 
-/// Creates the topics that can be created: one answer for each, in order. With `validate_only` the
-/// answers are the same and nothing is recorded.
+/// Handles CreateTopics. Each topic succeeds or fails independently. With `validate_only`, the
+/// results are the same but no records are written.
 pub fn decide_create_topics(
     cluster: Cluster<'_>,
     topics: &[NewTopic],
@@ -211,6 +155,7 @@ pub fn decide_create_topics(
     Decision::atomic(records, answers)
 }
 
+// RENAME wanted_partitions requested_partitions
 fn wanted_partitions(cluster: Cluster<'_>, topic: &NewTopic) -> usize {
     if topic.assignments.is_empty() {
         let count = topic
@@ -222,10 +167,12 @@ fn wanted_partitions(cluster: Cluster<'_>, topic: &NewTopic) -> usize {
     }
 }
 
-/// The names that are taken, and those that the request uses.
+/// Detects duplicate and colliding topic names in a request.
+// RENAME Names NameChecker
 struct Names {
-    /// Names with a dot or an underscore, by what they look like where both are the same.
+    /// Names in use, keyed by the name with dots replaced by underscores.
     taken: BTreeMap<String, String>,
+    // RENAME twice duplicates
     twice: BTreeSet<String>,
 }
 
@@ -319,8 +266,9 @@ fn create(
     })
 }
 
-/// Whether somebody chose `min.insync.replicas` for the whole cluster. The record that comes with
-/// eligible leader replicas repeats the default and does not count.
+/// Returns whether an operator has set `min.insync.replicas` for the whole cluster. The record
+/// written when ELR is enabled merely repeats the default and does not count.
+// RENAME cluster_sets_minimum has_cluster_min_isr
 fn cluster_sets_minimum(cluster: Cluster<'_>) -> bool {
     let at_run_time = cluster.image.config(&ConfigResource::all_brokers());
     let at_run_time = at_run_time.and_then(|config| config.get(MIN_IN_SYNC_REPLICAS));
@@ -349,6 +297,7 @@ fn checked_config(topic: &NewTopic) -> Result<Config, CreateTopicError> {
         .collect())
 }
 
+// RENAME assigned manually_assigned_partitions
 fn assigned(
     cluster: Cluster<'_>,
     topic: &NewTopic,
@@ -384,6 +333,7 @@ fn assigned(
     Ok(partitions.into_values().collect())
 }
 
+// RENAME placed auto_placed_partitions
 fn placed(
     cluster: Cluster<'_>,
     topic: &NewTopic,
@@ -398,7 +348,7 @@ fn placed(
     let positive_count = usize::try_from(count).ok().filter(|&count| count > 0);
     let factor = positive_factor.ok_or(CreateTopicError::InvalidReplicationFactor(factor))?;
     let count = positive_count.ok_or(CreateTopicError::InvalidPartitionCount(count))?;
-    let refuse = |why| CreateTopicError::CannotPlace { factor, why };
+    let refuse = |reason| CreateTopicError::CannotPlace { factor, reason };
     let placed = place(cluster.image, count, factor, topic.seed).map_err(refuse)?;
     let partitions = placed
         .iter()

@@ -1,6 +1,4 @@
-//! Adding partitions to topics.
-
-use std::fmt;
+//! Adding partitions to existing topics.
 
 use metadata::{Record, Topic};
 use types::{BrokerId, PartitionIndex};
@@ -11,123 +9,77 @@ use super::{AssignmentError, check_assignment, new_partition, partition_records}
 use crate::decision::Decision;
 use crate::policy::Cluster;
 
-/// How many partitions a topic shall have.
+/// One topic of a CreatePartitions request.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct NewPartitions {
-    /// The topic's name; any text.
+    /// Topic name, not yet validated.
     pub topic: String,
-    /// How many partitions it shall have in all.
+    /// The new total number of partitions.
     pub count: i32,
-    /// The replicas of each new partition, if the client chose them.
+    /// The manual assignment of the new partitions, or `None` for automatic placement.
     pub assignments: Option<Vec<Vec<BrokerId>>>,
-    /// Where their placement begins: any number.
+    /// Random seed for replica placement.
     pub seed: u64,
 }
 
-/// Why no partitions are added.
-#[derive(Clone, PartialEq, Eq, Debug)]
+/// The reason why partitions could not be added.
+#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum CreatePartitionsError {
-    /// There is no such topic.
+    #[error("This server does not host this topic-partition.")]
     UnknownTopic(String),
-    /// The request names the topic twice.
+    /// The request lists the topic more than once.
+    #[error("Duplicate topic name.")]
+    // RENAME NamedTwice DuplicateTopic
     NamedTwice(String),
-    /// It has that many already.
+    /// The topic already has the requested number of partitions.
+    #[error("Topic already has {0} partition(s).")]
     NothingToAdd(usize),
-    /// It has more.
+    /// The topic has more partitions than requested.
+    #[error(
+        "The topic {topic} currently has {current} partition(s); {requested} would not be an increase."
+    )]
     NotAnIncrease {
-        /// The topic.
         topic: String,
-        /// How many it has.
         current: usize,
-        /// How many are wanted.
-        wanted: i32,
+        requested: i32,
     },
-    /// More partitions than [`PARTITIONS_PER_REQUEST_MAX`] would be added.
+    /// The request exceeds [`PARTITIONS_PER_REQUEST_MAX`].
+    #[error(
+        "Excessively large number of partitions per request: {0} are above the limit of {PARTITIONS_PER_REQUEST_MAX}. Add them in several requests."
+    )]
     TooManyPartitions(usize),
-    /// Not as many assignments as new partitions.
-    AssignmentCount {
-        /// How many partitions would be added.
-        added: usize,
-        /// How many are assigned.
-        given: usize,
-    },
-    /// An assignment cannot be.
+    /// The number of assignments differs from the number of new partitions.
+    #[error(
+        "Attempted to add {added} additional partition(s), but only {given} assignment(s) were specified."
+    )]
+    AssignmentCount { added: usize, given: usize },
+    #[error("{0}")]
     InvalidAssignment(AssignmentError),
-    /// None of the brokers assigned to a partition is in service.
+    /// All brokers assigned to the partition are fenced or shutting down.
+    #[error(
+        "All brokers specified in the manual partition assignment for partition {0} are fenced or in controlled shutdown."
+    )]
     AssignedBrokersFenced(PartitionIndex),
-    /// The store keeps the assignment of a topic in one piece, and this one is too large for it.
+    /// The topic's assignment would exceed the store's size limit for a single value.
+    #[error(
+        "The assignment of a topic with {partitions} partitions takes {bytes} bytes, above ZooKeeper's limit of {limit} bytes for one write (jute.maxbuffer). Use several topics."
+    )]
     TooLarge {
-        /// Its partitions, if it were made.
+        /// The requested total number of partitions.
         partitions: usize,
-        /// What it would take.
         bytes: usize,
-        /// What it may take.
         limit: usize,
     },
-    /// The replicas cannot be placed.
+    /// Automatic replica placement failed.
+    #[error("Unable to replicate the partition {factor} time(s): {reason}")]
     CannotPlace {
-        /// How many replicas each partition has.
         factor: usize,
-        /// Why not.
-        why: PlacementError,
+        reason: PlacementError,
     },
 }
 
-impl fmt::Display for CreatePartitionsError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::UnknownTopic(_) => f.write_str("This server does not host this topic-partition."),
-            Self::NamedTwice(_) => f.write_str("Duplicate topic name."),
-            Self::NothingToAdd(count) => write!(f, "Topic already has {count} partition(s)."),
-            Self::NotAnIncrease {
-                topic,
-                current,
-                wanted,
-            } => write!(
-                f,
-                "The topic {topic} currently has {current} partition(s); {wanted} would not be an \
-                 increase."
-            ),
-            Self::TooManyPartitions(added) => write!(
-                f,
-                "Excessively large number of partitions per request: {added} are above the limit of \
-                 {PARTITIONS_PER_REQUEST_MAX}. Add them in several requests."
-            ),
-            Self::TooLarge {
-                partitions,
-                bytes,
-                limit,
-            } => write!(
-                f,
-                "The assignment of a topic with {partitions} partitions takes {bytes} bytes, above \
-                 ZooKeeper's limit of {limit} bytes for one write (jute.maxbuffer). Use several topics."
-            ),
-            Self::AssignmentCount { added, given } => write!(
-                f,
-                "Attempted to add {added} additional partition(s), but only {given} assignment(s) \
-                 were specified."
-            ),
-            Self::InvalidAssignment(error) => error.fmt(f),
-            Self::AssignedBrokersFenced(index) => write!(
-                f,
-                "All brokers specified in the manual partition assignment for partition {index} are \
-                 fenced or in \
-                 controlled shutdown."
-            ),
-            Self::CannotPlace { factor, why } => {
-                write!(
-                    f,
-                    "Unable to replicate the partition {factor} time(s): {why}"
-                )
-            }
-        }
-    }
-}
-
-impl std::error::Error for CreatePartitionsError {}
-
-/// Adds partitions where that is possible: one answer for each topic, in order. With
-/// `validate_only` the answers are the same and nothing is recorded.
+/// Handles CreatePartitions, returning one result per topic in request order. With `validate_only`,
+/// the results are the same but no records are written.
 pub fn decide_create_partitions(
     cluster: Cluster<'_>,
     topics: &[NewPartitions],
@@ -155,7 +107,7 @@ pub fn decide_create_partitions(
     Decision::atomic(records, answers)
 }
 
-/// Refuses what the store could not write in the end, before anything of it is written.
+/// Rejects an assignment that exceeds the store's size limit, before any of it is written.
 fn check_size(
     cluster: Cluster<'_>,
     topic: &Topic,
@@ -165,7 +117,7 @@ fn check_size(
     let Some(limit) = cluster.settings.topic_bytes_max else {
         return Ok(());
     };
-    // As `"17":[1,2,3],`.
+    // Each partition is stored as JSON, like `"17":[1,2,3],`.
     let digits = |number: i32| number.checked_ilog10().map_or(1, |log| log as usize + 1);
     let size = |index: i32, replicas: &[BrokerId]| {
         let ids: usize = replicas.iter().map(|id| digits(id.0) + 1).sum();
@@ -187,6 +139,7 @@ fn check_size(
     }
 }
 
+// RENAME add add_partitions
 fn add(
     cluster: Cluster<'_>,
     wanted: &NewPartitions,
@@ -201,11 +154,11 @@ fn add(
         return Err(CreatePartitionsError::NothingToAdd(current));
     }
     if count < current {
-        let (topic, wanted) = (wanted.topic.clone(), wanted.count);
+        let (topic, requested) = (wanted.topic.clone(), wanted.count);
         return Err(CreatePartitionsError::NotAnIncrease {
             topic,
             current,
-            wanted,
+            requested,
         });
     }
     let added = count - current;
@@ -227,7 +180,7 @@ fn add(
             assignments.clone()
         }
         None => place(cluster.image, added, factor, wanted.seed)
-            .map_err(|why| CreatePartitionsError::CannotPlace { factor, why })?,
+            .map_err(|reason| CreatePartitionsError::CannotPlace { factor, reason })?,
     };
     check_size(cluster, topic, &assignments, count)?;
     let mut partitions = Vec::with_capacity(added);

@@ -1,7 +1,6 @@
-//! Deleting topics.
+//! Topic deletion.
 
 use std::collections::BTreeSet;
-use std::fmt;
 
 use metadata::records::RemoveTopicRecord;
 use types::{TopicId, TopicName};
@@ -9,23 +8,13 @@ use types::{TopicId, TopicName};
 use crate::decision::Decision;
 use crate::policy::Cluster;
 
-/// No topic has that id.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct UnknownTopicId(
-    /// The id.
-    pub TopicId,
-);
+/// No topic has this ID.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
+#[error("This server does not host this topic ID: {0}.")]
+pub struct UnknownTopicId(pub TopicId);
 
-impl fmt::Display for UnknownTopicId {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "This server does not host this topic ID: {}.", self.0)
-    }
-}
-
-impl std::error::Error for UnknownTopicId {}
-
-/// Deletes the topics of these ids: one answer for each, in order, with the name that the topic
-/// had. The record is all that allows a broker to delete what it keeps of them.
+/// Deletes topics by ID, returning each topic's name or an error in request order. Brokers delete a
+/// topic's data only after they see its `RemoveTopicRecord`.
 pub fn decide_delete_topics(
     cluster: Cluster<'_>,
     ids: &[TopicId],

@@ -1,11 +1,9 @@
-//! Topics: how they are created, grow and go, and where their replicas are placed.
+//! Topic creation, expansion and deletion, and replica placement.
 
 pub(crate) mod create;
 pub(crate) mod create_partitions;
 pub(crate) mod delete;
 pub(crate) mod place;
-
-use std::fmt;
 
 use metadata::{Image, PartitionRegistration, Record};
 use types::{BrokerId, LeaderEpoch, PartitionEpoch, PartitionIndex, TopicId, Uuid};
@@ -13,60 +11,37 @@ use types::{BrokerId, LeaderEpoch, PartitionEpoch, PartitionIndex, TopicId, Uuid
 use crate::partitions::invariants::assert_consistent;
 use crate::policy::Cluster;
 
-/// Why a list of brokers cannot be the replicas of a partition.
-#[derive(Clone, PartialEq, Eq, Debug)]
+/// The reason why a manual replica assignment is invalid.
+#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum AssignmentError {
-    /// It is empty.
+    #[error("The manual partition assignment includes an empty replica list.")]
     Empty,
-    /// It names a broker that is not registered.
+    #[error(
+        "The manual partition assignment includes broker {0}, but no such broker is registered."
+    )]
     UnknownBroker(BrokerId),
-    /// It names a broker whose log directories take no new replicas.
+    /// All log directories of the broker are cordoned.
+    #[error(
+        "The manual partition assignment includes broker {0}, but all its log directories are cordoned."
+    )]
     Cordoned(BrokerId),
-    /// It names a broker twice.
+    /// The broker is listed more than once.
+    #[error("The manual partition assignment includes the broker {0} more than once.")]
+    // RENAME Twice DuplicateBroker
     Twice(BrokerId),
-    /// It has another length than those of the topic's other partitions.
+    /// The number of replicas differs from that of the topic's other partitions.
+    #[error(
+        "The manual partition assignment includes a partition with {given} replica(s), but this is not consistent with previous partitions, which have {others} replica(s)."
+    )]
+    // RENAME OtherFactor InconsistentReplicationFactor
     OtherFactor {
-        /// Its length.
         given: usize,
-        /// Theirs.
+        /// Replication factor of the other partitions.
         others: usize,
     },
 }
 
-impl fmt::Display for AssignmentError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Empty => {
-                f.write_str("The manual partition assignment includes an empty replica list.")
-            }
-            Self::UnknownBroker(id) => write!(
-                f,
-                "The manual partition assignment includes broker {id}, but no such broker is registered."
-            ),
-            Self::Cordoned(id) => write!(
-                f,
-                "The manual partition assignment includes broker {id}, but all its log directories are cordoned."
-            ),
-            Self::Twice(id) => {
-                write!(
-                    f,
-                    "The manual partition assignment includes the broker {id} more than once."
-                )
-            }
-            Self::OtherFactor { given, others } => write!(
-                f,
-                "The manual partition assignment includes a partition with {given} replica(s), but \
-                 this is not \
-                 consistent with previous partitions, which have {others} replica(s)."
-            ),
-        }
-    }
-}
-
-impl std::error::Error for AssignmentError {}
-
-/// Checks that `replicas` can be the replicas of a partition of a topic whose others have `factor`
-/// of them.
+/// Validates a manual replica list. If `factor` is given, the list must have that length.
 pub(crate) fn check_assignment(
     image: &Image,
     replicas: &[BrokerId],
@@ -104,7 +79,7 @@ pub(crate) fn check_assignment(
     }
 }
 
-/// A new partition on these brokers; `None` when none of them is in service, so that nobody could
+/// Creates a partition with these replicas, or returns `None` if none of them is active and could
 /// lead it.
 pub(crate) fn new_partition(
     cluster: Cluster<'_>,
@@ -130,7 +105,7 @@ pub(crate) fn new_partition(
     })
 }
 
-/// The records of new partitions, the first of which has the number `first`.
+/// Returns the records of new partitions, numbered from `first`.
 pub(crate) fn partition_records(
     topic: TopicId,
     first: i32,
@@ -145,14 +120,14 @@ pub(crate) fn partition_records(
         .collect()
 }
 
-/// An id for a new topic from 16 random bytes: a random UUID of RFC 9562, and one whose text does
-/// not begin with a dash, which command lines would take for an option.
+/// Creates a topic ID from 16 random bytes. The result is a version 4 UUID (RFC 9562) whose string
+/// form does not start with a dash, which command-line tools would parse as an option.
 #[must_use]
 pub fn random_topic_id(random: [u8; 16]) -> TopicId {
     const VERSION: usize = 6;
     const VARIANT: usize = 8;
     let mut bytes = random;
-    // The first six bits are the first digit of the text; 62 is the dash.
+    // The first six bits are the first Base64 digit, and digit 62 is the dash.
     if bytes[0] >> 2 == 62 {
         bytes[0] ^= 0x80;
     }

@@ -1,51 +1,37 @@
-//! Where replicas go: round-robin over racks, and within each rack over its brokers.
+//! Replica placement: round-robin over racks, and over the brokers within each rack.
 //!
-//! Every partition begins one rack after the one before it. Every rack hands out its brokers in
-//! turn, those in service before those that are fenced: whose turn it is moves on once every rack
-//! has led, so that all brokers of a rack lead alike, and differs between the partitions of one
-//! such round, so that their replicas do not all lie on the same brokers. The first replica is
-//! always in service, since it leads. The same seed places alike.
+//! Each partition starts one rack after the previous partition. A rack supplies its brokers in
+//! rotation, unfenced ones before fenced ones. The rotation advances after every rack has supplied
+//! a leader, which spreads leadership evenly within a rack. Followers are shifted further for each
+//! partition of such a round, so that those partitions do not all share the same brokers.
+//!
+//! The first replica is the leader and therefore always unfenced. The same seed yields the same
+//! placement.
 
 use std::collections::BTreeMap;
-use std::fmt;
 use std::sync::Arc;
 
 use metadata::Image;
 use types::BrokerId;
 
-/// Why replicas cannot be placed.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+/// The reason why replicas could not be placed.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum PlacementError {
-    /// More replicas than brokers.
+    /// The replication factor exceeds the number of usable brokers.
+    #[error(
+        "The target replication factor of {factor} cannot be reached because only {brokers} broker(s) are registered or some brokers have all their log directories cordoned."
+    )]
     TooFewBrokers {
-        /// How many replicas are wanted.
         factor: usize,
-        /// How many brokers are registered and not about to stop.
+        /// Number of registered brokers that are neither shutting down nor fully cordoned.
         brokers: usize,
     },
-    /// No broker is in service.
+    /// All usable brokers are fenced.
+    #[error("All brokers are currently fenced or have all their log directories cordoned.")]
     AllFenced,
 }
 
-impl fmt::Display for PlacementError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::TooFewBrokers { factor, brokers } => write!(
-                f,
-                "The target replication factor of {factor} cannot be reached because only {brokers} \
-                 broker(s) are \
-                 registered or some brokers have all their log directories cordoned."
-            ),
-            Self::AllFenced => f.write_str(
-                "All brokers are currently fenced or have all their log directories cordoned.",
-            ),
-        }
-    }
-}
-
-impl std::error::Error for PlacementError {}
-
-/// Small and good enough to spread load; nothing secret hangs on it (SplitMix64).
+/// A SplitMix64 generator. It only spreads load and need not be cryptographically secure.
 struct Shuffler(u64);
 
 impl Shuffler {
@@ -57,7 +43,7 @@ impl Shuffler {
         mixed ^ (mixed >> 31)
     }
 
-    /// A number below `bound`, which is not zero.
+    /// Returns a number below `bound`, or zero if `bound` is zero.
     fn below(&mut self, bound: usize) -> usize {
         let below = self.next() % u64::try_from(bound.max(1)).unwrap_or(u64::MAX);
         usize::try_from(below).unwrap_or(0)
@@ -70,15 +56,17 @@ impl Shuffler {
     }
 }
 
-/// Brokers that are handed out in turn, each once for every partition.
+/// A rotation of brokers that yields each broker at most once per partition.
 #[derive(Default)]
+// RENAME Turns BrokerRotation
 struct Turns {
     brokers: Vec<BrokerId>,
-    /// Whose turn it is first, for the first partition.
+    /// Random starting index of the rotation.
     offset: usize,
-    /// How far the turn has moved for this partition.
+    /// Additional shift for the current partition.
+    // RENAME moved shift
     moved: usize,
-    /// How many were handed out for this partition.
+    /// Number of brokers already used for the current partition.
     taken: usize,
 }
 
@@ -100,11 +88,13 @@ impl Turns {
 
 #[derive(Default)]
 struct Rack {
+    // RENAME in_service unfenced
     in_service: Turns,
     fenced: Turns,
 }
 
-/// Replicas for `partitions` partitions, `factor` for each, on different brokers.
+/// Returns `factor` distinct brokers for each of `partitions` partitions.
+// RENAME place place_replicas
 pub(crate) fn place(
     image: &Image,
     partitions: usize,
@@ -147,9 +137,8 @@ pub(crate) fn place(
     let first_rack = shuffler.below(racks.len());
     let mut placed = Vec::with_capacity(partitions);
     for partition in 0..partitions {
-        // After as many partitions as there are brokers to lead them the pattern would repeat: the
-        // next round goes in another order, so that the replicas of one broker's partitions do not
-        // all lie on the same few others.
+        // The pattern would repeat once every unfenced broker has led a partition. Reshuffle, so
+        // that one leader's followers are not always the same few brokers.
         if partition > 0 && in_service > 1 && partition % in_service == 0 {
             shuffler.shuffle(&mut racks);
             for rack in &mut racks {
@@ -182,7 +171,7 @@ fn place_one(racks: &mut [Rack], leading: usize, factor: usize) -> Vec<BrokerId>
         return replicas;
     };
     replicas.push(leader);
-    // There are enough brokers, so every round over the racks finds one.
+    // This terminates because there are at least `factor` brokers.
     while replicas.len() < factor {
         place = (place + 1) % count;
         let next = racks

@@ -1,4 +1,4 @@
-//! What brokers may be configured to do while they run.
+//! Dynamic broker configuration.
 
 use crate::cluster::Simulation;
 use controller_core::{
@@ -26,11 +26,11 @@ fn set(
             is_forwarded: true,
         },
     );
-    simulation.apply(decision).pop().expect("one answer")
+    simulation.apply(decision).pop().expect("one result")
 }
 
 #[test]
-fn a_retention_that_would_delete_everything_is_refused() {
+fn zero_broker_retention_is_rejected() {
     let mut simulation = Simulation::with_brokers(1);
     for resource in [
         ConfigResource::all_brokers(),
@@ -53,7 +53,7 @@ fn a_retention_that_would_delete_everything_is_refused() {
 }
 
 #[test]
-fn settings_of_plug_ins_are_stored() {
+fn plugin_settings_are_stored() {
     let mut simulation = Simulation::with_brokers(1);
     let all = ConfigResource::all_brokers();
     set(&mut simulation, &all, "my.plugin.level", "1", false).expect("stored");
@@ -70,7 +70,7 @@ fn settings_of_plug_ins_are_stored() {
 }
 
 #[test]
-fn a_bad_value_is_named_before_a_minimum_that_one_broker_may_not_have() {
+fn invalid_value_is_reported_before_broker_level_min_isr() {
     let mut simulation = Simulation::with_brokers(1);
     let alteration = ConfigAlteration {
         resource: ConfigResource::broker(types::BrokerId(1)),
@@ -80,7 +80,7 @@ fn a_bad_value_is_named_before_a_minimum_that_one_broker_may_not_have() {
     };
     let decision =
         decide_alter_configs(simulation.cluster(), &[alteration], AlterOptions::default());
-    let answer = simulation.apply(decision).pop().expect("one answer");
+    let answer = simulation.apply(decision).pop().expect("one result");
     assert!(
         matches!(answer, Err(AlterConfigError::Invalid(_))),
         "{answer:?}"

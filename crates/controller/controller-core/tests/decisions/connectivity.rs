@@ -1,4 +1,4 @@
-//! Followers that cannot reach a leader that is alive.
+//! Followers that cannot reach a live leader.
 
 use controller_core::{
     Connectivity, DirectoryAssignment, Suspicion, decide_assign_replicas_to_directories,
@@ -16,7 +16,7 @@ fn three_replicas(min_isr: usize) -> Simulation {
     simulation
 }
 
-/// `cuts` lists confirmed reports as pairs of the reporter and the unreachable broker.
+/// Builds confirmed reports from `cuts`, a list of (reporter, unreachable broker) pairs.
 fn connectivity(alive: &[i32], cuts: &[(i32, i32)]) -> Connectivity {
     let reports = |&broker: &i32| {
         let own = cuts.iter().filter(|(from, _)| *from == broker);
@@ -31,7 +31,7 @@ fn connectivity(alive: &[i32], cuts: &[(i32, i32)]) -> Connectivity {
     }
 }
 
-/// Handles a heartbeat of broker 2, and returns the state of the partition.
+/// Handles a heartbeat from broker 2 and returns the partition's state.
 fn decide(simulation: &mut Simulation, connectivity: &Connectivity) -> String {
     let decision = decide_unreachable_leaders(simulation.cluster(), connectivity, id(2));
     simulation.apply(decision);
@@ -39,7 +39,7 @@ fn decide(simulation: &mut Simulation, connectivity: &Connectivity) -> String {
 }
 
 #[test]
-fn leadership_moves_only_if_the_isr_would_fall_below_the_minimum() {
+fn leadership_moves_only_if_isr_would_fall_below_minimum() {
     let both = connectivity(&[1, 2, 3], &[(2, 1), (3, 1)]);
     let states = [1, 2, 3].map(|min_isr| decide(&mut three_replicas(min_isr), &both));
     let expected = [
@@ -51,7 +51,7 @@ fn leadership_moves_only_if_the_isr_would_fall_below_the_minimum() {
 }
 
 #[test]
-fn nothing_changes_without_evidence_that_a_transfer_helps() {
+fn partition_is_unchanged_unless_transfer_would_help() {
     let mut unconfirmed = connectivity(&[1, 2, 3], &[(2, 1)]);
     unconfirmed
         .reports
@@ -69,7 +69,7 @@ fn nothing_changes_without_evidence_that_a_transfer_helps() {
 }
 
 #[test]
-fn successor_comes_from_the_isr_and_the_old_leader_stays_eligible() {
+fn new_leader_comes_from_isr_and_old_leader_joins_elr() {
     let mut simulation = Simulation::with_brokers(3);
     simulation.topic("t", &[1, 3, 2], 2);
     simulation.alter("t", &[1, 2]);
@@ -81,7 +81,7 @@ fn successor_comes_from_the_isr_and_the_old_leader_stays_eligible() {
 }
 
 #[test]
-fn replica_that_is_blocked_from_leading_is_not_the_successor() {
+fn replica_in_lost_directory_does_not_take_over() {
     let mut simulation = three_replicas(2);
     let blocked = DirectoryAssignment {
         directory: metadata::LOST_DIRECTORY,
@@ -115,7 +115,7 @@ fn unreachable_preferred_leader_is_not_restored() {
 }
 
 #[test]
-fn transaction_coordinator_moves_to_a_broker_that_reaches_all_others() {
+fn transaction_coordinator_moves_to_fully_connected_broker() {
     const TOPIC: &str = "__transaction_state";
     for (replicas, cut) in [([1, 3, 4], (2, 1)), ([2, 3, 4], (2, 1))] {
         let mut simulation = Simulation::with_brokers(4);

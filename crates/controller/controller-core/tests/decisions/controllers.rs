@@ -1,4 +1,4 @@
-//! Which controllers can be unregistered.
+//! Controller unregistration.
 
 use std::collections::BTreeMap;
 
@@ -31,7 +31,7 @@ fn unregister(
 }
 
 #[test]
-fn a_standby_is_unregistered_once_every_node_can_read_the_record() {
+fn only_standby_can_be_unregistered_at_supported_metadata_version() {
     let mut simulation = Simulation::fresh();
     for controller in [1, 2] {
         let request = ControllerRegistrationRequest {

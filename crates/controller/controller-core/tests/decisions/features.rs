@@ -1,4 +1,4 @@
-//! Feature levels: what a new cluster begins with, and which changes are refused.
+//! Initial feature levels and feature updates.
 
 use crate::cluster::{Simulation, id, settings};
 use controller_core::{
@@ -35,7 +35,7 @@ fn update(
 }
 
 #[test]
-fn a_new_cluster_begins_at_the_levels_for_which_it_was_formatted() {
+fn new_cluster_starts_at_formatted_feature_levels() {
     for (formatted, begins) in [
         (
             &[][..],
@@ -54,7 +54,7 @@ fn a_new_cluster_begins_at_the_levels_for_which_it_was_formatted() {
             &[("metadata.version", 27), (TRANSACTIONS, 1)],
             &[("metadata.version", 27), (TRANSACTIONS, 1)],
         ),
-        // What is not supported yet stays off.
+        // Unsupported features stay disabled.
         (
             &[
                 ("metadata.version", 25),
@@ -72,7 +72,7 @@ fn a_new_cluster_begins_at_the_levels_for_which_it_was_formatted() {
 }
 
 #[test]
-fn a_new_cluster_has_the_users_with_which_it_was_formatted() {
+fn new_cluster_has_formatted_scram_users() {
     let alice = UserScramCredentialRecord {
         name: "alice".into(),
         mechanism: 2,
@@ -89,7 +89,7 @@ fn a_new_cluster_has_the_users_with_which_it_was_formatted() {
 }
 
 #[test]
-fn a_downgrade_that_would_lose_metadata_is_refused_however_it_is_asked_for() {
+fn lossy_downgrade_is_rejected_even_if_unsafe() {
     for upgrade_type in [UpgradeType::SafeDowngrade, UpgradeType::UnsafeDowngrade] {
         let mut simulation = Simulation::formatted(&[("metadata.version", 30)]);
         let refused = update(&mut simulation, &[("metadata.version", 29)], upgrade_type);
@@ -108,7 +108,7 @@ fn a_downgrade_that_would_lose_metadata_is_refused_however_it_is_asked_for() {
 }
 
 #[test]
-fn eligible_leader_replicas_need_a_metadata_version_that_can_record_them() {
+fn elr_requires_supporting_metadata_version() {
     let mut simulation = Simulation::formatted(&[("metadata.version", 22)]);
     let refused = update(&mut simulation, &[(ELIGIBLE, 1)], UpgradeType::Upgrade);
     assert!(
@@ -124,7 +124,7 @@ fn eligible_leader_replicas_need_a_metadata_version_that_can_record_them() {
 }
 
 #[test]
-fn a_feature_does_not_rise_while_a_controller_is_unknown() {
+fn upgrade_is_rejected_while_voter_is_unregistered() {
     let mut simulation = Simulation::formatted(&[("metadata.version", 29)]);
     simulation.settings.voters = [id(100), id(101)].into();
     let rise = [("metadata.version", 30)];
@@ -143,7 +143,7 @@ fn a_feature_does_not_rise_while_a_controller_is_unknown() {
 }
 
 #[test]
-fn a_level_that_some_node_does_not_support_is_refused() {
+fn unsupported_feature_level_is_rejected() {
     let mut simulation = Simulation::with_brokers(1);
     let wanted = |feature: &str, level, upgrade_type| FeatureUpdate {
         feature: feature.into(),
@@ -176,7 +176,7 @@ fn a_level_that_some_node_does_not_support_is_refused() {
 }
 
 #[test]
-fn a_minimum_of_in_sync_replicas_that_a_cluster_brings_along_is_kept() {
+fn bootstrap_keeps_existing_cluster_min_isr() {
     let mut simulation = Simulation::fresh();
     let brought = ConfigRecord {
         resource_type: ConfigResourceType::BROKER.0,
@@ -195,7 +195,7 @@ fn a_minimum_of_in_sync_replicas_that_a_cluster_brings_along_is_kept() {
 }
 
 #[test]
-fn there_are_transactions_as_soon_as_every_registered_broker_has_them() {
+fn transactions_require_support_from_all_registered_brokers() {
     let mut simulation = Simulation::with_brokers(3);
     assert_eq!(simulation.image.transaction_version(), Ok(2));
     let off = [(TRANSACTIONS, 0)];

@@ -1,4 +1,4 @@
-//! The decisions of the controller. The tests are one program, so that their common code is compiled once.
+//! Tests of the controller's decisions. They form one binary so that the fixture is compiled once.
 
 mod cluster;
 mod configs;

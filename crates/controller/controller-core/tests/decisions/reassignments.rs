@@ -1,4 +1,4 @@
-//! Scenarios of moving replicas.
+//! Partition reassignment.
 
 use crate::cluster::{Simulation, alive, id, ids};
 use controller_core::{
@@ -14,7 +14,7 @@ fn reassign(simulation: &mut Simulation, replicas: Option<&[i32]>) -> Result<(),
         replicas: replicas.map(ids),
     };
     let decision = decide_alter_reassignments(simulation.cluster(), &[target], true);
-    simulation.apply(decision).pop().expect("one answer")
+    simulation.apply(decision).pop().expect("one result")
 }
 
 fn assignment(simulation: &Simulation) -> String {
@@ -34,7 +34,7 @@ fn assignment(simulation: &Simulation) -> String {
 }
 
 #[test]
-fn replicas_move_in_two_steps_and_the_leader_follows() {
+fn reassignment_adds_then_removes_replicas_and_moves_leader() {
     let mut simulation = Simulation::with_brokers(5);
     simulation.topic("t", &[1, 2, 3], 1);
     reassign(&mut simulation, Some(&[4, 5, 3])).expect("begun");
@@ -52,7 +52,8 @@ fn replicas_move_in_two_steps_and_the_leader_follows() {
         assignment(&simulation),
         "[4,5,3,1,2] adding [4,5] removing [1,2]"
     );
-    // The last one to catch up completes it: the old leader learns that another leads.
+    // The last replica to catch up completes the reassignment, and the old leader is told about the
+    // new one.
     let proposal = simulation.proposal("t", &[1, 2, 3, 4, 5]);
     let answer = simulation.propose("t", proposal);
     assert_eq!(
@@ -69,11 +70,11 @@ fn replicas_move_in_two_steps_and_the_leader_follows() {
 }
 
 #[test]
-fn a_leader_that_stays_begins_a_new_epoch_when_replicas_go() {
+fn removing_replicas_bumps_leader_epoch() {
     let mut simulation = Simulation::with_brokers(3);
     simulation.topic("t", &[1, 2, 3], 1);
     let epoch = simulation.partition("t").leader_epoch;
-    // Everybody who stays is in sync: done at once.
+    // All remaining replicas are in sync, so the reassignment completes immediately.
     reassign(&mut simulation, Some(&[1, 2])).expect("begun");
     assert_eq!(assignment(&simulation), "[1,2] adding [] removing []");
     assert_eq!(simulation.state("t"), "leader 1 in sync [1,2] eligible []");
@@ -81,7 +82,7 @@ fn a_leader_that_stays_begins_a_new_epoch_when_replicas_go() {
 }
 
 #[test]
-fn a_reassignment_waits_for_the_added_replicas_only() {
+fn reassignment_waits_only_for_added_replicas() {
     // Broker 3 is down, and neither added nor removed.
     for (target, in_sync) in [
         (&[4, 2, 3][..], &[1, 2, 4][..]),
@@ -101,7 +102,7 @@ fn a_reassignment_waits_for_the_added_replicas_only() {
 }
 
 #[test]
-fn a_reassignment_waits_for_all_where_replicas_become_fewer_or_too_few_would_be_in_sync() {
+fn reassignment_waits_if_shrinking_below_min_isr_or_in_zookeeper_mode() {
     let cases = [
         (&[1, 2, 3][..], &[4, 3][..], &[1, 2, 4][..], 1),
         (&[1, 2, 3], &[4, 2, 3], &[1, 4], 2),
@@ -122,12 +123,12 @@ fn a_reassignment_waits_for_all_where_replicas_become_fewer_or_too_few_would_be_
     simulation.alter("t", &[1, 2, 4]);
     assert!(
         simulation.partition("t").is_reassigning(),
-        "as with ZooKeeper"
+        "ZooKeeper mode waits for all replicas"
     );
 }
 
 #[test]
-fn another_order_of_the_same_replicas_needs_no_new_leader() {
+fn reordering_replicas_keeps_current_leader() {
     let mut simulation = Simulation::with_brokers(3);
     simulation.topic("t", &[1, 2, 3], 1);
     reassign(&mut simulation, Some(&[3, 1, 2])).expect("done");
@@ -139,7 +140,7 @@ fn another_order_of_the_same_replicas_needs_no_new_leader() {
 }
 
 #[test]
-fn cancelling_goes_back_to_where_it_began_however_often_the_target_changed() {
+fn cancel_restores_original_replicas_after_target_changes() {
     let mut simulation = Simulation::with_brokers(6);
     simulation.topic("t", &[1, 2, 3], 1);
     reassign(&mut simulation, Some(&[4, 5, 3])).expect("begun");
@@ -162,7 +163,7 @@ fn cancelling_goes_back_to_where_it_began_however_often_the_target_changed() {
 }
 
 #[test]
-fn cancelling_is_refused_where_only_the_new_replicas_hold_what_was_committed() {
+fn cancel_is_rejected_if_only_new_replicas_are_in_sync() {
     let mut simulation = Simulation::with_brokers(4);
     simulation.topic("t", &[1, 2], 1);
     reassign(&mut simulation, Some(&[3, 4])).expect("begun");
@@ -177,7 +178,7 @@ fn cancelling_is_refused_where_only_the_new_replicas_hold_what_was_committed() {
 }
 
 #[test]
-fn the_death_of_brokers_at_any_step_leaves_a_partition_that_can_go_on() {
+fn reassignment_completes_after_any_single_broker_failure() {
     for dead in 1..=5 {
         let mut simulation = Simulation::with_brokers(5);
         simulation.topic("t", &[1, 2, 3], 2);
@@ -207,7 +208,7 @@ fn the_death_of_brokers_at_any_step_leaves_a_partition_that_can_go_on() {
 }
 
 #[test]
-fn targets_that_cannot_be_are_refused() {
+fn invalid_targets_are_rejected() {
     let mut simulation = Simulation::with_brokers(4);
     simulation.topic("t", &[1, 2], 1);
     let mut cordons = simulation.beat(4);
@@ -254,7 +255,7 @@ fn targets_that_cannot_be_are_refused() {
 }
 
 #[test]
-fn what_goes_on_is_listed() {
+fn ongoing_reassignments_are_listed() {
     let mut simulation = Simulation::with_brokers(3);
     simulation.topic("t", &[1], 1);
     simulation.topic("other", &[1], 1);

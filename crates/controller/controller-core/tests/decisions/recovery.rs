@@ -17,7 +17,7 @@ struct Fixture {
 }
 
 impl Fixture {
-    /// Brokers 1 to 3 have restarted uncleanly, and broker 1 led last, in epoch 0.
+    /// Sets up brokers 1 to 3 after unclean restarts. Broker 1 was the last leader, in epoch 0.
     fn new() -> Self {
         Self::with(&[1, 2, 3], "false")
     }
@@ -70,7 +70,7 @@ impl Fixture {
 }
 
 #[test]
-fn most_complete_log_is_elected_as_soon_as_all_replicas_have_reported() {
+fn most_complete_log_is_elected_once_all_replicas_report() {
     for (case, logs, expected) in [
         ("longest", [(0, 100), (0, 300), (0, 200)], 2),
         ("epoch before offset", [(0, 300), (0, 200), (1, 100)], 3),
@@ -94,7 +94,7 @@ fn most_complete_log_is_elected_as_soon_as_all_replicas_have_reported() {
 }
 
 #[test]
-fn timeout_elects_among_the_replicas_that_reported() {
+fn timeout_elects_best_replica_that_reported() {
     let mut fixture = Fixture::new();
     fixture.report(1, (0, 100));
     fixture.report(3, (0, 200));
@@ -105,14 +105,14 @@ fn timeout_elects_among_the_replicas_that_reported() {
 }
 
 #[test]
-fn timeout_elects_a_last_leader_that_never_reports() {
+fn timeout_elects_last_leader_if_it_never_reports() {
     let mut fixture = Fixture::new();
     fixture.report(2, (0, 200));
     assert_eq!(fixture.leader_at(START + RECOVERY_TIMEOUT), 1);
 }
 
 #[test]
-fn no_replica_is_elected_while_the_last_leader_is_down() {
+fn no_replica_is_elected_while_last_leader_is_down() {
     let mut fixture = Fixture::new();
     for broker in 1..=3 {
         fixture.report(broker, (0, broker.into()));
@@ -125,7 +125,7 @@ fn no_replica_is_elected_while_the_last_leader_is_down() {
 }
 
 #[test]
-fn replica_in_an_offline_directory_is_not_elected() {
+fn replica_in_offline_directory_is_not_elected() {
     let mut fixture = Fixture::new();
     for broker in 1..=3 {
         fixture.report(broker, (0, broker.into()));
@@ -144,7 +144,7 @@ fn replica_in_an_offline_directory_is_not_elected() {
 }
 
 #[test]
-fn reports_from_an_earlier_broker_or_leader_epoch_are_ignored() {
+fn reports_with_stale_broker_or_leader_epoch_are_ignored() {
     let mut fixture = Fixture::new();
     fixture.report(1, (0, 100));
     fixture.report(2, (0, 200));
@@ -158,7 +158,7 @@ fn reports_from_an_earlier_broker_or_leader_epoch_are_ignored() {
 }
 
 #[test]
-fn new_leader_epoch_is_above_a_log_that_is_newer_than_the_metadata() {
+fn new_leader_epoch_exceeds_last_epoch_of_elected_log() {
     let mut fixture = Fixture::new();
     fixture.report(1, (0, 100));
     fixture.report(2, (7, 200));
@@ -169,7 +169,7 @@ fn new_leader_epoch_is_above_a_log_that_is_newer_than_the_metadata() {
 }
 
 #[test]
-fn single_replicas_and_topics_with_unclean_elections_do_not_wait() {
+fn recovery_is_skipped_for_single_replica_or_unclean_election() {
     for fixture in [Fixture::with(&[1], "false"), Fixture::with(&[1, 2], "true")] {
         assert_eq!(fixture.simulation.partition("t").leader, id(1));
         assert!(fixture.recoveries.is_empty());
@@ -177,7 +177,7 @@ fn single_replicas_and_topics_with_unclean_elections_do_not_wait() {
 }
 
 #[test]
-fn recovery_ends_after_the_elr_feature_was_disabled() {
+fn recovery_completes_after_elr_is_disabled() {
     let mut fixture = Fixture::new();
     let disable = FeatureUpdate {
         feature: "eligible.leader.replicas.version".into(),

@@ -1,4 +1,4 @@
-//! Who may register under an id.
+//! Validation of broker registrations.
 
 use crate::cluster::{Simulation, id};
 use controller_core::{
@@ -7,7 +7,7 @@ use controller_core::{
 use types::BrokerEpoch;
 
 #[test]
-fn a_process_keeps_its_id_until_its_session_ends_or_the_next_run_proves_that_it_has_ended() {
+fn broker_id_is_reusable_only_after_session_expiry_or_proven_restart() {
     let mut simulation = Simulation::with_brokers(2);
     let same_directory = Some(simulation.epoch(1));
     let other_directory = Some(BrokerEpoch::NONE);
@@ -38,7 +38,7 @@ fn a_process_keeps_its_id_until_its_session_ends_or_the_next_run_proves_that_it_
 }
 
 #[test]
-fn who_may_not_register_is_informed_why() {
+fn invalid_registration_is_rejected_with_message() {
     let mut simulation = Simulation::with_brokers(2);
     let mut foreign = simulation.request(3);
     foreign.cluster_id = "another".into();
@@ -55,6 +55,11 @@ fn who_may_not_register_is_informed_why() {
     old.features.remove("metadata.version");
     for request in [foreign, without, stolen, old] {
         let refused = decide_register_broker(simulation.cluster(), &request, simulation.terms());
-        assert!(!refused.expect_err("it may not").to_string().is_empty());
+        assert!(
+            !refused
+                .expect_err("invalid registration")
+                .to_string()
+                .is_empty()
+        );
     }
 }

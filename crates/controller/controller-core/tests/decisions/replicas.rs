@@ -1,5 +1,4 @@
-//! Scenarios of in-sync sets, eligible leaders and elections, each a story that a person can
-//! follow.
+//! ISR and ELR changes and leader elections.
 
 use crate::cluster::{Simulation, alive, id, ids};
 use controller_core::{
@@ -12,7 +11,7 @@ use metadata::LeaderRecoveryState;
 use types::{BrokerEpoch, LeaderEpoch, Offset, PartitionEpoch, PartitionIndex, Uuid};
 
 #[test]
-fn the_death_of_a_leader_moves_all_its_partitions_in_one_decision() {
+fn fencing_leader_moves_all_its_partitions_in_one_decision() {
     let mut simulation = Simulation::with_brokers(3);
     let assignments: Vec<&[i32]> = vec![&[1, 2, 3], &[2, 3, 1], &[1, 3, 2], &[3, 1, 2]];
     simulation.topic_with("t", &assignments, &[("min.insync.replicas", "1")]);
@@ -30,7 +29,7 @@ fn the_death_of_a_leader_moves_all_its_partitions_in_one_decision() {
             .broker(id(1))
             .is_some_and(|broker| broker.fenced)
     );
-    // Fencing what is fenced is nothing.
+    // Fencing an already fenced broker writes no records.
     assert!(
         decide_fence(simulation.cluster(), &ids(&[1]))
             .records
@@ -39,7 +38,7 @@ fn the_death_of_a_leader_moves_all_its_partitions_in_one_decision() {
 }
 
 #[test]
-fn two_brokers_that_die_together_are_one_decision() {
+fn two_brokers_are_fenced_in_one_decision() {
     let mut simulation = Simulation::with_brokers(3);
     simulation.topic("t", &[1, 2, 3], 2);
     simulation.fence(&[1, 2]);
@@ -47,7 +46,7 @@ fn two_brokers_that_die_together_are_one_decision() {
 }
 
 #[test]
-fn members_that_leave_below_the_minimum_stay_eligible_until_enough_are_in_sync() {
+fn replicas_leaving_below_min_isr_stay_in_elr_until_isr_recovers() {
     let mut simulation = Simulation::with_brokers(3);
     simulation.topic("t", &[1, 2, 3], 2);
     simulation.alter("t", &[1, 2]);
@@ -59,14 +58,14 @@ fn members_that_leave_below_the_minimum_stay_eligible_until_enough_are_in_sync()
 }
 
 #[test]
-fn the_last_replica_standing_does_not_lead_when_it_comes_back_without_its_data() {
+fn last_leader_is_not_elected_after_unclean_restart() {
     let mut simulation = Simulation::with_brokers(2);
     simulation.topic("t", &[1, 2], 2);
     simulation.fence(&[2]);
     assert_eq!(simulation.state("t"), "leader 1 in sync [1] eligible [2]");
     simulation.fence(&[1]);
     assert_eq!(simulation.state("t"), "leader -1 in sync [] eligible [2,1]");
-    // 1 lost what it had not flushed: it may not lead, though it is the only one here.
+    // Broker 1 lost its unflushed data, so it is not elected even though it is the only one online.
     simulation.restart_uncleanly(1);
     assert_eq!(simulation.state("t"), "leader -1 in sync [] eligible [2]");
     simulation.restart_cleanly(2);
@@ -78,7 +77,7 @@ fn the_last_replica_standing_does_not_lead_when_it_comes_back_without_its_data()
 }
 
 #[test]
-fn an_eligible_leader_takes_over_when_the_last_in_sync_replica_dies() {
+fn elr_member_takes_over_when_last_isr_member_fails() {
     let mut simulation = Simulation::with_brokers(2);
     simulation.topic("t", &[1, 2], 2);
     simulation.alter("t", &[1]);
@@ -88,13 +87,13 @@ fn an_eligible_leader_takes_over_when_the_last_in_sync_replica_dies() {
 }
 
 #[test]
-fn an_eligible_member_that_restarts_uncleanly_leaves_with_its_registration() {
+fn unclean_restart_removes_replica_from_elr() {
     let mut simulation = Simulation::with_brokers(3);
     simulation.topic("t", &[1, 2, 3], 3);
     simulation.fence(&[2, 3]);
     assert_eq!(simulation.state("t"), "leader 1 in sync [1] eligible [2,3]");
-    // A clean restart keeps 2 eligible; an unclean one of 3 does not, and the same decision says
-    // both.
+    // Broker 2 restarts cleanly and stays in the ELR. Broker 3 does not, and its registration
+    // removes it.
     let epoch = simulation.epoch(2);
     simulation.start(2, Some(epoch));
     assert_eq!(simulation.state("t"), "leader 1 in sync [1] eligible [2,3]");
@@ -104,7 +103,7 @@ fn an_eligible_member_that_restarts_uncleanly_leaves_with_its_registration() {
 }
 
 #[test]
-fn a_new_run_leaves_every_set_before_its_registration_is_true() {
+fn new_incarnation_leaves_isr_before_its_registration_record() {
     let mut simulation = Simulation::with_brokers(3);
     simulation.topic("t", &[1, 2, 3], 1);
     let request = simulation.request(1);
@@ -122,7 +121,7 @@ fn a_new_run_leaves_every_set_before_its_registration_is_true() {
 }
 
 #[test]
-fn the_same_run_amends_its_registration_and_stays_in_sync() {
+fn same_incarnation_updates_registration_and_stays_in_isr() {
     let mut simulation = Simulation::with_brokers(2);
     simulation.topic("t", &[1, 2], 1);
     let mut request = simulation.request(1);
@@ -141,8 +140,8 @@ fn the_same_run_amends_its_registration_and_stays_in_sync() {
     let broker = simulation.image.broker(id(1)).expect("registered").clone();
     assert_eq!((broker.rack.as_deref(), broker.fenced), (Some("a"), false));
     assert_eq!(simulation.state("t"), "leader 1 in sync [1,2] eligible []");
-    // Where the epoch is that of a session with the store, the same run gets a new one, and still
-    // stays.
+    // If epochs identify store sessions, the same incarnation gets a new epoch and still stays in
+    // the ISR.
     let terms = controller_core::RegistrationTerms {
         renews_epoch: true,
         ..simulation.terms()
@@ -154,11 +153,11 @@ fn the_same_run_amends_its_registration_and_stays_in_sync() {
 }
 
 #[test]
-fn a_proposal_with_a_fenced_or_stopping_member_is_refused_and_changes_nothing() {
+fn isr_proposal_with_fenced_or_stopping_replica_is_rejected() {
     let mut simulation = Simulation::with_brokers(3);
     simulation.topic("t", &[1, 2, 3], 1);
     simulation.alter("t", &[1]);
-    // 2 is fenced after the leader saw it catch up, 3 begins to stop.
+    // After the leader saw them catch up, broker 2 is fenced and broker 3 starts to shut down.
     simulation.fence(&[2]);
     simulation.topic("other", &[3, 1], 1);
     let mut stop = simulation.beat(3);
@@ -182,7 +181,7 @@ fn a_proposal_with_a_fenced_or_stopping_member_is_refused_and_changes_nothing() 
 }
 
 #[test]
-fn a_member_that_registered_again_is_refused_under_its_old_epoch() {
+fn isr_proposal_with_stale_broker_epoch_is_rejected() {
     let mut simulation = Simulation::with_brokers(2);
     simulation.topic("t", &[1, 2], 1);
     let old = simulation.epoch(2);
@@ -195,14 +194,14 @@ fn a_member_that_registered_again_is_refused_under_its_old_epoch() {
         matches!(refused, Err(AlterPartitionError::IneligibleReplicas(_))),
         "{refused:?}"
     );
-    // Under its new epoch, and where the leader does not know it, it may join.
+    // The proposal is accepted with the current broker epoch or an unknown one.
     late.in_sync = vec![(id(1), BrokerEpoch::NONE), (id(2), simulation.epoch(2))];
     simulation.propose("t", late).expect("its new epoch");
     assert_eq!(simulation.state("t"), "leader 1 in sync [1,2] eligible []");
 }
 
 #[test]
-fn proposals_are_refused_in_the_order_that_tells_a_leader_what_to_do() {
+fn invalid_isr_proposals_return_specific_errors() {
     let mut simulation = Simulation::with_brokers(3);
     simulation.topic("t", &[1, 2, 3], 1);
     simulation.fence(&[3]);
@@ -224,7 +223,7 @@ fn proposals_are_refused_in_the_order_that_tells_a_leader_what_to_do() {
             .expect("its epoch")
             .outcome
             .pop()
-            .expect("one answer")
+            .expect("one result")
             .map(|_| ())
     };
     let ahead = with(&|proposal| proposal.partition_epoch = PartitionEpoch(now.0 + 1));
@@ -278,7 +277,7 @@ fn proposals_are_refused_in_the_order_that_tells_a_leader_what_to_do() {
         std::slice::from_ref(&good),
     );
     assert!(stale.is_err());
-    // Twice in one request: the second meets what the first made.
+    // A duplicate in the same request is validated against the result of the first proposal.
     let twice = decide_alter_partitions(
         simulation.cluster(),
         id(1),
@@ -294,7 +293,7 @@ fn proposals_are_refused_in_the_order_that_tells_a_leader_what_to_do() {
 }
 
 #[test]
-fn when_everybody_lost_data_the_last_known_leader_leads_and_says_so() {
+fn last_known_leader_is_elected_as_recovering_if_all_lost_data() {
     let mut simulation = Simulation::with_brokers(2);
     simulation.topic("t", &[1, 2], 2);
     simulation.fence(&[1, 2]);
@@ -305,7 +304,7 @@ fn when_everybody_lost_data_the_last_known_leader_leads_and_says_so() {
     );
     simulation.restart_uncleanly(2);
     assert_eq!(simulation.state("t"), "leader -1 in sync [] eligible [1]");
-    // While 1 is down nobody leads, although 1 is known to have led last.
+    // No leader is elected while the last known leader, broker 1, is fenced.
     simulation.start(1, None);
     assert_eq!(simulation.state("t"), "leader -1 in sync [] eligible []");
     simulation.unfence(1);
@@ -321,7 +320,7 @@ fn when_everybody_lost_data_the_last_known_leader_leads_and_says_so() {
             .last_known_eligible_leaders
             .is_empty()
     );
-    // A recovering leader has nobody in sync but itself, until it says that it recovered.
+    // The ISR cannot grow until the leader reports that it has recovered.
     let mut both = simulation.proposal("t", &[1, 2]);
     both.leader_recovery_state = LeaderRecoveryState::Recovering;
     assert_eq!(
@@ -336,7 +335,7 @@ fn when_everybody_lost_data_the_last_known_leader_leads_and_says_so() {
 }
 
 #[test]
-fn an_unclean_election_needs_the_topic_s_consent_or_an_administrator() {
+fn unclean_election_requires_topic_setting_or_admin_request() {
     let mut simulation = Simulation::with_brokers(2);
     simulation.topic_with("safe", &[&[1, 2]], &[("min.insync.replicas", "1")]);
     simulation.topic_with(
@@ -363,7 +362,7 @@ fn an_unclean_election_needs_the_topic_s_consent_or_an_administrator() {
         simulation.partition("loose").leader_recovery_state,
         LeaderRecoveryState::Recovering
     );
-    // Nobody asked: the sweep respects the topic.
+    // Automatic elections respect the topic's setting.
     assert!(
         decide_leaders_for_leaderless(simulation.cluster(), 10)
             .records
@@ -381,14 +380,14 @@ fn an_unclean_election_needs_the_topic_s_consent_or_an_administrator() {
 }
 
 #[test]
-fn preferred_leaders_are_restored_when_asked_and_by_the_sweep() {
+fn sweep_restores_preferred_leaders_once_they_are_in_sync() {
     let mut simulation = Simulation::with_brokers(3);
     let assignments: Vec<&[i32]> = vec![&[1, 2, 3]; 5];
     simulation.topic_with("t", &assignments, &[("min.insync.replicas", "1")]);
     simulation.fence(&[1]);
     assert_eq!(simulation.leaderships().get(&2), Some(&5));
     simulation.restart_cleanly(1);
-    // Not in sync yet: nothing to give back.
+    // Broker 1 is not back in the ISR yet.
     assert_eq!(
         decide_preferred_leaders(simulation.cluster(), &Connectivity::default(), 10)
             .outcome
@@ -426,7 +425,7 @@ fn preferred_leaders_are_restored_when_asked_and_by_the_sweep() {
 }
 
 #[test]
-fn an_eligible_replica_does_not_lead_while_anybody_is_in_sync() {
+fn elr_member_is_not_elected_while_isr_is_non_empty() {
     let mut simulation = Simulation::with_brokers(2);
     simulation.topic("t", &[1, 2], 2);
     simulation.fence(&[1]);
@@ -446,8 +445,7 @@ fn an_eligible_replica_does_not_lead_while_anybody_is_in_sync() {
 }
 
 #[test]
-fn two_brokers_that_stop_at_once_transfer_leadership_to_the_third_and_wait_until_it_has_seen_that()
-{
+fn controlled_shutdown_waits_until_peers_have_seen_new_leaders() {
     let mut simulation = Simulation::with_brokers(3);
     let assignments: Vec<&[i32]> = vec![&[1, 2, 3], &[2, 1, 3]];
     simulation.topic_with("t", &assignments, &[("min.insync.replicas", "1")]);
@@ -492,7 +490,7 @@ fn two_brokers_that_stop_at_once_transfer_leadership_to_the_third_and_wait_until
             .broker(id(1))
             .is_some_and(|broker| broker.fenced)
     );
-    // It does not come back into service before it registers again.
+    // The broker stays fenced until it registers again.
     let beat = simulation.beat(1);
     assert_eq!(
         simulation.heartbeat(&beat, alive()).state,
@@ -503,7 +501,7 @@ fn two_brokers_that_stop_at_once_transfer_leadership_to_the_third_and_wait_until
 }
 
 #[test]
-fn a_broker_that_leads_nothing_stops_at_once() {
+fn broker_without_leaderships_shuts_down_immediately() {
     let mut simulation = Simulation::with_brokers(2);
     simulation.topic("t", &[1, 2], 1);
     let mut stop = simulation.beat(2);
@@ -513,7 +511,7 @@ fn a_broker_that_leads_nothing_stops_at_once() {
 }
 
 #[test]
-fn a_broker_is_unfenced_once_it_has_caught_up_and_nothing_speaks_against_it() {
+fn broker_is_unfenced_only_when_caught_up_willing_and_alive() {
     let mut simulation = Simulation::fresh();
     simulation.start(1, None);
     let registered_at = simulation
@@ -545,7 +543,7 @@ fn a_broker_is_unfenced_once_it_has_caught_up_and_nothing_speaks_against_it() {
 }
 
 #[test]
-fn a_failed_directory_takes_down_its_replicas_only() {
+fn directory_failure_affects_only_its_replicas() {
     let mut simulation = Simulation::with_brokers(1);
     let mut request = simulation.request(2);
     let (good, bad) = (types::Uuid::from_u128(501), types::Uuid::from_u128(502));
@@ -583,13 +581,13 @@ fn a_failed_directory_takes_down_its_replicas_only() {
         simulation.image.broker(id(2)).expect("registered").log_dirs,
         [good]
     );
-    // The broker goes on saying so; nothing more follows.
+    // Reporting the same failure again writes no records.
     let before = simulation.next_offset;
     simulation.heartbeat(&beat, alive());
     assert_eq!(simulation.next_offset, before);
 }
 
-/// A broker with two directories, and the topic `t` of `replicas` with its log in the second.
+/// Registers a broker with two log directories and creates topic `t` with its log in the second.
 fn with_two_directories(
     simulation: &mut Simulation,
     broker: i32,
@@ -624,7 +622,7 @@ fn assign(simulation: &mut Simulation, broker: i32, directory: Uuid) {
 }
 
 #[test]
-fn the_last_replica_leads_again_once_its_directory_is_known() {
+fn last_replica_leads_again_once_its_directory_is_reported() {
     let mut simulation = Simulation::with_brokers(1);
     let (_, real) = with_two_directories(&mut simulation, 2, &[2, 1], 2);
     simulation.fence(&[1]);
@@ -636,7 +634,7 @@ fn the_last_replica_leads_again_once_its_directory_is_known() {
 }
 
 #[test]
-fn a_replica_whose_directory_failed_is_not_eligible_until_it_has_caught_up() {
+fn leader_in_failed_directory_does_not_join_elr() {
     let mut simulation = Simulation::with_brokers(1);
     let (_, bad) = with_two_directories(&mut simulation, 2, &[2, 1], 2);
     simulation.fence(&[1]);
@@ -650,7 +648,7 @@ fn a_replica_whose_directory_failed_is_not_eligible_until_it_has_caught_up() {
 }
 
 #[test]
-fn an_eligible_replica_whose_directory_failed_is_eligible_no_more() {
+fn directory_failure_removes_replica_from_elr() {
     let mut simulation = Simulation::with_brokers(1);
     let (_, bad) = with_two_directories(&mut simulation, 2, &[1, 2], 2);
     let epoch = simulation.epoch(2);
@@ -664,11 +662,11 @@ fn an_eligible_replica_whose_directory_failed_is_eligible_no_more() {
 }
 
 #[test]
-fn a_replica_that_was_begun_again_elsewhere_is_not_eligible() {
+fn replica_recreated_in_another_directory_leaves_elr() {
     let mut simulation = Simulation::with_brokers(1);
     let (good, _) = with_two_directories(&mut simulation, 2, &[1, 2], 2);
     simulation.fence(&[2]);
-    // It comes back without the disk.
+    // The broker restarts without the failed disk.
     let epoch = simulation.epoch(2);
     let mut request = simulation.request(2);
     request.previous_broker_epoch = Some(epoch);
@@ -680,7 +678,7 @@ fn a_replica_that_was_begun_again_elsewhere_is_not_eligible() {
 }
 
 #[test]
-fn a_forgotten_broker_stays_eligible_until_it_registers_again() {
+fn unregistered_broker_stays_in_elr_until_it_registers_again() {
     let mut simulation = Simulation::with_brokers(2);
     simulation.topic("t", &[1, 2], 2);
     let decision = decide_unregister_broker(simulation.cluster(), id(1)).expect("it is registered");
@@ -704,7 +702,7 @@ fn disable_eligible_leaders(simulation: &mut Simulation) {
 }
 
 #[test]
-fn who_was_eligible_leads_after_the_feature_was_disabled_while_nobody_was_in_sync() {
+fn elr_member_is_elected_if_feature_was_disabled_with_empty_isr() {
     for (returns, leads) in [(&[3, 2][..], 3), (&[1, 2], 2)] {
         let mut simulation = Simulation::with_brokers(3);
         simulation.topic("t", &[1, 2, 3], 2);
@@ -722,7 +720,7 @@ fn who_was_eligible_leads_after_the_feature_was_disabled_while_nobody_was_in_syn
 }
 
 #[test]
-fn without_eligible_leaders_the_last_member_stays_in_sync_and_leads_again() {
+fn without_elr_last_isr_member_stays_and_leads_again() {
     let mut simulation = Simulation::with_brokers(2);
     disable_eligible_leaders(&mut simulation);
     simulation.topic("t", &[1, 2], 1);

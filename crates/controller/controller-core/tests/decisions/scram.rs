@@ -1,4 +1,4 @@
-//! Users of SCRAM: which changes of their credentials are refused.
+//! Validation of SCRAM credential changes.
 
 use crate::cluster::Simulation;
 use controller_core::{
@@ -18,12 +18,12 @@ fn alteration(mechanism: i8, iterations: Option<i32>) -> ScramAlteration {
 }
 
 #[test]
-fn a_user_that_is_named_twice_gets_the_first_fault() {
+fn duplicate_user_gets_first_error() {
     let mut simulation = Simulation::fresh();
     let mut alter = |alterations: &[ScramAlteration]| {
         let decision = decide_alter_scram_credentials(simulation.cluster(), alterations);
         let mut answers = simulation.apply(decision);
-        answers.remove("alice").expect("an answer")
+        answers.remove("alice").expect("a result")
     };
     let (remove, store) = (alteration(1, None), alteration(2, Some(4096)));
     let unknown = alter(&[remove.clone(), store.clone()]);

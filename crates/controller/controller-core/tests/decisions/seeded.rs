@@ -1,7 +1,9 @@
-//! Random histories of a cluster: brokers come, die, lose data and stop, leaders propose in-sync
-//! sets, topics come and go, replicas move. After every decision what must hold is checked
-//! (`Simulation::check`), and one thing more, with a model of who holds what:
-//! **every member of the in-sync and eligible sets holds every committed record**, unless an election was unclean.
+//! Seeded random histories in which brokers register, fail, lose data and shut down, leaders
+//! propose ISRs, topics are created and deleted, and replicas are reassigned.
+//!
+//! `Simulation::check` verifies the invariants after every decision. In addition, a model tracks
+//! which replicas hold all committed records, to verify that **every ISR and ELR member holds every
+//! committed record** unless an election was unclean.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -23,10 +25,11 @@ type Key = (Uuid, PartitionIndex);
 
 struct History {
     simulation: Simulation,
+    // RENAME dice random
     dice: Dice,
-    /// Who holds every committed record, per partition.
+    /// The replicas of each partition that hold every committed record.
     holders: BTreeMap<Key, BTreeSet<BrokerId>>,
-    /// Leader epochs that began with an unclean election.
+    /// Number of unclean elections.
     unclean: usize,
     elected_from_eligible: usize,
     commits: usize,
@@ -50,7 +53,7 @@ impl History {
             .collect()
     }
 
-    /// Runs one step, then compares what the model knows with what the cluster says.
+    /// Runs one step, then compares the model with the cluster state.
     fn step(&mut self, step: impl FnOnce(&mut Simulation, &mut Dice)) {
         let before: BTreeMap<_, _> = self
             .partitions()
@@ -72,8 +75,9 @@ impl History {
                 let may_lead = before.in_sync.contains(&after.leader)
                     || before.eligible_leaders.contains(&after.leader);
                 if !may_lead && after.leader_recovery_state == LeaderRecoveryState::Recovering {
-                    // Unclean: what the leader has is what is committed from now on.
-                    // A broker that came back without its data does not count, in the same decision.
+                    // After an unclean election, the new leader's log defines what is committed. A
+                    // broker that lost its data does not count as a holder, even in the same
+                    // decision.
                     let holders = self.holders.get(&key).expect("every partition is known");
                     let mut members = before.in_sync.iter().chain(&before.eligible_leaders);
                     let nobody_held_it = !members.any(|member| holders.contains(member));
@@ -114,8 +118,8 @@ impl History {
         }
     }
 
-    /// Records are committed wherever that is possible now: only the in-sync set has all of them
-    /// from then on.
+    /// Commits records in random partitions that can commit. Afterwards, only the ISR holds all
+    /// committed records.
     fn commit(&mut self) {
         for (name, key, partition) in self.partitions() {
             let topic = self
@@ -136,7 +140,7 @@ impl History {
         }
     }
 
-    /// A leader sees followers catch up or lag, and proposes.
+    /// Lets a random leader propose a random new ISR.
     fn propose(&mut self) {
         let led: Vec<_> = self
             .partitions()
@@ -152,7 +156,7 @@ impl History {
                 && self.simulation.image.is_active(replica)
                 && !self.dice.one_in(3)
             {
-                // It is in sync, or has caught up with the leader, who holds everything.
+                // The replica is in sync or has caught up with the leader, which holds everything.
                 self.holders.get_mut(&key).expect("known").insert(replica);
                 set.push(replica);
             }
@@ -178,7 +182,7 @@ impl History {
             let answer = simulation
                 .apply(decision.expect("its epoch"))
                 .pop()
-                .expect("one answer");
+                .expect("one result");
             assert!(
                 matches!(
                     answer,
@@ -221,8 +225,8 @@ impl History {
                 simulation.heartbeat(&stop, alive());
             }),
             (Some(_), 3) => {
-                // What it had not flushed is gone; between that and its registration the cluster
-                // cannot know.
+                // The broker loses its unflushed data. The controller learns this only when it
+                // registers.
                 self.step(|simulation, _| simulation.fence(&[broker]));
                 lost(&mut self.holders);
                 self.step(|simulation, _| {
@@ -394,7 +398,7 @@ fn run(seed: u64) -> History {
 }
 
 #[test]
-fn whatever_happens_the_in_sync_and_eligible_sets_hold_what_was_committed() {
+fn isr_and_elr_always_hold_all_committed_records() {
     let (mut unclean, mut elected_from_eligible, mut commits, mut reassigned) = (0, 0, 0, 0);
     for seed in 0..SEEDS {
         let outcome = std::panic::catch_unwind(|| run(seed));
@@ -407,7 +411,7 @@ fn whatever_happens_the_in_sync_and_eligible_sets_hold_what_was_committed() {
         commits += history.commits;
         reassigned += history.reassigned;
     }
-    // The histories went where it is dangerous.
+    // Check that the histories exercised the risky paths.
     assert!(unclean > 20, "{unclean} unclean elections");
     assert!(
         elected_from_eligible > 100,
@@ -420,7 +424,7 @@ fn whatever_happens_the_in_sync_and_eligible_sets_hold_what_was_committed() {
 }
 
 #[test]
-fn the_same_seed_is_the_same_history() {
+fn same_seed_produces_same_history() {
     let (left, right) = (run(3), run(3));
     assert_eq!(
         left.simulation.image.to_records(),
@@ -430,7 +434,7 @@ fn the_same_seed_is_the_same_history() {
 }
 
 #[test]
-fn when_all_brokers_are_back_every_partition_that_kept_a_member_is_led() {
+fn partitions_with_isr_or_elr_get_leader_when_all_brokers_return() {
     for seed in SEEDS..SEEDS + SEEDS / 2 {
         let mut history = run(seed);
         for broker in 1..=BROKERS {

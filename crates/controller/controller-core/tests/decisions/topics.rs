@@ -1,5 +1,4 @@
-//! Scenarios of topics, their configuration and their placement, and of what brokers get from the
-//! controller.
+//! Topic creation, configuration and placement, and producer ID allocation.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -13,6 +12,7 @@ use controller_core::{
 use metadata::{ConfigResource, Record};
 use types::{BrokerEpoch, PartitionIndex, ProducerId};
 
+// RENAME wanted new_topic
 fn wanted(simulation: &mut Simulation, name: &str, partitions: i32, factor: i16) -> NewTopic {
     NewTopic {
         name: name.into(),
@@ -29,11 +29,11 @@ fn create(
     topic: NewTopic,
 ) -> Result<controller_core::CreatedTopic, CreateTopicError> {
     let decision = decide_create_topics(simulation.cluster(), &[topic], false);
-    simulation.apply(decision).pop().expect("one answer")
+    simulation.apply(decision).pop().expect("one result")
 }
 
 #[test]
-fn a_topic_is_its_record_then_its_configuration_then_its_partitions() {
+fn topic_creation_writes_topic_config_and_partition_records_in_order() {
     let mut simulation = Simulation::with_brokers(3);
     let mut topic = wanted(&mut simulation, "t", 2, 3);
     topic.configs = vec![("retention.ms".into(), Some("1000".into()))];
@@ -57,14 +57,13 @@ fn a_topic_is_its_record_then_its_configuration_then_its_partitions() {
     let created = simulation
         .apply(decision)
         .pop()
-        .expect("one answer")
+        .expect("one result")
         .expect("created");
     assert_eq!(
         (created.partition_count, created.replication_factor),
         (2, 3)
     );
-    // Three replicas: nothing is acknowledged that only one of them has, unless somebody says
-    // otherwise.
+    // With three replicas, `min.insync.replicas` defaults to 2.
     assert_eq!(
         created
             .config
@@ -75,7 +74,7 @@ fn a_topic_is_its_record_then_its_configuration_then_its_partitions() {
 }
 
 #[test]
-fn the_safe_minimum_is_for_three_replicas_and_only_where_nobody_chose() {
+fn safe_min_isr_applies_only_to_three_replicas_without_override() {
     let mut simulation = Simulation::with_brokers(3);
     let minimum = |created: Result<controller_core::CreatedTopic, _>| {
         created
@@ -105,7 +104,7 @@ fn the_safe_minimum_is_for_three_replicas_and_only_where_nobody_chose() {
 }
 
 #[test]
-fn names_numbers_and_assignments_are_checked_topic_by_topic() {
+fn names_counts_and_assignments_are_validated_per_topic() {
     let mut simulation = Simulation::with_brokers(2);
     simulation.topic("a.b", &[1], 1);
     let mut refused = |change: &dyn Fn(&mut NewTopic)| {
@@ -117,8 +116,8 @@ fn names_numbers_and_assignments_are_checked_topic_by_topic() {
             .outcome
             .into_iter()
             .next()
-            .expect("one answer")
-            .expect_err("it cannot be")
+            .expect("one result")
+            .expect_err("invalid topic")
     };
     let manual = |assignments: &[(i32, &[i32])]| -> Vec<_> {
         assignments
@@ -154,7 +153,7 @@ fn names_numbers_and_assignments_are_checked_topic_by_topic() {
         refused(&|topic| topic.replication_factor = Some(3)),
         CreateTopicError::CannotPlace {
             factor: 3,
-            why: PlacementError::TooFewBrokers {
+            reason: PlacementError::TooFewBrokers {
                 factor: 3,
                 brokers: 2
             }
@@ -244,7 +243,7 @@ fn replicas_and_leaders_are_spread_evenly_over_brokers() {
 }
 
 #[test]
-fn every_rack_has_a_replica_and_leaders_are_spread_over_all_brokers() {
+fn placement_spans_all_racks_and_balances_leaders() {
     let mut simulation = Simulation::fresh();
     for broker in 1..=9 {
         simulation.start_in_rack(broker, ["a", "b", "c"][(broker as usize - 1) / 3]);
@@ -289,13 +288,13 @@ fn fenced_brokers_get_replicas_last_and_never_lead() {
     let none = wanted(&mut simulation, "none", 1, 1);
     let error = CreateTopicError::CannotPlace {
         factor: 1,
-        why: PlacementError::AllFenced,
+        reason: PlacementError::AllFenced,
     };
     assert_eq!(create(&mut simulation, none), Err(error));
 }
 
 #[test]
-fn partitions_are_added_and_never_taken_away() {
+fn partition_count_can_only_increase() {
     let mut simulation = Simulation::with_brokers(3);
     simulation.topic_with("t", &[&[1, 2], &[2, 3]], &[]);
     let more = |count, assignments: Option<&[&[i32]]>| NewPartitions {
@@ -306,7 +305,7 @@ fn partitions_are_added_and_never_taken_away() {
     };
     let mut add = |wanted: NewPartitions| {
         let decision = decide_create_partitions(simulation.cluster(), &[wanted], false);
-        simulation.apply(decision).pop().expect("one answer")
+        simulation.apply(decision).pop().expect("one result")
     };
     assert_eq!(
         add(more(2, None)),
@@ -343,7 +342,7 @@ fn partitions_are_added_and_never_taken_away() {
 }
 
 #[test]
-fn a_deleted_topic_is_gone_with_its_configuration_and_its_name_is_free() {
+fn topic_deletion_removes_config_and_frees_name() {
     let mut simulation = Simulation::with_brokers(1);
     simulation.topic("t", &[1], 1);
     let old = simulation.image.topic("t").expect("it exists").id;
@@ -384,11 +383,11 @@ fn alter(
         &[alteration],
         AlterOptions::default(),
     );
-    simulation.apply(decision).pop().expect("one answer")
+    simulation.apply(decision).pop().expect("one result")
 }
 
 #[test]
-fn single_keys_are_set_deleted_and_lists_changed() {
+fn incremental_alter_sets_deletes_appends_and_subtracts() {
     let mut simulation = Simulation::with_brokers(1);
     simulation.topic("t", &[1], 1);
     let topic = ConfigResource::topic("t");
@@ -431,7 +430,7 @@ fn single_keys_are_set_deleted_and_lists_changed() {
         value(&simulation, "cleanup.policy").as_deref(),
         Some("compact")
     );
-    // What is so already is not recorded again.
+    // An unchanged value writes no record.
     let before = simulation.next_offset;
     set(&mut simulation, topic.clone(), "cleanup.policy", "compact").expect("the same");
     assert_eq!(simulation.next_offset, before);
@@ -468,7 +467,7 @@ fn single_keys_are_set_deleted_and_lists_changed() {
 }
 
 #[test]
-fn a_whole_configuration_is_replaced() {
+fn alter_configs_replaces_whole_configuration() {
     let mut simulation = Simulation::with_brokers(1);
     simulation.topic_with(
         "t",
@@ -489,7 +488,7 @@ fn a_whole_configuration_is_replaced() {
     simulation
         .apply(decision)
         .pop()
-        .expect("one answer")
+        .expect("one result")
         .expect("altered");
     let config = simulation
         .image
@@ -504,7 +503,7 @@ fn a_whole_configuration_is_replaced() {
 }
 
 #[test]
-fn the_minimum_belongs_to_topics_and_the_cluster_while_leaders_can_be_eligible() {
+fn min_isr_changes_are_restricted_and_update_elr() {
     let mut simulation = Simulation::with_brokers(3);
     let key = "min.insync.replicas";
     let one = set(&mut simulation, ConfigResource::broker(id(1)), key, "2");
@@ -516,8 +515,8 @@ fn the_minimum_belongs_to_topics_and_the_cluster_while_leaders_can_be_eligible()
         ConfigOperation::Delete,
     );
     assert_eq!(gone, Err(AlterConfigError::MinimumOfClusterRemoved));
-    // Lowering it lets the leader commit alone: nobody else is eligible from then on. Raising it
-    // changes nothing.
+    // Raising the minimum changes nothing. Lowering it lets the leader commit alone, which clears
+    // the ELR.
     simulation.topic("t", &[1, 2, 3], 2);
     simulation.alter("t", &[1]);
     assert_eq!(simulation.state("t"), "leader 1 in sync [1] eligible [2,3]");
@@ -525,7 +524,7 @@ fn the_minimum_belongs_to_topics_and_the_cluster_while_leaders_can_be_eligible()
     assert_eq!(simulation.state("t"), "leader 1 in sync [1] eligible [2,3]");
     set(&mut simulation, ConfigResource::topic("t"), key, "1").expect("lowered");
     assert_eq!(simulation.state("t"), "leader 1 in sync [1] eligible []");
-    // The same through the cluster's default, for topics without their own.
+    // The cluster-wide default has the same effect on topics without an override.
     set(&mut simulation, ConfigResource::all_brokers(), key, "2").expect("raised");
     alter(
         &mut simulation,
@@ -542,7 +541,7 @@ fn the_minimum_belongs_to_topics_and_the_cluster_while_leaders_can_be_eligible()
 }
 
 #[test]
-fn producer_ids_come_in_blocks_that_nobody_had_before() {
+fn producer_id_blocks_never_overlap() {
     let mut simulation = Simulation::with_brokers(2);
     let mut firsts = Vec::new();
     for broker in [1, 2, 1] {
@@ -564,7 +563,7 @@ fn producer_ids_come_in_blocks_that_nobody_had_before() {
 }
 
 #[test]
-fn topic_ids_are_random_ids_that_no_command_line_takes_for_an_option() {
+fn random_topic_id_is_not_reserved_and_has_no_leading_dash() {
     let random = |first| {
         let mut bytes = [0xff; 16];
         bytes[0] = first;
@@ -580,7 +579,7 @@ fn topic_ids_are_random_ids_that_no_command_line_takes_for_an_option() {
 }
 
 #[test]
-fn a_topic_that_the_store_cannot_write_is_refused_before_it_is_too_late() {
+fn assignment_exceeding_store_limit_is_rejected() {
     let mut simulation = Simulation::with_brokers(3);
     simulation.settings.topic_bytes_max = Some(200);
     let topic = wanted(&mut simulation, "t", 4, 3);
@@ -593,9 +592,9 @@ fn a_topic_that_the_store_cannot_write_is_refused_before_it_is_too_late() {
             ..NewPartitions::default()
         };
         let decision = decide_create_partitions(simulation.cluster(), &[more], false);
-        simulation.apply(decision).pop().expect("one answer")
+        simulation.apply(decision).pop().expect("one result")
     };
-    // Four take 48 bytes, the next six as much each, and those behind the tenth one more.
+    // The first ten partitions take 12 bytes each, and later ones 13.
     assert_eq!(add(10), Ok(()));
     let refused = add(17).expect_err("too large");
     let expected = CreatePartitionsError::TooLarge {

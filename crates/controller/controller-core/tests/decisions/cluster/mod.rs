@@ -1,5 +1,4 @@
-//! A cluster of decisions only: every decision is replayed at once, and what must always hold is
-//! checked after each.
+//! Test fixture that replays each decision immediately and then checks the cluster's invariants.
 
 #![allow(dead_code, reason = "every test file uses its own part of it")]
 
@@ -24,7 +23,8 @@ pub(crate) struct Simulation {
     pub(crate) settings: ClusterSettings,
     pub(crate) next_offset: Offset,
     incarnations: u128,
-    /// Whether every change is checked against what must hold with eligible leader replicas on.
+    /// Whether to check the invariants, which assume that ELR is enabled, after every change.
+    // RENAME checked checks_invariants
     pub(crate) checked: bool,
 }
 
@@ -54,12 +54,12 @@ pub(crate) fn settings() -> ClusterSettings {
 }
 
 impl Simulation {
-    /// A fresh cluster without brokers.
+    /// Creates a cluster without brokers.
     pub(crate) fn fresh() -> Self {
         Self::formatted(&[])
     }
 
-    /// A fresh cluster whose directories were formatted for these feature levels.
+    /// Creates a cluster that was formatted with these feature levels.
     pub(crate) fn formatted(features: &[(&str, i16)]) -> Self {
         let features = features.iter();
         let features = features.map(|(name, level)| ((*name).to_owned(), *level));
@@ -69,7 +69,8 @@ impl Simulation {
         })
     }
 
-    /// A fresh cluster whose controller has these settings.
+    /// Creates a cluster with these controller settings.
+    // RENAME begun with_settings
     pub(crate) fn begun(settings: ClusterSettings) -> Self {
         let mut simulation = Self {
             image: Image::empty(),
@@ -83,7 +84,7 @@ impl Simulation {
         simulation
     }
 
-    /// A fresh cluster whose brokers `1..=count` are in service.
+    /// Creates a cluster with unfenced brokers `1..=count`.
     pub(crate) fn with_brokers(count: i32) -> Self {
         let mut simulation = Self::fresh();
         for broker in 1..=count {
@@ -134,7 +135,7 @@ impl Simulation {
         decision.outcome
     }
 
-    /// What must hold after every decision.
+    /// Asserts the invariants that must hold after every decision.
     #[track_caller]
     pub(crate) fn check(&self) {
         for topic in self.image.topics().iter() {
@@ -164,7 +165,7 @@ impl Simulation {
                     |ids: &[BrokerId]| ids.iter().all(|member| replicas.contains(member));
                 assert!(
                     assigned(in_sync) && assigned(eligible_leaders),
-                    "outside of the replicas: {name}"
+                    "ISR or ELR member is not a replica: {name}"
                 );
                 assert!(
                     assigned(&partition.adding_replicas) && assigned(&partition.removing_replicas),
@@ -174,7 +175,7 @@ impl Simulation {
                     !in_sync
                         .iter()
                         .any(|member| eligible_leaders.contains(member)),
-                    "in both sets: {name}"
+                    "replica in both ISR and ELR: {name}"
                 );
                 let enough = minimum.min(replicas.len());
                 assert!(
@@ -184,17 +185,17 @@ impl Simulation {
                 if partition.has_leader() {
                     assert!(
                         in_sync.contains(&partition.leader),
-                        "a leader out of sync: {name}"
+                        "leader is not in the ISR: {name}"
                     );
                     assert!(
                         self.image.is_active(partition.leader),
-                        "a leader out of service: {name}"
+                        "leader is not active: {name}"
                     );
                 }
                 if self.image.eligible_leader_replicas_enabled() {
                     assert!(
                         in_sync.iter().all(|&member| self.image.is_active(member)),
-                        "in sync, not in service: {name}"
+                        "ISR member is not active: {name}"
                     );
                     assert_eq!(
                         partition.has_leader(),
@@ -210,6 +211,7 @@ impl Simulation {
         }
     }
 
+    // RENAME minimum min_isr
     pub(crate) fn minimum(&self, topic: &Topic) -> usize {
         let key = "min.insync.replicas";
         let own = self
@@ -240,6 +242,7 @@ impl Simulation {
         }
     }
 
+    // RENAME terms registration_context
     pub(crate) fn terms(&self) -> RegistrationTerms {
         RegistrationTerms {
             epoch: BrokerEpoch(self.next_offset.0),
@@ -248,7 +251,7 @@ impl Simulation {
         }
     }
 
-    /// A new run of a broker registers; `previous` is the epoch that it remembers.
+    /// Registers a new incarnation of a broker that remembers the epoch `previous`.
     #[track_caller]
     pub(crate) fn start(&mut self, broker: i32, previous: Option<BrokerEpoch>) -> Registered {
         let mut request = self.registration_request(broker);
@@ -273,7 +276,7 @@ impl Simulation {
         self.registration_request(broker)
     }
 
-    /// It comes back knowing that it lost nothing.
+    /// Restarts a broker after a clean shutdown.
     #[track_caller]
     pub(crate) fn restart_cleanly(&mut self, broker: i32) {
         let epoch = self.epoch(broker);
@@ -281,7 +284,7 @@ impl Simulation {
         self.unfence(broker);
     }
 
-    /// It comes back without knowing what it lost.
+    /// Restarts a broker that may have lost unflushed data.
     #[track_caller]
     pub(crate) fn restart_uncleanly(&mut self, broker: i32) {
         self.start(broker, None);
@@ -292,6 +295,7 @@ impl Simulation {
         self.image.broker(id(broker)).expect("registered").epoch
     }
 
+    // RENAME beat heartbeat_request
     pub(crate) fn beat(&self, broker: i32) -> Heartbeat {
         Heartbeat {
             broker: id(broker),
@@ -336,9 +340,9 @@ impl Simulation {
         self.apply(decision);
     }
 
-    /// A topic called `name` with one partition on these brokers and a `min.insync.replicas` of its
-    /// own.
+    /// Creates a single-partition topic with these replicas and its own `min.insync.replicas`.
     #[track_caller]
+    // RENAME topic create_topic
     pub(crate) fn topic(&mut self, name: &str, replicas: &[i32], minimum: usize) {
         self.topic_with(
             name,
@@ -348,6 +352,7 @@ impl Simulation {
     }
 
     #[track_caller]
+    // RENAME topic_with create_topic_with
     pub(crate) fn topic_with(
         &mut self,
         name: &str,
@@ -394,7 +399,7 @@ impl Simulation {
         )
     }
 
-    /// What the leader of partition 0 would propose now.
+    /// Builds an ISR proposal for partition 0 with the current epochs.
     pub(crate) fn proposal(&self, topic: &str, in_sync: &[i32]) -> IsrProposal {
         let topic = self.image.topic(topic).expect("the topic exists");
         let partition = topic
@@ -418,8 +423,9 @@ impl Simulation {
         }
     }
 
-    /// The leader of a topic's only partition proposes this in-sync set, and must be heard.
+    /// Proposes this ISR for partition 0 and asserts that it is accepted.
     #[track_caller]
+    // RENAME alter alter_isr
     pub(crate) fn alter(&mut self, topic: &str, in_sync: &[i32]) {
         let proposal = self.proposal(topic, in_sync);
         let answer = self.propose(topic, proposal);
@@ -436,10 +442,10 @@ impl Simulation {
         let epoch = self.epoch(leader.0);
         let decision =
             decide_alter_partitions(self.cluster(), leader, epoch, &[proposal]).expect("its epoch");
-        self.apply(decision).pop().expect("one answer")
+        self.apply(decision).pop().expect("one result")
     }
 
-    /// Leader, in-sync set and eligible leaders of a topic's only partition, as text.
+    /// Formats the leader, ISR and ELR of partition 0.
     pub(crate) fn state(&self, topic: &str) -> String {
         let partition = self.partition(topic);
         let list = |ids: &[BrokerId]| {
@@ -456,7 +462,7 @@ impl Simulation {
         )
     }
 
-    /// How many partitions each broker leads.
+    /// Returns the number of partitions that each broker leads.
     pub(crate) fn leaderships(&self) -> BTreeMap<i32, usize> {
         let mut led = BTreeMap::new();
         for partition in self
@@ -471,7 +477,7 @@ impl Simulation {
     }
 }
 
-/// Nothing speaks against the broker, and every other has seen everything.
+/// Returns liveness data that allows unfencing, with all brokers fully caught up.
 pub(crate) fn alive() -> Liveness {
     Liveness {
         may_unfence: true,
@@ -480,7 +486,8 @@ pub(crate) fn alive() -> Liveness {
     }
 }
 
-/// Variety from a seed.
+/// A seeded SplitMix64 generator.
+// RENAME Dice Random
 pub(crate) struct Dice(pub(crate) u64);
 
 impl Dice {
