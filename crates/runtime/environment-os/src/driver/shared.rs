@@ -95,7 +95,6 @@ pub(super) struct Mailbox {
 #[derive(Debug, Default)]
 struct MailboxState {
     replies: Vec<(u64, Reply)>,
-    /// Set while the task sleeps.
     waker: Option<Waker>,
     closing: bool,
 }
@@ -113,7 +112,6 @@ impl Mailbox {
         }
     }
 
-    /// Records the arrival of a request.
     // RENAME used mark_used
     pub(super) fn used(&self, now: Instant) {
         self.last_used.store(now.0, Ordering::Relaxed);
@@ -364,7 +362,6 @@ impl Shared {
         &self.peer_limits
     }
 
-    /// Returns the cached API versions of other nodes.
     pub(super) fn versions(&self) -> &peers::KnownVersions {
         &self.versions
     }
@@ -408,7 +405,6 @@ impl Shared {
         }
     }
 
-    /// Returns the state that all outgoing connections share.
     pub(super) fn connector(&self) -> &Connector {
         &self.connector
     }

@@ -5,7 +5,7 @@ use std::io::{Read, Write};
 use std::net::{Shutdown, TcpStream};
 use std::path::Path;
 use std::sync::mpsc::{Receiver, Sender, channel};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex};
 
 use bytes::Bytes;
 use codec::{External, FileRange, Frame, Piece};
@@ -15,6 +15,7 @@ use environment::{
 };
 use types::BrokerId;
 
+use super::shared::lock;
 use super::*;
 use crate::{OsDisk, OsFile};
 
@@ -47,11 +48,7 @@ struct Toy {
 impl Toy {
     // RENAME saw report
     fn saw(&self, seen: Seen) {
-        let _ = self
-            .seen
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
-            .send(seen);
+        let _ = lock(&self.seen).send(seen);
     }
 }
 
@@ -67,15 +64,12 @@ impl Node for Toy {
         match request.get(8) {
             Some(b'e') => Reply::Now(Frame::from(request)),
             Some(b'p') => {
-                self.parked
-                    .lock()
-                    .expect("not poisoned")
-                    .push((id, request));
+                lock(&self.parked).push((id, request));
                 self.saw(Seen::Parked(id));
                 Reply::Later
             }
             Some(b'r') => {
-                for (id, request) in self.parked.lock().expect("not poisoned").drain(..).rev() {
+                for (id, request) in lock(&self.parked).drain(..).rev() {
                     out.push(Output::Reply(id, Reply::Now(Frame::from(request))));
                 }
                 Reply::Now(Frame::from(request))
@@ -573,7 +567,7 @@ impl File for Unopened {
     }
 
     fn sync_data(&self) -> io::Result<()> {
-        let failure = self.failures_left.lock().expect("not poisoned").pop();
+        let failure = lock(&self.failures_left).pop();
         failure.map_or(Ok(()), |code| Err(io::Error::from_raw_os_error(code)))
     }
 
@@ -605,20 +599,10 @@ fn flushes_and_jobs_wait_for_file_descriptors() {
     let flush = Output::Flush(JobId(1), files);
     running.driver.execute(0, vec![flush]);
     assert_eq!(running.next(), Seen::Ran(JobId(1)));
-    assert_eq!(
-        *directory.failures_left.lock().expect("not poisoned"),
-        [0; 0]
-    );
-    directory
-        .failures_left
-        .lock()
-        .expect("not poisoned")
-        .push(EMFILE);
+    assert_eq!(*lock(&directory.failures_left), [0; 0]);
+    lock(&directory.failures_left).push(EMFILE);
     let job = Output::Run(JobId(2), directory.clone());
     running.driver.execute(0, vec![job]);
     assert_eq!(running.next(), Seen::Ran(JobId(2)));
-    assert_eq!(
-        *directory.failures_left.lock().expect("not poisoned"),
-        [0; 0]
-    );
+    assert_eq!(*lock(&directory.failures_left), [0; 0]);
 }
