@@ -47,7 +47,7 @@ pub(crate) fn start(level: &str) -> Finish {
         .with_ansi(io::stderr().is_terminal())
         .log_internal_errors(false)
         .fmt_fields(escaped_fields());
-    let limit = audit::DenialRateLimit::start();
+    let limit = audit::DenialRateLimit::default();
     // A second start in one process changes nothing.
     let started = match is_journal {
         true => subscriber

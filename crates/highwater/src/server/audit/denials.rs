@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Debug;
-use std::sync::mpsc::{SyncSender, sync_channel};
+use std::io;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::thread;
 use std::time::Duration;
@@ -20,33 +20,28 @@ const LINES_PER_CLIENT_MAX: usize = 10;
 const LINES_MAX: usize = 100;
 
 /// A log layer that suppresses repeated and excess denials, and logs their number at the end of each window.
+#[derive(Default)]
 pub(crate) struct DenialRateLimit {
     window: Arc<Mutex<Window>>,
-    /// Starts the timer of a window.
-    timer: SyncSender<()>,
 }
 
 impl DenialRateLimit {
-    /// Creates the layer and its timer thread.
-    pub(crate) fn start() -> Self {
-        let window = Arc::new(Mutex::new(Window::default()));
-        let (timer, starts) = sync_channel(1);
-        let shared = Arc::clone(&window);
-        // Without the thread the first window never ends, and the node still works.
-        let _ = thread::Builder::new().name("denials".to_owned()).spawn(move || {
-            for () in starts {
-                thread::sleep(WINDOW);
-                let suppressed = std::mem::take(&mut *lock(&shared)).suppressed;
-                if suppressed > 0 {
-                    tracing::info!(
-                        target: DENIALS,
-                        "suppressed {suppressed} more denials in the last {} s; the audit log (highwater.audit.log) lists each one",
-                        WINDOW.as_secs()
-                    );
-                }
+    /// Starts a thread that ends the current window and then exits.
+    fn start_timer(&self) -> io::Result<()> {
+        let window = Arc::clone(&self.window);
+        let timer = thread::Builder::new().name("denials".to_owned());
+        timer.spawn(move || {
+            thread::sleep(WINDOW);
+            let suppressed = std::mem::take(&mut *lock(&window)).suppressed;
+            if suppressed > 0 {
+                tracing::info!(
+                    target: DENIALS,
+                    "suppressed {suppressed} more denials in the last {} s; the audit log (highwater.audit.log) lists each one",
+                    WINDOW.as_secs()
+                );
             }
-        });
-        Self { window, timer }
+        })?;
+        Ok(())
     }
 }
 
@@ -60,8 +55,9 @@ impl<S: Subscriber> Layer<S> for DenialRateLimit {
         let mut denial = Denial::default();
         event.record(&mut denial);
         let mut window = lock(&self.window);
-        if window.lines == 0 {
-            let _ = self.timer.try_send(());
+        if !window.has_timer {
+            // If the thread cannot be started, the next denial tries again.
+            window.has_timer = self.start_timer().is_ok();
         }
         window.admit(denial)
     }
@@ -89,12 +85,13 @@ impl Visit for Denial {
     }
 }
 
-/// The denials of the current window.
+/// The denials of the current window, which begins with its first denial.
 #[derive(Default)]
 struct Window {
     logged: BTreeMap<String, BTreeSet<String>>,
     lines: usize,
     suppressed: u64,
+    has_timer: bool,
 }
 
 impl Window {
