@@ -188,8 +188,7 @@ impl OfListener {
         let mut next = Loaded::clone(&before);
         next.errors.clear();
         let mut new_rules = None;
-        // The key store is last because its check uses the trust store.
-        for store in [Store::Trust, Store::RevocationLists, Store::Keys] {
+        for store in Store::RELOAD_ORDER {
             if next.stores.is_outdated(store, &next.config) {
                 match rules::reload(&next.config, &next.stores, store) {
                     Ok((stores, rules)) => (next.stores, new_rules) = (stores, Some(rules)),

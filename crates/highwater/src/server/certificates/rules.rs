@@ -26,6 +26,8 @@ pub(super) fn load(config: &TlsConfig) -> Result<(Stores, Rules), String> {
 }
 
 /// Reads one store again, and builds the configuration with the `current` content of the others.
+///
+/// If several stores have changed, they must be reloaded in [`Store::RELOAD_ORDER`].
 pub(super) fn reload(
     config: &TlsConfig,
     current: &Stores,

@@ -19,6 +19,15 @@ pub(super) enum Store {
     RevocationLists,
 }
 
+impl Store {
+    /// The order in which changed stores are reloaded.
+    ///
+    /// The key store must follow the trust store, because the node's certificate is verified only
+    /// when the key store is reloaded. If both files are replaced at once, the new certificate
+    /// must be verified against the new trust store.
+    pub(super) const RELOAD_ORDER: [Self; 3] = [Self::Trust, Self::RevocationLists, Self::Keys];
+}
+
 /// The modification time and length of a file; `None` if it is missing, or if the store is not a file.
 type Version = Option<(SystemTime, u64)>;
 
