@@ -1,6 +1,8 @@
 //! Text from clients, made safe for logs.
 
-use std::fmt::{self, Display, Write};
+use std::fmt::{self, Display};
+
+use types::{Escaping, is_unsafe_in_log};
 
 /// Default limit, which is enough for any ordinary name.
 const NAME_BYTES_MAX: usize = 256;
@@ -29,46 +31,26 @@ impl<T: Display> ClientText<T> {
 
 impl<T: Display> Display for ClientText<T> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let mut writer = Escaper {
-            out: f,
-            remaining: Some(self.bytes_max),
-            input_bytes: 0,
-        };
-        write!(writer, "{}", self.value)?;
-        match (writer.remaining, writer.input_bytes) {
-            (Some(_), _) => Ok(()),
-            (None, bytes) => write!(f, "... ({bytes} bytes)"),
-        }
+        RUST_ESCAPES.write_truncated(f, &self.value, self.bytes_max)
     }
 }
 
-struct Escaper<'a> {
-    out: &'a mut dyn Write,
-    /// `None` once the output is truncated.
-    remaining: Option<usize>,
-    input_bytes: usize,
-}
-
-impl Write for Escaper<'_> {
-    fn write_str(&mut self, text: &str) -> fmt::Result {
-        self.input_bytes += text.len();
-        for character in text.chars() {
-            let is_unsafe = character.is_control()
-                || matches!(character, '\u{2028}'..='\u{202e}' | '\u{2066}'..='\u{2069}');
-            let escape = is_unsafe.then(|| character.escape_default());
-            let bytes = escape
-                .as_ref()
-                .map_or(character.len_utf8(), ExactSizeIterator::len);
-            self.remaining = self.remaining.and_then(|it| it.checked_sub(bytes));
-            match (self.remaining, escape) {
-                (None, _) => break,
-                (Some(_), Some(escape)) => write!(self.out, "{escape}")?,
-                (Some(_), None) => self.out.write_char(character)?,
-            }
+const RUST_ESCAPES: Escaping = Escaping {
+    size: |character| {
+        if is_unsafe_in_log(character) {
+            character.escape_default().len()
+        } else {
+            character.len_utf8()
         }
-        Ok(())
-    }
-}
+    },
+    write: |out, character| {
+        if is_unsafe_in_log(character) {
+            write!(out, "{}", character.escape_default())
+        } else {
+            out.write_char(character)
+        }
+    },
+};
 
 #[cfg(test)]
 mod tests {

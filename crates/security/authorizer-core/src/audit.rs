@@ -2,6 +2,8 @@
 
 use std::fmt::{self, Display, Write as _};
 
+use types::{Escaping, is_unsafe_in_log};
+
 use crate::requester::Client;
 
 /// The target of log lines that belong into the audit log.
@@ -38,26 +40,18 @@ pub(crate) struct Escaped<'a>(pub(crate) &'a dyn Display);
 
 impl Display for Escaped<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let text = self.0.to_string();
-        for (index, character) in text.char_indices() {
-            if index + character.len_utf8() > VALUE_BYTES_MAX {
-                return write!(f, "... ({} bytes)", text.len());
-            }
-            match character {
-                '"' | '\\' => write!(f, "\\{character}")?,
-                // Control characters, line separators and bidirectional overrides.
-                '\0'..' '
-                | '\u{7f}'..='\u{9f}'
-                | '\u{2028}'..='\u{202e}'
-                | '\u{2066}'..='\u{2069}' => {
-                    write!(f, "\\u{:04x}", u32::from(character))?;
-                }
-                _ => f.write_char(character)?,
-            }
-        }
-        Ok(())
+        JSON_ESCAPES.write_truncated(f, self.0, VALUE_BYTES_MAX)
     }
 }
+
+const JSON_ESCAPES: Escaping = Escaping {
+    size: char::len_utf8,
+    write: |out, character| match character {
+        '"' | '\\' => write!(out, "\\{character}"),
+        _ if is_unsafe_in_log(character) => write!(out, "\\u{:04x}", u32::from(character)),
+        _ => out.write_char(character),
+    },
+};
 
 #[cfg(test)]
 mod tests {
