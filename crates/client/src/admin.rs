@@ -13,6 +13,7 @@ use protocol::messages::list_offsets::{
 };
 use protocol::messages::metadata::MetadataResponseTopic;
 
+use crate::cluster::AutoCreate;
 use crate::{ClientError, Cluster};
 
 /// A topic to make.
@@ -26,6 +27,20 @@ pub struct NewTopic {
     pub configs: Vec<(String, String)>,
     /// Whether only to check.
     pub validate_only: bool,
+}
+
+/// The size of a new topic, after the broker has applied its defaults.
+#[derive(Clone, Copy, Debug)]
+pub struct CreatedTopic {
+    pub partitions: i32,
+    pub replication_factor: i16,
+}
+
+/// Whether the cluster applies a change or only validates it.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum ChangeMode {
+    Apply,
+    ValidateOnly,
 }
 
 /// A topic as the cluster tells of it.
@@ -71,7 +86,7 @@ impl Cluster {
     /// All topics, or those named; unknown ones are an error.
     pub fn topics(&mut self, names: Option<&[String]>) -> Result<Vec<TopicState>, ClientError> {
         let answer = self.retrying(|cluster| {
-            let answer = cluster.metadata(names, false)?;
+            let answer = cluster.metadata(names, AutoCreate::No)?;
             match answer.topics.iter().find(|topic| topic.error_code != 0) {
                 Some(topic) => {
                     let what = format!("topic {}", topic.name.as_deref().unwrap_or_default());
@@ -92,7 +107,7 @@ impl Cluster {
     }
 
     /// Makes a topic.
-    pub fn create_topic(&mut self, topic: &NewTopic) -> Result<(i32, i16), ClientError> {
+    pub fn create_topic(&mut self, topic: &NewTopic) -> Result<CreatedTopic, ClientError> {
         let config = |(name, value): &(String, String)| CreatableTopicConfig {
             name: name.into(),
             value: Some(value.into()),
@@ -115,7 +130,10 @@ impl Cluster {
             reported.error_code,
             reported.error_message.as_deref(),
         )?;
-        Ok((reported.num_partitions, reported.replication_factor))
+        Ok(CreatedTopic {
+            partitions: reported.num_partitions,
+            replication_factor: reported.replication_factor,
+        })
     }
 
     /// Deletes a topic.
@@ -145,7 +163,7 @@ impl Cluster {
         &mut self,
         name: &str,
         count: i32,
-        validate_only: bool,
+        mode: ChangeMode,
     ) -> Result<(), ClientError> {
         let topic = CreatePartitionsTopic {
             name: name.into(),
@@ -158,7 +176,7 @@ impl Cluster {
                 ..topic
             }],
             timeout_ms: self.timeout_ms(),
-            validate_only,
+            validate_only: mode == ChangeMode::ValidateOnly,
         };
         let answer = self.retrying(|cluster| cluster.call_any(&request, i16::MAX))?;
         let reported = answer

@@ -50,6 +50,13 @@ pub struct Cluster {
     leaders: BTreeMap<String, Vec<i32>>,
 }
 
+/// Whether a Metadata request allows the broker to create unknown topics.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum AutoCreate {
+    Yes,
+    No,
+}
+
 impl Cluster {
     /// Finds the cluster through the first bootstrap address that answers.
     pub fn connect(options: Options) -> Result<Self, ClientError> {
@@ -265,7 +272,7 @@ impl Cluster {
     pub(crate) fn metadata(
         &mut self,
         names: Option<&[String]>,
-        create: bool,
+        create: AutoCreate,
     ) -> Result<MetadataResponse, ClientError> {
         let topic = |name: &String| MetadataRequestTopic {
             name: Some(name.into()),
@@ -273,7 +280,7 @@ impl Cluster {
         };
         let request = MetadataRequest {
             topics: names.map(|names| names.iter().map(topic).collect()),
-            allow_auto_topic_creation: create,
+            allow_auto_topic_creation: create == AutoCreate::Yes,
             ..Default::default()
         };
         let answer = self.call_any(&request, i16::MAX)?;
@@ -281,8 +288,18 @@ impl Cluster {
         Ok(answer)
     }
 
-    /// How many partitions a topic has, asked again; waits while the topic is being made or has no leaders.
-    pub fn find_topic(&mut self, topic: &str, create: bool) -> Result<usize, ClientError> {
+    /// Refreshes the metadata of a topic and returns its number of partitions. Waits while the
+    /// topic is being created or has no leaders.
+    pub fn find_topic(&mut self, topic: &str) -> Result<usize, ClientError> {
+        self.await_topic(topic, AutoCreate::No)
+    }
+
+    /// Like [`Cluster::find_topic`], but allows the broker to create the topic.
+    pub(crate) fn find_or_create_topic(&mut self, topic: &str) -> Result<usize, ClientError> {
+        self.await_topic(topic, AutoCreate::Yes)
+    }
+
+    fn await_topic(&mut self, topic: &str, create: AutoCreate) -> Result<usize, ClientError> {
         let names = [topic.to_owned()];
         let what = || format!("topic {topic}");
         let found = self.retrying(|cluster| {
@@ -293,7 +310,7 @@ impl Cluster {
                 (reported.error_code, reported.partitions.len())
             }) {
                 (0, partitions) => Ok(Some(partitions)),
-                (code, _) if code == unknown && !create => Ok(None),
+                (code, _) if code == unknown && create == AutoCreate::No => Ok(None),
                 (code, _) => Err(ClientError::refused(what(), code, None)),
             }
         })?;
@@ -304,9 +321,9 @@ impl Cluster {
     /// Asks again who leads a topic's partitions. When no known broker answers, the bootstrap addresses are asked.
     pub fn refresh(&mut self, topic: &str) -> Result<(), ClientError> {
         let names = [topic.to_owned()];
-        if self.metadata(Some(&names), false).is_err() {
+        if self.metadata(Some(&names), AutoCreate::No).is_err() {
             self.bootstrap()?;
-            self.metadata(Some(&names), false)?;
+            self.metadata(Some(&names), AutoCreate::No)?;
         }
         Ok(())
     }
@@ -354,7 +371,7 @@ impl Cluster {
                 return Err(ClientError::refused(what, found.error_code, message));
             }
             if !cluster.brokers.contains_key(&found.node_id) {
-                cluster.metadata(Some(&[]), false)?;
+                cluster.metadata(Some(&[]), AutoCreate::No)?;
             }
             Ok(found.node_id)
         })

@@ -10,7 +10,7 @@ use protocol::messages::incremental_alter_configs::{
 };
 
 use crate::admin::{check, empty};
-use crate::{ClientError, Cluster};
+use crate::{ChangeMode, ClientError, Cluster};
 
 /// Whose settings.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -147,7 +147,7 @@ impl Cluster {
         &mut self,
         resource: &Resource,
         changes: &[ConfigChange],
-        validate_only: bool,
+        mode: ChangeMode,
     ) -> Result<(), ClientError> {
         let config = |change: &ConfigChange| match change {
             ConfigChange::Set(name, value) => AlterableConfig {
@@ -167,7 +167,7 @@ impl Cluster {
                 resource_name: resource.name().into(),
                 configs: changes.iter().map(config).collect(),
             }],
-            validate_only,
+            validate_only: mode == ChangeMode::ValidateOnly,
         };
         let answer = self.retrying(|cluster| match resource {
             Resource::Broker(id) => cluster.call(*id, &request, i16::MAX),

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::io::{self, Read, Write};
 use std::net::{TcpStream, ToSocketAddrs};
+use std::ops::RangeInclusive;
 use std::time::Duration;
 
 use authentication::{Attempt, Credentials};
@@ -25,7 +26,7 @@ pub(crate) struct Connection {
     address: String,
     client_id: String,
     timeout: Duration,
-    versions: BTreeMap<i16, (i16, i16)>,
+    versions: BTreeMap<i16, RangeInclusive<i16>>,
     correlation_id: i32,
     waiting: VecDeque<Waiting>,
 }
@@ -174,7 +175,7 @@ impl Connection {
         }
         for api in answer.api_keys {
             self.versions
-                .insert(api.api_key, (api.min_version, api.max_version));
+                .insert(api.api_key, api.min_version..=api.max_version);
         }
         Ok(())
     }
@@ -186,11 +187,11 @@ impl Connection {
         highest: i16,
     ) -> Result<(), ClientError> {
         let ours = R::KEY.versions();
-        let Some(&(lowest, theirs)) = self.versions.get(&R::KEY.code()) else {
+        let Some(theirs) = self.versions.get(&R::KEY.code()) else {
             return Err(self.unsupported(R::KEY));
         };
-        let version = ours.highest.min(theirs).min(highest);
-        if version < lowest || version < ours.lowest {
+        let version = ours.highest.min(*theirs.end()).min(highest);
+        if version < *theirs.start() || version < ours.lowest {
             return Err(self.unsupported(R::KEY));
         }
         self.post_as(request, version)

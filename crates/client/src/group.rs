@@ -178,7 +178,7 @@ impl Membership {
             .collect();
         for (topic, mut members) in by_topic {
             members.sort_unstable();
-            let partitions = cluster.find_topic(&topic, false).unwrap_or(0);
+            let partitions = cluster.find_topic(&topic).unwrap_or(0);
             for (member, range) in members.iter().zip(ranges(partitions, members.len())) {
                 if range.is_empty() {
                     continue;

@@ -129,7 +129,7 @@ impl Cluster {
             let indexes: Vec<i32> = partitions.keys().copied().collect();
             // A topic that is gone has no end, and is shown all the same.
             let ends = self
-                .find_topic(&topic, false)
+                .find_topic(&topic)
                 .and_then(|_| self.offsets(&topic, &indexes, OffsetSpec::Latest))
                 .unwrap_or_default();
             for (partition, committed) in partitions {

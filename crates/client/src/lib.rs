@@ -30,7 +30,7 @@ mod stream;
 mod transactions;
 mod users;
 
-pub use admin::{NewTopic, OffsetSpec, PartitionState, TopicState};
+pub use admin::{ChangeMode, CreatedTopic, NewTopic, OffsetSpec, PartitionState, TopicState};
 pub use cluster::{Broker, Cluster, Options};
 pub use configs::{ConfigChange, ConfigEntry, Resource};
 pub use error::ClientError;
@@ -46,6 +46,6 @@ pub use probe::{EpochEnd, ReplicaLog};
 pub use problems::ReplicaProblem;
 pub use producer::{Delivered, Producer, ProducerOptions};
 pub use quorum::{Quorum, QuorumReplica};
-pub use quotas::{Quota, QuotaChange};
+pub use quotas::{EntityPart, Quota, QuotaChange};
 pub use transactions::{StableEnd, TransactionState};
 pub use users::{SaltedPassword, User};

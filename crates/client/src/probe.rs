@@ -55,6 +55,13 @@ pub struct ReplicaLog {
     pub losses: Vec<Loss>,
 }
 
+#[derive(Default)]
+struct EpochHistory {
+    high_watermark: Option<i64>,
+    /// Newest first.
+    epochs: Vec<EpochEnd>,
+}
+
 impl Cluster {
     /// Asks a broker what its replica of a partition has. No epoch of it is above `epoch_max`. None when it keeps none.
     pub fn probe(
@@ -78,7 +85,10 @@ impl Cluster {
         let start = probe.offset(EARLIEST)?.offset;
         let newest = probe.offset(MAX_TIMESTAMP)?;
         // A broker that does not tell of its epochs can still be compared by its ends.
-        let (high_watermark, epochs) = probe.epochs(epoch_max).unwrap_or_default();
+        let EpochHistory {
+            high_watermark,
+            epochs,
+        } = probe.epochs(epoch_max).unwrap_or_default();
         // Only a Highwater broker keeps account of this.
         let losses = probe.losses().unwrap_or_default();
         Ok(Some(ReplicaLog {
@@ -168,7 +178,7 @@ impl Probe<'_> {
     }
 
     /// The high watermark and the epochs of the log, newest first.
-    fn epochs(&mut self, epoch_max: i32) -> Result<(Option<i64>, Vec<EpochEnd>), ClientError> {
+    fn epochs(&mut self, epoch_max: i32) -> Result<EpochHistory, ClientError> {
         let mut epochs: Vec<EpochEnd> = Vec::new();
         let mut high_watermark = None;
         // The newest epoch lies from `lowest` to `highest`: asked above it, the replica knows no end.
@@ -199,7 +209,10 @@ impl Probe<'_> {
                 _ => break,
             }
         }
-        Ok((high_watermark, epochs))
+        Ok(EpochHistory {
+            high_watermark,
+            epochs,
+        })
     }
 
     /// Where an epoch, or the newest before it, ends; none when the log has no epoch so old or so new.

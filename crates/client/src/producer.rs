@@ -75,7 +75,7 @@ impl<'c> Producer<'c> {
         topic: &str,
         options: ProducerOptions,
     ) -> Result<Self, ClientError> {
-        let partitions = cluster.find_topic(topic, true)?;
+        let partitions = cluster.find_or_create_topic(topic)?;
         let identity = match options.acks {
             -1 => Some(new_identity(cluster)?),
             _ => None,

@@ -7,12 +7,17 @@ use protocol::messages::describe_client_quotas::DescribeClientQuotasRequest;
 use crate::admin::check;
 use crate::{ClientError, Cluster};
 
-/// Kinds and names; none is the default of the kind.
-type Entity = Vec<(String, Option<String>)>;
+/// One component of a quota entity: a user, a client ID or an IP address.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct EntityPart {
+    pub entity_type: String,
+    /// `None` for the default of the entity type.
+    pub name: Option<String>,
+}
 
 /// One quota that is set.
 pub struct Quota {
-    pub entity: Entity,
+    pub entity: Vec<EntityPart>,
     pub key: String,
     pub value: f64,
 }
@@ -32,11 +37,11 @@ impl Cluster {
         check("listing quotas".to_owned(), answer.error_code, message)?;
         let mut quotas = Vec::new();
         for entry in answer.entries.iter().flatten() {
-            let entity = entry.entity.iter().map(|part| {
-                let name = part.entity_name.as_ref().map(ToString::to_string);
-                (part.entity_type.to_string(), name)
+            let entity = entry.entity.iter().map(|part| EntityPart {
+                entity_type: part.entity_type.to_string(),
+                name: part.entity_name.as_ref().map(ToString::to_string),
             });
-            let entity: Entity = entity.collect();
+            let entity: Vec<EntityPart> = entity.collect();
             quotas.extend(entry.values.iter().map(|value| Quota {
                 entity: entity.clone(),
                 key: value.key.to_string(),
@@ -49,12 +54,12 @@ impl Cluster {
     /// Changes quotas of one entity.
     pub fn alter_quotas(
         &mut self,
-        entity: &[(String, Option<String>)],
+        entity: &[EntityPart],
         changes: Vec<QuotaChange>,
     ) -> Result<(), ClientError> {
-        let parts = entity.iter().map(|(kind, name)| EntityData {
-            entity_type: kind.into(),
-            entity_name: name.as_ref().map(Into::into),
+        let parts = entity.iter().map(|part| EntityData {
+            entity_type: part.entity_type.as_str().into(),
+            entity_name: part.name.as_ref().map(Into::into),
         });
         let ops = changes.into_iter().map(|change| OpData {
             key: change.key.into(),

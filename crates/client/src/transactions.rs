@@ -9,7 +9,7 @@ use protocol::messages::list_offsets::{
 use protocol::messages::list_transactions::ListTransactionsRequest;
 
 use crate::admin::{check, empty};
-use crate::{ClientError, Cluster, OffsetSpec};
+use crate::{ClientError, Cluster, OffsetSpec, PartitionName};
 
 /// The state of a transactional id with an open transaction.
 const ONGOING: &str = "Ongoing";
@@ -30,7 +30,7 @@ pub struct TransactionState {
     pub started_ms: Option<i64>,
     pub coordinator: i32,
     /// The partitions of its open transaction.
-    pub partitions: Vec<(String, i32)>,
+    pub partitions: Vec<PartitionName>,
 }
 
 /// What consumers with `isolation.level=read_committed` see of a partition.
@@ -102,7 +102,10 @@ impl Cluster {
             let partitions = topics.flat_map(|topic| {
                 let name = topic.topic.to_string();
                 let partitions = topic.partitions.into_iter();
-                partitions.map(move |partition| (name.clone(), partition))
+                partitions.map(move |index| PartitionName {
+                    topic: name.clone(),
+                    index,
+                })
             });
             let started = state.transaction_start_time_ms;
             let is_open = state.transaction_state.starts_with("Prepare")
@@ -138,7 +141,7 @@ impl Cluster {
 
     /// Where readers of a partition stop.
     pub fn stable_end(&mut self, topic: &str, partition: i32) -> Result<StableEnd, ClientError> {
-        self.find_topic(topic, false)?;
+        self.find_topic(topic)?;
         let end = self.offsets(topic, &[partition], OffsetSpec::Latest)?;
         let request = ListOffsetsRequest {
             replica_id: -1,

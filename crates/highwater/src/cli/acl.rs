@@ -56,7 +56,8 @@ pub(crate) fn run(
             resource,
             host,
         } => explain(
-            (principal, host.as_deref()),
+            principal,
+            host.as_deref(),
             *operation,
             resource,
             cluster,
@@ -240,7 +241,8 @@ fn affects(entry: &AccessControlEntryRecord, resource: &ResourceName) -> bool {
 
 /// Decides here as a broker does, by the cluster's entries and the settings of a broker.
 fn explain(
-    (text, host): (&str, Option<&str>),
+    text: &str,
+    host: Option<&str>,
     operation: Operation,
     resource: &ResourceName,
     cluster: &mut Cluster,
@@ -257,7 +259,10 @@ fn explain(
     let image = replay(&Image::empty(), Offset(0), ControllerEpoch(0), &records)
         .map_err(|error| Failure::failed(error.to_string()))?
         .0;
-    let (super_users, by_default) = settings(cluster)?;
+    let AuthorizerSettings {
+        super_users,
+        allow_everyone,
+    } = settings(cluster)?;
     let principal: Principal = principal(text)
         .parse()
         .map_err(|_| Failure::usage(format!("{text} is not a principal")))?;
@@ -271,7 +276,7 @@ fn explain(
     };
     let access = &image.security_and_quotas().access_control;
     let decision =
-        Authorizer::new(&super_users, by_default).decide(access, &client, operation, asked);
+        Authorizer::new(&super_users, allow_everyone).decide(access, &client, operation, asked);
     let rule = match decision.rule {
         Rule::Entry(entry) => reported(entry),
         rule => rule.to_string(),
@@ -291,8 +296,14 @@ fn explain(
     output.done(&format!("{word}: {rule}"), &value)
 }
 
+struct AuthorizerSettings {
+    super_users: BTreeSet<Principal>,
+    /// Whether resources without ACLs are open to all principals.
+    allow_everyone: bool,
+}
+
 /// `super.users` and `allow.everyone.if.no.acl.found` of a broker.
-fn settings(cluster: &mut Cluster) -> Result<(BTreeSet<Principal>, bool), Failure> {
+fn settings(cluster: &mut Cluster) -> Result<AuthorizerSettings, Failure> {
     let broker = cluster.brokers().map(|broker| broker.id).next();
     let configs = match broker {
         Some(broker) => cluster.describe_configs(&ConfigResource::Broker(broker))?,
@@ -304,9 +315,10 @@ fn settings(cluster: &mut Cluster) -> Result<(BTreeSet<Principal>, bool), Failur
     };
     let super_users = value("super.users").split(';');
     let super_users = super_users.filter_map(|name| name.trim().parse().ok());
-    let by_default = value("allow.everyone.if.no.acl.found");
-    let by_default = by_default.eq_ignore_ascii_case("true");
-    Ok((super_users.collect(), by_default))
+    Ok(AuthorizerSettings {
+        super_users: super_users.collect(),
+        allow_everyone: value("allow.everyone.if.no.acl.found").eq_ignore_ascii_case("true"),
+    })
 }
 
 #[cfg(test)]

@@ -34,8 +34,8 @@ pub(crate) fn run(
 /// Removes a broker that is stopped and has no replicas.
 fn unregister(broker: i32, cluster: &mut Cluster, output: &Output) -> Result<(), Failure> {
     let topics = cluster.describe_topics(None)?;
-    if let Some((why, remedy)) = still_needed(broker, &topics, &cluster.members()?) {
-        return Err(Failure::new(failure::REFUSED, why, remedy));
+    if let Some(failure) = still_needed(broker, &topics, &cluster.members()?) {
+        return Err(failure);
     }
     cluster.unregister(broker)?;
     output.done(
@@ -45,11 +45,8 @@ fn unregister(broker: i32, cluster: &mut Cluster, output: &Output) -> Result<(),
 }
 
 /// Why a broker cannot be removed yet, and what to do first.
-fn still_needed(
-    broker: i32,
-    topics: &[TopicState],
-    members: &[Member],
-) -> Option<(String, &'static str)> {
+fn still_needed(broker: i32, topics: &[TopicState], members: &[Member]) -> Option<Failure> {
+    let rejected = |why, remedy| Failure::new(failure::REFUSED, why, remedy);
     let partitions = topics.iter().flat_map(|topic| &topic.partitions);
     let kept = partitions.filter(|partition| partition.replicas.contains(&broker));
     let kept = kept.count();
@@ -57,13 +54,13 @@ fn still_needed(
     if kept > 0 {
         let kept = humanize::count(kept, "partition");
         let why = format!("broker {broker} has replicas of {kept}");
-        return Some((
+        return Some(rejected(
             why,
             "Move them to other brokers first: `highwater topic reassign TOPIC --brokers IDS`.",
         ));
     }
     let is_running = members.iter().any(is_running);
-    is_running.then(|| (format!("broker {broker} is running"), "Stop it first."))
+    is_running.then(|| rejected(format!("broker {broker} is running"), "Stop it first."))
 }
 
 fn merge(into: &mut Value, from: Value) {
@@ -109,7 +106,8 @@ mod tests {
     #[test]
     fn a_broker_is_removed_only_when_it_is_stopped_and_empty() {
         let members = [member(3, true), member(4, false), member(5, true)];
-        let why = |broker| still_needed(broker, &topics(), &members).map(|(why, _)| why);
+        let why =
+            |broker| still_needed(broker, &topics(), &members).map(|failure| failure.to_string());
         assert_eq!(
             why(3).as_deref(),
             Some("broker 3 has replicas of 3 partitions")

@@ -1,6 +1,6 @@
 //! `highwater config`, and the settings of `highwater topic config`.
 
-use client::{Cluster, ConfigChange, ConfigEntry, Resource};
+use client::{ChangeMode, Cluster, ConfigChange, ConfigEntry, Resource};
 use serde_json::{Value, json};
 
 use super::Failure;
@@ -25,7 +25,11 @@ pub(crate) fn run(
             if !rest.is_empty() {
                 return Err(Failure::usage(format!("unexpected {}", rest.join(" "))));
             }
-            describe(&resource, *all, *explain, cluster, output)
+            let detail = Detail {
+                defaults: *all,
+                documentation: *explain,
+            };
+            describe(&resource, detail, cluster, output)
         }
         ConfigCommand::Set {
             whose_and_what,
@@ -37,7 +41,7 @@ pub(crate) fn run(
                 None => Err(Failure::usage(format!("{pair} is not KEY=VALUE"))),
             };
             let changes = rest.iter().map(change).collect::<Result<Vec<_>, _>>()?;
-            self::change(&resource, &changes, *dry_run, cluster, output)
+            self::change(&resource, &changes, change_mode(*dry_run), cluster, output)
         }
         ConfigCommand::Delete {
             whose_and_what,
@@ -45,7 +49,7 @@ pub(crate) fn run(
         } => {
             let (resource, rest) = resource(whose_and_what)?;
             let changes: Vec<_> = rest.iter().cloned().map(ConfigChange::Delete).collect();
-            self::change(&resource, &changes, *dry_run, cluster, output)
+            self::change(&resource, &changes, change_mode(*dry_run), cluster, output)
         }
     }
 }
@@ -69,19 +73,26 @@ fn resource(words: &[String]) -> Result<(Resource, &[String]), Failure> {
     }
 }
 
+/// The optional parts of a description of settings.
+#[derive(Clone, Copy)]
+pub(crate) struct Detail {
+    /// Whether to include the settings that have their default value.
+    pub(crate) defaults: bool,
+    pub(crate) documentation: bool,
+}
+
 pub(crate) fn describe(
     resource: &Resource,
-    all: bool,
-    explain: bool,
+    detail: Detail,
     cluster: &mut Cluster,
     output: &Output,
 ) -> Result<(), Failure> {
     let mut entries = cluster.describe_configs(resource)?;
     let hidden = entries.len();
-    entries.retain(|entry| all || entry.source != "default");
+    entries.retain(|entry| detail.defaults || entry.source != "default");
     let hidden = hidden - entries.len();
     let mut columns = vec!["key", "value", "source", "change"];
-    if explain {
+    if detail.documentation {
         columns.push("what it does");
     }
     let mut notes = Vec::new();
@@ -100,7 +111,7 @@ pub(crate) fn describe(
         };
         let change = if entry.read_only { "restart" } else { "live" };
         let mut row = vec![entry.name.into(), value, entry.source.into(), change.into()];
-        if explain {
+        if detail.documentation {
             row.push(entry.documentation.unwrap_or_default().into());
         }
         rows.push(row);
@@ -131,14 +142,23 @@ fn note(entry: &ConfigEntry) -> Option<&'static str> {
     }
 }
 
+pub(crate) fn change_mode(dry_run: bool) -> ChangeMode {
+    if dry_run {
+        ChangeMode::ValidateOnly
+    } else {
+        ChangeMode::Apply
+    }
+}
+
 pub(crate) fn change(
     resource: &Resource,
     changes: &[ConfigChange],
-    dry_run: bool,
+    mode: ChangeMode,
     cluster: &mut Cluster,
     output: &Output,
 ) -> Result<(), Failure> {
-    cluster.alter_configs(resource, changes, dry_run)?;
+    cluster.alter_configs(resource, changes, mode)?;
+    let dry_run = mode == ChangeMode::ValidateOnly;
     let reported = |change: &ConfigChange| match change {
         ConfigChange::Set(key, value) => format!("{key}={value}"),
         ConfigChange::Delete(key) => format!("{key} deleted"),

@@ -82,7 +82,7 @@ struct Reading<'c> {
 
 impl Reading<'_> {
     fn alone(&mut self, cluster: &mut Cluster) -> Result<(), Failure> {
-        let count = cluster.find_topic(&self.command.topic, false)?;
+        let count = cluster.find_topic(&self.command.topic)?;
         let all: Vec<i32> = (0..).take(count).collect();
         let partitions = chosen(&self.command.topic, &all, &self.command.partition)?;
         let from = cluster.offsets(&self.command.topic, &partitions, self.start)?;
@@ -95,7 +95,7 @@ impl Reading<'_> {
     }
 
     fn as_member(&mut self, cluster: &mut Cluster, group: &str) -> Result<(), Failure> {
-        cluster.find_topic(&self.command.topic, false)?;
+        cluster.find_topic(&self.command.topic)?;
         let mut membership = Membership::join(cluster, group, &self.command.topic)?;
         let mut fetcher = self.resume(cluster, group, &membership)?;
         let mut printed = fetcher.positions();

@@ -1,6 +1,5 @@
 //! How a command fails: what went wrong, what to do next, and the exit code.
 
-use std::fmt;
 use std::io::{self, IsTerminal as _, Write as _};
 
 use client::ClientError;
@@ -15,7 +14,8 @@ pub(crate) const REFUSED: u8 = 3;
 pub(crate) const PARTIAL: u8 = 4;
 
 /// Why a command ends without success.
-#[derive(Debug)]
+#[derive(Debug, thiserror::Error)]
+#[error("{message}")]
 pub(crate) struct Failure {
     code: u8,
     message: String,
@@ -94,12 +94,6 @@ impl Failure {
             let _ = writeln!(out, "       {}", self.remedy);
         }
         self.code
-    }
-}
-
-impl fmt::Display for Failure {
-    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        out.write_str(&self.message)
     }
 }
 

@@ -154,7 +154,7 @@ fn reset(
     output: &Output,
 ) -> Result<(), Failure> {
     let spec = consume::offset(to)?;
-    let count = cluster.find_topic(topic, false)?;
+    let count = cluster.find_topic(topic)?;
     let all: Vec<i32> = (0..).take(count).collect();
     let partitions = consume::chosen(topic, &all, only)?;
     let before = cluster.committed(name)?;

@@ -1,6 +1,6 @@
 //! `highwater quota`.
 
-use client::{Cluster, QuotaChange};
+use client::{Cluster, EntityPart, QuotaChange};
 use serde_json::{Value, json};
 
 use super::Failure;
@@ -64,10 +64,13 @@ fn number(value: f64) -> Value {
 }
 
 /// An entity as it is written on the command line, the user first.
-fn written(entity: &[(String, Option<String>)]) -> String {
+fn written(entity: &[EntityPart]) -> String {
     let mut entity: Vec<_> = entity.iter().collect();
-    entity.sort_by(|one, other| other.0.cmp(&one.0));
+    entity.sort_by(|one, other| other.entity_type.cmp(&one.entity_type));
     let parts = entity.into_iter();
-    let parts = parts.map(|(kind, name)| format!("{kind}:{}", name.as_deref().unwrap_or("*")));
+    let parts = parts.map(|part| {
+        let name = part.name.as_deref().unwrap_or("*");
+        format!("{}:{name}", part.entity_type)
+    });
     parts.collect::<Vec<_>>().join(",")
 }

@@ -2,7 +2,9 @@
 
 mod describe;
 
-use client::{Cluster, ConfigChange, NewTopic, PartitionState, Resource, TopicState};
+use client::{
+    ChangeMode, Cluster, ConfigChange, CreatedTopic, NewTopic, PartitionState, Resource, TopicState,
+};
 use serde_json::json;
 
 use super::arguments::TopicCommand;
@@ -42,7 +44,7 @@ pub(crate) fn run(
             count,
             dry_run,
         } => {
-            cluster.create_partitions(name, *count, *dry_run)?;
+            cluster.create_partitions(name, *count, config::change_mode(*dry_run))?;
             let how = if *dry_run { "would have" } else { "has" };
             let value = json!({"topic": name, "partitions": count, "dry_run": dry_run});
             output.done(&format!("topic {name} {how} {count} partitions"), &value)
@@ -55,14 +57,18 @@ pub(crate) fn run(
         } => {
             let resource = Resource::Topic(name.clone());
             if set.is_empty() && delete.is_empty() {
-                return config::describe(&resource, *all, false, cluster, output);
+                let detail = config::Detail {
+                    defaults: *all,
+                    documentation: false,
+                };
+                return config::describe(&resource, detail, cluster, output);
             }
             let set = set
                 .iter()
                 .map(|(key, value)| ConfigChange::Set(key.clone(), value.clone()));
             let delete = delete.iter().map(|key| ConfigChange::Delete(key.clone()));
             let changes: Vec<ConfigChange> = set.chain(delete).collect();
-            config::change(&resource, &changes, false, cluster, output)
+            config::change(&resource, &changes, ChangeMode::Apply, cluster, output)
         }
     }
 }
@@ -75,7 +81,10 @@ fn create(
 ) -> Result<(), Failure> {
     let name = &topic.name;
     match cluster.create_topic(topic) {
-        Ok((partitions, replicas)) => {
+        Ok(CreatedTopic {
+            partitions,
+            replication_factor: replicas,
+        }) => {
             let how = if topic.validate_only {
                 "can be created"
             } else {

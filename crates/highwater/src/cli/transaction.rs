@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::{SystemTime, UNIX_EPOCH};
 
-use client::{Cluster, TransactionState};
+use client::{Cluster, PartitionName, TransactionState};
 use serde_json::{Value, json};
 
 use super::Failure;
@@ -77,8 +77,8 @@ fn describe(name: &str, cluster: &mut Cluster, output: &Output) -> Result<(), Fa
         "waiting groups",
     ];
     let mut rows = Vec::new();
-    for (topic, partition) in &transaction.partitions {
-        rows.push(row(cluster, &transaction, &committed, topic, *partition)?);
+    for PartitionName { topic, index } in &transaction.partitions {
+        rows.push(row(cluster, &transaction, &committed, topic, *index)?);
     }
     if output.is_json() {
         return output.object(&json!({

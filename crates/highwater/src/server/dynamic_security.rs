@@ -21,14 +21,20 @@ const RELOAD_INTERVAL: Duration = Duration::from_secs(5);
 /// The largest file that a dynamic setting may name.
 const FILE_BYTES_MAX: u64 = 16 << 20;
 
-/// Applies the dynamic settings of the previous run to `config`. Returns them, and a warning for each client listener for which
-/// they are unusable.
+/// The dynamic settings of the previous run.
+pub(crate) struct Restored {
+    pub(crate) saved: SavedSettings,
+    /// One warning for each client listener whose settings are unusable.
+    pub(crate) warnings: Vec<String>,
+}
+
+/// Applies the dynamic settings of the previous run to `config`.
 ///
 /// A node needs them before it has any metadata: for its connections to other nodes, and for its controller listeners.
 ///
 /// # Errors
 /// If they are unusable for a listener between nodes. Client listeners wait for the metadata.
-pub(crate) fn restore(config: &mut BrokerConfig) -> Result<(SavedSettings, Vec<String>), String> {
+pub(crate) fn restore(config: &mut BrokerConfig) -> Result<Restored, String> {
     let saved = SavedSettings::load(config)?;
     let path = saved.path.display();
     let mut warnings = Vec::new();
@@ -49,7 +55,7 @@ pub(crate) fn restore(config: &mut BrokerConfig) -> Result<(SavedSettings, Vec<S
             )),
         }
     }
-    Ok((saved, warnings))
+    Ok(Restored { saved, warnings })
 }
 
 /// Reloads changed stores and retries unusable settings for as long as the process runs.

@@ -4,7 +4,6 @@
 //! connections cannot block a scrape.
 
 use std::collections::VecDeque;
-use std::fmt::Write as _;
 use std::io;
 use std::net::{SocketAddr, TcpListener};
 use std::sync::Arc;
@@ -143,42 +142,36 @@ fn respond(head: &[u8], metrics: impl FnOnce() -> String) -> Vec<u8> {
     let words: Vec<&str> = line.split(' ').collect();
     let (method, target) = match words.as_slice() {
         [method, target, version] if version.starts_with("HTTP/1.") => (*method, *target),
-        _ => {
-            return response(
-                "400 Bad Request",
-                "This is not an HTTP/1.1 request.\n",
-                true,
-            );
-        }
+        _ => return response("400 Bad Request", "This is not an HTTP/1.1 request.\n"),
     };
     if !is_whole(head) {
         let status = "431 Request Header Fields Too Large";
-        return response(status, "The head is longer than 8 KB.\n", true);
+        return response(status, "The head is longer than 8 KB.\n");
     }
-    let with_body = method != "HEAD";
-    if method != "GET" && with_body {
-        return response("405 Method Not Allowed", "Metrics are only read.\n", true);
-    }
+    let response = match method {
+        "GET" => response,
+        "HEAD" => response_head,
+        _ => return response("405 Method Not Allowed", "Metrics are only read.\n"),
+    };
     match target.split('?').next() {
-        Some(PATH) => response("200 OK", &metrics(), with_body),
-        Some("/") => response("200 OK", "Metrics are at /metrics.\n", with_body),
-        _ => response("404 Not Found", "Metrics are at /metrics.\n", with_body),
+        Some(PATH) => response("200 OK", &metrics()),
+        Some("/") => response("200 OK", "Metrics are at /metrics.\n"),
+        _ => response("404 Not Found", "Metrics are at /metrics.\n"),
     }
 }
 
-fn response(status: &str, body: &str, with_body: bool) -> Vec<u8> {
-    let mut text = String::new();
-    // Writing to a string does not fail.
-    let _ = write!(
-        text,
+fn response(status: &str, body: &str) -> Vec<u8> {
+    [&response_head(status, body), body.as_bytes()].concat()
+}
+
+/// Returns the status line and the headers of a response with this body.
+fn response_head(status: &str, body: &str) -> Vec<u8> {
+    format!(
         "HTTP/1.1 {status}\r\nContent-Type: text/plain; version=0.0.4; charset=utf-8\r\n\
          Content-Length: {}\r\nAllow: GET, HEAD\r\nConnection: close\r\n\r\n",
         body.len()
-    );
-    if with_body {
-        text.push_str(body);
-    }
-    text.into_bytes()
+    )
+    .into_bytes()
 }
 
 #[cfg(test)]

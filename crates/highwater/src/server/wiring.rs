@@ -15,7 +15,7 @@ use partition_log::LogDirectory;
 use settings::{BrokerConfig, ClientAuth, Properties};
 
 use crate::server::certificates::{Certificates, Expiries};
-use crate::server::dynamic_security::{self, OsSecurity};
+use crate::server::dynamic_security::{self, OsSecurity, Restored};
 use crate::server::http::{self, Sources};
 use crate::server::lifecycle;
 use crate::server::oauth::{FetchedKeys, OwnTokens};
@@ -55,7 +55,7 @@ pub(crate) fn known_node(config: &BrokerConfig) -> Option<String> {
 pub(crate) fn run(mut config: BrokerConfig) -> Result<(), String> {
     lifecycle::on_start(&config);
     let clock = OsClock::new();
-    let (saved, warnings) = dynamic_security::restore(&mut config)?;
+    let Restored { saved, warnings } = dynamic_security::restore(&mut config)?;
     saved.log_use();
     let found = check(&config);
     for warning in warnings.iter().chain(&found.warnings) {

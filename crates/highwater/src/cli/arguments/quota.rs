@@ -1,6 +1,7 @@
 //! What can be written about quotas.
 
 use clap::Subcommand;
+use client::EntityPart;
 use quota_core::{CLIENT_ID, IP, QuotaType, USER};
 
 /// List, set and remove quotas of users, client ids and addresses.
@@ -41,7 +42,7 @@ pub(crate) enum QuotaCommand {
 
 /// Whose quotas are meant: kinds and names, where none is the default.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(crate) struct EntityName(pub(crate) Vec<(String, Option<String>)>);
+pub(crate) struct EntityName(pub(crate) Vec<EntityPart>);
 
 fn entity(text: &str) -> Result<EntityName, String> {
     // A name may contain commas.
@@ -54,7 +55,10 @@ fn entity(text: &str) -> Result<EntityName, String> {
         let (kind, name) = part.split_once(':')?;
         let is_known = [USER, CLIENT_ID, IP].contains(&kind) && !name.is_empty();
         let name = (name != "*").then(|| name.to_owned());
-        is_known.then(|| (kind.to_owned(), name))
+        is_known.then(|| EntityPart {
+            entity_type: kind.to_owned(),
+            name,
+        })
     });
     let parts: Option<Vec<_>> = parts.collect();
     parts.map(EntityName).ok_or_else(|| {
@@ -86,7 +90,10 @@ mod tests {
     #[test]
     fn an_entity_is_one_kind_or_a_user_and_a_client_id() {
         let read = |text| entity(text).map(|EntityName(parts)| parts);
-        let part = |kind: &str, name: Option<&str>| (kind.to_owned(), name.map(str::to_owned));
+        let part = |kind: &str, name: Option<&str>| EntityPart {
+            entity_type: kind.to_owned(),
+            name: name.map(str::to_owned),
+        };
         assert_eq!(
             read("user:CN=a,O=b"),
             Ok(vec![part(USER, Some("CN=a,O=b"))])

@@ -93,13 +93,19 @@ fn check_loss(
     cluster: &mut Cluster,
 ) -> Result<(), Failure> {
     for name in needed {
-        let why = match explain::unclean_loss(name, cluster)? {
-            None | Some((..=-1, _)) => continue,
-            Some((lost, true)) if lost <= most => continue,
-            Some((lost, true)) => format!("{name} would lose {lost} records, more than {most}"),
-            Some((lost, false)) => format!(
+        let Some(loss) = explain::unclean_loss(name, cluster)? else {
+            continue;
+        };
+        let lost = loss.records;
+        if lost < 0 || (loss.is_exact && lost <= most) {
+            continue;
+        }
+        let why = if loss.is_exact {
+            format!("{name} would lose {lost} records, more than {most}")
+        } else {
+            format!(
                 "{name} would lose {lost} records or more: a complete replica cannot be reached"
-            ),
+            )
         };
         return Err(Failure::new(
             REFUSED,

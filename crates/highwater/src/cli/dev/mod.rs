@@ -20,7 +20,7 @@ use super::output::{self, Output};
 use super::signals::Stop;
 use client::{Cluster, Options};
 use layout::{Layout, USUAL_PORT};
-use nodes::Nodes;
+use nodes::{Nodes, RunningBroker};
 use serde_json::{Value, json};
 use zookeeper::Zookeeper;
 
@@ -66,8 +66,12 @@ fn run_all(
         }
         Ok(())
     });
-    // What is removed afterwards need not be left in order.
-    nodes.stop(layout.keeps_data());
+    // Data that is about to be deleted needs no graceful shutdown.
+    if layout.keeps_data() {
+        nodes.shut_down();
+    } else {
+        nodes.kill();
+    }
     outcome
 }
 
@@ -128,7 +132,7 @@ fn look_after(nodes: &mut Nodes, stop: &Stop, output: &Output) -> Result<(), Fai
             say(format!("\n{ended}. {how}\n"));
         }
         while enters.try_recv().is_ok() {
-            for (id, process) in nodes.restart_ended()? {
+            for RunningBroker { id, process, .. } in nodes.restart_ended()? {
                 say(format!(
                     "broker {id} is running again, as process {process}\n"
                 ));
@@ -154,7 +158,7 @@ fn enters() -> Receiver<()> {
 
 /// What a program needs to use the cluster.
 fn as_json(layout: &Layout, nodes: &Nodes, zookeeper: Option<&Zookeeper>) -> Value {
-    let brokers = nodes.running().map(|(id, port, process)| {
+    let brokers = nodes.running().map(|RunningBroker { id, port, process }| {
         json!({"id": id, "address": format!("127.0.0.1:{port}"), "process": process})
     });
     json!({
@@ -186,7 +190,7 @@ fn greeting(layout: &Layout, nodes: &Nodes, zookeeper: Option<&Zookeeper>) -> St
         "Highwater is ready: bootstrap.servers={}\n\n",
         layout.bootstrap()
     );
-    for (id, port, process) in nodes.running() {
+    for RunningBroker { id, port, process } in nodes.running() {
         // Writing to a string does not fail.
         let _ = writeln!(text, "  broker {id}   127.0.0.1:{port}   process {process}");
     }
@@ -205,7 +209,7 @@ fn greeting(layout: &Layout, nodes: &Nodes, zookeeper: Option<&Zookeeper>) -> St
          highwater{option} topic describe numbers\n",
         layout.directory().display(),
     );
-    if let Some((_, _, process)) = nodes.running().last()
+    if let Some(RunningBroker { process, .. }) = nodes.running().last()
         && nodes.count() > 1
     {
         let _ = writeln!(text, "  kill -9 {process}");

@@ -25,6 +25,23 @@ struct Node {
     process: Option<Child>,
 }
 
+/// A broker whose process is running.
+pub(super) struct RunningBroker {
+    pub(super) id: u16,
+    pub(super) port: u16,
+    pub(super) process: u32,
+}
+
+impl Node {
+    fn running(&self) -> Option<RunningBroker> {
+        Some(RunningBroker {
+            id: self.place.id,
+            port: self.place.port,
+            process: self.process.as_ref()?.id(),
+        })
+    }
+}
+
 /// All brokers.
 #[derive(Debug)]
 pub(super) struct Nodes(Vec<Node>);
@@ -86,7 +103,7 @@ impl Nodes {
                     process: Some(process),
                 }),
                 Err(failure) => {
-                    nodes.stop(false);
+                    nodes.kill();
                     return Err(failure);
                 }
             }
@@ -99,12 +116,8 @@ impl Nodes {
         self.0.len()
     }
 
-    /// Id, port and process of those that run.
-    pub(super) fn running(&self) -> impl Iterator<Item = (u16, u16, u32)> {
-        self.0.iter().filter_map(|node| {
-            let process = node.process.as_ref()?;
-            Some((node.place.id, node.place.port, process.id()))
-        })
+    pub(super) fn running(&self) -> impl Iterator<Item = RunningBroker> {
+        self.0.iter().filter_map(Node::running)
     }
 
     /// Those that have ended since the last look.
@@ -126,13 +139,12 @@ impl Nodes {
         ended
     }
 
-    /// Starts those again that have ended; ids and new processes.
-    pub(super) fn restart_ended(&mut self) -> Result<Vec<(u16, u32)>, Failure> {
+    /// Restarts the brokers that have exited, and returns them.
+    pub(super) fn restart_ended(&mut self) -> Result<Vec<RunningBroker>, Failure> {
         let mut restarted = Vec::new();
         for node in self.0.iter_mut().filter(|node| node.process.is_none()) {
-            let process = spawn(&node.place)?;
-            restarted.push((node.place.id, process.id()));
-            node.process = Some(process);
+            node.process = Some(spawn(&node.place)?);
+            restarted.extend(node.running());
         }
         Ok(restarted)
     }
@@ -153,11 +165,8 @@ impl Nodes {
         Failure::new(FAILED, format!("{ended}:\n       {last}"), "")
     }
 
-    /// Ends all that run: in order, or at once.
-    pub(super) fn stop(&mut self, in_order: bool) {
-        if in_order {
-            self.stop_in_order();
-        }
+    /// Kills all running brokers and waits for them to exit.
+    pub(super) fn kill(&mut self) {
         let running = || self.0.iter().filter_map(|node| node.process.as_ref());
         running().for_each(|process| signal(process, Signal::KILL));
         for node in &mut self.0 {
@@ -168,7 +177,8 @@ impl Nodes {
         }
     }
 
-    fn stop_in_order(&mut self) {
+    /// Asks all brokers to shut down gracefully, and kills those that exceed the timeout.
+    pub(super) fn shut_down(&mut self) {
         let running = self.0.iter().filter_map(|node| node.process.as_ref());
         running.for_each(|process| signal(process, Signal::TERM));
         let deadline = Instant::now() + STOP_MAX;
@@ -176,5 +186,6 @@ impl Nodes {
             thread::sleep(LOOK_EVERY);
             self.take_ended();
         }
+        self.kill();
     }
 }

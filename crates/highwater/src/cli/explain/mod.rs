@@ -46,18 +46,30 @@ pub(crate) fn run(
     }
 }
 
-/// What an unclean election of a partition would lose, of whom it would take: at least so many records, and whether that
-/// is all. None when nobody could be elected.
+/// The number of records that an election would lose.
+pub(crate) struct LossEstimate {
+    pub(crate) records: i64,
+    /// `false` if `records` is only a lower bound, because a replica cannot be reached.
+    pub(crate) is_exact: bool,
+}
+
+/// Estimates the loss of an unclean election. Returns `None` if no replica could be elected.
 pub(crate) fn unclean_loss(
     name: &PartitionName,
     cluster: &mut Cluster,
-) -> Result<Option<(i64, bool)>, Failure> {
+) -> Result<Option<LossEstimate>, Failure> {
     let facts = collect(name, cluster)?;
     let explanation = reasons::explain(&facts);
     let chosen = reasons::would_lead(&facts, &explanation.candidates);
     Ok(chosen.map(|chosen| match &chosen.loss {
-        Some(loss) => (loss.records(), loss.unknown.is_empty()),
-        None => (0, facts.log(chosen.broker).is_some()),
+        Some(loss) => LossEstimate {
+            records: loss.records(),
+            is_exact: loss.unknown.is_empty(),
+        },
+        None => LossEstimate {
+            records: 0,
+            is_exact: facts.log(chosen.broker).is_some(),
+        },
     }))
 }
 

@@ -49,20 +49,28 @@ impl FetchedKeys {
         let mut entries = lock(&self.0);
         for tokens in config.sasl.values().filter_map(|it| it.tokens.as_ref()) {
             if entries.iter().all(|entry| entry.source != tokens.keys) {
-                entries.push(Entry::start(&tokens.keys, true));
+                entries.push(Entry::start(&tokens.keys, FirstLoad::Blocking));
             }
         }
     }
 }
 
+/// The thread that loads a key set for the first time.
+enum FirstLoad {
+    /// The calling thread.
+    Blocking,
+    /// The refresh thread.
+    Background,
+}
+
 impl Entry {
-    /// Starts the refresh thread. If `load_now` is set, the first load happens on the calling thread.
-    fn start(source: &SigningKeys, load_now: bool) -> Self {
+    /// Starts the refresh thread.
+    fn start(source: &SigningKeys, first_load: FirstLoad) -> Self {
         let mut refresher = Refresher::new(source);
         let newest = Arc::clone(&refresher.newest);
-        let delay = match load_now {
-            true => refresher.refresh(),
-            false => Duration::ZERO,
+        let delay = match first_load {
+            FirstLoad::Blocking => refresher.refresh(),
+            FirstLoad::Background => Duration::ZERO,
         };
         let (soon, requests) = sync_channel(1);
         let thread = thread::Builder::new().name("token keys".to_owned());
@@ -159,7 +167,11 @@ impl KeyServers for FetchedKeys {
             return lock(&entry.newest).clone();
         }
         // The setting was changed dynamically. A file is read here once, so that the first login does not fail.
-        let entry = Entry::start(source, matches!(source, SigningKeys::File(_)));
+        let first_load = match source {
+            SigningKeys::File(_) => FirstLoad::Blocking,
+            _ => FirstLoad::Background,
+        };
+        let entry = Entry::start(source, first_load);
         let newest = lock(&entry.newest).clone();
         entries.push(entry);
         newest

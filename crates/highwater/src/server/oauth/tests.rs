@@ -150,8 +150,9 @@ fn a_node_gets_its_token_for_its_id_and_secret() {
     let endpoint = endpoint.expect("an endpoint");
     let refused = tokens::fetch(&endpoint).expect_err("refused");
     assert!(refused.contains("invalid_client"), "{refused}");
-    let (got, left) = tokens::fetch(&endpoint).expect("a token");
-    assert_eq!(got.0, token);
+    let fetched = tokens::fetch(&endpoint).expect("a token");
+    assert_eq!(fetched.value.0, token);
+    let left = fetched.expires_in;
     assert!(left > Duration::from_secs(3600), "{left:?}");
     let requests = serving.join().expect("it served");
     let form = "grant_type=client_credentials&scope=kafka+all";

@@ -50,8 +50,14 @@ pub(super) fn authorization(endpoint: &TokenEndpoint) -> Secret {
     Secret(format!("Basic {}", Base64::encode_string(text.as_bytes())))
 }
 
-/// Gets a token, and for how long it is valid.
-pub(super) fn fetch(endpoint: &TokenEndpoint) -> Result<(Secret, Duration), String> {
+#[derive(Debug)]
+pub(super) struct AccessToken {
+    pub(super) value: Secret,
+    pub(super) expires_in: Duration,
+}
+
+/// Requests a token with the client credentials grant.
+pub(super) fn fetch(endpoint: &TokenEndpoint) -> Result<AccessToken, String> {
     let mut form = vec![("grant_type", "client_credentials")];
     form.extend(endpoint.scope.as_deref().map(|scope| ("scope", scope)));
     let limits = TimeLimits {
@@ -68,7 +74,10 @@ pub(super) fn fetch(endpoint: &TokenEndpoint) -> Result<(Secret, Duration), Stri
     let now = now.map_or(0, |now| now.as_millis());
     let left = u128::try_from(expires.0).unwrap_or(0).saturating_sub(now);
     let left = Duration::from_millis(u64::try_from(left).unwrap_or(u64::MAX));
-    Ok((Secret(token.to_owned()), left))
+    Ok(AccessToken {
+        value: Secret(token.to_owned()),
+        expires_in: left,
+    })
 }
 
 impl OwnTokens {
@@ -122,10 +131,10 @@ impl OwnTokens {
 /// Replaces a token. Returns when to do so again.
 fn replace(endpoint: &TokenEndpoint, token: &Mutex<Secret>, backoff: &mut Backoff) -> Duration {
     match fetch(endpoint) {
-        Ok((new, left)) => {
-            *lock(token) = new;
+        Ok(new) => {
+            *lock(token) = new.value;
             backoff.succeeded(&endpoint.server);
-            left.mul_f64(REPLACED_AFTER).max(APART_MIN)
+            new.expires_in.mul_f64(REPLACED_AFTER).max(APART_MIN)
         }
         Err(why) => backoff.failed(&endpoint.server, "a token for this node", &why),
     }

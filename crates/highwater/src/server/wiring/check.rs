@@ -36,7 +36,7 @@ pub(crate) fn check_all(config: &BrokerConfig) -> Findings {
     let config = &config;
     let mut found = check_addresses(config);
     match restored {
-        Ok((_, warnings)) => found.warnings.extend(warnings),
+        Ok(restored) => found.warnings.extend(restored.warnings),
         Err(error) => found.errors.push(error),
     }
     let disk = Arc::new(DryRunDisk::ignoring_locks());
