@@ -1,8 +1,13 @@
-//! What can be written on the command line.
+//! The commands and their arguments.
+//!
+//! The doc comments on variants and fields are the help texts. `docs/commands.md` is generated
+//! from them; see `reference.rs`.
 
 mod access;
 mod operating;
 mod quota;
+#[cfg(test)]
+mod reference;
 mod user;
 
 use std::path::PathBuf;
@@ -17,6 +22,8 @@ pub(crate) use operating::{
 pub(crate) use quota::{EntityName, QuotaCommand};
 pub(crate) use user::{ScramMechanism, UserCommand};
 
+const GLOBAL_OPTIONS: &str = "Global options";
+
 /// A replicated, highly available, partitioned log that speaks Kafka's protocol.
 #[derive(Parser, Debug)]
 #[command(
@@ -25,113 +32,124 @@ pub(crate) use user::{ScramMechanism, UserCommand};
     propagate_version = true,
     arg_required_else_help = true
 )]
-#[command(
-    after_help = "Exit codes: 0 done, 1 failed, 2 wrong usage, 3 rejected by the cluster, 4 partly done.\n\n\
+#[command(after_help = "\
+    Exit codes: 0 success, 1 failure, 2 usage error, 3 rejected by the cluster,\n\
+    4 partial success.\n\n\
     Examples:\n  \
     highwater dev\n  \
     highwater topic create orders --partitions 6\n  \
     seq 1000 | highwater produce orders\n  \
-    highwater consume orders --from-beginning --exit-at-end"
-)]
+    highwater consume orders --from-beginning --exit-at-end")]
 pub(crate) struct Arguments {
-    /// Brokers to connect to first, as HOST:PORT,HOST:PORT.
+    /// Bootstrap brokers, as a comma-separated list of HOST:PORT.
     #[arg(
         short = 'b',
         long,
         global = true,
+        help_heading = GLOBAL_OPTIONS,
         default_value = "localhost:9092",
         value_name = "ADDRESSES"
     )]
     pub(crate) bootstrap_server: String,
-    /// Security settings of the connection, in a properties file as for Kafka's tools.
-    #[arg(long, global = true, value_name = "FILE")]
+    /// Client properties file with TLS and SASL settings, as for Kafka's tools.
+    #[arg(long, global = true, help_heading = GLOBAL_OPTIONS, value_name = "FILE")]
     pub(crate) command_config: Option<PathBuf>,
-    /// Format of the output.
-    #[arg(short, long, global = true, value_enum, default_value_t = OutputFormat::Table)]
+    /// Output format.
+    #[arg(
+        short,
+        long,
+        global = true,
+        help_heading = GLOBAL_OPTIONS,
+        value_enum,
+        default_value_t = OutputFormat::Table
+    )]
     pub(crate) output: OutputFormat,
-    /// Timeout of one request, in seconds.
-    #[arg(long, global = true, default_value = "30", value_parser = seconds, value_name = "SECONDS")]
+    /// Request timeout in seconds.
+    #[arg(
+        long,
+        global = true,
+        help_heading = GLOBAL_OPTIONS,
+        default_value = "30",
+        value_parser = seconds,
+        value_name = "SECONDS"
+    )]
     pub(crate) request_timeout: f64,
     #[command(subcommand)]
     pub(crate) command: Command,
 }
 
-/// Format of the output.
 #[derive(ValueEnum, Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum OutputFormat {
-    /// Columns for people.
+    /// Aligned columns.
     Table,
-    /// JSON for programs.
+    /// JSON, for scripts.
     Json,
 }
 
-/// The command to run.
 #[derive(Subcommand, Debug)]
 pub(crate) enum Command {
     /// Run a node from a properties file.
     Server(ServerCommand),
-    /// Run a test cluster on this machine.
+    /// Run a local development cluster, with one process per broker.
     Dev(DevCommand),
-    /// Run a program that ends with this process's parent.
+    /// Run a program that is terminated when its parent process exits.
     #[command(hide = true)]
     WithParent(WithParentCommand),
-    /// Create, list, describe, change and delete topics.
+    /// Create, list, describe, alter and delete topics.
     #[command(subcommand)]
     Topic(TopicCommand),
-    /// Send the lines of standard input to a topic.
+    /// Send each line of standard input to a topic as a record.
     Produce(ProduceCommand),
     /// Print the records of a topic.
     Consume(ConsumeCommand),
-    /// List, describe, reset and delete consumer groups.
+    /// List, describe and delete consumer groups, and reset their offsets.
     #[command(subcommand)]
     Group(GroupCommand),
-    /// List, add, remove and explain permissions (ACLs).
+    /// List, add, remove and explain access control rules (ACLs).
     #[command(subcommand)]
     Acl(AclCommand),
-    /// List, add and remove users who log in with SCRAM.
+    /// List, add and remove SCRAM users.
     #[command(subcommand)]
     User(UserCommand),
-    /// List, set and remove quotas of users, client ids and addresses.
+    /// List, set and remove quotas for users, client IDs and IP addresses.
     #[command(subcommand)]
     Quota(QuotaCommand),
     /// List, describe and abort transactions.
     #[command(subcommand)]
     Transaction(TransactionCommand),
-    /// Describe the cluster, check its health, elect leaders.
+    /// Describe the cluster, check its health, and elect leaders.
     #[command(subcommand)]
     Cluster(ClusterCommand),
-    /// Explain the state of a partition, which replicas can lead it, and what an election would lose.
+    /// Explain a partition's state, its leader candidates, and any data loss from electing them.
     Explain(ExplainCommand),
-    /// Describe and change the settings of topics and brokers, and check a properties file.
+    /// Show and change topic and broker settings, or check a properties file.
     #[command(subcommand)]
     Config(ConfigCommand),
-    /// Print generated documents.
+    /// Generate reference documentation and shell completions.
     #[command(subcommand)]
     Docs(DocsCommand),
 }
 
-/// Run a node from a properties file.
 #[derive(Args, Debug)]
 #[command(after_help = "Examples:\n  \
     highwater server server.properties\n  \
     highwater server server.properties --override node.id=2 --override log.dirs=/data/2\n  \
     highwater server server.properties --from-environment")]
 pub(crate) struct ServerCommand {
-    /// A Kafka server.properties.
+    /// Properties file, in the format of Kafka's server.properties.
     pub(crate) file: PathBuf,
-    /// Take settings from variables too, as Kafka's container image does: KAFKA_NODE_ID=2 sets node.id=2. The file may be
-    /// missing then.
+    /// Also read settings from environment variables, as Kafka's container image does:
+    /// KAFKA_NODE_ID=2 sets node.id=2. The file does not have to exist.
     #[arg(long)]
     pub(crate) from_environment: bool,
-    /// Stop in order when this process, which started this one, has ended.
+    /// Shut down gracefully when the parent process with this ID exits.
     #[arg(long, hide = true, value_name = "PROCESS")]
     pub(crate) stop_with_parent: Option<u32>,
-    /// Setting that overrides the one in the file.
+    /// Override a setting of the file. May be repeated.
     #[arg(long = "override", value_name = "KEY=VALUE", value_parser = key_value)]
     pub(crate) overrides: Vec<(String, String)>,
 }
 
-/// Run a test cluster on this machine, with one process for each broker.
 #[derive(Args, Debug)]
 #[command(after_help = "Examples:\n  \
     highwater dev\n  \
@@ -141,40 +159,42 @@ pub(crate) struct ServerCommand {
     highwater dev --secure\n  \
     highwater dev --data ./data --override num.partitions=6")]
 pub(crate) struct DevCommand {
-    /// Number of brokers; by default 3, or as many as the data directory contains.
+    /// Number of brokers. Defaults to 3, or to the number of brokers in the data directory.
     #[arg(long, value_parser = clap::value_parser!(u16).range(1..=9), value_name = "COUNT")]
     pub(crate) brokers: Option<u16>,
-    /// Data directory; by default a temporary one, which is deleted at the end.
+    /// Data directory. Defaults to a temporary directory that is deleted on exit.
     #[arg(long, value_name = "DIRECTORY")]
     pub(crate) data: Option<PathBuf>,
-    /// Encrypt all connections, and have clients log in. A file with which they do is written and named.
+    /// Enable TLS and SASL, and print the path of a client properties file.
     #[arg(long)]
     pub(crate) secure: bool,
-    /// Store the metadata in ZooKeeper, which is started too. Needs Java; Maven downloads the jars once.
+    /// Start ZooKeeper and store the metadata in it. Requires Java; the jars are downloaded once
+    /// with Maven.
     #[arg(long)]
     pub(crate) zookeeper: bool,
-    /// Directory with the jars of ZooKeeper, instead of a download.
+    /// Use the ZooKeeper jars in this directory instead of downloading them.
     #[arg(long, value_name = "DIRECTORY", requires = "zookeeper")]
     pub(crate) zookeeper_jars: Option<PathBuf>,
-    /// Port of the first broker; the others use the next ones. 0 selects free ports. By default 9092, or free ports if those
-    /// are in use.
+    /// Port of the first broker; the others use the following ports. 0 selects free ports. Defaults
+    /// to 9092, or to free ports if the default ports are in use.
     #[arg(long)]
     pub(crate) port: Option<u16>,
-    /// Setting of every broker.
+    /// Override a setting on all brokers. May be repeated.
     #[arg(long = "override", value_name = "KEY=VALUE", value_parser = key_value)]
     pub(crate) overrides: Vec<(String, String)>,
 }
 
-/// Run a program that ends with this process's parent.
 #[derive(Args, Debug)]
 pub(crate) struct WithParentCommand {
+    /// Process ID of the parent.
     pub(crate) parent: u32,
+    /// Program to run.
     pub(crate) program: PathBuf,
+    /// Arguments for the program.
     #[arg(trailing_var_arg = true, allow_hyphen_values = true)]
     pub(crate) arguments: Vec<std::ffi::OsString>,
 }
 
-/// Create, list, describe, change and delete topics.
 #[derive(Subcommand, Debug)]
 #[command(after_help = "Examples:\n  \
     highwater topic create orders -p 6 -c retention.ms=3600000\n  \
@@ -182,20 +202,21 @@ pub(crate) struct WithParentCommand {
 pub(crate) enum TopicCommand {
     /// Create a topic.
     Create {
+        /// Topic name.
         name: String,
-        /// Number of partitions; by default num.partitions of the broker.
+        /// Number of partitions. Defaults to the broker's num.partitions.
         #[arg(short, long, value_parser = clap::value_parser!(i32).range(1..))]
         partitions: Option<i32>,
-        /// Number of replicas of each partition; by default default.replication.factor of the broker.
+        /// Number of replicas per partition. Defaults to the broker's default.replication.factor.
         #[arg(short, long, value_parser = clap::value_parser!(i16).range(1..))]
         replication_factor: Option<i16>,
-        /// Setting of the topic.
+        /// Topic setting. May be repeated.
         #[arg(short, long = "config", value_name = "KEY=VALUE", value_parser = key_value)]
         configs: Vec<(String, String)>,
-        /// Succeed if the topic already exists.
+        /// Do not fail if the topic already exists.
         #[arg(long)]
         if_not_exists: bool,
-        /// Validate only; change nothing.
+        /// Validate the request without applying it.
         #[arg(long)]
         dry_run: bool,
     },
@@ -207,86 +228,88 @@ pub(crate) enum TopicCommand {
     },
     /// Show partitions, leaders and replicas, and how many broker failures they tolerate.
     Describe(DescribeCommand),
-    /// Move partitions to other brokers, or change their number of replicas.
+    /// Move partitions to other brokers, or change their replication factor.
     Reassign(ReassignCommand),
-    /// Delete topics with all their records.
+    /// Delete topics and all their records.
     Delete {
+        /// Topics to delete.
         #[arg(required = true)]
         names: Vec<String>,
-        /// Succeed if a topic does not exist.
+        /// Do not fail if a topic does not exist.
         #[arg(long)]
         if_exists: bool,
     },
-    /// Add partitions to a topic. Keys may map to other partitions afterwards.
+    /// Add partitions to a topic. Existing keys may then map to different partitions.
     AlterPartitions {
+        /// Topic name.
         name: String,
-        /// New number of partitions.
+        /// New total number of partitions.
         #[arg(value_parser = clap::value_parser!(i32).range(1..))]
         count: i32,
-        /// Validate only; change nothing.
+        /// Validate the request without applying it.
         #[arg(long)]
         dry_run: bool,
     },
     /// Show or change a topic's settings.
     Config {
+        /// Topic name.
         name: String,
-        /// Setting to change.
+        /// Change a setting. May be repeated.
         #[arg(long, value_name = "KEY=VALUE", value_parser = key_value)]
         set: Vec<(String, String)>,
-        /// Setting to remove; the inherited value applies.
+        /// Remove an override, so that the inherited value applies. May be repeated.
         #[arg(long, value_name = "KEY")]
         delete: Vec<String>,
-        /// Include settings with their default value.
+        /// Include settings that have their default value.
         #[arg(long)]
         all: bool,
     },
 }
 
-/// Send the lines of standard input to a topic.
 #[derive(Args, Debug)]
 #[command(after_help = "Examples:\n  \
     seq 1000 | highwater produce numbers\n  \
     printf 'a:1\\nb:2\\n' | highwater produce pairs --key-separator :")]
 pub(crate) struct ProduceCommand {
+    /// Topic to write to.
     pub(crate) topic: String,
-    /// Text that separates key and value in each line; a line without it has no key.
+    /// Split each line into key and value at this text. Lines without it have no key.
     #[arg(short, long, value_name = "TEXT")]
     pub(crate) key_separator: Option<String>,
-    /// Send an empty value after a key as null, which deletes the key in a compacted topic.
+    /// Send an empty value after a key as null (a tombstone), which deletes the key in a compacted
+    /// topic.
     #[arg(long, requires = "key_separator")]
     pub(crate) empty_is_null: bool,
     /// Send all records to this partition.
     #[arg(short, long)]
     pub(crate) partition: Option<usize>,
-    /// Replicas that must store a batch before the broker acknowledges it. With `all` the producer is idempotent: records are
-    /// neither lost nor duplicated.
+    /// Replicas that must store a batch before it is acknowledged. With `all`, the producer is
+    /// idempotent, so records are neither lost nor duplicated.
     #[arg(long, value_enum, default_value_t = Acks::All)]
     pub(crate) acks: Acks,
-    /// Compression of the batches.
+    /// Compression codec.
     #[arg(short = 'z', long, value_enum, default_value_t = Codec::None)]
     pub(crate) compression: Codec,
-    /// Size of a batch in bytes.
+    /// Batch size in bytes.
     #[arg(long, default_value_t = 128 * 1024, value_parser = clap::value_parser!(u32).range(1..=100 << 20))]
     pub(crate) batch_bytes: u32,
-    /// Time limit for sending a batch, retries included, in seconds.
+    /// Timeout for delivering a batch, including retries, in seconds.
     #[arg(long, default_value = "120", value_parser = seconds, value_name = "SECONDS")]
     pub(crate) delivery_timeout: f64,
 }
 
-/// Replicas that must store a batch.
 #[derive(ValueEnum, Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Acks {
     /// All in-sync replicas.
     All,
-    /// The leader.
+    /// The leader only.
     #[value(name = "1")]
     Leader,
-    /// No replica: the broker sends no acknowledgement.
+    /// None; the broker sends no acknowledgement.
     #[value(name = "0")]
     None,
 }
 
-/// Compression of batches.
 #[derive(ValueEnum, Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Codec {
     None,
@@ -296,79 +319,84 @@ pub(crate) enum Codec {
     Zstd,
 }
 
-/// Print the records of a topic.
 #[derive(Args, Debug)]
-#[command(
-    after_help = "Formats: %s value, %k key, %o offset, %p partition, %t topic, %T time in ms, %h headers, \
-    %S and %K lengths, %% a percent sign, \\n \\t.\n\n\
+#[command(after_help = "\
+    Format placeholders: %s value, %k key, %o offset, %p partition, %t topic, %T\n\
+    timestamp in ms, %h headers, %S value length, %K key length, %% percent sign.\n\
+    Escapes: \\n newline, \\t tab.\n\n\
     Examples:\n  \
     highwater consume orders --from-beginning --exit-at-end\n  \
     highwater consume orders --group billing --format '%p %o %k %s\\n'\n  \
-    highwater consume orders --offset -10 --max 10 -o json"
-)]
+    highwater consume orders --offset -10 --max 10 -o json")]
 pub(crate) struct ConsumeCommand {
+    /// Topic to read from.
     pub(crate) topic: String,
     /// Start at the first record of each partition.
     #[arg(long, conflicts_with = "offset")]
     pub(crate) from_beginning: bool,
-    /// Offset to start at: a number, earliest, latest, -N for the last N records of each partition, or @TIME in milliseconds since
-    /// 1970.
+    /// Start offset: a number, earliest, latest, -N for the last N records of each partition, or
+    /// @TIME with a Unix time in milliseconds. Defaults to latest.
     #[arg(long, allow_hyphen_values = true, value_name = "OFFSET")]
     pub(crate) offset: Option<String>,
-    /// Read only these partitions.
+    /// Read only this partition. May be repeated.
     #[arg(short, long, conflicts_with = "group")]
     pub(crate) partition: Vec<i32>,
-    /// Read as a member of this consumer group: start at its committed offsets, and commit the offsets of printed records.
+    /// Join this consumer group, resume from its committed offsets, and commit the offsets of
+    /// printed records.
     #[arg(short, long)]
     pub(crate) group: Option<String>,
-    /// Stop after this many records.
+    /// Exit after this many records.
     #[arg(short = 'n', long, value_name = "COUNT")]
     pub(crate) max: Option<u64>,
-    /// Stop after this many seconds without a record.
+    /// Exit after this many seconds without a record.
     #[arg(long, value_parser = seconds, value_name = "SECONDS")]
     pub(crate) timeout: Option<f64>,
-    /// Stop at the end of all partitions.
+    /// Exit after reaching the end of all partitions.
     #[arg(short, long)]
     pub(crate) exit_at_end: bool,
-    /// Format of each record; see below.
+    /// Format string for each record. Defaults to the value and a newline.
     #[arg(short, long, value_name = "FORMAT")]
     pub(crate) format: Option<String>,
 }
 
-/// List, describe, reset and delete consumer groups.
 #[derive(Subcommand, Debug)]
 #[command(after_help = "Examples:\n  \
     highwater group describe billing\n  \
     highwater group reset-offsets billing --topic orders --to earliest --dry-run")]
 pub(crate) enum GroupCommand {
-    /// List groups.
+    /// List consumer groups.
     List,
-    /// Show members, committed offsets and lag.
-    Describe { name: String },
-    /// Delete groups without members.
+    /// Show a group's members, committed offsets and lag.
+    Describe {
+        /// Group ID.
+        name: String,
+    },
+    /// Delete groups that have no members.
     Delete {
+        /// IDs of the groups to delete.
         #[arg(required = true)]
         names: Vec<String>,
     },
-    /// Reset the committed offsets of a group without members.
+    /// Reset the committed offsets of a group that has no members.
     ResetOffsets {
+        /// Group ID.
         name: String,
-        /// Topic whose offsets are reset.
+        /// Topic to reset the offsets for.
         #[arg(long)]
         topic: String,
-        /// Reset only these partitions.
+        /// Reset only this partition. May be repeated.
         #[arg(short, long)]
         partition: Vec<i32>,
-        /// New offset: a number, earliest, latest, -N for N records before the end, or @TIME in milliseconds since 1970.
+        /// New offset: a number, earliest, latest, -N for N records before the end, or @TIME with a
+        /// Unix time in milliseconds.
         #[arg(long, allow_hyphen_values = true, value_name = "OFFSET")]
         to: String,
-        /// Show the new offsets; change nothing.
+        /// Show the new offsets without committing them.
         #[arg(long)]
         dry_run: bool,
     },
 }
 
-/// Describe and change the settings of topics and brokers, and check a properties file.
 #[derive(Subcommand, Debug)]
 #[command(after_help = "Examples:\n  \
     highwater config check server.properties\n  \
@@ -376,64 +404,66 @@ pub(crate) enum GroupCommand {
     highwater config set topic orders retention.ms=3600000\n  \
     highwater config delete brokers log.retention.ms")]
 pub(crate) enum ConfigCommand {
-    /// Check a properties file without a start: what would stop a node, what has no effect, and what differs from defaults.
-    #[command(after_help = "Exit codes: 0 if a node would start, 2 if not.\n\n\
+    /// Check a properties file without starting a node. Reports errors, ignored settings and
+    /// non-default values.
+    #[command(after_help = "Exit codes: 0 if a node would start, 2 otherwise.\n\n\
         Examples:\n  \
         highwater config check server.properties\n  \
         highwater config check server.properties --override node.id=2 -o json")]
     Check {
-        /// A Kafka server.properties.
+        /// Properties file, in the format of Kafka's server.properties.
         file: PathBuf,
-        /// Setting that overrides the one in the file.
+        /// Override a setting of the file. May be repeated.
         #[arg(long = "override", value_name = "KEY=VALUE", value_parser = key_value)]
         overrides: Vec<(String, String)>,
     },
-    /// Show settings.
+    /// Show the settings of a topic or broker.
     Describe {
-        /// `topic NAME`, `broker ID`, or `brokers` for all brokers.
+        /// `topic NAME`, `broker ID` or `brokers` (all brokers).
         #[arg(required = true, num_args = 1..=2, value_name = "RESOURCE")]
         whose: Vec<String>,
-        /// Include settings with their default value.
+        /// Include settings that have their default value.
         #[arg(long)]
         all: bool,
         /// Show the description of each setting.
         #[arg(long)]
         explain: bool,
     },
-    /// Change settings.
+    /// Change the settings of a topic or broker.
     Set {
-        /// `topic NAME`, `broker ID`, or `brokers` for all brokers; then one or more KEY=VALUE.
+        /// `topic NAME`, `broker ID` or `brokers` (all brokers), followed by one or more KEY=VALUE
+        /// pairs.
         #[arg(required = true, num_args = 2.., value_name = "RESOURCE KEY=VALUE")]
         whose_and_what: Vec<String>,
-        /// Validate only; change nothing.
+        /// Validate the request without applying it.
         #[arg(long)]
         dry_run: bool,
     },
-    /// Remove overrides; the inherited values apply.
+    /// Remove overrides, so that the inherited values apply.
     Delete {
-        /// `topic NAME`, `broker ID`, or `brokers` for all brokers; then one or more KEY.
+        /// `topic NAME`, `broker ID` or `brokers` (all brokers), followed by one or more keys.
         #[arg(required = true, num_args = 2.., value_name = "RESOURCE KEY")]
         whose_and_what: Vec<String>,
-        /// Validate only; change nothing.
+        /// Validate the request without applying it.
         #[arg(long)]
         dry_run: bool,
     },
 }
 
-/// Print generated documents.
 #[derive(Subcommand, Debug)]
 pub(crate) enum DocsCommand {
-    /// All metrics, in Markdown.
+    /// Print the metrics reference as Markdown.
     Metrics,
-    /// All settings, in Markdown.
+    /// Print the settings reference as Markdown.
     Config,
-    /// Write a manual page for every command.
+    /// Write a man page for every command.
     Man {
-        /// Where the pages are written.
+        /// Directory to write the pages to.
         directory: PathBuf,
     },
-    /// Print a script that completes commands in a shell.
+    /// Print a shell completion script.
     Completions {
+        /// Shell to generate the script for.
         #[arg(value_enum)]
         shell: clap_complete::Shell,
     },
@@ -462,12 +492,28 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_arguments_do_not_contradict_each_other() {
+    fn argument_definitions_are_consistent() {
         Arguments::command().debug_assert();
     }
 
     #[test]
-    fn examples_in_the_help_are_commands_that_exist() {
+    fn every_command_and_argument_has_help() {
+        let mut commands = vec![Arguments::command()];
+        while let Some(command) = commands.pop() {
+            let name = command.get_name();
+            assert!(command.get_about().is_some(), "{name} has no help");
+            for argument in command.get_arguments() {
+                let id = argument.get_id();
+                assert!(argument.get_help().is_some(), "{id} of {name} has no help");
+                let heading = argument.is_global_set().then_some(GLOBAL_OPTIONS);
+                assert_eq!(argument.get_help_heading(), heading, "{id} of {name}");
+            }
+            commands.extend(command.get_subcommands().cloned());
+        }
+    }
+
+    #[test]
+    fn help_examples_parse() {
         let words = |line: &str| -> Vec<String> {
             let line = line.rsplit_once("| ").map_or(line, |(_, last)| last);
             let mut words = Vec::new();

@@ -1,14 +1,14 @@
-//! What can be written about permissions.
+//! The arguments of `highwater acl`.
 
 use authorizer_core::{Operation, ResourceType};
 use clap::builder::NonEmptyStringValueParser;
 use clap::{Args, Subcommand};
 
-/// List, add, remove and explain permissions (ACLs).
 #[derive(Subcommand, Debug)]
 #[command(
-    after_help = "A principal is TYPE:NAME, or the name of a user. A resource is topic:NAME, group:NAME, transactional-id:NAME, \
-    delegation-token:ID, user:PRINCIPAL or cluster; the name * stands for all.\n\n\
+    after_help = "A principal is TYPE:NAME or a user name. A resource is cluster, topic:NAME,\n\
+    group:NAME, transactional-id:NAME, delegation-token:ID or user:PRINCIPAL. The\n\
+    name * matches all names.\n\n\
     Examples:\n  \
     highwater acl add shop --producer topic:orders\n  \
     highwater acl add billing --consumer topic:orders --group billing\n  \
@@ -20,63 +20,69 @@ use clap::{Args, Subcommand};
     highwater acl explain alice write topic:orders --host 10.1.0.7"
 )]
 pub(crate) enum AclCommand {
-    /// List permissions.
+    /// List ACLs.
     List {
-        /// Only those that name this principal.
+        /// Show only ACLs for this principal.
         #[arg(long)]
         principal: Option<String>,
-        /// Only those that a resource is affected by.
+        /// Show only ACLs that apply to this resource.
         #[arg(long, value_parser = resource)]
         resource: Option<ResourceName>,
     },
-    /// Allow or forbid operations.
+    /// Add ACLs that allow or deny operations.
     Add(AclArguments),
-    /// Remove permissions that were added in the same words.
+    /// Remove ACLs that match exactly.
     Remove(AclArguments),
-    /// Show whether a principal is allowed an operation, and which rule decides.
+    /// Show whether an operation is allowed, and which rule decides it.
     Explain {
+        /// Principal, such as User:alice, or just a user name.
         principal: String,
+        /// Operation, such as read or write.
         #[arg(value_parser = operation)]
         operation: Operation,
+        /// Resource, such as topic:orders.
         #[arg(value_parser = resource)]
         resource: ResourceName,
-        /// Address of the client; if omitted, one that only rules for all hosts apply to.
+        /// IP address of the client. If omitted, only rules for all hosts are considered.
         #[arg(long, value_name = "ADDRESS")]
         host: Option<String>,
     },
 }
 
-/// One or more permissions.
 #[derive(Args, Debug)]
 pub(crate) struct AclArguments {
+    /// Principal, such as User:alice, or just a user name.
     pub(crate) principal: String,
-    /// Operations, such as read,write or all, followed by the resource. With --producer or --consumer, only the topic.
+    /// Comma-separated operations, such as read,write or all, followed by the resource. With
+    /// --producer or --consumer, give only the topic.
     #[arg(required = true, value_name = "OPERATIONS_AND_RESOURCE", value_parser = word)]
     pub(crate) words: Vec<AclWord>,
-    /// Instead of operations: what a producer needs on the topic (write, describe, create).
+    /// Use the operations that a producer needs: write, describe and create on the topic.
     #[arg(long)]
     pub(crate) producer: bool,
-    /// With --producer: also allow transactions with this id.
+    /// With --producer, also allow transactions with this transactional ID.
     #[arg(long, value_name = "ID", requires = "producer", value_parser = NonEmptyStringValueParser::new())]
     pub(crate) transactional_id: Option<String>,
-    /// Instead of operations: what a consumer needs on the topic (read, describe) and on its group (read).
+    /// Use the operations that a consumer needs: read and describe on the topic, and read on the
+    /// group.
     #[arg(long, requires = "group")]
     pub(crate) consumer: bool,
-    /// With --consumer: the consumer group.
+    /// Consumer group for --consumer.
     #[arg(long, requires = "consumer", value_parser = NonEmptyStringValueParser::new())]
     pub(crate) group: Option<String>,
-    /// All resources whose name begins so.
+    /// Treat the resource name as a prefix.
     #[arg(long)]
     pub(crate) prefixed: bool,
-    /// Forbid, whatever other rules allow.
+    /// Deny the operations. Deny rules override allow rules.
     #[arg(long, conflicts_with_all = ["producer", "consumer"])]
     pub(crate) deny: bool,
-    /// Address of the clients, or a range such as 10.1.0.0/16.
+    /// Client IP address, or a CIDR range such as 10.1.0.0/16.
     #[arg(long, default_value = "*", value_name = "ADDRESS")]
     pub(crate) host: String,
 }
 
-/// A positional argument of `acl add` and `acl remove`. Clap cannot parse optional operations before a resource after `--`.
+/// A positional argument of `acl add` and `acl remove`. Clap cannot parse optional operations
+/// before a resource after `--`.
 #[derive(Clone, Debug)]
 pub(crate) enum AclWord {
     Operations(Vec<Operation>),
@@ -93,7 +99,7 @@ fn word(text: &str) -> Result<AclWord, String> {
         .map_err(|expected| format!("{expected}; or a resource such as topic:orders"))
 }
 
-/// A resource as it is written: its kind and its name.
+/// A resource argument such as `topic:orders`.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct ResourceName {
     pub(crate) resource_type: ResourceType,
@@ -127,7 +133,7 @@ fn resource(text: &str) -> Result<ResourceName, String> {
     found.ok_or_else(|| "expected cluster, or KIND:NAME such as topic:orders".to_owned())
 }
 
-/// A name of Kafka's as people write it here.
+/// Converts one of Kafka's constant names to its command-line form, such as `transactional-id`.
 pub(crate) fn written(name: &str) -> String {
     name.to_lowercase().replace('_', "-")
 }

@@ -1,46 +1,49 @@
-//! What can be written about quotas.
+//! The arguments of `highwater quota`.
 
 use clap::Subcommand;
 use client::EntityPart;
 use quota_core::{CLIENT_ID, IP, QuotaType, USER};
 
-/// List, set and remove quotas of users, client ids and addresses.
 #[derive(Subcommand, Debug)]
-#[command(
-    after_help = "An entity is user:NAME, client-id:NAME, both with a comma between them, or ip:ADDRESS. The name * stands for all \
-    that have no quota of their own.\n\n\
+#[command(after_help = "\
+    An entity is user:NAME, client-id:NAME, user:NAME,client-id:NAME or ip:ADDRESS.\n\
+    The name * sets the default for entities that have no quota of their own.\n\
+    \n\
     Quotas:\n\
-    - producer_byte_rate        bytes per second that producers send to a broker\n\
-    - consumer_byte_rate        bytes per second that consumers fetch from a broker\n\
-    - request_percentage        time that a broker spends on requests, in per cent of one thread\n\
-    - controller_mutation_rate  partitions per second that are created and deleted\n\
-    - connection_creation_rate  connections per second to a broker, only for ip\n\n\
+    - producer_byte_rate        bytes per second produced to each broker\n\
+    - consumer_byte_rate        bytes per second fetched from each broker\n\
+    - request_percentage        request handling time, in percent of one thread\n\
+    - controller_mutation_rate  partitions created or deleted per second\n\
+    - connection_creation_rate  new connections per second to each broker (ip only)\n\n\
     Examples:\n  \
     highwater quota set user:alice producer_byte_rate=1048576 consumer_byte_rate=2097152\n  \
     highwater quota set 'client-id:*' request_percentage=50\n  \
     highwater quota list\n  \
-    highwater quota remove user:alice producer_byte_rate"
-)]
+    highwater quota remove user:alice producer_byte_rate")]
 pub(crate) enum QuotaCommand {
     /// List quotas.
     List,
-    /// Set quotas of an entity. Its other quotas stay as they are.
+    /// Set quotas for an entity. Its other quotas are unchanged.
     Set {
+        /// Entity, such as user:alice, client-id:app or ip:10.1.0.7.
         #[arg(value_parser = entity)]
         entity: EntityName,
+        /// Quotas to set, such as producer_byte_rate=1048576.
         #[arg(required = true, value_name = "QUOTA=VALUE", value_parser = quota_value)]
         values: Vec<(QuotaType, f64)>,
     },
-    /// Remove quotas of an entity.
+    /// Remove quotas from an entity.
     Remove {
+        /// Entity, such as user:alice, client-id:app or ip:10.1.0.7.
         #[arg(value_parser = entity)]
         entity: EntityName,
+        /// Quotas to remove, such as producer_byte_rate.
         #[arg(required = true, value_name = "QUOTA", value_parser = quota)]
         quotas: Vec<QuotaType>,
     },
 }
 
-/// Whose quotas are meant: kinds and names, where none is the default.
+/// A quota entity argument such as `user:alice,client-id:app`.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct EntityName(pub(crate) Vec<EntityPart>);
 

@@ -1,0 +1,110 @@
+//! Generates `docs/commands.md` from the argument definitions, and checks that it is up to date.
+//!
+//! Usage lines are in `text` blocks, because the tests of the manual execute `sh` blocks.
+
+use std::fs;
+
+use clap::builder::PossibleValue;
+use clap::{Arg, ArgAction, Command, CommandFactory as _};
+
+use super::Arguments;
+
+const PATH: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/commands.md");
+
+fn page() -> String {
+    let mut root = Arguments::command().disable_help_subcommand(true);
+    root.build();
+    let links = subcommands(&root).map(|command| format!("[{0}](#{0})", command.get_name()));
+    let mut blocks = vec![
+        "# Commands".to_owned(),
+        "Generated from the command definitions by `cargo xtask fix`. Run a command with `--help` \
+         for examples."
+            .to_owned(),
+        links.collect::<Vec<_>>().join(", "),
+        notes(&root).unwrap_or_default(),
+        "## Global options".to_owned(),
+    ];
+    blocks.extend(table(root.get_arguments()));
+    for command in subcommands(&root) {
+        add_section(&mut blocks, command, "##");
+    }
+    blocks.join("\n\n") + "\n"
+}
+
+fn subcommands(command: &Command) -> impl Iterator<Item = &Command> {
+    command.get_subcommands().filter(|it| !it.is_hide_set())
+}
+
+fn add_section(blocks: &mut Vec<String>, command: &Command, heading: &str) {
+    let name = command.get_bin_name().expect("the command is built");
+    let name = name.trim_start_matches("highwater ");
+    blocks.push(format!("{heading} {name}"));
+    blocks.extend(command.get_about().map(|about| format!("{about}.")));
+    let usage = (!command.has_subcommands()).then(|| {
+        let usage = command.clone().render_usage().to_string();
+        usage.trim_start_matches("Usage: ").to_owned()
+    });
+    let text: Vec<String> = usage.into_iter().chain(notes(command)).collect();
+    if !text.is_empty() {
+        blocks.push(format!("```text\n{}\n```", text.join("\n\n")));
+    }
+    let arguments = command.get_arguments();
+    blocks.extend(table(arguments.filter(|it| !it.is_global_set())));
+    for subcommand in subcommands(command) {
+        add_section(blocks, subcommand, "###");
+    }
+}
+
+/// Returns the text that the help prints after the options, without the examples.
+fn notes(command: &Command) -> Option<String> {
+    let text = command.get_after_help()?.to_string();
+    let notes = text.split("Examples:").next()?.trim_end();
+    (!notes.is_empty()).then(|| notes.to_owned())
+}
+
+fn table<'a>(arguments: impl Iterator<Item = &'a Arg>) -> Option<String> {
+    let rows: Vec<String> = arguments
+        .filter(|argument| !argument.is_hide_set())
+        .filter(|argument| !matches!(argument.get_action(), ArgAction::Help | ArgAction::Version))
+        .map(row)
+        .collect();
+    let header = "| argument | description |\n|---|---|";
+    (!rows.is_empty()).then(|| format!("{header}\n{}", rows.join("\n")))
+}
+
+fn row(argument: &Arg) -> String {
+    let short = argument.get_short().map(|short| format!("-{short}, "));
+    let help = argument.get_help().expect("every argument has help");
+    let mut description = format!("{help}.");
+    if argument.get_action().takes_values() {
+        let values: Vec<String> = argument.get_possible_values().iter().map(value).collect();
+        if !values.is_empty() {
+            description += &format!(" Values: {}.", values.join(", "));
+        }
+        if let Some(default) = argument.get_default_values().first() {
+            description += &format!(" Defaults to `{}`.", default.display());
+        }
+    }
+    for alias in argument.get_visible_aliases().unwrap_or_default() {
+        description += &format!(" Alias: `--{alias}`.");
+    }
+    let short = short.unwrap_or_default();
+    format!("| `{short}{argument}` | {description} |")
+}
+
+fn value(value: &PossibleValue) -> String {
+    format!("`{}`", value.get_name())
+}
+
+#[test]
+fn command_reference_is_up_to_date() {
+    let page = page();
+    if std::env::var_os("UPDATE_GOLDEN").is_some_and(|value| !value.is_empty()) {
+        fs::write(PATH, &page).unwrap();
+    }
+    assert!(
+        fs::read_to_string(PATH).unwrap_or_default() == page,
+        "docs/commands.md is out of date. Regenerate it with \
+         `UPDATE_GOLDEN=1 cargo test -p highwater --bins command_reference`"
+    );
+}
