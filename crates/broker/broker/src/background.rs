@@ -10,11 +10,11 @@
 use std::collections::VecDeque;
 
 use environment::{JobId, Output};
-
-use crate::broker::Broker;
 use replicas::locked;
 use replicas::runtime::context::Context;
 use replicas::runtime::sync::Mutex;
+
+use crate::broker::Broker;
 
 /// The id of the [`Output::Defer`] that passes the ownership on. Disk jobs count from one.
 pub(crate) const HANDOVER: JobId = JobId(0);

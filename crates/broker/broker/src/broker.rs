@@ -1,8 +1,7 @@
 //! The broker as its driver sees it, and the one place where what follows from a change is carried out.
 
-use std::fmt;
-use std::io;
 use std::sync::{Arc, OnceLock};
+use std::{fmt, io};
 
 use bytes::Bytes;
 use environment::{
@@ -13,26 +12,6 @@ use metadata::{Endpoint, Image};
 use partition_log::{LogDirectory, OfflineDirectory};
 use protocol::ApiKey;
 use replica_core::AckOutcome;
-use settings::BrokerConfig;
-use types::{IncarnationId, Now, Offset, Uuid};
-
-use crate::background::{self, Background};
-use crate::coordinators::Coordinators;
-use crate::dispatch::dispatch;
-use crate::fetch_sessions::FetchSessions;
-use crate::forwarding::{self, Forwarding};
-use crate::handlers::{expire_delete, fetch, produce, settle_delete, write_txn_markers};
-use crate::hanging_transactions::{self, HangingTransactions};
-use crate::leader_queries::{self, LeaderQueries};
-use crate::lifecycle::{self, Lifecycle, startup_deadline};
-use crate::listener_security::{ListenerSecurity, SecurityPlatform};
-use crate::markers;
-use crate::producer_ids::{self, ProducerIds};
-use crate::quotas::ClientQuotas;
-use crate::topic_creation::{self, TopicCreation};
-use crate::verification::{self, Verifications};
-use crate::versions;
-use replicas::Replicas;
 use replicas::disks::jobs::DiskJob;
 use replicas::monitoring::counters::Counters;
 use replicas::partitions::HostedPartition;
@@ -43,7 +22,25 @@ use replicas::runtime::deadlines::{Deadlines, Due, Task};
 use replicas::runtime::shared::Shared;
 use replicas::runtime::sync::Swap;
 use replicas::waiting::Waiter;
-use replicas::{Loss, ReplicaView};
+use replicas::{Loss, ReplicaView, Replicas};
+use settings::BrokerConfig;
+use types::{IncarnationId, Now, Offset, Uuid};
+
+use crate::admin::forwarding::{self, Forwarding};
+use crate::api::quotas::ClientQuotas;
+use crate::background::{self, Background};
+use crate::cluster::lifecycle::{self, Lifecycle, startup_deadline};
+use crate::coordinator::Coordinators;
+use crate::discovery::leader_queries::{self, LeaderQueries};
+use crate::discovery::topic_creation::{self, TopicCreation};
+use crate::dispatch::{dispatch, versions};
+use crate::records::fetch::sessions::FetchSessions;
+use crate::records::{delete_records, fetch, produce};
+use crate::security::listeners::{ListenerSecurity, SecurityPlatform};
+use crate::transactions::hanging::{self, HangingTransactions};
+use crate::transactions::producer_ids::{self, ProducerIds};
+use crate::transactions::verification::{self, Verifications};
+use crate::transactions::{markers, write_txn_markers};
 
 /// Everything that a broker is made of, general to specific.
 pub struct BrokerParts {
@@ -252,7 +249,7 @@ impl Broker {
                 produce::settle(self, &pending, slot, partition, outcome, cx.out);
             }
             Waiter::Delete(pending, slot) => {
-                settle_delete(&pending, slot, partition, outcome, cx.out);
+                delete_records::settle(&pending, slot, partition, outcome, cx.out);
             }
             Waiter::Markers(pending, slot) => {
                 write_txn_markers::settle(&pending, slot, partition, outcome, cx.out);
@@ -266,7 +263,7 @@ impl Broker {
             Due::Fetch(session, serial) => fetch::expire(self, cx, &session, serial),
             Due::WatermarkUpdate(session) => fetch::send_watermark_update(self, cx, &session),
             Due::Produce(pending) => produce::expire(self, &pending, cx.out),
-            Due::Delete(pending) => expire_delete(&pending, cx.out),
+            Due::Delete(pending) => delete_records::expire(&pending, cx.out),
             Due::Markers(pending) => write_txn_markers::expire(&pending, cx.out),
             Due::Verification(number) => verification::resume(self, cx, number),
             Due::Following(session) => self.replicas.fetch_due(cx, session),
@@ -301,7 +298,7 @@ impl Broker {
             Due::Task(Task::Compact) => self.replicas.compact_due(cx),
             Due::Task(Task::CompactStep) => self.replicas.compact_step_due(cx),
             Due::Task(Task::Repair) => self.replicas.repair_due(cx),
-            Due::Task(Task::Transactions) => hanging_transactions::look(self, cx),
+            Due::Task(Task::Transactions) => hanging::look(self, cx),
             Due::Task(Task::Coordinators) => {
                 self.coordinators.tick(cx);
                 producer_ids::refill(self, cx);

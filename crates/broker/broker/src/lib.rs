@@ -6,36 +6,26 @@
 //! A part of the broker is a struct with its state, and functions over a [`Broker`] in the module of that struct. Everything about
 //! replicas is in the crate `replicas`, which knows nothing of this one.
 
-mod access;
+mod admin;
+mod api;
 mod background;
 mod broker;
-mod coordinators;
+mod cluster;
+mod coordinator;
+mod discovery;
 mod dispatch;
-mod error_map;
-mod fetch_sessions;
-mod forwarding;
-mod handlers;
-mod hanging_transactions;
-mod identity;
-mod leader_queries;
-mod lifecycle;
-mod listener_security;
-mod markers;
+mod groups;
 mod metadata_applier;
-mod metadata_log;
 mod metrics;
-mod producer_ids;
-mod quotas;
-mod request;
+mod records;
+mod security;
+mod startup_gate;
+mod transactions;
 #[cfg(all(test, feature = "schedules"))]
 mod schedules;
-mod startup_gate;
-mod topic_creation;
-mod verification;
-mod versions;
 
 pub use broker::{Broker, BrokerParts, StartError};
-pub use listener_security::{
+pub use replicas::{Loss, ReplicaView, Voter};
+pub use security::listeners::{
     ListenerSecurity, NoSecurityPlatform, SecurityPlatform, stored_listener_settings,
 };
-pub use replicas::{Loss, ReplicaView, Voter};

@@ -3,17 +3,15 @@
 use std::sync::Arc;
 
 use metadata::{Delta, Image};
-
-use crate::broker::Broker;
-use crate::forwarding;
-use crate::leader_queries;
-use crate::lifecycle;
-use crate::listener_security;
-use crate::metadata_log;
-use crate::metadata_log::Acting;
-use crate::topic_creation;
-use crate::verification;
 use replicas::runtime::context::Context;
+
+use crate::admin::forwarding;
+use crate::broker::Broker;
+use crate::cluster::lifecycle;
+use crate::cluster::metadata_log::{self, Acting};
+use crate::discovery::{leader_queries, topic_creation};
+use crate::security::listeners;
+use crate::transactions::verification;
 
 impl Broker {
     /// The metadata that this broker has applied.
@@ -33,7 +31,7 @@ pub(crate) fn apply(broker: &Broker, cx: &mut Context<'_>, image: Image, delta: 
         .note(cx.now.instant, delta);
     // Before the image is published: that releases the response to a change, which must be in effect by then.
     if broker.lifecycle.metadata_log.is_acting() {
-        listener_security::stored::update(broker, &image, delta);
+        listeners::stored::update(broker, &image, delta);
     }
     let image = Arc::new(image);
     broker.shared.image.store(image.clone());
@@ -55,7 +53,7 @@ pub(crate) fn apply(broker: &Broker, cx: &mut Context<'_>, image: Image, delta: 
         Acting::NotYet => return,
         Acting::Already => delta,
         Acting::FromNow(removed) => {
-            listener_security::stored::initialize(broker, cx, &image);
+            listeners::stored::initialize(broker, cx, &image);
             removed
                 .iter()
                 .for_each(|topic| broker.replicas.remove_leftovers(cx, &image, topic));

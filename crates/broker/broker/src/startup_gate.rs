@@ -3,11 +3,11 @@
 
 use bytes::Bytes;
 use environment::{ConnectionId, ConnectionInfo, Output, Reply, RequestId};
-
-use crate::broker::Broker;
 use replicas::locked;
 use replicas::runtime::context::Context;
 use replicas::runtime::sync::{AtomicBool, Mutex, Ordering};
+
+use crate::broker::Broker;
 
 /// A request as it came.
 #[derive(Debug)]

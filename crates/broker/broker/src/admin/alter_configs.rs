@@ -1,0 +1,309 @@
+//! Checks changes of settings before they are forwarded to the controller. Only this broker can validate its TLS and SASL settings
+//! and the steps of its thread counts, because both depend on its files. The controller receives the request without the rejected
+//! resources, and their errors are added to its response.
+
+use std::collections::BTreeMap;
+
+use bytes::Bytes;
+use codec::{Frame, Text};
+use controller_core::{
+    AlterConfigError, ConfigOperation, NewValues, incremental_values, needs_broker_validation,
+    replacing_values,
+};
+use environment::{ConnectionInfo, Output, Reply};
+use metadata::{Config, ConfigResource, ConfigResourceType};
+use protocol::messages::alter_configs::{self, AlterConfigsRequest};
+use protocol::messages::incremental_alter_configs::{self, IncrementalAlterConfigsRequest};
+use protocol::{ApiKey, ErrorCode, Request as WireRequest, decode_response, encode_request};
+use replicas::runtime::context::Context;
+use replicas::runtime::return_address::ReturnAddress;
+use settings::{SecurityValues, broker_setting, is_security_password, security_setting};
+
+use super::{alter_security, forwarding};
+use crate::api::access::{self, Operation};
+use crate::api::request::Request;
+use crate::background;
+use crate::broker::Broker;
+
+/// The type of a broker's settings in requests.
+const BROKER: i8 = 4;
+/// The operation that gives a key a value.
+const SET: i8 = 0;
+
+/// A resource of a request: its type, its name, and the keys that get a value.
+type Resource = (i8, Text, Vec<(Text, Text)>);
+/// Resources that are refused here, by their places in the request.
+pub(crate) type Refused = BTreeMap<usize, Rejection>;
+
+/// The error of one resource.
+#[derive(Debug)]
+pub(crate) struct Rejection {
+    /// The name of the broker resource.
+    name: Text,
+    error: ErrorCode,
+    message: Option<Text>,
+}
+
+impl Rejection {
+    fn invalid(name: Text, message: String) -> Self {
+        Self {
+            name,
+            error: ErrorCode::InvalidRequest,
+            message: Some(message.into()),
+        }
+    }
+}
+
+/// A request that changes settings: AlterConfigs and IncrementalAlterConfigs differ in their types only.
+pub(crate) trait Alter: WireRequest + NewBrokerValues + Send + 'static {
+    fn resources(&self) -> Vec<Resource>;
+    fn is_validate_only(&self) -> bool;
+    /// Replaces the passwords of the resource at `index` with their stored form.
+    fn replace_passwords(&mut self, index: usize, encoded: &SecurityValues);
+    fn leave_out(&mut self, refused: &Refused);
+    fn complete(response: &mut Self::Response, refused: &Refused);
+}
+
+macro_rules! alter {
+    ($request:ty, $response:ident, $sets:expr) => {
+        impl Alter for $request {
+            fn resources(&self) -> Vec<Resource> {
+                let resources = self.resources.iter().map(|resource| {
+                    let set = resource.configs.iter().filter($sets);
+                    let set = set.filter_map(|it| Some((it.name.clone(), it.value.clone()?)));
+                    let name = resource.resource_name.clone();
+                    (resource.resource_type, name, set.collect())
+                });
+                resources.collect()
+            }
+
+            fn is_validate_only(&self) -> bool {
+                self.validate_only
+            }
+
+            fn replace_passwords(&mut self, index: usize, encoded: &SecurityValues) {
+                for config in &mut self.resources[index].configs {
+                    if let Some(value) = encoded.get(config.name.as_str())
+                        && is_security_password(&config.name)
+                    {
+                        config.value = Some(value.into());
+                    }
+                }
+            }
+
+            fn leave_out(&mut self, refused: &Refused) {
+                let mut places = 0..;
+                self.resources.retain(|_| {
+                    places
+                        .next()
+                        .is_none_or(|place| !refused.contains_key(&place))
+                });
+            }
+
+            fn complete(response: &mut Self::Response, refused: &Refused) {
+                for (place, rejection) in refused {
+                    let refusal = $response::response::AlterConfigsResourceResponse {
+                        error_code: rejection.error.code(),
+                        error_message: rejection.message.clone(),
+                        resource_type: BROKER,
+                        resource_name: rejection.name.clone(),
+                    };
+                    let place = (*place).min(response.responses.len());
+                    response.responses.insert(place, refusal);
+                }
+            }
+        }
+    };
+}
+
+alter!(AlterConfigsRequest, alter_configs, |_| true);
+alter!(
+    IncrementalAlterConfigsRequest,
+    incremental_alter_configs,
+    |config| config.config_operation == SET
+);
+
+/// Computes the effect of a request on one broker resource.
+pub(crate) trait NewBrokerValues {
+    /// Returns the new values of the resource at `index`, or `None` if it is malformed and the controller will reject it.
+    fn new_values(&self, index: usize, current: &Config) -> Option<NewValues>;
+}
+
+impl NewBrokerValues for AlterConfigsRequest {
+    fn new_values(&self, index: usize, current: &Config) -> Option<NewValues> {
+        let configs = self.resources[index].configs.iter();
+        let keys = configs.map(|it| (it.name.to_string(), it.value.as_ref().map(Text::to_string)));
+        replacing_values(current, &keys.collect::<Vec<_>>()).ok()
+    }
+}
+
+impl NewBrokerValues for IncrementalAlterConfigsRequest {
+    fn new_values(&self, index: usize, current: &Config) -> Option<NewValues> {
+        let resource = &self.resources[index];
+        let keys = resource.configs.iter().map(|it| {
+            let operation = ConfigOperation::from_code(it.config_operation, it.value.as_deref())?;
+            Some((it.name.to_string(), operation))
+        });
+        let keys: Vec<_> = keys.collect::<Option<_>>()?;
+        incremental_values(&broker_resource(&resource.resource_name), current, &keys).ok()
+    }
+}
+
+fn broker_resource(name: &str) -> ConfigResource {
+    ConfigResource::new(ConfigResourceType::BROKER, name)
+}
+
+/// Sends a change of settings to the controller, without what this broker refuses.
+pub(crate) fn alter_configs<R: Alter>(
+    broker: &Broker,
+    cx: &mut Context<'_>,
+    request: &Request<'_>,
+    body: R,
+) -> Reply {
+    let resources = body.resources();
+    // The controller refuses who may not alter brokers, without a word about their settings.
+    let allowed = (request.access(&broker.shared.image.load()))
+        .may(Operation::AlterConfigs, access::Resource::CLUSTER);
+    // It also refuses a resource that is named twice, and has to see both.
+    let mut times: BTreeMap<(i8, Text), u32> = BTreeMap::new();
+    for (kind, name, _) in &resources {
+        *times.entry((*kind, name.clone())).or_default() += 1;
+    }
+    let is_once = |kind: i8, name: &Text| times.get(&(kind, name.clone())) == Some(&1);
+    let mut refused = Refused::new();
+    let mut own_change = None;
+    for (index, (kind, name, values)) in resources.into_iter().enumerate() {
+        if kind != BROKER || !is_once(kind, &name) {
+            continue;
+        }
+        if let Some(why) = thread_step(broker, &name, &values).filter(|_| allowed) {
+            refused.insert(index, Rejection::invalid(name, why));
+            continue;
+        }
+        match security_change(broker, request, &body, index, &name) {
+            Ok(None) => {}
+            Ok(Some(values)) => own_change = Some((index, name, values)),
+            Err(rejection) => refused.extend([(index, rejection)]),
+        }
+    }
+    let mut pending = Pending {
+        from: request.from.clone(),
+        to: request.to,
+        client_id: request.client_id.clone(),
+        body,
+        refused,
+    };
+    let Some((index, name, values)) = own_change else {
+        return pending.forward(broker, cx);
+    };
+    background::defer(broker, cx, move |broker, cx| {
+        let validate_only = pending.body.is_validate_only();
+        match alter_security::validate(broker, cx.now.instant, &values, validate_only) {
+            Ok(encoded) => pending.body.replace_passwords(index, &encoded),
+            Err(why) => pending
+                .refused
+                .extend([(index, Rejection::invalid(name, why))]),
+        }
+        let id = pending.to.id;
+        match pending.forward(broker, cx) {
+            Reply::Later => {}
+            reply => cx.out.push(Output::Reply(id, reply)),
+        }
+    });
+    Reply::Later
+}
+
+/// Returns the new values of the broker resource at `index` if this broker must validate them, or `None` if the resource can be
+/// forwarded as it is.
+fn security_change(
+    broker: &Broker,
+    request: &Request<'_>,
+    body: &impl Alter,
+    index: usize,
+    name: &Text,
+) -> Result<Option<NewValues>, Rejection> {
+    let (image, empty) = (broker.shared.image.load(), Config::new());
+    let current = image.config(&broker_resource(name)).unwrap_or(&empty);
+    let values = body.new_values(index, current).unwrap_or_default();
+    // The controller decides on cluster-wide defaults.
+    if name.is_empty() || !values.keys().any(|key| security_setting(key).is_some()) {
+        return Ok(None);
+    }
+    // A denied change is not forwarded: the controller may know a newer ACL, and would store it unvalidated.
+    request
+        .check(broker, Operation::AlterConfigs, access::Resource::CLUSTER)
+        .map_err(|error| Rejection {
+            name: name.clone(),
+            error,
+            message: None,
+        })?;
+    if **name == *broker.shared.id.0.to_string() {
+        return Ok(Some(values));
+    }
+    if needs_broker_validation(current, &values) {
+        let why = AlterConfigError::UnvalidatedSecurity(name.to_string()).to_string();
+        return Err(Rejection::invalid(name.clone(), why));
+    }
+    Ok(None)
+}
+
+/// A request that has not been forwarded yet.
+struct Pending<R> {
+    from: ConnectionInfo,
+    to: ReturnAddress,
+    client_id: Option<Text>,
+    body: R,
+    refused: Refused,
+}
+
+impl<R: Alter> Pending<R> {
+    fn forward(mut self, broker: &Broker, cx: &mut Context<'_>) -> Reply {
+        self.body.leave_out(&self.refused);
+        let client = self.client_id.as_ref().map(Text::as_str);
+        let encoded = encode_request(self.to.version, self.to.correlation_id, client, &self.body);
+        match encoded.map(Frame::into_bytes) {
+            Ok(Ok(frame)) => {
+                forwarding::forward_part(broker, cx, &self.from, self.to, frame, self.refused)
+            }
+            _ => Reply::Close(format!("{} cannot be encoded again", R::KEY.name())),
+        }
+    }
+}
+
+/// What is wrong with the first change of a number of threads of this broker, or of all brokers, whose step is too large.
+fn thread_step(broker: &Broker, name: &Text, values: &[(Text, Text)]) -> Option<String> {
+    let shared = &broker.shared;
+    if !(name.is_empty() || **name == *shared.id.0.to_string()) {
+        return None;
+    }
+    let image = shared.image.load();
+    let dynamic = shared.dynamic_settings(&image);
+    values.iter().find_map(|(key, value)| {
+        let setting = broker_setting(key)?;
+        let current = dynamic(key).or_else(|| shared.config.set_value(key));
+        let current = current.or(setting.default)?;
+        let checked = setting.validate_thread_step(current, value);
+        checked.err().map(|error| error.to_string())
+    })
+}
+
+/// The controller's answer with the resources that were refused here.
+pub(crate) fn complete(to: ReturnAddress, answer: Bytes, refused: &Refused) -> Reply {
+    match to.api {
+        _ if refused.is_empty() => to.pass_on(Frame::from(answer)),
+        ApiKey::AlterConfigs => completed::<AlterConfigsRequest>(to, answer, refused),
+        _ => completed::<IncrementalAlterConfigsRequest>(to, answer, refused),
+    }
+}
+
+fn completed<R: Alter>(to: ReturnAddress, answer: Bytes, refused: &Refused) -> Reply {
+    match decode_response::<R>(to.version, answer) {
+        Ok((_, mut response)) => {
+            R::complete(&mut response, refused);
+            to.reply(&response)
+        }
+        Err(error) => Reply::Close(format!(
+            "the controller's answer cannot be decoded: {error}"
+        )),
+    }
+}

@@ -1,0 +1,114 @@
+//! AlterReplicaLogDirs: where replicas of this broker shall lie (KIP-113). One that is not here yet comes there when it does;
+//! one that is here may be assigned to where it is. Nothing is moved, so that every other place is refused.
+
+use std::path::Path;
+
+use authorizer_core::Change;
+use codec::Text;
+use environment::Reply;
+use protocol::ErrorCode;
+use protocol::messages::alter_replica_log_dirs::{
+    AlterReplicaLogDirPartitionResult, AlterReplicaLogDirTopicResult, AlterReplicaLogDirsRequest,
+    AlterReplicaLogDirsResponse,
+};
+use replicas::runtime::context::Context;
+use types::PartitionIndex;
+
+use crate::api::access::{Operation, Resource, own_topic};
+use crate::api::request::Request;
+use crate::broker::Broker;
+
+pub(crate) fn alter_replica_log_dirs(
+    broker: &Broker,
+    _: &mut Context<'_>,
+    request: &Request<'_>,
+    body: AlterReplicaLogDirsRequest,
+) -> Reply {
+    let allowed = request.check(broker, Operation::Alter, Resource::CLUSTER);
+    let mut changes = Vec::new();
+    let mut place = |topic: &Text, index: i32, path: &str| match allowed {
+        Ok(()) => place(broker, topic, index, path, &mut changes),
+        Err(error) => error,
+    };
+    let mut results: Vec<AlterReplicaLogDirTopicResult> = Vec::new();
+    for directory in &body.dirs {
+        for topic in &directory.topics {
+            let answer = |index: &i32| AlterReplicaLogDirPartitionResult {
+                partition_index: *index,
+                error_code: place(&topic.name, *index, &directory.path).code(),
+            };
+            let partitions = topic.partitions.iter().map(answer);
+            match results
+                .iter_mut()
+                .find(|result| result.topic_name == topic.name)
+            {
+                Some(result) => result.partitions.extend(partitions),
+                None => results.push(AlterReplicaLogDirTopicResult {
+                    topic_name: topic.name.clone(),
+                    partitions: partitions.collect(),
+                }),
+            }
+        }
+    }
+    request.origin().record_changes(changes);
+    request.reply(&AlterReplicaLogDirsResponse {
+        results,
+        ..AlterReplicaLogDirsResponse::default()
+    })
+}
+
+/// Whether a replica lies in a directory, or will.
+fn place(
+    broker: &Broker,
+    topic: &Text,
+    index: i32,
+    path: &str,
+    changes: &mut Vec<Change>,
+) -> ErrorCode {
+    let path = Path::new(path);
+    if !broker
+        .shared
+        .config
+        .log_dirs
+        .iter()
+        .any(|known| known == path)
+    {
+        return ErrorCode::LogDirNotFound;
+    }
+    let mut online = broker.replicas.online_directories().into_iter();
+    let Some((named, _)) = online.find(|(_, directory)| directory.path() == path) else {
+        return ErrorCode::KafkaStorageError;
+    };
+    let index = PartitionIndex(index);
+    let image = broker.shared.image.load();
+    let known = own_topic(&image, topic).filter(|known| known.partition(index).is_some());
+    let Some(known) = known else {
+        return ErrorCode::UnknownTopicOrPartition;
+    };
+    match broker.replicas.partitions.get(known.id, index) {
+        // The old code for a replica of another broker, which Kafka keeps here alone.
+        None => {
+            broker
+                .replicas
+                .requested_directories
+                .add(known.id, index, named);
+            let change = Change::of("set_log_dir", Resource::topic(topic));
+            changes.push(
+                change
+                    .with("partition", index.0)
+                    .with("log_dir", path.display()),
+            );
+            ErrorCode::ReplicaNotAvailable
+        }
+        Some(hosted) if hosted.directory == named => ErrorCode::None,
+        Some(hosted) => {
+            // The answer has no space for a reason.
+            tracing::warn!(
+                partition = %hosted.name, to = %path.display(),
+                "moving a replica between log directories of one broker is not supported: reassign it to another broker, request \
+                 the directory again, then reassign the replica back"
+            );
+            ErrorCode::UnsupportedVersion
+        }
+    }
+}

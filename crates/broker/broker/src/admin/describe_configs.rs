@@ -1,0 +1,404 @@
+//! DescribeConfigs and ListConfigResources: settings, each with where its value comes from (KIP-133, KIP-226, KIP-1142).
+
+use std::cell::OnceCell;
+use std::collections::BTreeSet;
+
+use codec::Text;
+use environment::Reply;
+use metadata::{Config, ConfigResource, ConfigResourceType, Image};
+use protocol::ErrorCode;
+use protocol::messages::describe_configs::{
+    DescribeConfigsRequest, DescribeConfigsResource, DescribeConfigsResourceResult,
+    DescribeConfigsResponse, DescribeConfigsResult, DescribeConfigsSynonym,
+};
+use protocol::messages::list_config_resources::{
+    ConfigResource as ListedResource, ListConfigResourcesRequest, ListConfigResourcesResponse,
+};
+use replicas::monitoring::losses;
+use replicas::runtime::context::Context;
+use settings::{Described, Kind, Source};
+use types::{PartitionIndex, TopicName, TopicPartition};
+
+use crate::api::access::{Access, Operation, Resource, Topics, own_topic};
+use crate::api::request::Request;
+use crate::broker::Broker;
+
+const BROKER_LOGGER: i8 = 8;
+const CLIENT_METRICS: i8 = ConfigResourceType::CLIENT_METRICS.0;
+const TOPIC: i8 = ConfigResourceType::TOPIC.0;
+const BROKER: i8 = ConfigResourceType::BROKER.0;
+const GROUP: i8 = ConfigResourceType::GROUP.0;
+/// With the number of a partition behind it: what of a topic's partition is asked for beside its settings.
+const LOSSES: &str = "highwater.losses.";
+/// A topic key that is not a setting: it requests the problems of this broker's replicas.
+const PROBLEMS: &str = "highwater.replica.problems";
+/// A broker key that is not a setting: it requests the listeners whose dynamic settings are unusable.
+const LISTENER_PROBLEMS: &str = "highwater.listener.problems";
+
+/// What a resource that cannot be described gets.
+type Refusal = (ErrorCode, String);
+
+pub(crate) fn describe_configs(
+    broker: &Broker,
+    _: &mut Context<'_>,
+    request: &Request<'_>,
+    body: DescribeConfigsRequest,
+) -> Reply {
+    let image = broker.shared.image.load();
+    let written_losses = OnceCell::new();
+    let results = body.resources.iter().map(|resource| {
+        let described = may_describe(request.access(&image), resource)
+            .and_then(|()| describe_resource(broker, &image, resource));
+        let base = DescribeConfigsResult {
+            resource_type: resource.resource_type,
+            resource_name: resource.resource_name.clone(),
+            ..DescribeConfigsResult::default()
+        };
+        match described {
+            Err((error, why)) => DescribeConfigsResult {
+                error_code: error.code(),
+                error_message: Some(Text::from(why)),
+                ..base
+            },
+            Ok(described) => DescribeConfigsResult {
+                configs: described
+                    .iter()
+                    .filter(|setting| wanted(resource, &setting.name))
+                    .map(|setting| answered(setting, &body))
+                    .chain(losses_asked_for(broker, &image, resource, &written_losses))
+                    .chain(requested_problems(broker, &image, resource))
+                    .chain(requested_listener_problems(broker, resource))
+                    .collect(),
+                ..base
+            },
+        }
+    });
+    let results = results.collect();
+    request.reply(&DescribeConfigsResponse {
+        results,
+        ..DescribeConfigsResponse::default()
+    })
+}
+
+/// Whether the client may see the settings of a resource. Those of brokers and of client metrics belong to the cluster.
+fn may_describe(access: Access<'_>, resource: &DescribeConfigsResource) -> Result<(), Refusal> {
+    let name = &*resource.resource_name;
+    let described = match resource.resource_type {
+        TOPIC => Resource::topic(name),
+        GROUP => Resource::group(name),
+        _ => Resource::CLUSTER,
+    };
+    let allowed = access.check(Operation::DescribeConfigs, described);
+    allowed.map_err(|error| {
+        (
+            error,
+            format!("DESCRIBE_CONFIGS on {described} is not allowed."),
+        )
+    })
+}
+
+fn describe_topic(broker: &Broker, image: &Image, name: &str) -> Result<Vec<Described>, Refusal> {
+    TopicName::new(name).map_err(|error| (ErrorCode::InvalidTopicException, error.to_string()))?;
+    if own_topic(image, name).is_none() {
+        let why = format!("The topic '{name}' does not exist.");
+        return Err((ErrorCode::UnknownTopicOrPartition, why));
+    }
+    Ok(describe_topic_configs(broker, image, name))
+}
+
+fn describe_resource(
+    broker: &Broker,
+    image: &Image,
+    resource: &DescribeConfigsResource,
+) -> Result<Vec<Described>, Refusal> {
+    let name = &*resource.resource_name;
+    match resource.resource_type {
+        TOPIC => describe_topic(broker, image, name),
+        BROKER if name.is_empty() => {
+            let all = image.config(&ConfigResource::all_brokers());
+            let names = all.into_iter().flat_map(Config::keys).map(|key| &**key);
+            Ok(settings::describe_broker_default(names, &|key| {
+                look_up(all, key)
+            }))
+        }
+        BROKER if name == broker.shared.id.to_string() => {
+            let node = image.config(&ConfigResource::broker(broker.shared.id));
+            let all = image.config(&ConfigResource::all_brokers());
+            let names = node.into_iter().chain(all).flat_map(Config::keys);
+            Ok(settings::describe_broker(
+                names.map(|key| &**key),
+                &|key| look_up(node, key),
+                &|key| look_up(all, key),
+                &broker.shared.config,
+            ))
+        }
+        BROKER => {
+            let why = format!(
+                "Unexpected broker id, expected {} or empty string, but received {name}: send the request to that broker",
+                broker.shared.id
+            );
+            Err((ErrorCode::InvalidRequest, why))
+        }
+        GROUP | CLIENT_METRICS if name.is_empty() => {
+            let why = "A group or a subscription to client metrics needs a name.".to_owned();
+            Err((ErrorCode::InvalidRequest, why))
+        }
+        GROUP | CLIENT_METRICS => {
+            let stored = image.config(&ConfigResource::new(
+                ConfigResourceType(resource.resource_type),
+                name,
+            ));
+            Ok(stored
+                .into_iter()
+                .flatten()
+                .map(|(key, value)| stored_setting(key, value))
+                .collect())
+        }
+        BROKER_LOGGER if name == broker.shared.id.to_string() => Ok(Vec::new()),
+        BROKER_LOGGER => {
+            let why = format!(
+                "Unexpected broker id, expected {} but received {name}: send the request to that broker",
+                broker.shared.id
+            );
+            Err((ErrorCode::InvalidRequest, why))
+        }
+        other => Err((
+            ErrorCode::InvalidRequest,
+            format!("Unsupported resource type: {other}"),
+        )),
+    }
+}
+
+/// What replicas here had to give up, of each partition of a topic whose losses are asked for by name. It is no setting, so
+/// nobody else learns of it; a broker that does not know it leaves it out, as it does any other name.
+fn losses_asked_for(
+    broker: &Broker,
+    image: &Image,
+    resource: &DescribeConfigsResource,
+    written: &OnceCell<Vec<String>>,
+) -> Vec<DescribeConfigsResourceResult> {
+    let name = &resource.resource_name;
+    let topic = own_topic(image, name);
+    let (TOPIC, Some(topic), Some(keys)) =
+        (resource.resource_type, topic, &resource.configuration_keys)
+    else {
+        return Vec::new();
+    };
+    let asked = keys.iter().filter_map(|key| {
+        let index = PartitionIndex(key.strip_prefix(LOSSES)?.parse().ok()?);
+        topic.partition(index)?;
+        let partition = TopicPartition {
+            topic: topic.name.clone(),
+            partition: index,
+        };
+        let written = written.get_or_init(|| broker.replicas.written_losses());
+        let lines = losses::newest_of(written, topic.id, &partition);
+        Some(diagnostic_entry(key, lines.join("\n")))
+    });
+    asked.collect()
+}
+
+/// Returns an entry `PARTITION KIND DESCRIPTION` for each problem, if the request names
+/// [`PROBLEMS`]. The first entry is empty, and shows the client that the key is supported.
+fn requested_problems(
+    broker: &Broker,
+    image: &Image,
+    resource: &DescribeConfigsResource,
+) -> Vec<DescribeConfigsResourceResult> {
+    let mut keys = resource.configuration_keys.iter().flatten();
+    let is_requested = resource.resource_type == TOPIC && keys.any(|key| key.as_str() == PROBLEMS);
+    let Some(topic) = own_topic(image, &resource.resource_name).filter(|_| is_requested) else {
+        return Vec::new();
+    };
+    let problems = broker.replicas.problems(topic).into_iter();
+    let values = problems.map(|(index, problem)| format!("{index} {} {problem}", problem.kind()));
+    let values = std::iter::once(String::new()).chain(values);
+    let entries = values.map(|value| diagnostic_entry(PROBLEMS, value));
+    entries.collect()
+}
+
+/// Returns an entry for each listener whose dynamic settings are unusable, if the request names [`LISTENER_PROBLEMS`].
+fn requested_listener_problems(
+    broker: &Broker,
+    resource: &DescribeConfigsResource,
+) -> Vec<DescribeConfigsResourceResult> {
+    let mut keys = resource.configuration_keys.iter().flatten();
+    if resource.resource_type != BROKER || !keys.any(|key| key.as_str() == LISTENER_PROBLEMS) {
+        return Vec::new();
+    }
+    let problems = broker.clients.security.problems().into_iter();
+    let entries = problems.map(|problem| diagnostic_entry(LISTENER_PROBLEMS, problem));
+    entries.collect()
+}
+
+/// Builds a read-only entry for a key that is not a setting.
+fn diagnostic_entry(key: &str, value: String) -> DescribeConfigsResourceResult {
+    let described = Described {
+        name: key.to_owned(),
+        value: Some(value),
+        source: Source::Default,
+        read_only: true,
+        sensitive: false,
+        kind: Some(Kind::Text),
+        synonyms: Vec::new(),
+        documentation: "",
+    };
+    answered(&described, &DescribeConfigsRequest::default())
+}
+
+/// The settings of a topic as they hold; also what a successful creation is answered with.
+pub(crate) fn describe_topic_configs(
+    broker: &Broker,
+    image: &Image,
+    topic: &str,
+) -> Vec<Described> {
+    let own = image.topic_config(topic);
+    let node = image.config(&ConfigResource::broker(broker.shared.id));
+    let all = image.config(&ConfigResource::all_brokers());
+    settings::describe_topic(
+        &|key| look_up(own, key),
+        &|key| look_up(node, key),
+        &|key| look_up(all, key),
+        &broker.shared.config,
+    )
+}
+
+pub(crate) fn list_config_resources(
+    broker: &Broker,
+    _: &mut Context<'_>,
+    request: &Request<'_>,
+    body: ListConfigResourcesRequest,
+) -> Reply {
+    if let Err(error) = request.check(broker, Operation::DescribeConfigs, Resource::CLUSTER) {
+        return request.reply(&ListConfigResourcesResponse {
+            error_code: error.code(),
+            ..ListConfigResourcesResponse::default()
+        });
+    }
+    let known = [TOPIC, BROKER, BROKER_LOGGER, CLIENT_METRICS, GROUP];
+    // Version 0 lists client metrics only and has no field to ask for others.
+    let asked: BTreeSet<i8> = match (request.version(), body.resource_types.as_slice()) {
+        (0, _) => BTreeSet::from([CLIENT_METRICS]),
+        (_, []) => known.into(),
+        (_, types) => types.iter().copied().collect(),
+    };
+    if asked.iter().any(|kind| !known.contains(kind)) {
+        let error_code = ErrorCode::UnsupportedVersion.code();
+        return request.reply(&ListConfigResourcesResponse {
+            error_code,
+            ..ListConfigResourcesResponse::default()
+        });
+    }
+    let image = broker.shared.image.load();
+    let mut listed = BTreeSet::new();
+    let brokers = image.brokers().keys().map(ToString::to_string);
+    let of = |kind: i8| asked.contains(&kind);
+    listed.extend(
+        Topics::new(&image)
+            .all()
+            .filter(|_| of(TOPIC))
+            .map(|topic| (TOPIC, topic.name.to_string())),
+    );
+    for broker in brokers {
+        listed.extend(
+            [BROKER, BROKER_LOGGER]
+                .into_iter()
+                .filter(|kind| of(*kind))
+                .map(|kind| (kind, broker.clone())),
+        );
+    }
+    for resource in image.configs().keys() {
+        let kind = resource.resource_type.0;
+        if [GROUP, CLIENT_METRICS].contains(&kind) && of(kind) {
+            listed.insert((kind, resource.name.to_string()));
+        }
+    }
+    let config_resources = listed
+        .into_iter()
+        .map(|(resource_type, name)| ListedResource {
+            resource_name: Text::from(name),
+            resource_type,
+        })
+        .collect();
+    request.reply(&ListConfigResourcesResponse {
+        config_resources,
+        ..ListConfigResourcesResponse::default()
+    })
+}
+
+fn look_up<'a>(config: Option<&'a Config>, key: &str) -> Option<&'a str> {
+    config
+        .and_then(|config| config.get(key))
+        .map(|value| &**value)
+}
+
+fn wanted(resource: &DescribeConfigsResource, name: &str) -> bool {
+    resource
+        .configuration_keys
+        .as_ref()
+        .is_none_or(|keys| keys.is_empty() || keys.iter().any(|key| &**key == name))
+}
+
+/// A setting of a resource whose keys are not in the table of settings.
+fn stored_setting(key: &str, value: &str) -> Described {
+    Described {
+        name: key.to_owned(),
+        value: Some(value.to_owned()),
+        source: Source::Topic,
+        read_only: false,
+        sensitive: false,
+        kind: None,
+        synonyms: Vec::new(),
+        documentation: "",
+    }
+}
+
+fn answered(setting: &Described, body: &DescribeConfigsRequest) -> DescribeConfigsResourceResult {
+    let synonyms = setting
+        .synonyms
+        .iter()
+        .filter(|_| body.include_synonyms)
+        .map(|synonym| DescribeConfigsSynonym {
+            name: Text::from(synonym.name.as_str()),
+            value: synonym.value.as_deref().map(Text::from),
+            source: source(synonym.source),
+        });
+    DescribeConfigsResourceResult {
+        name: Text::from(setting.name.as_str()),
+        value: setting.value.as_deref().map(Text::from),
+        read_only: setting.read_only,
+        config_source: source(setting.source),
+        is_sensitive: setting.sensitive,
+        synonyms: synonyms.collect(),
+        config_type: setting.kind.map_or(0, kind),
+        documentation: body
+            .include_documentation
+            .then(|| Text::from(setting.documentation)),
+    }
+}
+
+/// Kafka's `DescribeConfigsResponse.ConfigSource`.
+fn source(source: Source) -> i8 {
+    match source {
+        Source::Topic => 1,
+        Source::DynamicBroker => 2,
+        Source::DynamicDefault => 3,
+        Source::Static => 4,
+        Source::Default => 5,
+    }
+}
+
+/// Kafka's `DescribeConfigsResponse.ConfigType`.
+fn kind(kind: Kind) -> i8 {
+    match kind {
+        Kind::Boolean => 1,
+        Kind::Text => 2,
+        Kind::Int => 3,
+        Kind::Short => 4,
+        Kind::Long => 5,
+        Kind::Double => 6,
+        Kind::List => 7,
+        Kind::Class => 8,
+        Kind::Password => 9,
+    }
+}

@@ -1,0 +1,113 @@
+//! DescribeLogDirs: what lies where, and how much space is left (KIP-113, KIP-827).
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use codec::Text;
+use environment::Reply;
+use protocol::ErrorCode;
+use protocol::messages::describe_log_dirs::{
+    DescribeLogDirsPartition, DescribeLogDirsRequest, DescribeLogDirsResponse,
+    DescribeLogDirsResult, DescribeLogDirsTopic,
+};
+use replica_core::Role;
+use replicas::runtime::context::Context;
+
+use crate::api::access::{Operation, Resource};
+use crate::api::request::Request;
+use crate::broker::Broker;
+
+pub(crate) fn describe_log_dirs(
+    broker: &Broker,
+    _: &mut Context<'_>,
+    request: &Request<'_>,
+    body: DescribeLogDirsRequest,
+) -> Reply {
+    if let Err(error) = request.check(broker, Operation::Describe, Resource::CLUSTER) {
+        return request.reply(&DescribeLogDirsResponse {
+            error_code: error.code(),
+            ..DescribeLogDirsResponse::default()
+        });
+    }
+    let asked: Option<BTreeSet<(Text, i32)>> = body.topics.map(|topics| {
+        let pairs = topics.into_iter().flat_map(|topic| {
+            let name = topic.topic;
+            topic
+                .partitions
+                .into_iter()
+                .map(move |partition| (name.clone(), partition))
+        });
+        pairs.collect()
+    });
+    let mut by_directory = sizes_by_directory(broker, asked.as_ref());
+    let directories = broker.replicas.online_directories();
+    let results = directories.into_iter().map(|(place, directory)| {
+        let usage = directory.usage().unwrap_or_default();
+        // What is kept for metadata is free, but no record can use it.
+        let usable = match broker.replicas.full_disks.contains(place) {
+            true => 0,
+            false => usage.available,
+        };
+        let topics = by_directory.remove(&place).unwrap_or_default();
+        let topics = topics
+            .into_iter()
+            .map(|(name, partitions)| DescribeLogDirsTopic {
+                name: Text::from(name),
+                partitions,
+            });
+        DescribeLogDirsResult {
+            log_dir: Text::from(directory.path().display().to_string()),
+            topics: topics.collect(),
+            total_bytes: i64::try_from(usage.total).unwrap_or(i64::MAX),
+            usable_bytes: i64::try_from(usable).unwrap_or(i64::MAX),
+            ..DescribeLogDirsResult::default()
+        }
+    });
+    // Nobody knows what was in a directory that failed.
+    let offline = broker.replicas.offline.paths().into_iter();
+    let offline = offline.map(|path| DescribeLogDirsResult {
+        error_code: ErrorCode::KafkaStorageError.code(),
+        log_dir: Text::from(path.display().to_string()),
+        ..DescribeLogDirsResult::default()
+    });
+    let results = results.chain(offline).collect();
+    request.reply(&DescribeLogDirsResponse {
+        results,
+        ..DescribeLogDirsResponse::default()
+    })
+}
+
+fn sizes_by_directory(
+    broker: &Broker,
+    asked: Option<&BTreeSet<(Text, i32)>>,
+) -> BTreeMap<usize, BTreeMap<String, Vec<DescribeLogDirsPartition>>> {
+    let mut by_directory: BTreeMap<usize, BTreeMap<_, Vec<_>>> = BTreeMap::new();
+    for hosted in broker.replicas.partitions.all() {
+        let name = Text::from(hosted.name.topic.as_str());
+        let index = hosted.name.partition.0;
+        if asked.is_some_and(|asked| !asked.contains(&(name, index))) {
+            continue;
+        }
+        let Some(state) = hosted.lock_unless_hung() else {
+            continue;
+        };
+        let offsets = state.replica.offsets();
+        let lag = match state.replica.role() {
+            Role::Leader(_) => 0,
+            Role::Follower(_) | Role::Leaderless => {
+                (offsets.high_watermark - offsets.log_end).max(0)
+            }
+        };
+        let partition = DescribeLogDirsPartition {
+            partition_index: index,
+            partition_size: i64::try_from(state.log.size_bytes()).unwrap_or(i64::MAX),
+            offset_lag: lag,
+            is_future_key: false,
+        };
+        let topics = by_directory.entry(hosted.directory).or_default();
+        topics
+            .entry(hosted.name.topic.to_string())
+            .or_default()
+            .push(partition);
+    }
+    by_directory
+}

@@ -1,0 +1,9 @@
+//! Administrative requests for configurations, topics and log directories, and forwarding to the
+//! active controller.
+
+pub(crate) mod alter_configs;
+pub(crate) mod alter_replica_log_dirs;
+mod alter_security;
+pub(crate) mod describe_configs;
+pub(crate) mod describe_log_dirs;
+pub(crate) mod forwarding;

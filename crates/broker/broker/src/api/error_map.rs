@@ -1,0 +1,183 @@
+//! From typed outcomes to Kafka's error codes: the one place where a decision becomes a number.
+
+use group_core::GroupError;
+use log_state::SequenceError;
+use partition_log::LogError;
+use protocol::ErrorCode;
+use records::BatchErrorKind;
+use replica_core::{AckOutcome, AppendRefusal};
+use replicas::partitions::{AppendFailure, ReadFailure};
+use transaction_core::TransactionError;
+use types::TopicPartition;
+
+use crate::coordinator::Unavailable;
+use crate::records::fetch::sessions::SessionError;
+
+/// Code and message for an append that failed.
+pub(crate) fn append_failure(
+    partition: &TopicPartition,
+    failure: &AppendFailure,
+) -> (ErrorCode, String) {
+    match failure {
+        AppendFailure::Refused(refusal) => append_refusal(partition, refusal),
+        AppendFailure::Batch(error) => (batch_kind(error.kind()), error.to_string()),
+        AppendFailure::Sequence(error) => (sequence_error(error), error.to_string()),
+        AppendFailure::Log(error) => (log_error(error), error.to_string()),
+    }
+}
+
+fn append_refusal(partition: &TopicPartition, refusal: &AppendRefusal) -> (ErrorCode, String) {
+    match refusal {
+        AppendRefusal::NotLeader => (
+            ErrorCode::NotLeaderOrFollower,
+            format!("this broker does not lead {partition}"),
+        ),
+        AppendRefusal::Isolated => (
+            ErrorCode::NotLeaderOrFollower,
+            format!(
+                "this broker hears neither a controller nor the followers of {partition}, which may have another leader by now: \
+                 use another broker, or restore the connections of this one"
+            ),
+        ),
+        AppendRefusal::NotEnoughInSync { in_sync, required } => (
+            ErrorCode::NotEnoughReplicas,
+            format!(
+                "{partition} has {in_sync} in-sync replicas, fewer than min.insync.replicas={required}: start the brokers of \
+                 its other replicas, or lower min.insync.replicas of the topic"
+            ),
+        ),
+    }
+}
+
+pub(crate) fn batch_kind(kind: BatchErrorKind) -> ErrorCode {
+    match kind {
+        BatchErrorKind::Corrupt => ErrorCode::CorruptMessage,
+        BatchErrorKind::Invalid => ErrorCode::InvalidRecord,
+        BatchErrorKind::InvalidTimestamp => ErrorCode::InvalidTimestamp,
+        BatchErrorKind::TooLarge => ErrorCode::MessageTooLarge,
+        BatchErrorKind::UnsupportedCompression => ErrorCode::UnsupportedCompressionType,
+    }
+}
+
+fn sequence_error(error: &SequenceError) -> ErrorCode {
+    match error {
+        SequenceError::InvalidProducerEpoch { .. } => ErrorCode::InvalidProducerEpoch,
+        SequenceError::OutOfOrderSequence { .. } => ErrorCode::OutOfOrderSequenceNumber,
+        SequenceError::NotInTransaction { .. } | SequenceError::NotVerified { .. } => {
+            ErrorCode::InvalidTxnState
+        }
+        SequenceError::CoordinatorFenced { .. } => ErrorCode::TransactionCoordinatorFenced,
+    }
+}
+
+pub(crate) fn log_error(error: &LogError) -> ErrorCode {
+    match error {
+        LogError::Storage { .. } | LogError::Closed => ErrorCode::KafkaStorageError,
+        // Retriable for every client: the disk may have space again, and another broker may lead meanwhile.
+        LogError::DiskFull { .. } | LogError::TooManyOpenFiles { .. } => {
+            ErrorCode::KafkaStorageError
+        }
+        LogError::Damaged { .. } => ErrorCode::KafkaStorageError,
+        LogError::OutOfRange { .. } => ErrorCode::OffsetOutOfRange,
+        LogError::NotContiguous { .. } | LogError::InvalidBatch(_) => ErrorCode::CorruptMessage,
+        LogError::Inconsistent(_) => ErrorCode::UnknownServerError,
+    }
+}
+
+pub(crate) fn read_failure(failure: &ReadFailure) -> ErrorCode {
+    match failure {
+        ReadFailure::NotLeader => ErrorCode::NotLeaderOrFollower,
+        ReadFailure::FencedLeaderEpoch => ErrorCode::FencedLeaderEpoch,
+        ReadFailure::UnknownLeaderEpoch => ErrorCode::UnknownLeaderEpoch,
+        ReadFailure::OutOfRange { .. } => ErrorCode::OffsetOutOfRange,
+        ReadFailure::Log(error) => log_error(error),
+    }
+}
+
+/// Code and message for an append whose wait is over.
+pub(crate) fn ack_outcome(
+    partition: &TopicPartition,
+    outcome: AckOutcome,
+) -> (ErrorCode, Option<String>) {
+    match outcome {
+        AckOutcome::Done => (ErrorCode::None, None),
+        AckOutcome::Waiting => (ErrorCode::RequestTimedOut, Some(timed_out(partition))),
+        AckOutcome::LeadershipEnded => {
+            let why = format!(
+                "{partition} lost its leader before the record was committed: send the record again"
+            );
+            (ErrorCode::NotLeaderOrFollower, Some(why))
+        }
+        AckOutcome::DoneBelowMinimum { in_sync, required } => {
+            let why = format!(
+                "the record was written to {partition}, but only {in_sync} in-sync replicas are left, fewer than \
+                 min.insync.replicas={required}"
+            );
+            (ErrorCode::NotEnoughReplicasAfterAppend, Some(why))
+        }
+    }
+}
+
+/// The text of a produce that took longer than its time-out.
+pub(crate) fn timed_out(partition: &TopicPartition) -> String {
+    format!(
+        "the in-sync replicas of {partition} did not replicate the record within the request's timeout"
+    )
+}
+
+pub(crate) fn session_error(error: SessionError) -> ErrorCode {
+    match error {
+        SessionError::NotFound => ErrorCode::FetchSessionIdNotFound,
+        SessionError::InvalidEpoch => ErrorCode::InvalidFetchSessionEpoch,
+        SessionError::NamesTopicsOtherwise => ErrorCode::FetchSessionTopicIdError,
+    }
+}
+
+/// Why this broker cannot answer for a group now.
+pub(crate) fn unavailable(why: Unavailable) -> ErrorCode {
+    match why {
+        Unavailable::NotCoordinator => ErrorCode::NotCoordinator,
+        Unavailable::Loading => ErrorCode::CoordinatorLoadInProgress,
+    }
+}
+
+/// Why a coordinator refused.
+pub(crate) fn group_error(error: GroupError) -> ErrorCode {
+    match error {
+        GroupError::InvalidGroupId => ErrorCode::InvalidGroupId,
+        GroupError::InvalidSessionTimeout { .. } => ErrorCode::InvalidSessionTimeout,
+        GroupError::UnknownMember => ErrorCode::UnknownMemberId,
+        GroupError::FencedInstance => ErrorCode::FencedInstanceId,
+        GroupError::IllegalGeneration => ErrorCode::IllegalGeneration,
+        GroupError::InconsistentProtocol => ErrorCode::InconsistentGroupProtocol,
+        GroupError::RebalanceInProgress => ErrorCode::RebalanceInProgress,
+        GroupError::MemberIdRequired => ErrorCode::MemberIdRequired,
+        GroupError::GroupFull { .. } => ErrorCode::GroupMaxSizeReached,
+        GroupError::GroupNotFound => ErrorCode::GroupIdNotFound,
+        GroupError::NonEmptyGroup => ErrorCode::NonEmptyGroup,
+        GroupError::SubscribedToTopic => ErrorCode::GroupSubscribedToTopic,
+        GroupError::OffsetMetadataTooLarge { .. } => ErrorCode::OffsetMetadataTooLarge,
+        GroupError::NotAvailable => ErrorCode::CoordinatorNotAvailable,
+        GroupError::NotCoordinator => ErrorCode::NotCoordinator,
+        GroupError::NotAppended => ErrorCode::UnknownServerError,
+        GroupError::ProducerFenced => ErrorCode::InvalidProducerEpoch,
+        GroupError::NotInTransaction => ErrorCode::InvalidTxnState,
+        GroupError::TransactionCoordinatorFenced => ErrorCode::TransactionCoordinatorFenced,
+    }
+}
+
+/// Why a coordinator of transactions refused.
+pub(crate) fn transaction_error(error: TransactionError) -> ErrorCode {
+    match error {
+        TransactionError::InvalidTimeout => ErrorCode::InvalidTransactionTimeout,
+        TransactionError::InvalidProducerIdMapping => ErrorCode::InvalidProducerIdMapping,
+        TransactionError::ProducerFenced => ErrorCode::ProducerFenced,
+        TransactionError::ConcurrentTransactions => ErrorCode::ConcurrentTransactions,
+        TransactionError::InvalidState => ErrorCode::InvalidTxnState,
+        // As in Kafka: clients ask again.
+        TransactionError::NoProducerId => ErrorCode::CoordinatorLoadInProgress,
+        TransactionError::NotAvailable => ErrorCode::CoordinatorNotAvailable,
+        TransactionError::NotCoordinator => ErrorCode::NotCoordinator,
+        TransactionError::NotAppended => ErrorCode::UnknownServerError,
+    }
+}

@@ -1,0 +1,8 @@
+//! Building blocks of all request handlers: the request context, authorization, client quotas and
+//! error codes.
+
+pub(crate) mod access;
+pub(crate) mod error_map;
+pub(crate) mod operations;
+pub(crate) mod quotas;
+pub(crate) mod request;

@@ -1,0 +1,242 @@
+//! What keeps a broker out of the cluster, when the log says so, and how long the broker waits before it asks again.
+
+use std::time::Duration;
+
+use metadata::UnsupportedLevels;
+use protocol::ErrorCode;
+use replicas::locked;
+use replicas::runtime::controllers::RETRY;
+use types::{BrokerId, Instant, Now};
+
+use crate::broker::Broker;
+
+/// Controllers that are elected or restarted are not worth a line within this time.
+const ELECTION_TAKES: Duration = Duration::from_secs(3);
+/// The same obstacle is logged again after this time.
+const LOGGED_AGAIN_AFTER: Duration = Duration::from_secs(30);
+
+/// Why the broker is not in the cluster.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub(crate) enum Obstacle {
+    /// No node answers as the active controller.
+    #[default]
+    NoController,
+    /// The active controller does not register this broker.
+    Rejected {
+        /// Who answered.
+        controller: BrokerId,
+        /// What it answered.
+        error: ErrorCode,
+    },
+}
+
+/// The obstacle that was met last.
+#[derive(Debug, Default)]
+pub(super) struct Obstacles {
+    last: Obstacle,
+    /// How often it was met in a row.
+    times: u32,
+    log_at: Instant,
+}
+
+impl Obstacles {
+    /// The broker was answered.
+    pub(super) fn end(&mut self) {
+        *self = Self::default();
+    }
+
+    pub(super) fn last(&self) -> Obstacle {
+        self.last
+    }
+
+    /// Takes in an obstacle; whether it is to be logged, and when to ask again at the earliest. One whose reason is not known
+    /// yet can wait a little for it.
+    fn note(
+        &mut self,
+        obstacle: Obstacle,
+        has_reason: bool,
+        now: Instant,
+        longest: Duration,
+    ) -> (bool, Duration) {
+        if self.times == 0 || self.last != obstacle {
+            self.times = 0;
+            self.last = obstacle;
+            self.log_at = match obstacle {
+                Obstacle::NoController => now + ELECTION_TAKES,
+                Obstacle::Rejected { .. } => now,
+            };
+        }
+        // The session of the run before may end at any moment: the first attempts follow each other fast.
+        let pause = RETRY * 2_u32.saturating_pow(self.times.min(16));
+        self.times = self.times.saturating_add(1);
+        let is_due = self.log_at <= now && (has_reason || self.log_at + ELECTION_TAKES <= now);
+        if is_due {
+            self.log_at = now + LOGGED_AGAIN_AFTER;
+        }
+        (is_due, pause.min(longest.max(RETRY)))
+    }
+}
+
+/// The broker met an obstacle. Returns how long it waits before it asks the same controller again.
+pub(crate) fn note_obstacle(broker: &Broker, now: Now, obstacle: Obstacle) -> Duration {
+    let longest = broker.lifecycle.heartbeat_interval;
+    let is_about_features = matches!(
+        obstacle,
+        Obstacle::Rejected {
+            error: ErrorCode::UnsupportedVersion,
+            ..
+        }
+    );
+    // The first metadata says which levels the cluster uses. It arrives after the first attempt.
+    let has_reason = !is_about_features || !broker.shared.image.load().features().is_empty();
+    let (is_due, pause) = {
+        let mut state = locked(&broker.lifecycle.state);
+        state
+            .obstacles
+            .note(obstacle, has_reason, now.instant, longest)
+    };
+    if is_due {
+        tracing::warn!("{}", describe_obstacle(broker, obstacle));
+    }
+    pause
+}
+
+/// The obstacle, and what removes it.
+pub(super) fn describe_obstacle(broker: &Broker, obstacle: Obstacle) -> String {
+    match obstacle {
+        Obstacle::NoController => describe_missing_controller(broker),
+        Obstacle::Rejected { controller, error } => {
+            let why = describe_rejection(broker, error);
+            format!(
+                "controller {controller} rejects the registration of broker {} with {}: {why}",
+                broker.shared.id,
+                error.name()
+            )
+        }
+    }
+}
+
+fn describe_missing_controller(broker: &Broker) -> String {
+    let asked: Vec<_> = broker
+        .shared
+        .controllers
+        .voters()
+        .iter()
+        .map(|voter| format!("{} at {}", voter.id, voter.endpoint))
+        .collect();
+    let asked = asked.join(", ");
+    let needed = match (&broker.shared.config.zookeeper, broker.shared.cluster_id()) {
+        (Some(_), _) => {
+            "Check that ZooKeeper (zookeeper.connect) is running, and that this broker can connect to the controller"
+        }
+        (None, Some(_)) => {
+            "Check that a majority of controller.quorum.voters is running, and that this broker can connect to it. The first \
+                 election of a new cluster needs all of them"
+        }
+        (None, None) => {
+            "Check that all nodes of controller.quorum.voters are running, and that this broker can connect to them. The first \
+                 election of a new cluster needs all of them"
+        }
+    };
+    format!("no active controller found (tried: {asked}). {needed}")
+}
+
+fn describe_rejection(broker: &Broker, error: ErrorCode) -> String {
+    match error {
+            ErrorCode::DuplicateBrokerRegistration => {
+                let image = broker.shared.image.load();
+                let registered = image.broker(broker.shared.id);
+                let endpoint = registered.and_then(|registered| registered.endpoints.first());
+                let place = endpoint.map_or_else(String::new, |endpoint| {
+                    format!(" at {}", settings::format_address(&endpoint.host, endpoint.port))
+                });
+                format!(
+                    "another process is registered with node.id={}{place}. If it was an earlier process of this broker, its session \
+                     ends within broker.session.timeout.ms. If it is another broker, give this one another node.id",
+                    broker.shared.id
+                )
+            }
+            ErrorCode::UnsupportedVersion => describe_unsupported_features(broker),
+            ErrorCode::BrokerNotAvailable => {
+                "the controller does not see this broker's ZooKeeper session yet. Check that both have the same zookeeper.connect"
+                    .to_owned()
+            }
+            _ => "see the log of that controller for the reason".to_owned(),
+        }
+}
+
+/// The finalized levels that this broker does not support, as the applied metadata names them.
+fn describe_unsupported_features(broker: &Broker) -> String {
+    let supported = metadata::supported_features();
+    let supported = supported.map(|(name, range)| (name.into(), range));
+    match UnsupportedLevels::between(&broker.shared.image.load(), &supported.collect()) {
+        Some(levels) => levels.to_string(),
+        None => {
+            "the cluster uses features that this broker does not support; the log of that controller names them"
+                .to_owned()
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const LONGEST: Duration = Duration::from_millis(500);
+
+    #[test]
+    fn a_rejection_is_logged_at_once_and_asked_about_less_and_less_often() {
+        let mut obstacles = Obstacles::default();
+        let rejected = Obstacle::Rejected {
+            controller: BrokerId(1),
+            error: ErrorCode::DuplicateBrokerRegistration,
+        };
+        let mut now = Instant(0);
+        let (mut logged, mut pauses) = (0, Vec::new());
+        while now < Instant(0) + Duration::from_secs(60) {
+            let (is_due, pause) = obstacles.note(rejected, true, now, LONGEST);
+            logged += u32::from(is_due);
+            pauses.push(pause.as_millis());
+            now = now + pause;
+        }
+        assert_eq!(pauses[..7], [20, 40, 80, 160, 320, 500, 500]);
+        assert_eq!(logged, 2);
+    }
+
+    #[test]
+    fn a_missing_controller_is_logged_once_an_election_would_be_over() {
+        let mut obstacles = Obstacles::default();
+        let begin = Instant(0);
+        let mut is_due = |after| {
+            let now = begin + Duration::from_secs(after);
+            obstacles.note(Obstacle::NoController, true, now, LONGEST).0
+        };
+        let logged: Vec<_> = (0..40).filter(|&after| is_due(after)).collect();
+        assert_eq!(logged, [3, 33]);
+        obstacles.end();
+        assert!(
+            !obstacles
+                .note(Obstacle::NoController, true, begin, LONGEST)
+                .0
+        );
+    }
+
+    #[test]
+    fn a_rejection_waits_for_its_reason_but_not_for_ever() {
+        let rejected = Obstacle::Rejected {
+            controller: BrokerId(1),
+            error: ErrorCode::UnsupportedVersion,
+        };
+        let (begin, soon) = (Instant(0), Instant(0) + Duration::from_millis(20));
+        let mut obstacles = Obstacles::default();
+        assert!(!obstacles.note(rejected, false, begin, LONGEST).0);
+        assert!(obstacles.note(rejected, true, soon, LONGEST).0);
+        let mut obstacles = Obstacles::default();
+        assert!(!obstacles.note(rejected, false, begin, LONGEST).0);
+        assert!(
+            obstacles
+                .note(rejected, false, begin + ELECTION_TAKES, LONGEST)
+                .0
+        );
+    }
+}

@@ -1,0 +1,566 @@
+//! Fetches the committed records of the metadata log, or a snapshot of them, and replays them.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::{Bytes, BytesMut};
+use codec::Text;
+use environment::{CallError, Output};
+use metadata::internal_topics::{CLUSTER_METADATA, CLUSTER_METADATA_ID};
+use metadata::{Delta, Image, Position, Record, Removal, replay};
+use protocol::ErrorCode;
+use protocol::messages::fetch::response::PartitionData;
+use protocol::messages::fetch::{
+    FetchPartition, FetchRequest, FetchResponse, FetchTopic, ReplicaState,
+};
+use protocol::messages::fetch_snapshot::request::{PartitionSnapshot, SnapshotId, TopicSnapshot};
+use protocol::messages::fetch_snapshot::{FetchSnapshotRequest, FetchSnapshotResponse};
+use records::Batch;
+use replicas::locked;
+use replicas::runtime::calls::{LANE_METADATA, Target};
+use replicas::runtime::context::Context;
+use replicas::runtime::deadlines::{Due, Task};
+use replicas::runtime::sync::Mutex;
+use types::{BrokerId, ControllerEpoch, Instant, Offset, TopicId};
+
+use super::lifecycle::{self, startup_deadline};
+use crate::admin::forwarding;
+use crate::broker::Broker;
+use crate::metadata_applier;
+
+/// How long the controller may hold a fetch that has nothing to tell.
+const LONG_POLL: Duration = Duration::from_millis(500);
+/// How long a snapshot request may go without progress.
+const SNAPSHOT_PATIENCE: Duration = Duration::from_secs(4);
+/// What one record of metadata may inflate to; records are small and never compressed by our controllers.
+const INFLATED_BYTES_MAX: u64 = 64 << 20;
+
+/// Where this broker stands in the metadata log. A leaf lock.
+#[derive(Debug)]
+pub(crate) struct MetadataFetcher {
+    state: Mutex<State>,
+}
+
+#[derive(Debug)]
+struct State {
+    next: Offset,
+    last_epoch: ControllerEpoch,
+    leader_epoch: ControllerEpoch,
+    under_way: Option<Question>,
+    /// Questions so far.
+    asked: u64,
+    not_before: Instant,
+    snapshot: Option<Snapshot>,
+    /// Whether a request has failed since the last response that made progress or had no new records.
+    is_stalled: bool,
+    /// Whether what metadata says is acted on: once it contains the registration of this run. What was decided before is
+    /// history, and acting on it step by step would lead partitions under epochs that are long gone.
+    acts: bool,
+    /// Topics that a record removed before that.
+    removed_before: BTreeMap<TopicId, Arc<metadata::Topic>>,
+}
+
+/// A question for the next metadata.
+#[derive(Debug)]
+struct Question {
+    number: u64,
+    to: BrokerId,
+    sent_at: Instant,
+    /// Its answer is being applied.
+    is_answered: bool,
+}
+
+/// Whether metadata is acted on.
+pub(crate) enum Acting {
+    NotYet,
+    /// These topics were removed meanwhile.
+    FromNow(Vec<Arc<metadata::Topic>>),
+    Already,
+}
+
+#[derive(Debug)]
+struct Snapshot {
+    end_offset: Offset,
+    epoch: ControllerEpoch,
+    received: BytesMut,
+}
+
+impl MetadataFetcher {
+    /// From the beginning of the log of no older controller than that of `epoch`.
+    pub(crate) fn of(epoch: ControllerEpoch) -> Self {
+        let state = State {
+            next: Offset::ZERO,
+            last_epoch: ControllerEpoch(0),
+            leader_epoch: epoch,
+            under_way: None,
+            asked: 0,
+            not_before: Instant(0),
+            snapshot: None,
+            is_stalled: false,
+            acts: false,
+            removed_before: BTreeMap::new(),
+        };
+        Self {
+            state: Mutex::new(state),
+        }
+    }
+
+    /// Whether the attempts to receive metadata currently fail.
+    pub(crate) fn is_stalled(&self) -> bool {
+        locked(&self.state).is_stalled
+    }
+
+    /// Whether the metadata has reached the registration of this process.
+    pub(crate) fn is_acting(&self) -> bool {
+        locked(&self.state).acts
+    }
+
+    /// The answer is applied: the next question may be asked. Not before, or another thread would ask from where this answer
+    /// begins, and it would be applied twice.
+    fn end_fetch(&self) {
+        locked(&self.state).under_way = None;
+    }
+
+    /// Returns when the open request was sent, if all records below `high_watermark` are applied.
+    fn caught_up_at(&self, high_watermark: Offset) -> Option<Instant> {
+        let state = locked(&self.state);
+        let request = state.under_way.as_ref()?;
+        (Offset::ZERO..=state.next)
+            .contains(&high_watermark)
+            .then_some(request.sent_at)
+    }
+
+    /// This controller is to be asked now. What another one answers to an open question counts no longer.
+    pub(crate) fn turn_to(&self, controller: BrokerId) {
+        let mut state = locked(&self.state);
+        let is_open = |question: &Question| !question.is_answered;
+        let elsewhere = |question: &Question| is_open(question) && question.to != controller;
+        if state.under_way.as_ref().is_some_and(elsewhere) {
+            state.under_way = None;
+            state.snapshot = None;
+        }
+        state.not_before = Instant(0);
+    }
+
+    /// Whether an answer is the one that is waited for. If so it is being applied from now on.
+    fn takes_answer(&self, number: u64) -> bool {
+        let mut state = locked(&self.state);
+        let question = state.under_way.as_mut();
+        let waited_for = question.filter(|it| it.number == number && !it.is_answered);
+        waited_for
+            .map(|question| question.is_answered = true)
+            .is_some()
+    }
+}
+
+/// Asks for what comes next in the metadata log, unless a question is open.
+pub(crate) fn fetch_if_idle(broker: &Broker, cx: &mut Context<'_>) {
+    let (controller, endpoint) = broker.shared.controllers.active();
+    let (number, position, snapshot) = {
+        let mut state = locked(&broker.lifecycle.metadata_log.state);
+        if state.under_way.is_some() || cx.now.instant < state.not_before {
+            return;
+        }
+        state.asked += 1;
+        state.under_way = Some(Question {
+            number: state.asked,
+            to: controller,
+            sent_at: cx.now.instant,
+            is_answered: false,
+        });
+        let snapshot = state
+            .snapshot
+            .as_ref()
+            .map(|snapshot| (snapshot.end_offset, snapshot.epoch, snapshot.received.len()));
+        let position = (state.next, state.last_epoch, state.leader_epoch);
+        (state.asked, position, snapshot)
+    };
+    let to = |patience| Target {
+        node: controller,
+        endpoint,
+        role: environment::Role::Controller,
+        lane: LANE_METADATA,
+        patience,
+    };
+    if let Some((end_offset, epoch, received)) = snapshot {
+        let (.., leader_epoch) = position;
+        let request = snapshot_request(broker, end_offset, epoch, leader_epoch, received);
+        let to = to(SNAPSHOT_PATIENCE);
+        return broker
+            .calls
+            .ask(cx, to, request, move |broker, cx, answer| {
+                on_snapshot_fetched(broker, cx, number, answer);
+            });
+    }
+    let max_bytes = broker.shared.config.quorum.fetch_bytes_max;
+    let request = metadata_fetch(broker, position, LONG_POLL, max_bytes);
+    let to = to(LONG_POLL + broker.shared.controllers.patience());
+    broker
+        .calls
+        .ask(cx, to, request, move |broker, cx, answer| {
+            on_metadata_fetched(broker, cx, (controller, number), answer);
+        });
+}
+
+/// Where this node is a voter too, its controller fetches under the node's id, and only that position may count: the
+/// broker reads like a client.
+fn metadata_replica_id(broker: &Broker) -> i32 {
+    let mut voters = broker.shared.config.quorum.voters.iter();
+    let votes = voters.any(|voter| voter.id == broker.shared.id);
+    if votes && broker.shared.config.zookeeper.is_none() {
+        BrokerId::NONE.0
+    } else {
+        broker.shared.id.0
+    }
+}
+
+fn metadata_fetch(
+    broker: &Broker,
+    (next, last_epoch, leader_epoch): (Offset, ControllerEpoch, ControllerEpoch),
+    wait: Duration,
+    max_bytes: i32,
+) -> FetchRequest {
+    let partition = FetchPartition {
+        partition: 0,
+        current_leader_epoch: leader_epoch.0,
+        fetch_offset: next.0,
+        last_fetched_epoch: last_epoch.0.max(0),
+        log_start_offset: 0,
+        partition_max_bytes: max_bytes,
+        ..FetchPartition::default()
+    };
+    let topic = FetchTopic {
+        topic: Text::from(CLUSTER_METADATA),
+        topic_id: CLUSTER_METADATA_ID,
+        partitions: vec![partition],
+    };
+    FetchRequest {
+        cluster_id: broker.shared.cluster_id().map(Text::from),
+        replica_state: ReplicaState {
+            replica_id: metadata_replica_id(broker),
+            replica_epoch: -1,
+        },
+        max_wait_ms: i32::try_from(wait.as_millis()).unwrap_or(i32::MAX),
+        min_bytes: i32::from(!wait.is_zero()),
+        max_bytes,
+        topics: vec![topic],
+        ..FetchRequest::default()
+    }
+}
+
+/// Asks the controller where its committed log ends, beside the long poll: for the answer to request `number`.
+pub(crate) fn ask_metadata_end(broker: &Broker, cx: &mut Context<'_>, number: u64) {
+    let position = {
+        let state = locked(&broker.lifecycle.metadata_log.state);
+        (state.next, state.last_epoch, state.leader_epoch)
+    };
+    // Only the high watermark is needed, and a large response would delay the heartbeats on this connection.
+    let request = metadata_fetch(broker, position, Duration::ZERO, 1);
+    let to = broker.shared.controllers.short_request();
+    broker
+        .calls
+        .ask(cx, to, request, move |broker, cx, answer| {
+            forwarding::on_metadata_end(broker, cx, number, metadata_end(answer));
+        });
+}
+
+fn snapshot_request(
+    broker: &Broker,
+    end_offset: Offset,
+    epoch: ControllerEpoch,
+    leader_epoch: ControllerEpoch,
+    position: usize,
+) -> FetchSnapshotRequest {
+    let partition = PartitionSnapshot {
+        partition: 0,
+        current_leader_epoch: leader_epoch.0,
+        snapshot_id: SnapshotId {
+            end_offset: end_offset.0,
+            epoch: epoch.0,
+        },
+        position: i64::try_from(position).unwrap_or(i64::MAX),
+        ..PartitionSnapshot::default()
+    };
+    let name = Text::from(CLUSTER_METADATA);
+    FetchSnapshotRequest {
+        cluster_id: broker.shared.cluster_id().map(Text::from),
+        replica_id: metadata_replica_id(broker),
+        max_bytes: broker.shared.config.quorum.fetch_snapshot_bytes_max,
+        topics: vec![TopicSnapshot {
+            name,
+            partitions: vec![partition],
+        }],
+    }
+}
+
+/// Takes an answer of the controller, then asks for the next.
+fn on_metadata_fetched(
+    broker: &Broker,
+    cx: &mut Context<'_>,
+    (controller, number): (BrokerId, u64),
+    answer: Result<FetchResponse, CallError>,
+) {
+    if !broker.lifecycle.metadata_log.takes_answer(number) {
+        return;
+    }
+    let partition = answer.ok().and_then(|response| {
+        broker.shared.learn_leader(&response.node_endpoints);
+        let error = ErrorCode::from_code(response.error_code);
+        let topic = response.responses.into_iter().next();
+        let partition = topic.and_then(|topic| topic.partitions.into_iter().next());
+        partition.filter(|_| error == Some(ErrorCode::None))
+    });
+    let Some(partition) = partition else {
+        broker.shared.controllers.not_active(controller, None);
+        return pause_metadata(broker, cx);
+    };
+    let learned = note_controller(broker, controller, &partition);
+    if ErrorCode::from_code(partition.error_code) != Some(ErrorCode::None) {
+        // With the epoch that was missing, the question can be asked again at once.
+        return if learned {
+            broker.lifecycle.metadata_log.end_fetch();
+            fetch_if_idle(broker, cx)
+        } else {
+            pause_metadata(broker, cx)
+        };
+    }
+    broker.shared.controllers.note_active();
+    broker
+        .shared
+        .controllers
+        .disconnect_former(controller, cx.out);
+    let needs_snapshot = partition.snapshot_id.end_offset >= 0;
+    locked(&broker.lifecycle.metadata_log.state).is_stalled &= needs_snapshot;
+    if needs_snapshot {
+        let snapshot = Snapshot {
+            end_offset: Offset(partition.snapshot_id.end_offset),
+            epoch: ControllerEpoch(partition.snapshot_id.epoch),
+            received: BytesMut::new(),
+        };
+        locked(&broker.lifecycle.metadata_log.state).snapshot = Some(snapshot);
+    } else if partition.diverging_epoch.epoch >= 0 {
+        // What was applied was committed; only an empty log of a foreign quorum says otherwise.
+        return refuse_metadata(
+            broker,
+            "the controller's metadata log does not contain the records that this broker has applied",
+            cx.out,
+        );
+    } else if let Some(records) = partition.records
+        && let Err(why) = apply_records(broker, cx, records.into_bytes().unwrap_or_default())
+    {
+        return refuse_metadata(broker, &why, cx.out);
+    }
+    let fetcher = &broker.lifecycle.metadata_log;
+    let caught_up_at = fetcher.caught_up_at(Offset(partition.high_watermark));
+    if let Some(at) = caught_up_at.filter(|_| !needs_snapshot) {
+        broker.replicas.note_metadata_current(at);
+    }
+    fetcher.end_fetch();
+    lifecycle::note_applied(broker, cx);
+    lifecycle::advance(broker, cx);
+}
+
+fn refuse_metadata(broker: &Broker, why: &str, out: &mut Vec<Output>) {
+    out.push(Output::Exit(format!(
+            "broker {} cannot replicate the cluster's metadata: {why}. Check that {} names the controllers of this cluster",
+            broker.shared.id,
+            startup_deadline::finds_controllers_by(broker)
+        )));
+}
+
+fn pause_metadata(broker: &Broker, cx: &mut Context<'_>) {
+    let at = cx.now.instant + broker.shared.controllers.pause();
+    {
+        let mut state = locked(&broker.lifecycle.metadata_log.state);
+        state.not_before = at;
+        state.is_stalled = true;
+        state.under_way = None;
+    }
+    broker
+        .shared
+        .deadlines
+        .enter(at, Due::Task(Task::Lifecycle), cx.out);
+}
+
+/// Learns from any answer who leads the quorum; says whether it is of an epoch that was not known.
+fn note_controller(broker: &Broker, asked: BrokerId, partition: &PartitionData) -> bool {
+    let leader = &partition.current_leader;
+    let mut learned = false;
+    if leader.leader_epoch >= 0 {
+        let mut state = locked(&broker.lifecycle.metadata_log.state);
+        learned = ControllerEpoch(leader.leader_epoch) > state.leader_epoch;
+        state.leader_epoch = state.leader_epoch.max(ControllerEpoch(leader.leader_epoch));
+    }
+    // A quorum keeps the epoch of its leader in its own logs.
+    if learned && broker.shared.config.zookeeper.is_some() {
+        broker
+            .replicas
+            .write_controller_epoch(ControllerEpoch(leader.leader_epoch));
+    }
+    let hint = (leader.leader_id >= 0).then_some(BrokerId(leader.leader_id));
+    let refused = ErrorCode::from_code(partition.error_code) != Some(ErrorCode::None);
+    if refused && hint != Some(asked) {
+        broker.shared.controllers.not_active(asked, hint);
+    }
+    learned
+}
+
+/// Takes a piece of a snapshot; the last one is loaded as a difference.
+fn on_snapshot_fetched(
+    broker: &Broker,
+    cx: &mut Context<'_>,
+    number: u64,
+    answer: Result<FetchSnapshotResponse, CallError>,
+) {
+    if !broker.lifecycle.metadata_log.takes_answer(number) {
+        return;
+    }
+    let piece = answer.ok().and_then(|response| {
+        let topic = response.topics.into_iter().next()?;
+        topic.partitions.into_iter().next()
+    });
+    let whole = {
+        let mut state = locked(&broker.lifecycle.metadata_log.state);
+        match (piece, &mut state.snapshot) {
+            (Some(piece), Some(snapshot))
+                if piece.error_code == 0
+                    && usize::try_from(piece.position) == Ok(snapshot.received.len()) =>
+            {
+                let bytes = piece.unaligned_records.into_bytes().unwrap_or_default();
+                snapshot.received.extend_from_slice(&bytes);
+                let whole = u64::try_from(piece.size) == Ok(snapshot.received.len() as u64);
+                state.is_stalled = false;
+                whole.then(|| state.snapshot.take()).flatten()
+            }
+            _ => {
+                state.snapshot = None;
+                drop(state);
+                return pause_metadata(broker, cx);
+            }
+        }
+    };
+    if let Some(snapshot) = whole
+        && let Err(why) = load_snapshot(broker, cx, snapshot)
+    {
+        return refuse_metadata(broker, &why, cx.out);
+    }
+    broker.lifecycle.metadata_log.end_fetch();
+    lifecycle::note_applied(broker, cx);
+    lifecycle::advance(broker, cx);
+}
+
+fn load_snapshot(broker: &Broker, cx: &mut Context<'_>, snapshot: Snapshot) -> Result<(), String> {
+    let Snapshot {
+        end_offset,
+        epoch,
+        received,
+    } = snapshot;
+    let mut all = Vec::new();
+    for batch in Batch::split(received.freeze()) {
+        let batch = batch.map_err(|error| error.to_string())?;
+        if batch.header().is_control() {
+            broker.shared.learn_voters(&batch);
+        }
+        all.extend(decoded_records(&batch)?);
+    }
+    let position = Position {
+        epoch,
+        offset: Offset(end_offset.0 - 1),
+    };
+    tracing::info!(
+        name: "a broker loads a snapshot", %epoch, %end_offset,
+        "the controller no longer has the next records of the metadata log: loading its snapshot"
+    );
+    let image = Image::from_snapshot(position, all).map_err(|error| error.to_string())?;
+    let delta = Delta::between(&broker.shared.image.load(), &image);
+    {
+        let mut state = locked(&broker.lifecycle.metadata_log.state);
+        (state.next, state.last_epoch) = (end_offset, epoch);
+    }
+    metadata_applier::apply(broker, cx, image, &delta);
+    broker.shared.apply_connection_limits(&delta, cx.out);
+    Ok(())
+}
+
+fn apply_records(broker: &Broker, cx: &mut Context<'_>, records: Bytes) -> Result<(), String> {
+    for batch in Batch::split_lenient(records) {
+        let batch = batch.map_err(|error| error.to_string())?;
+        let header = *batch.header();
+        let epoch = ControllerEpoch(header.leader_epoch.0);
+        if !header.is_control() {
+            let records = decoded_records(&batch)?;
+            let image = broker.shared.image.load_full();
+            let (image, delta) = replay(&image, header.base_offset, epoch, &records)
+                .map_err(|error| error.to_string())?;
+            metadata_applier::apply(broker, cx, image, &delta);
+            broker.shared.apply_connection_limits(&delta, cx.out);
+        } else {
+            broker.shared.learn_voters(&batch);
+            let position = Position {
+                epoch,
+                offset: header.last_offset(),
+            };
+            broker
+                .shared
+                .image
+                .store(Arc::new(broker.shared.image.load().passed(position)));
+        }
+        let mut state = locked(&broker.lifecycle.metadata_log.state);
+        (state.next, state.last_epoch) = (header.next_offset(), epoch);
+    }
+    Ok(())
+}
+
+/// Whether this broker acts on metadata yet: from its own registration on.
+pub(crate) fn begin_to_act(broker: &Broker, image: &Image, delta: &Delta) -> Acting {
+    let mut state = locked(&broker.lifecycle.metadata_log.state);
+    if state.acts {
+        return Acting::Already;
+    }
+    for (id, removed) in &delta.removed_topics {
+        if removed.removal == Removal::ByRecord {
+            state.removed_before.insert(*id, removed.last.clone());
+        }
+    }
+    let registered = image
+        .broker(broker.shared.id)
+        .map(|known| known.incarnation_id);
+    if registered != Some(broker.lifecycle.incarnation()) {
+        return Acting::NotYet;
+    }
+    state.acts = true;
+    Acting::FromNow(
+        std::mem::take(&mut state.removed_before)
+            .into_values()
+            .collect(),
+    )
+}
+
+/// Where the committed metadata log ends, if the answer says so.
+fn metadata_end(answer: Result<FetchResponse, CallError>) -> Option<Offset> {
+    let topic = answer.ok()?.responses.into_iter().next()?;
+    let partition = topic.partitions.into_iter().next()?;
+    (partition.error_code == 0 && partition.high_watermark >= 0)
+        .then_some(Offset(partition.high_watermark))
+}
+
+/// The metadata records of one batch.
+fn decoded_records(batch: &Batch) -> Result<Vec<Record>, String> {
+    if batch.header().is_control() {
+        return Ok(Vec::new());
+    }
+    batch.verify_crc().map_err(|error| error.to_string())?;
+    let records = batch
+        .records(INFLATED_BYTES_MAX)
+        .map_err(|error| error.to_string())?;
+    records
+        .map(|record| {
+            let value = record
+                .map_err(|error| error.to_string())?
+                .value
+                .unwrap_or_default();
+            Record::decode(value).map_err(|error| error.to_string())
+        })
+        .collect()
+}

@@ -1,0 +1,560 @@
+//! The coordinators of one internal topic, from the beginning of a leadership to its end.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use coordinator_core::{Answers, Coordinator, Step, Ticket};
+use environment::{Output, Reply, RequestId};
+use log_state::Verification;
+use metadata::{Delta, Image, Removal};
+use protocol::Message;
+use replicas::locked;
+use replicas::partitions::{HostedPartition, Table};
+use replicas::runtime::context::Context;
+use replicas::runtime::return_address::ReturnAddress;
+use replicas::runtime::sync::Mutex;
+use types::{LeaderEpoch, Now, Offset, PartitionIndex, TopicName};
+
+use super::loading::{Loading, PAUSE};
+use super::log::PartitionWriter;
+use super::{AnyKind, Schedule, Stored};
+
+/// Why this broker cannot answer for a key now.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Unavailable {
+    /// Its partition is not led here.
+    NotCoordinator,
+    /// Its partition is still being read.
+    Loading,
+}
+
+/// Makes the response of an answer; [`Reply::Later`] as long as the request needs other answers, too.
+type Respond<A> = Box<dyn FnOnce(Result<A, Unavailable>) -> Reply + Send>;
+
+/// The coordinators of the partitions of one topic that are led here.
+pub(crate) struct Kind<S: Stored> {
+    schedule: Arc<Schedule>,
+    /// Makes the state of an empty partition.
+    new_shard: Box<dyn Fn() -> S + Send + Sync>,
+    /// A leaf lock.
+    led: Mutex<BTreeMap<PartitionIndex, Arc<Led<S>>>>,
+}
+
+/// One leadership of one partition.
+pub(super) struct Led<S: Stored> {
+    pub(super) partition: Arc<HostedPartition>,
+    leader_epoch: LeaderEpoch,
+    state: Mutex<State<S>>,
+}
+
+/// Which partition is led here, and since which epoch.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(crate) struct Leadership {
+    pub(crate) partition: PartitionIndex,
+    pub(crate) epoch: LeaderEpoch,
+}
+
+enum State<S: Stored> {
+    Loading(Loading<S>),
+    Active(Active<S>),
+    Resigned,
+}
+
+/// A coordinator at work, and who waits for its answers.
+struct Active<S: Stored> {
+    coordinator: Coordinator<S>,
+    waiting: Waiting<S::Answer>,
+}
+
+struct Waiting<A> {
+    last_ticket: u64,
+    requests: BTreeMap<Ticket, (RequestId, Respond<A>)>,
+}
+
+impl<A> Waiting<A> {
+    fn park(&mut self, request: RequestId, respond: Respond<A>) -> Ticket {
+        self.last_ticket += 1;
+        let ticket = Ticket(self.last_ticket);
+        self.requests.insert(ticket, (request, respond));
+        ticket
+    }
+
+    /// Sends the responses; the one to `asking` is returned.
+    fn respond(
+        &mut self,
+        answers: Vec<(Ticket, A)>,
+        asking: Option<Ticket>,
+        out: &mut Vec<Output>,
+    ) -> Reply {
+        let mut now = Reply::Later;
+        for (ticket, answer) in answers {
+            let Some((request, respond)) = self.requests.remove(&ticket) else {
+                continue;
+            };
+            let reply = respond(Ok(answer));
+            if Some(ticket) == asking {
+                now = reply;
+            } else {
+                send(request, reply, out);
+            }
+        }
+        now
+    }
+}
+
+fn send(request: RequestId, reply: Reply, out: &mut Vec<Output>) {
+    if !matches!(reply, Reply::Later) {
+        out.push(Output::Reply(request, reply));
+    }
+}
+
+/// Java's `String.hashCode`, made positive as Kafka does, modulo the partitions: which one a key belongs to.
+pub(crate) fn partition_of(key: &str, partitions: usize) -> PartitionIndex {
+    let hash = key.encode_utf16().fold(0_i32, |hash, unit| {
+        hash.wrapping_mul(31).wrapping_add(i32::from(unit))
+    });
+    let positive = hash.checked_abs().unwrap_or(0);
+    let partitions = i32::try_from(partitions.max(1)).unwrap_or(i32::MAX);
+    PartitionIndex(positive % partitions)
+}
+
+impl<S: Stored> Kind<S> {
+    pub(super) fn new(
+        schedule: &Arc<Schedule>,
+        new_shard: impl Fn() -> S + Send + Sync + 'static,
+    ) -> Self {
+        Self {
+            schedule: Arc::clone(schedule),
+            new_shard: Box::new(new_shard),
+            led: Mutex::default(),
+        }
+    }
+
+    fn all(&self) -> Vec<Arc<Led<S>>> {
+        locked(&self.led).values().cloned().collect()
+    }
+
+    fn coordinator_of(&self, key: &str) -> Option<Arc<Led<S>>> {
+        let image = self.schedule.shared.image.load();
+        let partitions = image.topic(S::TOPIC)?.partition_count();
+        let led = locked(&self.led);
+        led.get(&partition_of(key, partitions)).cloned()
+    }
+
+    /// Puts a request to the coordinator of its key, and makes the response of the answer.
+    pub(crate) fn ask<M: Message>(
+        &self,
+        cx: &mut Context<'_>,
+        to: ReturnAddress,
+        key: &str,
+        act: impl FnOnce(&mut S, Ticket, &mut Step<'_, S>),
+        respond: impl FnOnce(Result<S::Answer, Unavailable>) -> M + Send + 'static,
+    ) -> Reply {
+        self.ask_part(cx, to, key, act, |answer| Some(respond(answer)))
+    }
+
+    /// Puts one part of a request to the coordinator of its key. `respond` makes the response with the last part, whichever it is.
+    pub(crate) fn ask_part<M: Message>(
+        &self,
+        cx: &mut Context<'_>,
+        to: ReturnAddress,
+        key: &str,
+        act: impl FnOnce(&mut S, Ticket, &mut Step<'_, S>),
+        respond: impl FnOnce(Result<S::Answer, Unavailable>) -> Option<M> + Send + 'static,
+    ) -> Reply {
+        let led = self.coordinator_of(key);
+        self.ask_led(cx, to, (led, Verification::NotAsked), act, respond)
+    }
+
+    /// As [`Kind::ask_part`], for a request of a transaction about which its own coordinator was asked.
+    pub(crate) fn ask_in_transaction<M: Message>(
+        &self,
+        cx: &mut Context<'_>,
+        to: ReturnAddress,
+        (key, verification): (&str, Verification),
+        act: impl FnOnce(&mut S, Ticket, &mut Step<'_, S>),
+        respond: impl FnOnce(Result<S::Answer, Unavailable>) -> M + Send + 'static,
+    ) -> Reply {
+        let led = self.coordinator_of(key);
+        let respond = |answer| Some(respond(answer));
+        self.ask_led(cx, to, (led, verification), act, respond)
+    }
+
+    /// As [`Kind::ask_part`], for what concerns a whole partition.
+    pub(crate) fn ask_partition<M: Message>(
+        &self,
+        cx: &mut Context<'_>,
+        to: ReturnAddress,
+        index: PartitionIndex,
+        act: impl FnOnce(&mut S, Ticket, &mut Step<'_, S>),
+        respond: impl FnOnce(Result<S::Answer, Unavailable>) -> Option<M> + Send + 'static,
+    ) -> Reply {
+        let led = locked(&self.led).get(&index).cloned();
+        self.ask_led(cx, to, (led, Verification::NotAsked), act, respond)
+    }
+
+    fn ask_led<M: Message>(
+        &self,
+        cx: &mut Context<'_>,
+        to: ReturnAddress,
+        (led, verification): (Option<Arc<Led<S>>>, Verification),
+        act: impl FnOnce(&mut S, Ticket, &mut Step<'_, S>),
+        respond: impl FnOnce(Result<S::Answer, Unavailable>) -> Option<M> + Send + 'static,
+    ) -> Reply {
+        let respond = move |answer| {
+            let response = respond(answer);
+            response.map_or(Reply::Later, |response| to.reply(&response))
+        };
+        let Some(led) = led else {
+            return respond(Err(Unavailable::NotCoordinator));
+        };
+        match &mut *locked(&led.state) {
+            State::Active(active) => {
+                let ticket = active.waiting.park(to.id, Box::new(respond));
+                let asking = Some((ticket, verification));
+                self.run(cx, &led, active, asking, |coordinator, now, log| {
+                    coordinator.act(now, log, |shard, step| act(shard, ticket, step))
+                })
+            }
+            State::Loading(_) => respond(Err(Unavailable::Loading)),
+            State::Resigned => respond(Err(Unavailable::NotCoordinator)),
+        }
+    }
+
+    /// Looks at the state that a key belongs to.
+    pub(crate) fn see<T>(&self, key: &str, look: impl FnOnce(&S) -> T) -> Result<T, Unavailable> {
+        let led = self
+            .coordinator_of(key)
+            .ok_or(Unavailable::NotCoordinator)?;
+        match &*locked(&led.state) {
+            State::Active(active) => Ok(look(active.coordinator.shard())),
+            State::Loading(_) => Err(Unavailable::Loading),
+            State::Resigned => Err(Unavailable::NotCoordinator),
+        }
+    }
+
+    /// Looks at everything that is coordinated here.
+    pub(crate) fn see_all(&self, mut look: impl FnMut(&S)) -> Result<(), Unavailable> {
+        self.see_each(|_, shard| look(shard))
+    }
+
+    /// Like [`Kind::see_all`], and also passes the partition and leader epoch of each shard.
+    pub(crate) fn see_each(&self, mut look: impl FnMut(Leadership, &S)) -> Result<(), Unavailable> {
+        for led in self.all() {
+            match &*locked(&led.state) {
+                State::Active(active) => look(led.leadership(), active.coordinator.shard()),
+                State::Loading(_) => return Err(Unavailable::Loading),
+                State::Resigned => {}
+            }
+        }
+        Ok(())
+    }
+
+    /// Has the coordinator of a partition decide on something that no request asks for, if it is at work.
+    pub(crate) fn act_on(
+        &self,
+        cx: &mut Context<'_>,
+        index: PartitionIndex,
+        act: impl FnOnce(&mut S, &mut Step<'_, S>),
+    ) {
+        let led = locked(&self.led).get(&index).cloned();
+        if let Some(led) = led
+            && let State::Active(active) = &mut *locked(&led.state)
+        {
+            self.act(cx, &led, active, act);
+        }
+    }
+
+    /// Has a coordinator decide on something that no request asks for.
+    fn act(
+        &self,
+        cx: &mut Context<'_>,
+        led: &Led<S>,
+        active: &mut Active<S>,
+        act: impl FnOnce(&mut S, &mut Step<'_, S>),
+    ) {
+        self.run(cx, led, active, None, |coordinator, now, log| {
+            coordinator.act(now, log, act)
+        });
+    }
+
+    /// Calls a coordinator with its log, and does what follows. Returns the response to `asking`.
+    fn run(
+        &self,
+        cx: &mut Context<'_>,
+        led: &Led<S>,
+        active: &mut Active<S>,
+        asking: Option<(Ticket, Verification)>,
+        call: impl FnOnce(&mut Coordinator<S>, Now, &mut PartitionWriter<'_>) -> Answers<S>,
+    ) -> Reply {
+        let mut log = PartitionWriter {
+            shared: &self.schedule.shared,
+            partition: &led.partition,
+            now: cx.now,
+            effects: &mut cx.effects,
+            verification: asking.map_or(Verification::NotAsked, |(_, verification)| verification),
+        };
+        let asking = asking.map(|(ticket, _)| ticket);
+        let answers = call(&mut active.coordinator, cx.now, &mut log);
+        cx.effects.coordinators_have_work |= active.coordinator.shard().has_work();
+        let reply = active.waiting.respond(answers, asking, cx.out);
+        let deadline = active.coordinator.next_deadline();
+        self.schedule.wake_at(deadline, cx.out);
+        reply
+    }
+
+    /// Has every coordinator act for which the broker has something to do.
+    pub(crate) fn work(&self, cx: &mut Context<'_>, mut act: impl FnMut(Leadership, &mut S)) {
+        for led in self.all() {
+            if let State::Active(active) = &mut *locked(&led.state)
+                && active.coordinator.shard().has_work()
+            {
+                let leadership = led.leadership();
+                self.act(cx, &led, active, |shard, _| act(leadership, shard));
+            }
+        }
+    }
+
+    /// Has the coordinator act that has this leadership, if it still has it.
+    pub(crate) fn act_under(
+        &self,
+        cx: &mut Context<'_>,
+        leadership: Leadership,
+        act: impl FnOnce(&mut S, &mut Step<'_, S>),
+    ) {
+        let led = locked(&self.led).get(&leadership.partition).cloned();
+        if let Some(led) = led.filter(|led| led.leadership() == leadership)
+            && let State::Active(active) = &mut *locked(&led.state)
+        {
+            self.act(cx, &led, active, act);
+        }
+    }
+
+    /// Coordinates exactly these partitions, each under its epoch.
+    fn lead(
+        &self,
+        cx: &mut Context<'_>,
+        wanted: BTreeMap<PartitionIndex, (Arc<HostedPartition>, LeaderEpoch)>,
+    ) {
+        let mut ended = Vec::new();
+        let mut begun = Vec::new();
+        {
+            let mut all = locked(&self.led);
+            let is_wanted = |index: &PartitionIndex, led: &Led<S>| {
+                wanted.get(index).is_some_and(|(partition, epoch)| {
+                    Arc::ptr_eq(partition, &led.partition) && *epoch == led.leader_epoch
+                })
+            };
+            all.retain(|index, led| {
+                let stays = is_wanted(index, led);
+                if !stays {
+                    ended.push(led.clone());
+                }
+                stays
+            });
+            for (index, (partition, leader_epoch)) in wanted {
+                all.entry(index).or_insert_with(|| {
+                    let shard = (self.new_shard)();
+                    let led = Arc::new(Led {
+                        partition,
+                        leader_epoch,
+                        state: Mutex::new(State::Loading(Loading::new(shard))),
+                    });
+                    begun.push(led.clone());
+                    led
+                });
+            }
+        }
+        for led in ended {
+            led.resign(cx);
+        }
+        for led in begun {
+            self.load(cx, &led);
+        }
+    }
+
+    /// Reads on, and serves when the end is reached.
+    fn load(&self, cx: &mut Context<'_>, led: &Led<S>) {
+        let mut state = locked(&led.state);
+        let State::Loading(loading) = &mut *state else {
+            return;
+        };
+        let shared = &self.schedule.shared;
+        match loading.advance(cx, shared, &led.partition) {
+            Ok(true) => {
+                let State::Loading(loading) = std::mem::replace(&mut *state, State::Resigned)
+                else {
+                    return;
+                };
+                tracing::debug!(
+                    name: "a coordinator is loaded", partition = %led.partition.name, epoch = %led.leader_epoch,
+                    "loaded the {} of a partition", S::CONTENT
+                );
+                let commit_timeout = S::storage(&shared.config).commit_timeout;
+                let mut active = Active {
+                    coordinator: Coordinator::new(loading.into_shard(), commit_timeout),
+                    waiting: Waiting {
+                        last_ticket: 0,
+                        requests: BTreeMap::new(),
+                    },
+                };
+                let image = shared.image.load_full();
+                self.act(cx, led, &mut active, |shard, step| {
+                    shard.set_features(&image);
+                    shard.loaded(step);
+                });
+                *state = State::Active(active);
+                drop(state);
+                self.note_loaded();
+            }
+            Ok(false) => self.schedule.wake_at(cx.now.instant + PAUSE, cx.out),
+            Err(why) => {
+                tracing::error!(
+                    partition = %led.partition.name, %why,
+                    "cannot load the {} of a partition: trying again", S::CONTENT
+                );
+                self.schedule.wake_at(cx.now.instant + PAUSE * 100, cx.out);
+            }
+        }
+    }
+
+    /// Says once that all are loaded, not once for each. No coordinator's lock may be held.
+    fn note_loaded(&self) {
+        let all = self.all();
+        let is_loading = |led: &Arc<Led<S>>| matches!(*locked(&led.state), State::Loading(_));
+        if !all.iter().any(is_loading) {
+            tracing::info!(
+                partitions = all.len(),
+                "loaded the {} that this broker coordinates",
+                S::CONTENT
+            );
+        }
+    }
+}
+
+impl<S: Stored> AnyKind for Kind<S> {
+    fn apply(&self, cx: &mut Context<'_>, image: &Image, delta: &Delta, partitions: &Table) {
+        let topic = image.topic(S::TOPIC);
+        let mut removed = delta.removed_topics.values();
+        let is_removed = removed.any(|removal| removal.last.name.as_str() == S::TOPIC);
+        if is_removed || topic.is_some_and(|topic| delta.topics.contains_key(&topic.id)) {
+            let mut led = BTreeMap::new();
+            if let Some(topic) = topic {
+                for (index, partition) in topic.partitions.iter() {
+                    if partition.leader == self.schedule.shared.id
+                        && let Some(hosted) = partitions.get(topic.id, *index)
+                    {
+                        led.insert(*index, (hosted, partition.leader_epoch));
+                    }
+                }
+            }
+            self.lead(cx, led);
+        }
+        if !delta.features.is_empty() {
+            for led in self.all() {
+                if let State::Active(active) = &mut *locked(&led.state) {
+                    self.act(cx, &led, active, |shard, _| shard.set_features(image));
+                }
+            }
+        }
+        let removed = delta.removed_topics.values();
+        let removed = removed.filter(|removal| removal.removal == Removal::ByRecord);
+        let removed: Vec<TopicName> = removed.map(|removal| removal.last.name.clone()).collect();
+        if removed.is_empty() {
+            return;
+        }
+        for led in self.all() {
+            if let State::Active(active) = &mut *locked(&led.state) {
+                self.act(cx, &led, active, |shard, step| {
+                    shard.topics_deleted(&removed, step);
+                });
+            }
+        }
+    }
+
+    fn committed(&self, cx: &mut Context<'_>, partition: &Arc<HostedPartition>, until: Offset) {
+        let led = locked(&self.led).get(&partition.name.partition).cloned();
+        if let Some(led) = led.filter(|led| Arc::ptr_eq(&led.partition, partition))
+            && let State::Active(active) = &mut *locked(&led.state)
+        {
+            self.run(cx, &led, active, None, |coordinator, now, log| {
+                coordinator.committed(now, until, log)
+            });
+        }
+    }
+
+    fn resign(&self, cx: &mut Context<'_>, partition: &Arc<HostedPartition>) {
+        let ended = {
+            let mut all = locked(&self.led);
+            let index = partition.name.partition;
+            let found = all.get(&index);
+            let is_it = found.is_some_and(|led| Arc::ptr_eq(&led.partition, partition));
+            is_it.then(|| all.remove(&index)).flatten()
+        };
+        if let Some(led) = ended {
+            led.resign(cx);
+        }
+    }
+
+    fn tick(&self, cx: &mut Context<'_>) {
+        for led in self.all() {
+            let mut state = locked(&led.state);
+            match &mut *state {
+                State::Active(active) => {
+                    if active.coordinator.next_deadline() <= cx.now.instant {
+                        self.run(cx, &led, active, None, |coordinator, now, log| {
+                            coordinator.tick(now, log)
+                        });
+                    } else {
+                        self.schedule
+                            .wake_at(active.coordinator.next_deadline(), cx.out);
+                    }
+                }
+                State::Loading(_) => {
+                    drop(state);
+                    self.load(cx, &led);
+                }
+                State::Resigned => {}
+            }
+        }
+    }
+}
+
+impl<S: Stored> Led<S> {
+    fn leadership(&self) -> Leadership {
+        Leadership {
+            partition: self.partition.name.partition,
+            epoch: self.leader_epoch,
+        }
+    }
+
+    /// The leadership is over: waiting clients look for the next coordinator.
+    fn resign(&self, cx: &mut Context<'_>) {
+        let state = std::mem::replace(&mut *locked(&self.state), State::Resigned);
+        let State::Active(Active {
+            coordinator,
+            mut waiting,
+        }) = state
+        else {
+            return;
+        };
+        waiting.respond(coordinator.resign(cx.now), None, cx.out);
+        for (request, respond) in waiting.requests.into_values() {
+            send(request, respond(Err(Unavailable::NotCoordinator)), cx.out);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn keys_belong_to_the_partitions_that_kafka_puts_them_in() {
+        // Values of Java's String.hashCode: "g1" is 3242, "" is 0, "polygenelubricants" is the smallest integer.
+        assert_eq!(partition_of("g1", 50), PartitionIndex(3242 % 50));
+        assert_eq!(partition_of("", 50), PartitionIndex(0));
+        assert_eq!(partition_of("polygenelubricants", 50), PartitionIndex(0));
+        assert_eq!(partition_of("console-consumer-12345", 1), PartitionIndex(0));
+    }
+}

@@ -1,0 +1,132 @@
+//! A new coordinator reads its partition from start to end before it serves.
+//!
+//! Only what is committed is read. Right after an election the watermark may still lie below the end of the log; the
+//! coordinator serves when it has come to the end that the leadership began with, so that nothing is shown as it was.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use records::{Batch, ControlRecordType, Record};
+use replica_core::Isolation;
+use replicas::partitions::{Consumer, HostedPartition, ReadFailure, ReadRequest, Reader};
+use replicas::runtime::context::Context;
+use replicas::runtime::shared::{ImageView, Shared};
+use types::{LeaderEpoch, Offset};
+
+use super::Stored;
+use crate::api::error_map;
+
+/// How often the watermark is looked at while it is below the end.
+pub(super) const PAUSE: Duration = Duration::from_millis(10);
+/// The most that a batch of a coordinator may inflate to.
+const INFLATED_BYTES_MAX: u64 = 256 << 20;
+
+/// A log that is being read.
+pub(super) struct Loading<S> {
+    shard: S,
+    /// Where to go on; none before the first step.
+    next: Option<Offset>,
+    /// Where the leadership began.
+    end: Offset,
+}
+
+impl<S: Stored> Loading<S> {
+    pub(super) fn new(shard: S) -> Self {
+        Self {
+            shard,
+            next: None,
+            end: Offset::ZERO,
+        }
+    }
+
+    pub(super) fn into_shard(self) -> S {
+        self.shard
+    }
+
+    /// One step; true at the end.
+    pub(super) fn advance(
+        &mut self,
+        cx: &mut Context<'_>,
+        shared: &Shared,
+        partition: &Arc<HostedPartition>,
+    ) -> Result<bool, String> {
+        if self.next.is_none() {
+            let offsets = partition.lock().replica.offsets();
+            self.next = Some(offsets.log_start);
+            self.end = offsets.log_end;
+        }
+        let offset = self.next.unwrap_or_default();
+        if offset >= self.end {
+            return Ok(true);
+        }
+        let request = ReadRequest {
+            reader: Reader::Consumer(Consumer {
+                isolation: Isolation::ReadUncommitted,
+                from_follower: false,
+                is_repair: false,
+            }),
+            offset,
+            // The thread does other things between two steps.
+            max_bytes: S::storage(&shared.config).read_bytes_max,
+            at_least_one: true,
+            current_leader_epoch: LeaderEpoch::NONE,
+            last_fetched_epoch: LeaderEpoch::NONE,
+        };
+        let image = shared.image.load();
+        let view = ImageView(&image);
+        let read = match partition.read(cx.now, &request, None, None, &view, &mut cx.effects) {
+            Ok(read) => read,
+            Err(ReadFailure::OutOfRange { log_start }) if offset < log_start => {
+                self.next = Some(log_start);
+                return Ok(log_start >= self.end);
+            }
+            Err(ReadFailure::Log(error)) => return Err(error.to_string()),
+            Err(failure) => return Err(error_map::read_failure(&failure).name().to_owned()),
+        };
+        let bytes = read
+            .records
+            .into_bytes()
+            .map_err(|error| error.to_string())?;
+        for batch in Batch::split_stored(bytes) {
+            self.take(&batch.map_err(|error| error.to_string())?)?;
+        }
+        Ok(self.next >= Some(self.end))
+    }
+
+    fn take(&mut self, batch: &Batch) -> Result<(), String> {
+        let header = *batch.header();
+        batch.verify_crc().map_err(|error| error.to_string())?;
+        for record in batch
+            .records(INFLATED_BYTES_MAX)
+            .map_err(|error| error.to_string())?
+        {
+            let record = record.map_err(|error| error.to_string())?;
+            if header.is_control() {
+                let kind = record.key.as_deref().and_then(ControlRecordType::from_key);
+                let is_committed = kind == Some(ControlRecordType::Commit);
+                self.shard
+                    .transaction_ended(header.producer_id, is_committed);
+            } else if let Some(record) = decode::<S>(record) {
+                let transaction = header.is_transactional().then_some(header.producer_id);
+                self.shard.replay(&record, transaction);
+            }
+        }
+        self.next = Some(header.next_offset());
+        Ok(())
+    }
+}
+
+/// A corrupt record is ignored, so that it does not block everything.
+fn decode<S: Stored>(record: Record) -> Option<S::Record> {
+    match S::decode(record.key?, record.value) {
+        Ok(Some(decoded)) => Some(decoded),
+        Ok(None) => {
+            tracing::debug!(offset = %record.offset, "ignoring a record of unknown type in {}", S::TOPIC);
+            None
+        }
+        Err(error) => {
+            tracing::warn!(offset = %record.offset, %error, "ignoring a corrupt record in {}", S::TOPIC);
+            None
+        }
+    }
+}

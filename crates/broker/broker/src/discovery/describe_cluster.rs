@@ -1,0 +1,69 @@
+//! DescribeCluster: the brokers, or none of the controllers (which answer for themselves) (KIP-700, KIP-919, KIP-1073).
+
+use codec::Text;
+use environment::Reply;
+use protocol::ErrorCode;
+use protocol::messages::describe_cluster::{
+    DescribeClusterBroker, DescribeClusterRequest, DescribeClusterResponse,
+};
+use replicas::runtime::context::Context;
+
+use super::metadata::shown_controller;
+use crate::api::operations;
+use crate::api::request::Request;
+use crate::broker::Broker;
+
+const BROKERS: i8 = 1;
+const CONTROLLERS: i8 = 2;
+
+pub(crate) fn describe_cluster(
+    broker: &Broker,
+    _: &mut Context<'_>,
+    request: &Request<'_>,
+    body: DescribeClusterRequest,
+) -> Reply {
+    if request.version() >= 1 && body.endpoint_type != BROKERS {
+        let (error, why) = match body.endpoint_type {
+            CONTROLLERS => (
+                ErrorCode::MismatchedEndpointType,
+                "only controllers describe controllers: connect to the listener of one with --bootstrap-controller",
+            ),
+            _ => (
+                ErrorCode::UnsupportedEndpointType,
+                "the endpoint type is invalid: 1 selects brokers, 2 controllers",
+            ),
+        };
+        return request.reply(&DescribeClusterResponse {
+            error_code: error.code(),
+            error_message: Some(Text::from(why)),
+            ..DescribeClusterResponse::default()
+        });
+    }
+    let image = broker.shared.image.load();
+    let brokers = image
+        .brokers()
+        .values()
+        .filter(|broker| body.include_fenced_brokers || !broker.fenced);
+    let brokers = brokers.filter_map(|broker| {
+        let endpoint = broker.endpoint(&request.from.listener)?;
+        Some(DescribeClusterBroker {
+            broker_id: broker.id.0,
+            host: Text::from(&*endpoint.host),
+            port: i32::from(endpoint.port),
+            rack: broker.rack.as_deref().map(Text::from),
+            is_fenced: broker.fenced,
+        })
+    });
+    request.reply(&DescribeClusterResponse {
+        endpoint_type: BROKERS,
+        cluster_id: Text::from(broker.shared.cluster_id().unwrap_or_default()),
+        controller_id: shown_controller(broker, &image).0,
+        brokers: brokers.collect(),
+        cluster_authorized_operations: if body.include_cluster_authorized_operations {
+            request.access(&image).cluster_operations()
+        } else {
+            operations::NOT_ASKED
+        },
+        ..DescribeClusterResponse::default()
+    })
+}

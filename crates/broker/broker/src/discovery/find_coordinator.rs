@@ -1,0 +1,201 @@
+//! FindCoordinator: which broker leads the partition that a group is kept in. The topic is made when it is first asked for.
+
+use authorizer_core::Requester;
+use codec::Text;
+use environment::Reply;
+use metadata::Image;
+use metadata::internal_topics::{CONSUMER_OFFSETS, TRANSACTION_STATE};
+use protocol::ErrorCode;
+use protocol::messages::find_coordinator::{
+    Coordinator, FindCoordinatorRequest, FindCoordinatorResponse,
+};
+use replicas::runtime::context::Context;
+use replicas::runtime::return_address::ReturnAddress;
+use types::TopicName;
+
+use super::leader_queries::{self, LeaderQuery, WaitingRequest};
+use super::topic_creation;
+use crate::api::access::{Operation, Resource, Topics};
+use crate::api::request::Request;
+use crate::broker::Broker;
+use crate::coordinator::partition_of;
+use crate::transactions::availability;
+
+/// Kinds of coordinators, as they are numbered in requests.
+const GROUP: i8 = 0;
+const TRANSACTION: i8 = 1;
+/// From here on a request names many keys.
+const BATCHED_VERSION: i16 = 4;
+/// So many errors of an answer have a message: a key of one byte must not cost a hundred.
+const EXPLAINED_MAX: usize = 100;
+
+/// Where a coordinator is.
+struct Place {
+    node_id: i32,
+    host: Text,
+    port: i32,
+}
+
+pub(crate) fn find_coordinator(
+    broker: &Broker,
+    cx: &mut Context<'_>,
+    request: &Request<'_>,
+    body: FindCoordinatorRequest,
+) -> Reply {
+    let image = broker.shared.image.load();
+    let access = request.access(&image);
+    let one = (request.version() < BATCHED_VERSION).then_some(&body.key);
+    let keys = || one.into_iter().chain(&body.coordinator_keys);
+    let may_find = |key: &Text| match resource(body.key_type, key) {
+        Some(resource) => access.may(Operation::Describe, resource),
+        None => true,
+    };
+    let has_coordinator = |key: &Text| {
+        body.key_type != TRANSACTION || availability::check(broker, request, key).is_ok()
+    };
+    // Nobody has a topic made for keys that it may not use.
+    if !keys().any(may_find) || !keys().all(has_coordinator) {
+        let from = (&request.requester, &*request.from.listener);
+        return request.reply(&coordinator_response(broker, request.to, from, &body));
+    }
+    let missing = topic_of(body.key_type);
+    let missing = missing.filter(|topic| request.topics(&image).internal(topic).is_none());
+    drop(image);
+    if let Some(topic) = missing {
+        let topics = vec![TopicName::trusted(topic)];
+        let query = LeaderQuery::FindCoordinator(body);
+        topic_creation::create_and_park(broker, cx, request, query, topics);
+        return Reply::Later;
+    }
+    let request = WaitingRequest::new(request, LeaderQuery::FindCoordinator(body));
+    leader_queries::answer_or_park(broker, cx, request)
+}
+
+/// What a client must be allowed to describe if it is to find the coordinator.
+fn resource(key_type: i8, key: &str) -> Option<Resource<'_>> {
+    match key_type {
+        GROUP => Some(Resource::group(key)),
+        TRANSACTION => Some(Resource::transactional_id(key)),
+        _ => None,
+    }
+}
+
+/// The topic that the keys of a request belong to.
+pub(crate) fn topic_of(key_type: i8) -> Option<&'static str> {
+    match key_type {
+        GROUP => Some(CONSUMER_OFFSETS),
+        TRANSACTION => Some(TRANSACTION_STATE),
+        _ => None,
+    }
+}
+
+/// The answer from the present image.
+pub(crate) fn coordinator_response(
+    broker: &Broker,
+    to: ReturnAddress,
+    (requester, listener): (&Requester, &str),
+    body: &FindCoordinatorRequest,
+) -> FindCoordinatorResponse {
+    let image = broker.shared.image.load();
+    let access = broker.access(requester, &image);
+    let find = |key: &str| {
+        if let Some(resource) = resource(body.key_type, key) {
+            let allowed = access.check(Operation::Describe, resource);
+            allowed.map_err(|error| (error, Text::from("DESCRIBE is not allowed.")))?;
+        }
+        find_one(&image, (to.version, listener), body.key_type, key)
+    };
+    if to.version < BATCHED_VERSION {
+        return match find(&body.key) {
+            Ok(Place {
+                node_id,
+                host,
+                port,
+            }) => FindCoordinatorResponse {
+                error_message: Some(Text::from("NONE")),
+                node_id,
+                host,
+                port,
+                ..FindCoordinatorResponse::default()
+            },
+            Err((error, why)) => FindCoordinatorResponse {
+                error_code: error.code(),
+                error_message: Some(why),
+                node_id: -1,
+                port: -1,
+                ..FindCoordinatorResponse::default()
+            },
+        };
+    }
+    let keys = body.coordinator_keys.iter().enumerate();
+    let coordinators = keys.map(|(at, key)| match find(key) {
+        Ok(Place {
+            node_id,
+            host,
+            port,
+        }) => Coordinator {
+            key: key.clone(),
+            node_id,
+            host,
+            port,
+            ..Coordinator::default()
+        },
+        Err((error, why)) => Coordinator {
+            key: key.clone(),
+            node_id: -1,
+            port: -1,
+            error_code: error.code(),
+            error_message: (at < EXPLAINED_MAX).then_some(why),
+            ..Coordinator::default()
+        },
+    });
+    FindCoordinatorResponse {
+        coordinators: coordinators.collect(),
+        ..FindCoordinatorResponse::default()
+    }
+}
+
+fn find_one(
+    image: &Image,
+    (version, listener): (i16, &str),
+    key_type: i8,
+    key: &str,
+) -> Result<Place, (ErrorCode, Text)> {
+    if key_type == TRANSACTION
+        && let Err(without) = image.transaction_version()
+    {
+        let why = availability::refusal(without);
+        return Err((availability::no_coordinator(version), Text::from(why)));
+    }
+    let topic = topic_of(key_type).ok_or(ErrorCode::InvalidRequest);
+    let place = topic.and_then(|topic| place(image, listener, topic, key));
+    place.map_err(|error| (error, Text::from(message(error))))
+}
+
+fn place(image: &Image, listener: &str, topic: &str, key: &str) -> Result<Place, ErrorCode> {
+    let topic = Topics::new(image).internal(topic);
+    let partition =
+        topic.and_then(|topic| topic.partition(partition_of(key, topic.partition_count())));
+    let leader = partition
+        .filter(|partition| partition.has_leader())
+        .map(|partition| partition.leader);
+    let broker = leader
+        .and_then(|leader| image.broker(leader))
+        .filter(|broker| !broker.fenced);
+    let broker = broker.ok_or(ErrorCode::CoordinatorNotAvailable)?;
+    let endpoint = broker
+        .endpoint(listener)
+        .ok_or(ErrorCode::CoordinatorNotAvailable)?;
+    Ok(Place {
+        node_id: broker.id.0,
+        host: Text::from(&*endpoint.host),
+        port: i32::from(endpoint.port),
+    })
+}
+
+fn message(error: ErrorCode) -> &'static str {
+    match error {
+        ErrorCode::CoordinatorNotAvailable => "The coordinator is not available.",
+        _ => "This kind of coordinator is not supported.",
+    }
+}

@@ -1,0 +1,254 @@
+//! Requests that ask who leads, and those of them that wait until the answer is worth giving.
+//!
+//! A client that gets the address of a dead leader waits long before it asks again. So an answer that would name one that this broker
+//! cannot reach waits for what the controller decides, which takes tens of milliseconds.
+
+mod fenced;
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use authorizer_core::Requester;
+use environment::{ConnectionId, Output, Reply};
+use metadata::{Image, Topic};
+use protocol::messages::find_coordinator::FindCoordinatorRequest;
+use protocol::messages::metadata::{MetadataRequest, MetadataRequestTopic};
+use replicas::locked;
+use replicas::runtime::context::Context;
+use replicas::runtime::deadlines::{Due, Task};
+use replicas::runtime::return_address::ReturnAddress;
+use replicas::runtime::sync::Mutex;
+use types::{BrokerId, Instant, Now};
+
+use super::find_coordinator::{coordinator_response, topic_of};
+use super::metadata::metadata_response;
+use crate::api::request::Request;
+use crate::broker::Broker;
+
+pub(crate) use fenced::FencedLately;
+
+/// How long an answer waits that names the leader of a partition which this broker follows. When a leader dies, a client may ask
+/// before this broker has noticed the broken connection, and many clients ask again only a second later.
+const NOTICE: Duration = Duration::from_millis(3);
+
+/// What is asked.
+#[derive(Debug)]
+pub(crate) enum LeaderQuery {
+    Metadata(MetadataRequest),
+    FindCoordinator(FindCoordinatorRequest),
+}
+
+/// A request that can be answered from the image at any time.
+#[derive(Debug)]
+pub(crate) struct WaitingRequest {
+    to: ReturnAddress,
+    listener: Arc<str>,
+    requester: Requester,
+    query: LeaderQuery,
+}
+
+impl WaitingRequest {
+    pub(crate) fn new(request: &Request<'_>, query: LeaderQuery) -> Self {
+        Self {
+            to: request.to,
+            listener: Arc::clone(&request.from.listener),
+            requester: request.requester.clone(),
+            query,
+        }
+    }
+
+    pub(crate) fn is_of(&self, connection: ConnectionId) -> bool {
+        self.to.id.connection == connection
+    }
+
+    /// The answer from the present image.
+    fn reply(&self, broker: &Broker, now: Now) -> Reply {
+        let (to, from) = (self.to, (&self.requester, &*self.listener));
+        match &self.query {
+            LeaderQuery::Metadata(body) => {
+                to.reply(&metadata_response(broker, now, to, from, body))
+            }
+            LeaderQuery::FindCoordinator(body) => {
+                to.reply(&coordinator_response(broker, to, from, body))
+            }
+        }
+    }
+
+    /// Answers after the wait.
+    pub(crate) fn answer(&self, broker: &Broker, cx: &mut Context<'_>) {
+        let reply = self.reply(broker, cx.now);
+        cx.out.push(Output::Reply(self.to.id, reply));
+    }
+
+    /// Whether the answer would name one of these.
+    fn names(&self, leaders: &dyn Fn(BrokerId) -> bool, image: &Image) -> bool {
+        let is_led = |topic: &Topic| {
+            let mut partitions = topic.partitions.values();
+            partitions.any(|partition| leaders(partition.leader))
+        };
+        match &self.query {
+            LeaderQuery::FindCoordinator(body) => {
+                let topic = topic_of(body.key_type);
+                let topic = topic.and_then(|topic| image.topics().by_name(topic));
+                topic.is_some_and(|topic| is_led(topic))
+            }
+            LeaderQuery::Metadata(body) => match &body.topics {
+                None => image.topics().iter().any(|topic| is_led(topic)),
+                Some(asked) => asked
+                    .iter()
+                    .filter_map(|asked| asked_topic(image, asked))
+                    .any(is_led),
+            },
+        }
+    }
+
+    /// Whether a client asks for topics of which this broker follows a leader.
+    fn names_followed_leader(&self, broker: &Broker) -> bool {
+        let LeaderQuery::Metadata(body) = &self.query else {
+            return false;
+        };
+        let image = broker.shared.image.load();
+        let asked = body.topics.iter().flatten();
+        let topics = asked.filter_map(|asked| asked_topic(&image, asked));
+        let mut partitions = topics.flat_map(|topic| topic.partitions.values());
+        let own = broker.shared.id;
+        partitions.any(|partition| partition.leader != own && partition.replicas.contains(&own))
+    }
+}
+
+fn asked_topic<'a>(image: &'a Image, asked: &MetadataRequestTopic) -> Option<&'a Topic> {
+    let by_name = asked.name.as_ref();
+    let by_name = by_name.and_then(|name| image.topics().by_name(name));
+    by_name
+        .or_else(|| image.topics().by_id(asked.topic_id))
+        .map(|topic| &**topic)
+}
+
+#[derive(Debug)]
+struct Parked {
+    request: WaitingRequest,
+    /// It is not answered before.
+    until: Instant,
+}
+
+/// Who waits. A leaf lock.
+#[derive(Debug, Default)]
+pub(crate) struct LeaderQueries {
+    parked: Mutex<Vec<Parked>>,
+    pub(crate) fenced: FencedLately,
+}
+
+impl LeaderQueries {
+    /// A client hung up.
+    pub(crate) fn forget(&self, connection: ConnectionId) {
+        locked(&self.parked).retain(|parked| !parked.request.is_of(connection));
+    }
+}
+
+/// Answers a request, unless the answer would name a leader that cannot be reached: then it waits.
+pub(crate) fn answer_or_park(
+    broker: &Broker,
+    cx: &mut Context<'_>,
+    request: WaitingRequest,
+) -> Reply {
+    let names_followed = request.names_followed_leader(broker);
+    let unreachable = &broker.replicas.unreachable;
+    if !names_followed && !unreachable.has_recent() {
+        return request.reply(broker, cx.now);
+    }
+    let mut parked = locked(&broker.waits.leader_queries.parked);
+    if !names_followed {
+        let recent = unreachable.recent(cx.now.instant);
+        if !request.names(&|id| recent.contains(&id), &broker.shared.image.load()) {
+            drop(parked);
+            return request.reply(broker, cx.now);
+        }
+    }
+    let until = match names_followed {
+        true => cx.now.instant + NOTICE,
+        false => cx.now.instant,
+    };
+    // Of several on one connection only the last waits: a client that asks again need not get the same answer twice.
+    let connection = request.to.id.connection;
+    let same = |parked: &Parked| parked.request.is_of(connection);
+    let earlier = parked.iter().position(same);
+    let earlier = earlier.map(|place| parked.swap_remove(place));
+    parked.push(Parked { request, until });
+    drop(parked);
+    if names_followed {
+        let due = Due::Task(Task::LeaderQueries);
+        broker.shared.deadlines.enter(until, due, cx.out);
+    }
+    if let Some(earlier) = earlier {
+        earlier.request.answer(broker, cx);
+    }
+    // The decision may have come between the look and the wait.
+    answer_ready(broker, cx);
+    Reply::Later
+}
+
+/// Time has passed, or a leader answers again.
+pub(crate) fn review(broker: &Broker, cx: &mut Context<'_>) {
+    broker.replicas.unreachable.review(cx.now.instant);
+    answer_ready(broker, cx);
+}
+
+/// Answers the requests whose answers name no unreachable leader any more.
+pub(crate) fn answer_ready(broker: &Broker, cx: &mut Context<'_>) {
+    let waiting = &broker.waits.leader_queries.parked;
+    if locked(waiting).is_empty() {
+        return;
+    }
+    let ready = {
+        let image = broker.shared.image.load();
+        let mut parked = locked(waiting);
+        let recent = broker.replicas.unreachable.recent(cx.now.instant);
+        let is_unreachable = |id| recent.contains(&id);
+        let (rest, ready): (Vec<_>, Vec<_>) = std::mem::take(&mut *parked)
+            .into_iter()
+            .partition(|it| cx.now.instant < it.until || it.request.names(&is_unreachable, &image));
+        *parked = rest;
+        ready
+    };
+    for parked in ready {
+        parked.request.answer(broker, cx);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use environment::RequestId;
+    use protocol::ApiKey;
+
+    use super::*;
+
+    #[test]
+    fn nothing_is_kept_for_a_client_that_hung_up() {
+        let queries = LeaderQueries::default();
+        for connection in [1, 2, 1] {
+            let id = RequestId {
+                connection: ConnectionId(connection),
+                sequence: 0,
+            };
+            let to = ReturnAddress {
+                id,
+                api: ApiKey::Metadata,
+                version: 12,
+                correlation_id: 0,
+                throttle_time_ms: 0,
+            };
+            let request = WaitingRequest {
+                to,
+                listener: "PLAINTEXT".into(),
+                requester: Requester::Trusted,
+                query: LeaderQuery::Metadata(MetadataRequest::default()),
+            };
+            let until = Instant(1);
+            locked(&queries.parked).push(Parked { request, until });
+        }
+        queries.forget(ConnectionId(1));
+        let left = locked(&queries.parked);
+        assert_eq!(left.len(), 1);
+        assert!(left[0].request.is_of(ConnectionId(2)));
+    }
+}

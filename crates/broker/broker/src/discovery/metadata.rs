@@ -1,0 +1,356 @@
+//! Metadata: brokers, topics, leaders. A topic that is to be made on demand is made before the answer leaves.
+
+use std::collections::BTreeSet;
+
+use authorizer_core::Requester;
+use codec::Text;
+use environment::Reply;
+use metadata::internal_topics::WRITTEN_BY_BROKERS;
+use metadata::{BrokerRegistration, Image, PartitionRegistration, Topic};
+use protocol::ErrorCode;
+use protocol::messages::metadata::{
+    MetadataRequest, MetadataRequestTopic, MetadataResponse, MetadataResponseBroker,
+    MetadataResponsePartition, MetadataResponseTopic,
+};
+use replicas::runtime::context::Context;
+use replicas::runtime::return_address::ReturnAddress;
+use types::{BrokerId, Now, PartitionIndex, TopicName, Uuid};
+
+use super::leader_queries::{self, LeaderQuery, WaitingRequest};
+use super::topic_creation;
+use crate::api::access::{Access, Operation, Resource};
+use crate::api::operations;
+use crate::api::request::Request;
+use crate::broker::Broker;
+
+/// From here on topics may be named by their ids (KIP-516).
+const TOPIC_ID_VERSION: i16 = 12;
+
+pub(crate) fn metadata(
+    broker: &Broker,
+    cx: &mut Context<'_>,
+    request: &Request<'_>,
+    body: MetadataRequest,
+) -> Reply {
+    let is_unclear = |topic: &MetadataRequestTopic| {
+        let by_id = !topic.topic_id.is_zero();
+        topic.name.is_none() && !by_id || by_id && request.version() < TOPIC_ID_VERSION
+    };
+    if body.topics.iter().flatten().any(is_unclear) {
+        return request.reply(&refused(&body, ErrorCode::InvalidRequest));
+    }
+    let image = broker.shared.image.load();
+    let missing =
+        if broker.shared.config.replica.auto_create_topics && body.allow_auto_topic_creation {
+            missing_topics(request.access(&image), request.version(), &body)
+        } else {
+            BTreeSet::new()
+        };
+    drop(image);
+    if missing.is_empty() {
+        let request = WaitingRequest::new(request, LeaderQuery::Metadata(body));
+        return leader_queries::answer_or_park(broker, cx, request);
+    }
+    let (query, missing) = (LeaderQuery::Metadata(body), missing.into_iter().collect());
+    topic_creation::create_and_park(broker, cx, request, query, missing);
+    Reply::Later
+}
+
+/// The answer from the present image.
+pub(crate) fn metadata_response(
+    broker: &Broker,
+    now: Now,
+    to: ReturnAddress,
+    (requester, listener): (&Requester, &str),
+    body: &MetadataRequest,
+) -> MetadataResponse {
+    let image = broker.shared.image.load();
+    let access = broker.access(requester, &image);
+    // A client that asks for brokers alone, such as Kafka's tools, may send a request to each of them.
+    let asks_for_topics = body.topics.as_ref().is_none_or(|it| !it.is_empty());
+    let (fenced, limit) = (
+        &broker.waits.leader_queries.fenced,
+        broker.shared.config.session_timeout,
+    );
+    let is_listed = |broker: &BrokerRegistration| {
+        !broker.fenced || asks_for_topics && fenced.has(broker, now.instant, limit)
+    };
+    let all = image.brokers().values();
+    let brokers = all.filter(|broker| is_listed(broker)).filter_map(|broker| {
+        let endpoint = broker.endpoint(listener)?;
+        Some(MetadataResponseBroker {
+            node_id: broker.id.0,
+            host: Text::from(&*endpoint.host),
+            port: i32::from(endpoint.port),
+            rack: broker.rack.as_deref().map(Text::from),
+        })
+    });
+    let creates = broker.shared.config.replica.auto_create_topics && body.allow_auto_topic_creation;
+    let topics = match &body.topics {
+        None => all_topics(access, &image, listener),
+        // Version 0 has no null: an empty list asks for all.
+        Some(topics) if topics.is_empty() && to.version == 0 => {
+            all_topics(access, &image, listener)
+        }
+        Some(topics) => {
+            let mut once = BTreeSet::new();
+            let topics = topics
+                .iter()
+                .filter(|asked| once.insert((&asked.name, asked.topic_id)));
+            topics
+                .map(|asked| asked_topic(broker, (access, &image), listener, asked, creates))
+                .collect()
+        }
+    };
+    let mut topics = topics;
+    if body.include_topic_authorized_operations {
+        add_operations(access, &mut topics);
+    }
+    let mut brokers: Vec<_> = brokers.collect();
+    let is_useless = disown_isolated_partitions(broker, &image, &mut topics);
+    // Clients keep asking a broker that they are connected to for as long as it is listed.
+    if is_useless && body.topics.is_some() {
+        brokers.retain(|listed| listed.node_id != broker.shared.id.0);
+    }
+    MetadataResponse {
+        brokers,
+        cluster_id: broker.shared.cluster_id().map(Text::from),
+        controller_id: shown_controller(broker, &image).0,
+        topics,
+        cluster_authorized_operations: if body.include_cluster_authorized_operations {
+            access.cluster_operations()
+        } else {
+            operations::NOT_ASKED
+        },
+        ..MetadataResponse::default()
+    }
+}
+
+/// Names no leader for partitions that this broker may have lost without learning of it. Returns
+/// whether there are such partitions, and this broker leads none of the others in `topics`.
+fn disown_isolated_partitions(
+    broker: &Broker,
+    image: &Image,
+    topics: &mut [MetadataResponseTopic],
+) -> bool {
+    let (mut disowns, mut leads) = (false, false);
+    for topic in topics {
+        let partitions = topic.partitions.iter_mut();
+        for partition in partitions.filter(|it| it.leader_id == broker.shared.id.0) {
+            let registered =
+                image.partition(topic.topic_id, PartitionIndex(partition.partition_index));
+            if registered.is_some_and(|it| broker.replicas.is_isolated_leader(image, it)) {
+                partition.error_code = ErrorCode::LeaderNotAvailable.code();
+                partition.leader_id = BrokerId::NONE.0;
+                disowns = true;
+            } else {
+                leads = true;
+            }
+        }
+    }
+    disowns && !leads
+}
+
+/// Adds what the client may do with each topic. As in Kafka, an unknown topic id has none, nor has a topic that the client may not
+/// see.
+fn add_operations(access: Access<'_>, topics: &mut [MetadataResponseTopic]) {
+    let without = [
+        ErrorCode::UnknownTopicId,
+        ErrorCode::TopicAuthorizationFailed,
+    ];
+    let without = without.map(ErrorCode::code);
+    let topics = topics.iter_mut();
+    for topic in topics.filter(|it| !without.contains(&it.error_code)) {
+        let name = topic.name.as_deref().unwrap_or_default();
+        topic.topic_authorized_operations = access.operations(Resource::topic(name));
+    }
+}
+
+/// In a quorum brokers forward to the controller, so any of them may be named as such; Kafka names one at random. In ZooKeeper
+/// the controller is a broker, and Kafka names it.
+pub(crate) fn shown_controller(broker: &Broker, image: &Image) -> BrokerId {
+    if broker.shared.config.zookeeper.is_some() {
+        return broker.shared.controllers.active().0;
+    }
+    if image.is_active(broker.shared.id) {
+        return broker.shared.id;
+    }
+    let active = image.brokers().values().find(|broker| broker.is_active());
+    active.map_or(BrokerId::NONE, |broker| broker.id)
+}
+
+fn all_topics(access: Access<'_>, image: &Image, listener: &str) -> Vec<MetadataResponseTopic> {
+    access
+        .topics()
+        .all()
+        .map(|topic| described(image, listener, topic))
+        .collect()
+}
+
+fn asked_topic(
+    broker: &Broker,
+    (access, image): (Access<'_>, &Image),
+    listener: &str,
+    asked: &MetadataRequestTopic,
+    creates: bool,
+) -> MetadataResponseTopic {
+    let by_id = !asked.topic_id.is_zero();
+    let topics = access.topics();
+    let known = match &asked.name {
+        _ if by_id => topics.by_id(asked.topic_id, Operation::Describe),
+        Some(name) => topics.by_name(name, Operation::Describe),
+        None => Err(ErrorCode::InvalidRequest),
+    };
+    let unknown = match known {
+        Ok(topic) => return described(image, listener, topic),
+        Err(error) => error,
+    };
+    if unknown == ErrorCode::TopicAuthorizationFailed {
+        return MetadataResponseTopic {
+            error_code: unknown.code(),
+            name: asked.name.clone().filter(|_| !by_id),
+            topic_id: asked.topic_id,
+            topic_authorized_operations: operations::NOT_ASKED,
+            ..MetadataResponseTopic::default()
+        };
+    }
+    let error = match &asked.name {
+        _ if by_id => ErrorCode::UnknownTopicId,
+        Some(name) if creates && !is_creatable(access, name) => ErrorCode::TopicAuthorizationFailed,
+        Some(name) if TopicName::new(name).is_err() => ErrorCode::InvalidTopicException,
+        Some(name) => {
+            topic_creation::error_of(broker, name).unwrap_or(ErrorCode::UnknownTopicOrPartition)
+        }
+        None => ErrorCode::InvalidRequest,
+    };
+    MetadataResponseTopic {
+        error_code: error.code(),
+        // Where an id is given it alone counts.
+        name: asked.name.clone().filter(|_| !by_id),
+        topic_id: asked.topic_id,
+        is_internal: asked
+            .name
+            .as_ref()
+            .is_some_and(|name| WRITTEN_BY_BROKERS.contains(&&**name)),
+        topic_authorized_operations: operations::NOT_ASKED,
+        ..MetadataResponseTopic::default()
+    }
+}
+
+/// Host, port and rack of a broker for clients of a listener; none where the broker is fenced or has no such listener.
+pub(crate) fn client_endpoint(
+    image: &Image,
+    broker: BrokerId,
+    listener: &str,
+) -> Option<(Text, i32, Option<Text>)> {
+    let broker = image.broker(broker).filter(|broker| !broker.fenced)?;
+    let endpoint = broker.endpoint(listener)?;
+    let rack = broker.rack.as_deref().map(Text::from);
+    Some((Text::from(&*endpoint.host), i32::from(endpoint.port), rack))
+}
+
+/// The whole request refused for one reason.
+fn refused(body: &MetadataRequest, error: ErrorCode) -> MetadataResponse {
+    let topics = body.topics.iter().flatten();
+    let topics = topics.map(|asked| MetadataResponseTopic {
+        error_code: error.code(),
+        name: Some(asked.name.clone().unwrap_or_default()),
+        topic_id: asked.topic_id,
+        topic_authorized_operations: operations::NOT_ASKED,
+        ..MetadataResponseTopic::default()
+    });
+    MetadataResponse {
+        cluster_id: None,
+        controller_id: BrokerId::NONE.0,
+        topics: topics.collect(),
+        cluster_authorized_operations: operations::NOT_ASKED,
+        ..MetadataResponse::default()
+    }
+}
+
+/// Whether a client may have a topic created that it names.
+fn is_creatable(access: Access<'_>, name: &str) -> bool {
+    let topic = Resource::topic(name);
+    access.may(Operation::Create, Resource::CLUSTER)
+        || access.check(Operation::Create, topic).is_ok()
+}
+
+/// Topics that the request names, that do not exist, and that may be made.
+fn missing_topics(access: Access<'_>, version: i16, body: &MetadataRequest) -> BTreeSet<TopicName> {
+    // Before version 4 every request for a topic made it.
+    let topics = access.topics();
+    let may_create = version < 4 || body.allow_auto_topic_creation;
+    let asked = body
+        .topics
+        .iter()
+        .flatten()
+        .filter(|topic| may_create && topic.topic_id == Uuid::ZERO);
+    asked
+        .filter_map(|topic| topic.name.as_ref())
+        .filter(|name| {
+            let known = topics.by_name(name, Operation::Describe);
+            known.err() == Some(ErrorCode::UnknownTopicOrPartition) && is_creatable(access, name)
+        })
+        .filter_map(|name| TopicName::new(name).ok())
+        .collect()
+}
+
+/// Whether a replica serves nobody on a listener: its broker is fenced or not there, or its log directory is offline.
+pub(crate) fn is_offline(
+    image: &Image,
+    listener: &str,
+    partition: &PartitionRegistration,
+    replica: BrokerId,
+) -> bool {
+    let Some(broker) = image.broker(replica) else {
+        return true;
+    };
+    let is_stored = partition
+        .directory(replica)
+        .is_none_or(|directory| broker.has_online_directory(directory));
+    broker.fenced || broker.endpoint(listener).is_none() || !is_stored
+}
+
+fn described(image: &Image, listener: &str, topic: &Topic) -> MetadataResponseTopic {
+    let partitions = topic.partitions.iter().map(|(index, registered)| {
+        let ids = |brokers: &[BrokerId]| brokers.iter().map(|id| id.0).collect::<Vec<i32>>();
+        let online = |id: BrokerId| image.broker(id).is_some_and(|broker| !broker.fenced);
+        let leader = registered.leader;
+        let reachable = image
+            .broker(leader)
+            .is_some_and(|broker| broker.endpoint(listener).is_some());
+        let error = if !registered.has_leader() || !online(leader) {
+            ErrorCode::LeaderNotAvailable
+        } else if !reachable {
+            ErrorCode::ListenerNotFound
+        } else {
+            ErrorCode::None
+        };
+        MetadataResponsePartition {
+            error_code: error.code(),
+            partition_index: index.0,
+            leader_id: if error.is_none() {
+                leader.0
+            } else {
+                BrokerId::NONE.0
+            },
+            leader_epoch: registered.leader_epoch.0,
+            replica_nodes: ids(&registered.replicas),
+            isr_nodes: ids(&registered.in_sync),
+            offline_replicas: registered
+                .replicas
+                .iter()
+                .filter(|id| is_offline(image, listener, registered, **id))
+                .map(|id| id.0)
+                .collect(),
+        }
+    });
+    MetadataResponseTopic {
+        name: Some(Text::from(topic.name.as_str())),
+        topic_id: topic.id,
+        is_internal: WRITTEN_BY_BROKERS.contains(&topic.name.as_str()),
+        partitions: partitions.collect(),
+        topic_authorized_operations: operations::NOT_ASKED,
+        ..MetadataResponseTopic::default()
+    }
+}

@@ -1,0 +1,88 @@
+//! ApiVersions: what is served, from the one table that dispatch uses too (KIP-35, KIP-511, KIP-584).
+
+use codec::Text;
+use environment::Reply;
+use protocol::ErrorCode;
+use protocol::messages::api_versions::{
+    ApiVersion, ApiVersionsRequest, ApiVersionsResponse, FinalizedFeatureKey, SupportedFeatureKey,
+};
+use replicas::runtime::context::Context;
+use replicas::runtime::return_address::ReturnAddress;
+
+use super::versions::{advertised, served_to_nodes};
+use crate::api::request::Request;
+use crate::broker::Broker;
+use crate::cluster::lifecycle::controller_features;
+
+pub(crate) fn api_versions(
+    broker: &Broker,
+    _: &mut Context<'_>,
+    request: &Request<'_>,
+    body: ApiVersionsRequest,
+) -> Reply {
+    let version = request.version();
+    let error = if !body.is_valid(version) {
+        ErrorCode::InvalidRequest
+    } else if is_mistaken_for_another(broker, &body) {
+        ErrorCode::RebootstrapRequired
+    } else {
+        return request.reply(&versions_response(broker, ErrorCode::None, version));
+    };
+    request.reply(&ApiVersionsResponse {
+        error_code: error.code(),
+        ..ApiVersionsResponse::default()
+    })
+}
+
+/// Whether the client expects another broker or cluster here: its metadata is stale (KIP-1242).
+fn is_mistaken_for_another(broker: &Broker, body: &ApiVersionsRequest) -> bool {
+    body.cluster_id.as_deref().is_some_and(|expected| {
+        let own = broker.shared.cluster_id();
+        own.is_some_and(|own| own != expected) || broker.shared.id.0 != body.node_id
+    })
+}
+
+/// The answer to an ApiVersions request of an unknown version: in version 0, with what is known.
+pub(crate) fn api_versions_unsupported(broker: &Broker, to: ReturnAddress) -> Reply {
+    to.reply(&versions_response(
+        broker,
+        ErrorCode::UnsupportedVersion,
+        to.version,
+    ))
+}
+
+fn versions_response(broker: &Broker, error: ErrorCode, version: i16) -> ApiVersionsResponse {
+    let image = broker.shared.image.load();
+    let has_controller = broker.shared.config.zookeeper.is_some();
+    let to_nodes = served_to_nodes().filter(|_| has_controller);
+    let api_keys = advertised().chain(to_nodes).map(|served| ApiVersion {
+        api_key: served.api.code(),
+        min_version: served.lowest,
+        max_version: served.highest,
+    });
+    // Clients that speak version 3 fail on a lowest level of 0: such features are left out, as in Kafka.
+    let supported_features = controller_features()
+        .into_iter()
+        .filter(|(_, lowest, highest)| *highest > 0 && (*lowest > 0 || version >= 4))
+        .map(|(name, lowest, highest)| SupportedFeatureKey {
+            name: Text::from(name),
+            min_version: lowest,
+            max_version: highest,
+        });
+    let finalized_features = image
+        .features()
+        .iter()
+        .map(|(name, level)| FinalizedFeatureKey {
+            name: Text::from(&**name),
+            max_version_level: *level,
+            min_version_level: *level,
+        });
+    ApiVersionsResponse {
+        error_code: error.code(),
+        api_keys: api_keys.collect(),
+        supported_features: supported_features.collect(),
+        finalized_features_epoch: image.position().offset.0,
+        finalized_features: finalized_features.collect(),
+        ..ApiVersionsResponse::default()
+    }
+}

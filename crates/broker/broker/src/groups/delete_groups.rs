@@ -1,0 +1,77 @@
+//! DeleteGroups: empty groups go, with their offsets.
+
+use authorizer_core::Change;
+use environment::Reply;
+use group_core::Answer;
+use protocol::ErrorCode;
+use protocol::messages::delete_groups::{
+    DeletableGroupResult, DeleteGroupsRequest, DeleteGroupsResponse,
+};
+use replicas::runtime::context::Context;
+
+use super::convert::{Parts, outcome_of};
+use super::deletion_audit::DeletionAudit;
+use crate::api::access::{Operation, Resource};
+use crate::api::request::Request;
+use crate::broker::Broker;
+
+pub(crate) fn delete_groups(
+    broker: &Broker,
+    cx: &mut Context<'_>,
+    request: &Request<'_>,
+    body: DeleteGroupsRequest,
+) -> Reply {
+    let results = body.groups_names.iter();
+    let results: Vec<_> = results
+        .map(|group| DeletableGroupResult {
+            group_id: group.clone(),
+            ..DeletableGroupResult::default()
+        })
+        .collect();
+    if results.is_empty() {
+        return request.reply(&DeleteGroupsResponse::default());
+    }
+    let results = Parts::new(results);
+    let mut reply = Reply::Later;
+    for (place, group) in body.groups_names.iter().enumerate() {
+        let id = (&**group).into();
+        let allowed = request.check(broker, Operation::Delete, Resource::group(group));
+        if let Err(error) = allowed {
+            let results = results.complete(place, |result| result.error_code = error.code());
+            if let Some(results) = results {
+                return request.reply(&DeleteGroupsResponse {
+                    results,
+                    ..DeleteGroupsResponse::default()
+                });
+            }
+            continue;
+        }
+        let results = results.clone();
+        let change = Change::of("delete_group", Resource::group(group));
+        let audit = DeletionAudit::new(request);
+        let started = audit.clone();
+        reply = broker.coordinators.groups.ask_part(
+            cx,
+            request.to,
+            group,
+            |groups, ticket, step| {
+                started.start();
+                groups.delete_group(ticket, &id, step);
+            },
+            move |answer| {
+                let outcome = outcome_of(answer, |answer| match answer {
+                    Answer::DeleteGroup(outcome) => Some(outcome),
+                    _ => None,
+                });
+                let error = outcome.err().unwrap_or(ErrorCode::None);
+                audit.finish(error, [change]);
+                let results = results.complete(place, |result| result.error_code = error.code());
+                results.map(|results| DeleteGroupsResponse {
+                    results,
+                    ..DeleteGroupsResponse::default()
+                })
+            },
+        );
+    }
+    reply
+}

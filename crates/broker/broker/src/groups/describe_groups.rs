@@ -1,0 +1,106 @@
+//! DescribeGroups: groups with their members.
+
+use codec::Text;
+use environment::Reply;
+use protocol::ErrorCode;
+use protocol::messages::describe_groups::{
+    DescribeGroupsRequest, DescribeGroupsResponse, DescribedGroup, DescribedGroupMember,
+};
+use replicas::runtime::context::Context;
+
+use super::convert::instance_text;
+use crate::api::access::{Operation, Resource};
+use crate::api::error_map;
+use crate::api::request::Request;
+use crate::broker::Broker;
+
+/// From here on a group that does not exist is an error (KIP-1043).
+const NOT_FOUND_VERSION: i16 = 6;
+
+pub(crate) fn describe_groups(
+    broker: &Broker,
+    _: &mut Context<'_>,
+    request: &Request<'_>,
+    body: DescribeGroupsRequest,
+) -> Reply {
+    let image = broker.shared.image.load();
+    let access = request.access(&image);
+    let groups = body.groups.iter().map(|group| {
+        if let Err(error) = access.check(Operation::Describe, Resource::group(group)) {
+            return DescribedGroup {
+                error_code: error.code(),
+                group_id: group.clone(),
+                ..DescribedGroup::default()
+            };
+        }
+        let described = describe_one(broker, request.version(), group);
+        let may = body.include_authorized_operations && described.error_code == 0;
+        let authorized_operations = if may {
+            access.operations(Resource::group(group))
+        } else {
+            described.authorized_operations
+        };
+        DescribedGroup {
+            authorized_operations,
+            ..described
+        }
+    });
+    request.reply(&DescribeGroupsResponse {
+        groups: groups.collect(),
+        ..DescribeGroupsResponse::default()
+    })
+}
+
+fn describe_one(broker: &Broker, version: i16, group_id: &Text) -> DescribedGroup {
+    let found = match broker
+        .coordinators
+        .groups
+        .see(group_id, |groups| groups.describe(&(&**group_id).into()))
+    {
+        Ok(Some(found)) => found,
+        Ok(None) => return not_found(version, group_id),
+        Err(error) => {
+            let error_code = error_map::unavailable(error).code();
+            return DescribedGroup {
+                error_code,
+                group_id: group_id.clone(),
+                ..DescribedGroup::default()
+            };
+        }
+    };
+    let members = found
+        .members
+        .into_iter()
+        .map(|member| DescribedGroupMember {
+            member_id: Text::from(member.member.as_str()),
+            group_instance_id: instance_text(member.instance.as_ref()),
+            client_id: Text::from(&*member.client_id),
+            client_host: Text::from(&*member.client_host),
+            member_metadata: member.metadata,
+            member_assignment: member.assignment,
+        });
+    DescribedGroup {
+        group_id: group_id.clone(),
+        group_state: Text::from(found.state.name()),
+        protocol_type: Text::from(&*found.protocol_type),
+        protocol_data: Text::from(&*found.protocol),
+        members: members.collect(),
+        ..DescribedGroup::default()
+    }
+}
+
+fn not_found(version: i16, group_id: &Text) -> DescribedGroup {
+    let described = DescribedGroup {
+        group_id: group_id.clone(),
+        group_state: Text::from("Dead"),
+        ..DescribedGroup::default()
+    };
+    if version < NOT_FOUND_VERSION {
+        return described;
+    }
+    DescribedGroup {
+        error_code: ErrorCode::GroupIdNotFound.code(),
+        error_message: Some(Text::from(format!("Group {group_id} not found."))),
+        ..described
+    }
+}

@@ -1,0 +1,57 @@
+//! Heartbeat: a member says that it lives, and learns of a rebalance.
+
+use environment::Reply;
+use group_core::{Answer, Generation, Heartbeat};
+use protocol::ErrorCode;
+use protocol::messages::heartbeat::{HeartbeatRequest, HeartbeatResponse};
+use replicas::runtime::context::Context;
+
+use super::convert::{instance, outcome_of};
+use crate::api::access::{Operation, Resource};
+use crate::api::request::Request;
+use crate::broker::Broker;
+use crate::coordinator::Unavailable;
+
+pub(crate) fn heartbeat(
+    broker: &Broker,
+    cx: &mut Context<'_>,
+    request: &Request<'_>,
+    body: HeartbeatRequest,
+) -> Reply {
+    if let Err(error) = request.check(broker, Operation::Read, Resource::group(&body.group_id)) {
+        return request.reply(&HeartbeatResponse {
+            error_code: error.code(),
+            ..HeartbeatResponse::default()
+        });
+    }
+    let heartbeat = Heartbeat {
+        group: (&*body.group_id).into(),
+        member: (&*body.member_id).into(),
+        instance: instance(body.group_instance_id.as_ref()),
+        generation: Generation(body.generation_id),
+    };
+    broker.coordinators.groups.ask(
+        cx,
+        request.to,
+        &body.group_id,
+        |groups, ticket, step| groups.heartbeat(ticket, &heartbeat, step),
+        response,
+    )
+}
+
+fn response(answer: Result<Answer, Unavailable>) -> HeartbeatResponse {
+    let error_code = match answer {
+        // The sessions start again when the groups are loaded: until then every member lives.
+        Err(Unavailable::Loading) => ErrorCode::None,
+        answer => outcome_of(answer, |answer| match answer {
+            Answer::Heartbeat(outcome) => Some(outcome),
+            _ => None,
+        })
+        .err()
+        .unwrap_or_default(),
+    };
+    HeartbeatResponse {
+        error_code: error_code.code(),
+        ..HeartbeatResponse::default()
+    }
+}

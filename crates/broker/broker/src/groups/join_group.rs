@@ -1,0 +1,127 @@
+//! JoinGroup: a member wants in, or to take part in the next generation.
+
+use std::sync::Arc;
+
+use codec::Text;
+use environment::Reply;
+use group_core::{Answer, Join, JoinProtocol, Joined};
+use protocol::ErrorCode;
+use protocol::messages::join_group::{
+    JoinGroupRequest, JoinGroupResponse, JoinGroupResponseMember,
+};
+use replicas::runtime::context::Context;
+
+use super::convert::{detached, instance, instance_text, release_buffer, shared};
+use crate::api::access::{Operation, Resource};
+use crate::api::error_map;
+use crate::api::request::Request;
+use crate::broker::Broker;
+use crate::coordinator::Unavailable;
+
+/// From here on a request says how long its member needs to rejoin.
+const REBALANCE_TIMEOUT_VERSION: i16 = 1;
+/// From here on a new member gets its id first (KIP-394).
+const KNOWN_MEMBER_ID_VERSION: i16 = 4;
+/// From here on no protocol can be said.
+const NULLABLE_PROTOCOL_VERSION: i16 = 7;
+/// From here on a leader may be asked not to assign (KIP-814).
+const SKIP_ASSIGNMENT_VERSION: i16 = 9;
+
+pub(crate) fn join_group(
+    broker: &Broker,
+    cx: &mut Context<'_>,
+    request: &Request<'_>,
+    body: JoinGroupRequest,
+) -> Reply {
+    let version = request.version();
+    if let Err(error) = request.check(broker, Operation::Read, Resource::group(&body.group_id)) {
+        return request.reply(&failed(version, Text::EMPTY, error));
+    }
+    let protocols = body.protocols.iter().map(|protocol| JoinProtocol {
+        name: shared(&protocol.name),
+        metadata: detached(&protocol.metadata),
+    });
+    let has_rebalance_timeout = version >= REBALANCE_TIMEOUT_VERSION;
+    let join = Join {
+        group: (&*body.group_id).into(),
+        member: (&*body.member_id).into(),
+        instance: instance(body.group_instance_id.as_ref()),
+        client_id: request
+            .client_id
+            .as_ref()
+            .map_or_else(|| Arc::from(""), shared),
+        // As Java writes an address.
+        client_host: format!("/{}", request.from.host).into(),
+        session_timeout_ms: body.session_timeout_ms,
+        rebalance_timeout_ms: if has_rebalance_timeout {
+            body.rebalance_timeout_ms
+        } else {
+            body.session_timeout_ms
+        },
+        protocol_type: shared(&body.protocol_type),
+        protocols: protocols.collect(),
+        requires_known_member_id: version >= KNOWN_MEMBER_ID_VERSION,
+        supports_skipping_assignment: version >= SKIP_ASSIGNMENT_VERSION,
+        random: broker.shared.random_id(),
+    };
+    let member = body.member_id.detached();
+    release_buffer(broker.coordinators.groups.ask(
+        cx,
+        request.to,
+        &body.group_id,
+        |groups, ticket, step| groups.join(ticket, join, step),
+        move |answer| response(version, member, answer),
+    ))
+}
+
+fn response(version: i16, asked: Text, answer: Result<Answer, Unavailable>) -> JoinGroupResponse {
+    match answer {
+        Ok(Answer::Join(Ok(joined))) => joined_response(version, joined),
+        Ok(Answer::Join(Err(refused))) => {
+            let code = error_map::group_error(refused.error);
+            failed(version, Text::from(refused.member.as_str()), code)
+        }
+        Ok(_) => failed(version, asked, ErrorCode::UnknownServerError),
+        Err(error) => failed(version, asked, error_map::unavailable(error)),
+    }
+}
+
+fn failed(version: i16, member_id: Text, error: ErrorCode) -> JoinGroupResponse {
+    JoinGroupResponse {
+        error_code: error.code(),
+        protocol_name: nullable_name(version, None),
+        member_id,
+        ..JoinGroupResponse::default()
+    }
+}
+
+/// Before there was null, no protocol was an empty one.
+fn nullable_name(version: i16, name: Option<Text>) -> Option<Text> {
+    if version < NULLABLE_PROTOCOL_VERSION {
+        Some(name.unwrap_or_default())
+    } else {
+        name
+    }
+}
+
+fn joined_response(version: i16, joined: Joined) -> JoinGroupResponse {
+    let protocol_name = joined.protocol.as_deref().map(Text::from);
+    let members = joined
+        .members
+        .into_iter()
+        .map(|member| JoinGroupResponseMember {
+            member_id: Text::from(member.member.as_str()),
+            group_instance_id: instance_text(member.instance.as_ref()),
+            metadata: member.metadata,
+        });
+    JoinGroupResponse {
+        generation_id: joined.generation.0,
+        protocol_type: joined.protocol_type.as_deref().map(Text::from),
+        protocol_name: nullable_name(version, protocol_name),
+        leader: Text::from(joined.leader.as_str()),
+        skip_assignment: joined.skip_assignment,
+        member_id: Text::from(joined.member.as_str()),
+        members: members.collect(),
+        ..JoinGroupResponse::default()
+    }
+}

@@ -1,0 +1,93 @@
+//! LeaveGroup: members leave, or are removed by an administrator (KIP-345).
+
+use codec::Text;
+use environment::Reply;
+use group_core::{Answer, Leave, LeaveOutcome, LeavingMember};
+use protocol::ErrorCode;
+use protocol::messages::leave_group::{LeaveGroupRequest, LeaveGroupResponse, MemberResponse};
+use replicas::runtime::context::Context;
+
+use super::convert::{instance, instance_text, outcome_of};
+use crate::api::access::{Operation, Resource};
+use crate::api::error_map;
+use crate::api::request::Request;
+use crate::broker::Broker;
+use crate::coordinator::Unavailable;
+
+/// From here on a request names many members, and each has its own outcome.
+const BATCHED_VERSION: i16 = 3;
+
+pub(crate) fn leave_group(
+    broker: &Broker,
+    cx: &mut Context<'_>,
+    request: &Request<'_>,
+    body: LeaveGroupRequest,
+) -> Reply {
+    let version = request.version();
+    if let Err(error) = request.check(broker, Operation::Read, Resource::group(&body.group_id)) {
+        return request.reply(&LeaveGroupResponse {
+            error_code: error.code(),
+            ..LeaveGroupResponse::default()
+        });
+    }
+    let members = if version < BATCHED_VERSION {
+        vec![LeavingMember {
+            member: (&*body.member_id).into(),
+            instance: None,
+        }]
+    } else {
+        let members = body.members.iter().map(|member| LeavingMember {
+            member: (&*member.member_id).into(),
+            instance: instance(member.group_instance_id.as_ref()),
+        });
+        members.collect()
+    };
+    let leave = Leave {
+        group: (&*body.group_id).into(),
+        members,
+    };
+    broker.coordinators.groups.ask(
+        cx,
+        request.to,
+        &body.group_id,
+        |groups, ticket, step| groups.leave(ticket, &leave, step),
+        move |answer| response(version, answer),
+    )
+}
+
+fn response(version: i16, answer: Result<Answer, Unavailable>) -> LeaveGroupResponse {
+    let outcome = outcome_of(answer, |answer| match answer {
+        Answer::Leave(outcome) => Some(outcome),
+        _ => None,
+    });
+    let code = |outcome: &LeaveOutcome| {
+        outcome
+            .error
+            .map_or(ErrorCode::None, error_map::group_error)
+            .code()
+    };
+    match outcome {
+        Ok(outcomes) if version < BATCHED_VERSION => {
+            let error_code = outcomes.first().map_or(0, code);
+            LeaveGroupResponse {
+                error_code,
+                ..LeaveGroupResponse::default()
+            }
+        }
+        Ok(outcomes) => {
+            let members = outcomes.iter().map(|outcome| MemberResponse {
+                member_id: Text::from(outcome.member.as_str()),
+                group_instance_id: instance_text(outcome.instance.as_ref()),
+                error_code: code(outcome),
+            });
+            LeaveGroupResponse {
+                members: members.collect(),
+                ..LeaveGroupResponse::default()
+            }
+        }
+        Err(error) => LeaveGroupResponse {
+            error_code: error.code(),
+            ..LeaveGroupResponse::default()
+        },
+    }
+}

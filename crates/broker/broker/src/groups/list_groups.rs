@@ -1,0 +1,58 @@
+//! ListGroups: the groups that are coordinated here, by state and type.
+
+use codec::Text;
+use environment::Reply;
+use protocol::messages::list_groups::{ListGroupsRequest, ListGroupsResponse, ListedGroup};
+use replicas::runtime::context::Context;
+
+use crate::api::access::{Operation, Resource};
+use crate::api::error_map;
+use crate::api::request::Request;
+use crate::broker::Broker;
+
+/// The one type of groups there is.
+const CLASSIC: &str = "classic";
+
+pub(crate) fn list_groups(
+    broker: &Broker,
+    _: &mut Context<'_>,
+    request: &Request<'_>,
+    body: ListGroupsRequest,
+) -> Reply {
+    let passes = |filter: &[Text], value: &str| {
+        filter.is_empty()
+            || filter
+                .iter()
+                .any(|wanted| wanted.trim().eq_ignore_ascii_case(value))
+    };
+    let image = broker.shared.image.load();
+    let access = request.access(&image);
+    let sees_all = access.may(Operation::Describe, Resource::CLUSTER);
+    let sees = |group: &str| sees_all || access.may(Operation::Describe, Resource::group(group));
+    let mut listed = Vec::new();
+    let seen = broker.coordinators.groups.see_all(|groups| {
+        let groups = groups.list();
+        let wanted = groups.filter(|group| {
+            passes(&body.states_filter, group.state.name())
+                && passes(&body.types_filter, CLASSIC)
+                && sees(group.group.as_str())
+        });
+        listed.extend(wanted.map(|group| ListedGroup {
+            group_id: Text::from(group.group.as_str()),
+            protocol_type: Text::from(&*group.protocol_type),
+            group_state: Text::from(group.state.name()),
+            group_type: Text::from(CLASSIC),
+        }));
+    });
+    let response = match seen {
+        Ok(()) => ListGroupsResponse {
+            groups: listed,
+            ..ListGroupsResponse::default()
+        },
+        Err(error) => ListGroupsResponse {
+            error_code: error_map::unavailable(error).code(),
+            ..ListGroupsResponse::default()
+        },
+    };
+    request.reply(&response)
+}

@@ -1,0 +1,182 @@
+//! OffsetCommit: how far a group has read. Partitions that do not exist are refused one by one.
+
+use std::sync::Arc;
+
+use environment::Reply;
+use group_core::{Answer, Commit, Generation, OffsetToCommit, PartitionOutcome};
+use metadata::Topic;
+use protocol::ErrorCode;
+use protocol::messages::offset_commit::{
+    OffsetCommitRequest, OffsetCommitRequestTopic, OffsetCommitResponse,
+    OffsetCommitResponsePartition, OffsetCommitResponseTopic,
+};
+use replicas::runtime::context::Context;
+use types::{LeaderEpoch, Offset, PartitionIndex};
+
+use super::convert::{instance, outcome_of};
+use crate::api::access::{Operation, Resource, Topics};
+use crate::api::error_map;
+use crate::api::request::Request;
+use crate::broker::Broker;
+use crate::coordinator::Unavailable;
+
+/// From here on a group that does not exist has another error than an old generation.
+const NOT_FOUND_VERSION: i16 = 9;
+/// From here on topics are named by their ids.
+const TOPIC_ID_VERSION: i16 = 10;
+
+pub(crate) fn offset_commit(
+    broker: &Broker,
+    cx: &mut Context<'_>,
+    request: &Request<'_>,
+    body: OffsetCommitRequest,
+) -> Reply {
+    let version = request.version();
+    let mut response = places(&body);
+    if let Err(error) = request.check(broker, Operation::Read, Resource::group(&body.group_id)) {
+        for place in response.topics.iter_mut().flat_map(|it| &mut it.partitions) {
+            place.error_code = error.code();
+        }
+        return request.reply(&response);
+    }
+    let mut offsets = Vec::new();
+    // Of each offset, its place in the response.
+    let mut asked = Vec::new();
+    let image = broker.shared.image.load();
+    for (at, topic) in body.topics.iter().enumerate() {
+        let known = known_topic(request.topics(&image), version, topic);
+        for (partition_at, partition) in topic.partitions.iter().enumerate() {
+            let index = PartitionIndex(partition.partition_index);
+            let found = known.and_then(|known| {
+                let exists = known.partition(index).is_some();
+                exists
+                    .then_some(known)
+                    .ok_or(ErrorCode::UnknownTopicOrPartition)
+            });
+            match found {
+                Ok(known) => {
+                    asked.push((at, partition_at));
+                    offsets.push(offset_to_commit(
+                        (known, index),
+                        partition.committed_offset,
+                        partition.committed_leader_epoch,
+                        partition.committed_metadata.as_deref(),
+                    ));
+                }
+                Err(error) => put(&mut response, (at, partition_at), error),
+            }
+        }
+    }
+    if offsets.is_empty() {
+        return request.reply(&response);
+    }
+    let commit = Commit {
+        group: (&*body.group_id).into(),
+        member: (&*body.member_id).into(),
+        instance: instance(body.group_instance_id.as_ref()),
+        generation: Generation(body.generation_id_or_member_epoch),
+        retention_ms: (body.retention_time_ms >= 0).then_some(body.retention_time_ms),
+        offsets,
+    };
+    broker.coordinators.groups.ask(
+        cx,
+        request.to,
+        &body.group_id,
+        |groups, ticket, step| groups.commit(ticket, commit, step),
+        move |answer| completed(version, response, &asked, answer),
+    )
+}
+
+/// An offset as a request names it, within a transaction or without one.
+pub(crate) fn offset_to_commit(
+    (topic, partition): (&Topic, PartitionIndex),
+    offset: i64,
+    leader_epoch: i32,
+    metadata: Option<&str>,
+) -> OffsetToCommit {
+    OffsetToCommit {
+        topic: topic.name.clone(),
+        topic_id: topic.id,
+        partition,
+        offset: Offset(offset),
+        leader_epoch: LeaderEpoch(leader_epoch.max(-1)),
+        metadata: Arc::from(metadata.unwrap_or_default()),
+    }
+}
+
+/// The topic that a request means.
+fn known_topic<'a>(
+    topics: Topics<'a>,
+    version: i16,
+    asked: &OffsetCommitRequestTopic,
+) -> Result<&'a Topic, ErrorCode> {
+    let known = match version {
+        TOPIC_ID_VERSION.. => topics.by_id(asked.topic_id, Operation::Read),
+        _ => topics.by_name(&asked.name, Operation::Read),
+    };
+    known.map(|topic| &**topic)
+}
+
+/// A response with a place for every partition of the request.
+fn places(body: &OffsetCommitRequest) -> OffsetCommitResponse {
+    let topics = body.topics.iter().map(|topic| OffsetCommitResponseTopic {
+        // The response may outlive the request by long.
+        name: topic.name.detached(),
+        topic_id: topic.topic_id,
+        partitions: topic
+            .partitions
+            .iter()
+            .map(|partition| OffsetCommitResponsePartition {
+                partition_index: partition.partition_index,
+                ..OffsetCommitResponsePartition::default()
+            })
+            .collect(),
+    });
+    OffsetCommitResponse {
+        topics: topics.collect(),
+        ..OffsetCommitResponse::default()
+    }
+}
+
+fn put(response: &mut OffsetCommitResponse, (topic, partition): (usize, usize), error: ErrorCode) {
+    let topic = response.topics.get_mut(topic);
+    if let Some(place) = topic.and_then(|topic| topic.partitions.get_mut(partition)) {
+        place.error_code = error.code();
+    }
+}
+
+fn completed(
+    version: i16,
+    mut response: OffsetCommitResponse,
+    asked: &[(usize, usize)],
+    answer: Result<Answer, Unavailable>,
+) -> OffsetCommitResponse {
+    let outcome = outcome_of(answer, |answer| match answer {
+        Answer::Commit(outcome) => Some(outcome),
+        _ => None,
+    });
+    let code = |outcome: &PartitionOutcome| {
+        outcome
+            .error
+            .map_or(ErrorCode::None, error_map::group_error)
+    };
+    match outcome {
+        Ok(outcomes) => {
+            for (place, outcome) in asked.iter().zip(&outcomes) {
+                put(&mut response, *place, code(outcome));
+            }
+        }
+        Err(error) => {
+            let is_old = error == ErrorCode::GroupIdNotFound && version < NOT_FOUND_VERSION;
+            let error = if is_old {
+                ErrorCode::IllegalGeneration
+            } else {
+                error
+            };
+            for place in asked {
+                put(&mut response, *place, error);
+            }
+        }
+    }
+    response
+}

@@ -1,0 +1,157 @@
+//! OffsetDelete: an administrator removes offsets of topics that the group does not subscribe to (KIP-496).
+
+use std::collections::BTreeMap;
+
+use authorizer_core::Change;
+use codec::Text;
+use environment::Reply;
+use group_core::{Answer, DeleteOffsets, PartitionOutcome};
+use protocol::ErrorCode;
+use protocol::messages::offset_delete::{
+    OffsetDeleteRequest, OffsetDeleteResponse, OffsetDeleteResponsePartition,
+    OffsetDeleteResponseTopic,
+};
+use replicas::runtime::context::Context;
+use types::{PartitionIndex, TopicName};
+
+use super::convert::outcome_of;
+use super::deletion_audit::DeletionAudit;
+use crate::api::access::{Operation, Resource};
+use crate::api::error_map;
+use crate::api::request::Request;
+use crate::broker::Broker;
+
+pub(crate) fn offset_delete(
+    broker: &Broker,
+    cx: &mut Context<'_>,
+    request: &Request<'_>,
+    body: OffsetDeleteRequest,
+) -> Reply {
+    if let Err(error) = request.check(broker, Operation::Delete, Resource::group(&body.group_id)) {
+        return request.reply(&OffsetDeleteResponse {
+            error_code: error.code(),
+            ..OffsetDeleteResponse::default()
+        });
+    }
+    let image = broker.shared.image.load();
+    let mut refused = Vec::new();
+    let mut deleted: Vec<(TopicName, Vec<PartitionIndex>)> = Vec::new();
+    for topic in &body.topics {
+        let topics = request.topics(&image);
+        let known = topics.by_name(&topic.name, Operation::Read);
+        let mut wanted = Vec::new();
+        let mut unknown = Vec::new();
+        for partition in &topic.partitions {
+            let index = PartitionIndex(partition.partition_index);
+            match known.map(|known| known.partition(index)) {
+                Ok(Some(_)) => wanted.push(index),
+                Ok(None) => unknown.push(result(index, ErrorCode::UnknownTopicOrPartition)),
+                Err(error) => unknown.push(result(index, error)),
+            }
+        }
+        if !unknown.is_empty() {
+            refused.push(OffsetDeleteResponseTopic {
+                name: topic.name.detached(),
+                partitions: unknown,
+            });
+        }
+        if let Some(known) = known.ok().filter(|_| !wanted.is_empty()) {
+            deleted.push((known.name.clone(), wanted));
+        }
+    }
+    let delete = DeleteOffsets {
+        group: (&*body.group_id).into(),
+        topics: deleted,
+    };
+    let (requested, audit) = (delete.clone(), DeletionAudit::new(request));
+    let started = audit.clone();
+    broker.coordinators.groups.ask(
+        cx,
+        request.to,
+        &body.group_id,
+        |groups, ticket, step| {
+            started.start();
+            groups.delete_offsets(ticket, &delete, step);
+        },
+        move |answer| {
+            let outcome = outcome_of(answer, |answer| match answer {
+                Answer::DeleteOffsets(outcome) => Some(outcome),
+                _ => None,
+            });
+            record(&audit, &requested, &outcome);
+            response(refused, outcome)
+        },
+    )
+}
+
+fn record(
+    audit: &DeletionAudit,
+    requested: &DeleteOffsets,
+    outcome: &Result<Vec<PartitionOutcome>, ErrorCode>,
+) {
+    let change = |topic: &TopicName, partition: PartitionIndex| {
+        Change::of("delete_offset", Resource::group(requested.group.as_str()))
+            .with("topic", topic)
+            .with("partition", partition.0)
+    };
+    match outcome {
+        Ok(outcomes) => {
+            let deleted = outcomes.iter().filter(|it| it.error.is_none());
+            audit.finish(
+                ErrorCode::None,
+                deleted.map(|it| change(&it.topic, it.partition)),
+            );
+        }
+        Err(error) => {
+            let changes = requested.topics.iter().flat_map(|(topic, partitions)| {
+                partitions.iter().map(|partition| change(topic, *partition))
+            });
+            audit.finish(*error, changes);
+        }
+    }
+}
+
+fn result(partition: PartitionIndex, error: ErrorCode) -> OffsetDeleteResponsePartition {
+    OffsetDeleteResponsePartition {
+        partition_index: partition.0,
+        error_code: error.code(),
+    }
+}
+
+fn response(
+    refused: Vec<OffsetDeleteResponseTopic>,
+    outcome: Result<Vec<PartitionOutcome>, ErrorCode>,
+) -> OffsetDeleteResponse {
+    let outcomes = match outcome {
+        Ok(outcomes) => outcomes,
+        Err(error) => {
+            return OffsetDeleteResponse {
+                error_code: error.code(),
+                ..OffsetDeleteResponse::default()
+            };
+        }
+    };
+    let mut topics: BTreeMap<Text, Vec<OffsetDeleteResponsePartition>> = BTreeMap::new();
+    for topic in refused {
+        topics
+            .entry(topic.name)
+            .or_default()
+            .extend(topic.partitions);
+    }
+    for outcome in outcomes {
+        let error = outcome
+            .error
+            .map_or(ErrorCode::None, error_map::group_error);
+        let topic = topics
+            .entry(Text::from(outcome.topic.as_str()))
+            .or_default();
+        topic.push(result(outcome.partition, error));
+    }
+    let topics = topics
+        .into_iter()
+        .map(|(name, partitions)| OffsetDeleteResponseTopic { name, partitions });
+    OffsetDeleteResponse {
+        topics: topics.collect(),
+        ..OffsetDeleteResponse::default()
+    }
+}

@@ -1,0 +1,301 @@
+//! OffsetFetch: how far groups have read. Since version 8 a request asks for many groups, and is answered when all are.
+
+use std::sync::Arc;
+
+use codec::Text;
+use environment::Reply;
+use group_core::{Answer, FetchOffsets, FetchedOffset, FetchedTopic, TopicToFetch};
+use metadata::Image;
+use protocol::ErrorCode;
+use protocol::messages::offset_fetch::{
+    OffsetFetchRequest, OffsetFetchRequestGroup, OffsetFetchRequestTopics, OffsetFetchResponse,
+    OffsetFetchResponseGroup, OffsetFetchResponsePartition, OffsetFetchResponsePartitions,
+    OffsetFetchResponseTopic, OffsetFetchResponseTopics,
+};
+use replicas::runtime::context::Context;
+use types::{PartitionIndex, TopicId, TopicName, Uuid};
+
+use super::convert::{Parts, outcome_of};
+use crate::api::access::{Access, Operation, Resource, authorizer, own_topic};
+use crate::api::request::Request;
+use crate::broker::Broker;
+
+/// From here on a group's error has a place of its own.
+const TOP_LEVEL_ERROR_VERSION: i16 = 2;
+/// From here on a request asks for many groups.
+const BATCHED_VERSION: i16 = 8;
+/// From here on topics are named by their ids.
+const TOPIC_ID_VERSION: i16 = 10;
+
+pub(crate) fn offset_fetch(
+    broker: &Broker,
+    cx: &mut Context<'_>,
+    request: &Request<'_>,
+    body: OffsetFetchRequest,
+) -> Reply {
+    let version = request.version();
+    let require_stable = body.require_stable;
+    let groups = if version < BATCHED_VERSION {
+        vec![only_group(body)]
+    } else {
+        body.groups
+    };
+    if groups.is_empty() {
+        return request.reply(&OffsetFetchResponse::default());
+    }
+    let parts = Parts::new(vec![OffsetFetchResponseGroup::default(); groups.len()]);
+    let mut reply = Reply::Later;
+    for (place, asked) in groups.iter().enumerate() {
+        reply = fetch_group(
+            broker,
+            cx,
+            request,
+            asked,
+            require_stable,
+            (place, parts.clone()),
+        );
+    }
+    reply
+}
+
+fn fetch_group(
+    broker: &Broker,
+    cx: &mut Context<'_>,
+    request: &Request<'_>,
+    asked: &OffsetFetchRequestGroup,
+    require_stable: bool,
+    (place, parts): (usize, Arc<Parts<OffsetFetchResponseGroup>>),
+) -> Reply {
+    let version = request.version();
+    let group_id = asked.group_id.detached();
+    let requested: Vec<OffsetFetchRequestTopics> = if version < TOP_LEVEL_ERROR_VERSION {
+        asked.topics.clone().unwrap_or_default()
+    } else {
+        Vec::new()
+    };
+    let group = Resource::group(&asked.group_id);
+    if let Err(error) = request.check(broker, Operation::Describe, group) {
+        let group = failed_group(group_id, &requested, error);
+        let groups = parts.complete(place, |part| *part = group);
+        return groups.map_or(Reply::Later, |groups| {
+            request.reply(&fetched_response(version, groups))
+        });
+    }
+    let image = broker.shared.image.load_full();
+    let access = request.access(&image);
+    let mut refused = Vec::new();
+    let topics = asked.topics.as_ref().map(|topics| {
+        let known = topics.iter().filter_map(|topic| {
+            let found = topic_to_fetch(access, version, topic);
+            let found = found.map_err(|error| refused.push(refused_topic(topic, error)));
+            found.ok()
+        });
+        known.collect()
+    });
+    let asks_for_all = asked.topics.is_none();
+    let (requester, config) = (request.requester.clone(), broker.shared.config.clone());
+    let fetch = FetchOffsets {
+        group: (&*asked.group_id).into(),
+        topics,
+        require_stable,
+    };
+    let respond = move |answer| {
+        let outcome = outcome_of(answer, |answer| match answer {
+            Answer::Fetch(outcome) => Some(outcome),
+            _ => None,
+        });
+        let group = match outcome {
+            Ok(mut fetched) => {
+                if asks_for_all {
+                    let access = Access::new(authorizer(&config), &requester, &image);
+                    fetched.retain(|it| may_describe(access, &it.topic));
+                }
+                found_group(&image, version, group_id, fetched, refused)
+            }
+            Err(error) => failed_group(group_id, &requested, error),
+        };
+        let groups = parts.complete(place, |part| *part = group)?;
+        Some(fetched_response(version, groups))
+    };
+    broker.coordinators.groups.ask_part(
+        cx,
+        request.to,
+        &asked.group_id,
+        |groups, ticket, step| groups.fetch_offsets(ticket, fetch, step),
+        respond,
+    )
+}
+
+/// A request of the older form in the newer one.
+fn only_group(body: OffsetFetchRequest) -> OffsetFetchRequestGroup {
+    let topics = body.topics.map(|topics| {
+        let topics = topics.into_iter().map(|topic| OffsetFetchRequestTopics {
+            name: topic.name,
+            partition_indexes: topic.partition_indexes,
+            ..OffsetFetchRequestTopics::default()
+        });
+        topics.collect()
+    });
+    OffsetFetchRequestGroup {
+        group_id: body.group_id,
+        topics,
+        ..OffsetFetchRequestGroup::default()
+    }
+}
+
+/// Who asks for all offsets gets those that it may see.
+fn may_describe(access: Access<'_>, topic: &TopicName) -> bool {
+    access.may(Operation::Describe, Resource::topic(topic.as_str()))
+}
+
+fn topic_to_fetch(
+    access: Access<'_>,
+    version: i16,
+    asked: &OffsetFetchRequestTopics,
+) -> Result<TopicToFetch, ErrorCode> {
+    let (topic, topic_id): (TopicName, TopicId) = if version >= TOPIC_ID_VERSION {
+        let known = access.topics().by_id(asked.topic_id, Operation::Describe)?;
+        (known.name.clone(), known.id)
+    } else {
+        access.check(Operation::Describe, Resource::topic(&asked.name))?;
+        // A group may have offsets in a topic that is gone.
+        (TopicName::trusted(&asked.name), Uuid::ZERO)
+    };
+    let partitions = asked
+        .partition_indexes
+        .iter()
+        .map(|index| PartitionIndex(*index))
+        .collect();
+    Ok(TopicToFetch {
+        topic,
+        topic_id,
+        partitions,
+    })
+}
+
+/// The answer for a topic whose id means nothing, or that the client may not see.
+fn refused_topic(asked: &OffsetFetchRequestTopics, error: ErrorCode) -> OffsetFetchResponseTopics {
+    let partitions = asked
+        .partition_indexes
+        .iter()
+        .map(|&index| nothing(index, error));
+    OffsetFetchResponseTopics {
+        // The response may outlive the request by long.
+        name: asked.name.detached(),
+        topic_id: asked.topic_id,
+        partitions: partitions.collect(),
+    }
+}
+
+fn nothing(partition_index: i32, error: ErrorCode) -> OffsetFetchResponsePartitions {
+    OffsetFetchResponsePartitions {
+        partition_index,
+        committed_offset: -1,
+        committed_leader_epoch: -1,
+        metadata: Some(Text::EMPTY),
+        error_code: error.code(),
+    }
+}
+
+fn found_group(
+    image: &Image,
+    version: i16,
+    group_id: Text,
+    fetched: Vec<FetchedTopic>,
+    refused: Vec<OffsetFetchResponseTopics>,
+) -> OffsetFetchResponseGroup {
+    let mut topics = refused;
+    for FetchedTopic { topic, partitions } in fetched {
+        let known = own_topic(image, topic.as_str());
+        let topic_id = known.map(|topic| topic.id).unwrap_or_default();
+        if version >= TOPIC_ID_VERSION && topic_id.is_zero() {
+            // A topic that is gone has no name in this version.
+            continue;
+        }
+        topics.push(OffsetFetchResponseTopics {
+            name: Text::from(topic.as_str()),
+            topic_id,
+            partitions: partitions.into_iter().map(found_partition).collect(),
+        });
+    }
+    OffsetFetchResponseGroup {
+        group_id,
+        topics,
+        ..OffsetFetchResponseGroup::default()
+    }
+}
+
+fn found_partition(
+    FetchedOffset {
+        partition,
+        value,
+        is_unstable,
+    }: FetchedOffset,
+) -> OffsetFetchResponsePartitions {
+    if is_unstable {
+        return nothing(partition.0, ErrorCode::UnstableOffsetCommit);
+    }
+    let Some(offset) = value else {
+        return nothing(partition.0, ErrorCode::None);
+    };
+    OffsetFetchResponsePartitions {
+        partition_index: partition.0,
+        committed_offset: offset.offset.0,
+        committed_leader_epoch: offset.leader_epoch.0,
+        metadata: Some(Text::from(&*offset.metadata)),
+        error_code: ErrorCode::None.code(),
+    }
+}
+
+fn failed_group(
+    group_id: Text,
+    requested: &[OffsetFetchRequestTopics],
+    error: ErrorCode,
+) -> OffsetFetchResponseGroup {
+    let topics = requested.iter().map(|topic| OffsetFetchResponseTopics {
+        name: topic.name.clone(),
+        topic_id: topic.topic_id,
+        partitions: topic
+            .partition_indexes
+            .iter()
+            .map(|&index| nothing(index, error))
+            .collect(),
+    });
+    OffsetFetchResponseGroup {
+        group_id,
+        topics: topics.collect(),
+        error_code: error.code(),
+    }
+}
+
+fn fetched_response(version: i16, groups: Vec<OffsetFetchResponseGroup>) -> OffsetFetchResponse {
+    if version >= BATCHED_VERSION {
+        return OffsetFetchResponse {
+            groups,
+            ..OffsetFetchResponse::default()
+        };
+    }
+    let group = groups.into_iter().next().unwrap_or_default();
+    let topics = group
+        .topics
+        .into_iter()
+        .map(|topic| OffsetFetchResponseTopic {
+            name: topic.name,
+            partitions: topic.partitions.into_iter().map(older_partition).collect(),
+        });
+    OffsetFetchResponse {
+        topics: topics.collect(),
+        error_code: group.error_code,
+        ..OffsetFetchResponse::default()
+    }
+}
+
+fn older_partition(partition: OffsetFetchResponsePartitions) -> OffsetFetchResponsePartition {
+    OffsetFetchResponsePartition {
+        partition_index: partition.partition_index,
+        committed_offset: partition.committed_offset,
+        committed_leader_epoch: partition.committed_leader_epoch,
+        metadata: partition.metadata,
+        error_code: partition.error_code,
+    }
+}

@@ -1,0 +1,74 @@
+//! SyncGroup: a member asks for its part of the generation; the leader brings everybody's.
+
+use codec::Text;
+use environment::Reply;
+use group_core::{Answer, Generation, Sync};
+use protocol::ErrorCode;
+use protocol::messages::sync_group::{SyncGroupRequest, SyncGroupResponse};
+use replicas::runtime::context::Context;
+
+use super::convert::{detached, instance, outcome_of, release_buffer, shared};
+use crate::api::access::{Operation, Resource};
+use crate::api::request::Request;
+use crate::broker::Broker;
+use crate::coordinator::Unavailable;
+
+/// From here on a request must say what it takes the group's protocol for (KIP-559).
+const PROTOCOL_VERSION: i16 = 5;
+
+pub(crate) fn sync_group(
+    broker: &Broker,
+    cx: &mut Context<'_>,
+    request: &Request<'_>,
+    body: SyncGroupRequest,
+) -> Reply {
+    let says_protocol = body.protocol_type.is_some() && body.protocol_name.is_some();
+    if request.version() >= PROTOCOL_VERSION && !says_protocol {
+        return request.reply(&failed(ErrorCode::InconsistentGroupProtocol));
+    }
+    if let Err(error) = request.check(broker, Operation::Read, Resource::group(&body.group_id)) {
+        return request.reply(&failed(error));
+    }
+    let assignments = body.assignments.iter();
+    let assignments =
+        assignments.map(|given| ((&*given.member_id).into(), detached(&given.assignment)));
+    let sync = Sync {
+        group: (&*body.group_id).into(),
+        member: (&*body.member_id).into(),
+        instance: instance(body.group_instance_id.as_ref()),
+        generation: Generation(body.generation_id),
+        protocol_type: body.protocol_type.as_ref().map(shared),
+        protocol: body.protocol_name.as_ref().map(shared),
+        assignments: assignments.collect(),
+    };
+    release_buffer(broker.coordinators.groups.ask(
+        cx,
+        request.to,
+        &body.group_id,
+        |groups, ticket, step| groups.sync(ticket, sync, step),
+        response,
+    ))
+}
+
+fn response(answer: Result<Answer, Unavailable>) -> SyncGroupResponse {
+    let outcome = outcome_of(answer, |answer| match answer {
+        Answer::Sync(outcome) => Some(outcome),
+        _ => None,
+    });
+    match outcome {
+        Ok(synced) => SyncGroupResponse {
+            protocol_type: synced.protocol_type.as_deref().map(Text::from),
+            protocol_name: synced.protocol.as_deref().map(Text::from),
+            assignment: synced.assignment,
+            ..SyncGroupResponse::default()
+        },
+        Err(error) => failed(error),
+    }
+}
+
+fn failed(error: ErrorCode) -> SyncGroupResponse {
+    SyncGroupResponse {
+        error_code: error.code(),
+        ..SyncGroupResponse::default()
+    }
+}

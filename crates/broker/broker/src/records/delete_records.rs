@@ -1,0 +1,203 @@
+//! DeleteRecords: raises the log start (KIP-107), and answers when no in-sync replica has records below: the broker that leads next has
+//! none either.
+
+use std::sync::{Arc, Weak};
+use std::time::Duration;
+
+use authorizer_core::Change;
+use environment::{Output, Reply};
+use metadata::internal_topics::WRITTEN_BY_BROKERS;
+use protocol::ErrorCode;
+use protocol::messages::delete_records::{
+    DeleteRecordsPartition, DeleteRecordsPartitionResult, DeleteRecordsRequest,
+    DeleteRecordsResponse, DeleteRecordsTopicResult,
+};
+use replica_core::{AckOutcome, AppendTerms, Consequences, Role};
+use replicas::partitions::{HostedPartition, PartitionState, ReadFailure};
+use replicas::runtime::context::Context;
+use replicas::runtime::deadlines::Due;
+use replicas::waiting::{Pending, PendingDelete, Slot, Waiter};
+use types::{Now, Offset, PartitionIndex, TopicId};
+
+use crate::api::access::{Operation, Resource};
+use crate::api::error_map;
+use crate::api::request::Request;
+use crate::broker::Broker;
+
+/// Stands for the high watermark.
+const TO_HIGH_WATERMARK: i64 = -1;
+
+pub(crate) fn delete_records(
+    broker: &Broker,
+    cx: &mut Context<'_>,
+    request: &Request<'_>,
+    body: DeleteRecordsRequest,
+) -> Reply {
+    let image = broker.shared.image.load();
+    let pending = Arc::new(Pending::new(
+        request.to,
+        &request.from.listener,
+        places(&body),
+    ));
+    let mut changes = Vec::new();
+    for (topic_at, topic) in body.topics.iter().enumerate() {
+        for (partition_at, asked) in topic.partitions.iter().enumerate() {
+            let index = PartitionIndex(asked.partition_index);
+            let topics = request.topics(&image);
+            let known = topics.with_partition(&topic.name, index, Operation::Delete);
+            let slot = Slot {
+                topic: topic_at,
+                partition: partition_at,
+            };
+            let result = match known {
+                Err(error) => Err(error),
+                Ok(_) if WRITTEN_BY_BROKERS.contains(&&*topic.name) => {
+                    Err(ErrorCode::InvalidTopicException)
+                }
+                Ok(known) => {
+                    let waiter = (&pending, slot);
+                    delete_in(broker, cx, known.id, asked, waiter, &mut changes)
+                }
+            };
+            let (low_watermark, waits) = result.unwrap_or((Offset::NONE, false));
+            let result = DeleteRecordsPartitionResult {
+                partition_index: asked.partition_index,
+                low_watermark: low_watermark.0,
+                error_code: result.err().unwrap_or(ErrorCode::None).code(),
+            };
+            pending.note(slot, result, waits);
+        }
+    }
+    request.origin().record_changes(changes);
+    match pending.filled() {
+        Some(response) => request.reply(&response),
+        None => {
+            let timeout = Duration::from_millis(u64::try_from(body.timeout_ms).unwrap_or(0));
+            let due = Due::Delete(Arc::downgrade(&pending));
+            let at = cx.now.instant + timeout;
+            broker.shared.deadlines.enter(at, due, cx.out);
+            Reply::Later
+        }
+    }
+}
+
+/// Returns the new log start offset and whether followers must catch up. Adds to `changes` if records were deleted.
+fn delete_in(
+    broker: &Broker,
+    cx: &mut Context<'_>,
+    topic: TopicId,
+    asked: &DeleteRecordsPartition,
+    (pending, slot): (&Arc<PendingDelete>, Slot),
+    changes: &mut Vec<Change>,
+) -> Result<(Offset, bool), ErrorCode> {
+    let index = PartitionIndex(asked.partition_index);
+    let hosted = broker
+        .replicas
+        .partitions
+        .get(topic, index)
+        .ok_or_else(|| broker.replicas.not_hosted(topic, index))?;
+    let settings = hosted.lock().settings.topic.clone();
+    if !settings.cleanup_policy.delete {
+        // Kafka's rule: a topic that is only compacted has no beginning that could be moved.
+        return Err(ErrorCode::PolicyViolation);
+    }
+    let started = hosted.change(cx.now, &mut cx.effects, |hosted| {
+        let old_start = hosted.replica.offsets().log_start;
+        let deleted = delete_below(hosted, cx.now, asked.offset);
+        let started = deleted.map(|below| {
+            let (terms, epoch) = (AppendTerms::Deleted, hosted.replica.leader_epoch());
+            let outcome = hosted.wait_unless_settled(terms, below, epoch, || {
+                // Under the partition's lock: as soon as that is let go, a follower's fetch may settle it.
+                pending.open(slot);
+                Waiter::Delete(pending.clone(), slot)
+            });
+            let waits = outcome == AckOutcome::Waiting;
+            (old_start, hosted.replica.offsets().log_start, waits)
+        });
+        (started, Consequences::default())
+    });
+    let (old_start, log_start, waits) =
+        started.map_err(|failure| error_map::read_failure(&failure))?;
+    if log_start > old_start {
+        let change = Change::of(
+            "delete_records",
+            Resource::topic(hosted.name.topic.as_str()),
+        );
+        changes.push(
+            change
+                .with("partition", index.0)
+                .with("before_offset", log_start.0),
+        );
+    }
+    Ok((log_start, waits))
+}
+
+/// Settles one partition of a deletion that waited.
+pub(crate) fn settle(
+    pending: &PendingDelete,
+    slot: Slot,
+    partition: &HostedPartition,
+    outcome: AckOutcome,
+    out: &mut Vec<Output>,
+) {
+    let (error, _) = error_map::ack_outcome(&partition.name, outcome);
+    let answer = pending.settle(slot, |result| mark_failed(result, error));
+    if let Some(response) = answer {
+        pending.to.send(&response, out);
+    }
+}
+
+/// Answers a deletion whose time is over: it is done here, and not at every replica.
+pub(crate) fn expire(pending: &Weak<PendingDelete>, out: &mut Vec<Output>) {
+    let Some(pending) = pending.upgrade() else {
+        return;
+    };
+    let answer = pending.expire(|result| mark_failed(result, ErrorCode::RequestTimedOut));
+    if let Some(response) = answer {
+        pending.to.send(&response, out);
+    }
+}
+
+fn mark_failed(result: &mut DeleteRecordsPartitionResult, error: ErrorCode) {
+    if !error.is_none() {
+        result.error_code = error.code();
+        result.low_watermark = Offset::NONE.0;
+    }
+}
+
+/// A response with a place for every partition of the request.
+fn places(body: &DeleteRecordsRequest) -> DeleteRecordsResponse {
+    let topics = body.topics.iter().map(|topic| DeleteRecordsTopicResult {
+        name: topic.name.clone(),
+        partitions: vec![DeleteRecordsPartitionResult::default(); topic.partitions.len()],
+    });
+    DeleteRecordsResponse {
+        topics: topics.collect(),
+        ..DeleteRecordsResponse::default()
+    }
+}
+
+/// Deletes here; says below which offset.
+fn delete_below(hosted: &mut PartitionState, now: Now, offset: i64) -> Result<Offset, ReadFailure> {
+    if !matches!(hosted.replica.role(), Role::Leader(_)) {
+        return Err(ReadFailure::NotLeader);
+    }
+    let offsets = hosted.replica.offsets();
+    let below = if offset == TO_HIGH_WATERMARK {
+        offsets.high_watermark
+    } else {
+        Offset(offset)
+    };
+    if below < Offset::ZERO || below > offsets.high_watermark {
+        let log_start = offsets.log_start;
+        return Err(ReadFailure::OutOfRange { log_start });
+    }
+    if below > offsets.log_start {
+        hosted
+            .log
+            .advance_log_start(below, now)
+            .map_err(ReadFailure::Log)?;
+        hosted.replica.on_log_start(below);
+    }
+    Ok(below)
+}

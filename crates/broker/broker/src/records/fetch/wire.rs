@@ -1,0 +1,156 @@
+//! From a request to a session and a reader, and the plain parts of an answer.
+
+use codec::Text;
+use protocol::messages::fetch::{
+    FetchPartition, FetchRequest, FetchResponse, FetchableTopicResponse,
+};
+use replica_core::FollowerFetch;
+use replicas::partitions::{Consumer, ReadRequest, Reader};
+use replicas::waiting::{FetchSession, ParkedFetch, SessionKey, SessionPartition, TopicRef};
+use types::{BrokerEpoch, BrokerId, LeaderEpoch, Offset, PartitionIndex, TopicName};
+
+use super::sessions::SessionError;
+use crate::api::access::{Operation, Resource};
+use crate::api::error_map;
+use crate::api::request::Request;
+use crate::broker::Broker;
+
+/// From here on requests name topics by their ids (KIP-516).
+pub(super) const TOPIC_ID_VERSION: i16 = 13;
+/// From here on a follower says which high watermark it knows (KIP-1166).
+const HIGH_WATERMARK_VERSION: i16 = 18;
+
+/// The fetching replica, if it is one.
+pub(super) fn replica(version: i16, body: &FetchRequest) -> Option<(BrokerId, BrokerEpoch)> {
+    let (id, epoch) = if version >= 15 {
+        (
+            body.replica_state.replica_id,
+            body.replica_state.replica_epoch,
+        )
+    } else {
+        (body.replica_id, -1)
+    };
+    (id >= 0).then_some((BrokerId(id), BrokerEpoch(epoch)))
+}
+
+/// Returns whether a broker fetches to repair its log. It reads like a consumer, but needs only
+/// `ClusterAction`, like a follower. It does not wait, so the permission cannot be revoked before
+/// the response.
+pub(super) fn is_repair(broker: &Broker, request: &Request<'_>, body: &FetchRequest) -> bool {
+    let ids = [body.replica_id, body.replica_state.replica_id];
+    ids.contains(&BrokerId::DEBUGGING.0)
+        && body.max_wait_ms == 0
+        && (request.access(&broker.shared.image.load()))
+            .may(Operation::ClusterAction, Resource::CLUSTER)
+}
+
+/// What is read of one partition, of which `left` bytes fit into the answer. The `first` one may give a batch that does not fit.
+pub(super) fn read_request(
+    fetch: &ParkedFetch,
+    asked: &SessionPartition,
+    left: u64,
+    first: bool,
+) -> ReadRequest {
+    let left = usize::try_from(left).unwrap_or(usize::MAX);
+    ReadRequest {
+        reader: reader(fetch, asked),
+        offset: asked.fetch_offset,
+        max_bytes: asked.max_bytes.min(left),
+        at_least_one: first,
+        current_leader_epoch: asked.current_leader_epoch,
+        last_fetched_epoch: asked.last_fetched_epoch,
+    }
+}
+
+fn reader(fetch: &ParkedFetch, asked: &SessionPartition) -> Reader {
+    match fetch.replica {
+        Some((broker, broker_epoch)) => Reader::Follower(FollowerFetch {
+            broker,
+            broker_epoch,
+            offset: asked.fetch_offset,
+            log_start: asked.log_start,
+        }),
+        None => Reader::Consumer(Consumer {
+            isolation: fetch.isolation,
+            from_follower: fetch.to.version >= 11,
+            is_repair: fetch.is_repair,
+        }),
+    }
+}
+
+/// Enters what a request adds, changes and forgets.
+pub(super) fn fill(session: &FetchSession, version: i16, body: &FetchRequest) {
+    let topic_ref = |name: &Text, id: types::Uuid| {
+        if version >= TOPIC_ID_VERSION {
+            TopicRef::Id(id)
+        } else {
+            TopicRef::Name(TopicName::trusted(name))
+        }
+    };
+    // Followers of earlier releases name a partition in both lists when they come back to it. Kafka forgets it then.
+    for topic in &body.forgotten_topics_data {
+        let named = topic_ref(&topic.topic, topic.topic_id);
+        for &partition in &topic.partitions {
+            session.forget(&SessionKey {
+                topic: named.clone(),
+                partition: PartitionIndex(partition),
+            });
+        }
+    }
+    for topic in &body.topics {
+        let named = topic_ref(&topic.topic, topic.topic_id);
+        for partition in &topic.partitions {
+            let key = SessionKey {
+                topic: named.clone(),
+                partition: PartitionIndex(partition.partition),
+            };
+            let epoch = |since: i16, value: i32| {
+                if version >= since {
+                    LeaderEpoch(value.max(-1))
+                } else {
+                    LeaderEpoch::NONE
+                }
+            };
+            let asked = SessionPartition {
+                fetch_offset: Offset(partition.fetch_offset),
+                max_bytes: usize::try_from(partition.partition_max_bytes).unwrap_or(0),
+                current_leader_epoch: epoch(9, partition.current_leader_epoch),
+                last_fetched_epoch: epoch(12, partition.last_fetched_epoch),
+                log_start: Offset(partition.log_start_offset),
+                last_sent: known_to_follower(version, partition),
+                watched: 0,
+            };
+            session.put(key, asked);
+        }
+    }
+}
+
+/// What a follower says that it knows already (KIP-1166): it gets an answer at once if something differs from that.
+fn known_to_follower(version: i16, partition: &FetchPartition) -> Option<(Offset, Offset)> {
+    const UNSAID: i64 = i64::MAX;
+    let says = version >= HIGH_WATERMARK_VERSION && partition.high_watermark != UNSAID;
+    says.then_some((
+        Offset(partition.high_watermark),
+        Offset(partition.log_start_offset),
+    ))
+}
+
+pub(super) fn topic_response(topic: &TopicRef) -> FetchableTopicResponse {
+    match topic {
+        TopicRef::Id(id) => FetchableTopicResponse {
+            topic_id: *id,
+            ..FetchableTopicResponse::default()
+        },
+        TopicRef::Name(name) => FetchableTopicResponse {
+            topic: Text::from(name.as_str()),
+            ..FetchableTopicResponse::default()
+        },
+    }
+}
+
+pub(super) fn session_failure(error: SessionError) -> FetchResponse {
+    FetchResponse {
+        error_code: error_map::session_error(error).code(),
+        ..FetchResponse::default()
+    }
+}

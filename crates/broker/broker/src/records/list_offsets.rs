@@ -1,0 +1,257 @@
+//! ListOffsets: where a log begins and ends, and where a time is.
+
+use std::collections::BTreeSet;
+
+use codec::Text;
+use environment::Reply;
+use partition_log::FoundTimestamp;
+use protocol::ErrorCode;
+use protocol::messages::list_offsets::{
+    ListOffsetsPartition, ListOffsetsPartitionResponse, ListOffsetsRequest, ListOffsetsResponse,
+    ListOffsetsTopicResponse,
+};
+use replica_core::{Isolation, Role};
+use replicas::partitions::{PartitionState, ReadFailure};
+use replicas::runtime::context::Context;
+use types::{BrokerId, LeaderEpoch, Offset, PartitionIndex, Timestamp};
+
+use crate::api::access::{Operation, Resource, Topics};
+use crate::api::error_map;
+use crate::api::request::Request;
+use crate::broker::Broker;
+
+/// The end of the log, as far as the reader may see it.
+const LATEST: i64 = -1;
+/// The first record.
+const EARLIEST: i64 = -2;
+/// The record with the latest time (KIP-734).
+const MAX_TIMESTAMP: i64 = -3;
+/// The first record on the broker's own disk; without tiered storage the first there is (KIP-405).
+const EARLIEST_LOCAL: i64 = -4;
+/// The last record in tiered storage (KIP-1005): there is none.
+const LATEST_TIERED: i64 = -5;
+/// The first record that is not in tiered storage yet (KIP-1023).
+const EARLIEST_PENDING_UPLOAD: i64 = -6;
+
+/// Whether a version knows what stands for a time. An older client that sends such a number means something else.
+fn may_ask(version: i16, timestamp: i64) -> bool {
+    let since = match timestamp {
+        MAX_TIMESTAMP => 7,
+        EARLIEST_LOCAL => 8,
+        LATEST_TIERED => 9,
+        EARLIEST_PENDING_UPLOAD => 11,
+        ..EARLIEST_PENDING_UPLOAD => return false,
+        _ => 0,
+    };
+    version >= since
+}
+
+/// Why no offset is returned.
+enum Refusal {
+    Read(ReadFailure),
+    NotAvailable,
+    Unsupported,
+}
+
+/// The partitions that a request names more than once: it is not clear which of the times is meant.
+fn repeated(body: &ListOffsetsRequest) -> BTreeSet<(&str, i32)> {
+    let mut once = BTreeSet::new();
+    let all = body.topics.iter().flat_map(|topic| {
+        let partitions = topic.partitions.iter();
+        partitions.map(|asked| (&*topic.name, asked.partition_index))
+    });
+    all.filter(|named| !once.insert(*named)).collect()
+}
+
+/// The answer for a partition without an offset.
+fn failed(partition: i32, error: ErrorCode) -> ListOffsetsPartitionResponse {
+    ListOffsetsPartitionResponse {
+        partition_index: partition,
+        error_code: error.code(),
+        timestamp: Timestamp::NONE.0,
+        offset: Offset::NONE.0,
+        leader_epoch: LeaderEpoch::NONE.0,
+    }
+}
+
+pub(crate) fn list_offsets(
+    broker: &Broker,
+    _: &mut Context<'_>,
+    request: &Request<'_>,
+    body: ListOffsetsRequest,
+) -> Reply {
+    let image = broker.shared.image.load();
+    let any_replica = body.replica_id == BrokerId::DEBUGGING.0;
+    let isolation = if body.replica_id >= 0 || any_replica {
+        Isolation::Replica
+    } else if body.isolation_level == 1 {
+        Isolation::ReadCommitted
+    } else {
+        Isolation::ReadUncommitted
+    };
+    // A follower that is below the log start sends this request, and may have only ClusterAction.
+    let access = request.access(&image);
+    let is_follower =
+        body.replica_id >= 0 && access.may(Operation::ClusterAction, Resource::CLUSTER);
+    let visible = if is_follower {
+        Topics::new(&image)
+    } else {
+        access.topics()
+    };
+    let repeated = repeated(&body);
+    let topics = body.topics.iter().map(|topic| {
+        let partitions = topic.partitions.iter().map(|asked| {
+            if repeated.contains(&(&*topic.name, asked.partition_index)) {
+                return failed(asked.partition_index, ErrorCode::InvalidRequest);
+            }
+            let reader = (isolation, any_replica);
+            list_offset(
+                broker,
+                visible,
+                request.version(),
+                &topic.name,
+                asked,
+                reader,
+            )
+        });
+        ListOffsetsTopicResponse {
+            name: topic.name.clone(),
+            partitions: partitions.collect(),
+        }
+    });
+    let topics = topics.collect();
+    request.reply(&ListOffsetsResponse {
+        topics,
+        ..ListOffsetsResponse::default()
+    })
+}
+
+fn list_offset(
+    broker: &Broker,
+    topics: Topics<'_>,
+    version: i16,
+    topic: &Text,
+    asked: &ListOffsetsPartition,
+    (isolation, any_replica): (Isolation, bool),
+) -> ListOffsetsPartitionResponse {
+    let index = PartitionIndex(asked.partition_index);
+    let failed = |error: ErrorCode| failed(asked.partition_index, error);
+    let answer = failed(ErrorCode::None);
+    if !may_ask(version, asked.timestamp) {
+        return failed(ErrorCode::UnsupportedVersion);
+    }
+    let known = match topics.with_partition(topic, index, Operation::Describe) {
+        Ok(known) => known,
+        Err(error) => return failed(error),
+    };
+    let Some(hosted) = broker.replicas.partitions.get(known.id, index) else {
+        return failed(broker.replicas.not_hosted(known.id, index));
+    };
+    let epoch = if version >= 4 {
+        LeaderEpoch(asked.current_leader_epoch)
+    } else {
+        LeaderEpoch::NONE
+    };
+    let mut hosted = hosted.lock();
+    let found = find_offset(&mut hosted, epoch, asked.timestamp, isolation, any_replica);
+    match found {
+        Ok(Some(found)) => ListOffsetsPartitionResponse {
+            timestamp: found.timestamp.0,
+            offset: found.offset.0,
+            leader_epoch: if version >= 4 {
+                found.leader_epoch.0
+            } else {
+                LeaderEpoch::NONE.0
+            },
+            ..answer
+        },
+        Ok(None) => answer,
+        Err(Refusal::Read(failure)) => failed(error_map::read_failure(&failure)),
+        Err(Refusal::NotAvailable) if version >= 5 => failed(ErrorCode::OffsetNotAvailable),
+        Err(Refusal::NotAvailable) => failed(ErrorCode::LeaderNotAvailable),
+        Err(Refusal::Unsupported) => failed(ErrorCode::UnsupportedVersion),
+    }
+}
+
+fn find_offset(
+    hosted: &mut PartitionState,
+    epoch: LeaderEpoch,
+    timestamp: i64,
+    isolation: Isolation,
+    any_replica: bool,
+) -> Result<Option<FoundTimestamp>, Refusal> {
+    hosted.check_epoch(epoch).map_err(Refusal::Read)?;
+    if !any_replica && !matches!(hosted.replica.role(), Role::Leader(_)) {
+        return Err(Refusal::Read(ReadFailure::NotLeader));
+    }
+    let log_failed = |error| Refusal::Read(ReadFailure::Log(error));
+    let first_unstable = hosted.first_unstable();
+    let end = hosted.replica.readable_end(isolation, first_unstable);
+    let at = |offset: Offset, leader_epoch: LeaderEpoch| FoundTimestamp {
+        timestamp: Timestamp::NONE,
+        offset,
+        leader_epoch,
+    };
+    match timestamp {
+        EARLIEST | EARLIEST_LOCAL | EARLIEST_PENDING_UPLOAD => {
+            let start = hosted.replica.offsets().log_start;
+            let epochs = hosted.log.epochs().map_err(log_failed)?;
+            let epoch = epochs.epoch_for_offset(start).unwrap_or(LeaderEpoch::NONE);
+            Ok(Some(at(start, epoch)))
+        }
+        LATEST_TIERED => Ok(None),
+        LATEST => {
+            if isolation != Isolation::Replica && !hosted.replica.may_report_end() {
+                return Err(Refusal::NotAvailable);
+            }
+            Ok(Some(at(end, hosted.replica.leader_epoch())))
+        }
+        MAX_TIMESTAMP => {
+            let found = hosted.log.offset_of_max_timestamp().map_err(log_failed)?;
+            committed(hosted, found, end, isolation)
+        }
+        time if time >= 0 => {
+            let found = hosted
+                .log
+                .offset_for_timestamp(Timestamp(time))
+                .map_err(log_failed)?;
+            committed(hosted, found, end, isolation)
+        }
+        _ => Err(Refusal::Unsupported),
+    }
+}
+
+/// A record that was found, if the reader may see it. Where a new leader cannot say yet whether its predecessor has shown
+/// it, the reader is to ask again.
+fn committed(
+    hosted: &PartitionState,
+    found: Option<FoundTimestamp>,
+    end: Offset,
+    isolation: Isolation,
+) -> Result<Option<FoundTimestamp>, Refusal> {
+    let hidden = found.is_some_and(|found| found.offset >= end);
+    if hidden && isolation != Isolation::Replica && !hosted.replica.may_report_end() {
+        return Err(Refusal::NotAvailable);
+    }
+    Ok(found.filter(|_| !hidden))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_special_time_is_known_from_its_version_on() {
+        for (timestamp, since) in [
+            (MAX_TIMESTAMP, 7),
+            (EARLIEST_LOCAL, 8),
+            (LATEST_TIERED, 9),
+            (EARLIEST_PENDING_UPLOAD, 11),
+        ] {
+            assert!(!may_ask(since - 1, timestamp), "{timestamp}");
+            assert!(may_ask(since, timestamp), "{timestamp}");
+        }
+        assert!(!may_ask(11, EARLIEST_PENDING_UPLOAD - 1));
+        assert!(may_ask(1, LATEST) && may_ask(1, EARLIEST) && may_ask(1, 0));
+    }
+}

@@ -1,0 +1,92 @@
+//! OffsetForLeaderEpoch: where an epoch ends, so that a follower or a client finds out where its log diverges (KIP-101,
+//! KIP-320).
+
+use environment::Reply;
+use protocol::ErrorCode;
+use protocol::messages::offset_for_leader_epoch::{
+    EpochEndOffset, OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse,
+    OffsetForLeaderPartition, OffsetForLeaderTopicResult,
+};
+use replica_core::Role;
+use replicas::runtime::context::Context;
+use types::{LeaderEpoch, PartitionIndex, TopicId};
+
+use crate::api::access::{Operation, Resource, own_topic};
+use crate::api::error_map;
+use crate::api::request::Request;
+use crate::broker::Broker;
+
+pub(crate) fn offset_for_leader_epoch(
+    broker: &Broker,
+    _: &mut Context<'_>,
+    request: &Request<'_>,
+    body: OffsetForLeaderEpochRequest,
+) -> Reply {
+    let image = broker.shared.image.load();
+    let access = request.access(&image);
+    let asks_as_broker = access.may(Operation::ClusterAction, Resource::CLUSTER);
+    let topics = body.topics.iter().map(|topic| {
+        let partitions = topic.partitions.iter().map(|asked| {
+            let index = PartitionIndex(asked.partition);
+            let known = match asks_as_broker {
+                true => own_topic(&image, &topic.topic)
+                    .filter(|known| known.partition(index).is_some())
+                    .ok_or(ErrorCode::UnknownTopicOrPartition),
+                false => {
+                    let topics = access.topics();
+                    topics.with_partition(&topic.topic, index, Operation::Describe)
+                }
+            };
+            match known {
+                Ok(known) => end_of_epoch(broker, known.id, asked),
+                Err(error) => unknown(asked, error),
+            }
+        });
+        OffsetForLeaderTopicResult {
+            topic: topic.topic.clone(),
+            partitions: partitions.collect(),
+        }
+    });
+    let topics = topics.collect();
+    request.reply(&OffsetForLeaderEpochResponse {
+        topics,
+        ..OffsetForLeaderEpochResponse::default()
+    })
+}
+
+fn end_of_epoch(
+    broker: &Broker,
+    topic: TopicId,
+    asked: &OffsetForLeaderPartition,
+) -> EpochEndOffset {
+    let index = PartitionIndex(asked.partition);
+    let Some(hosted) = broker.replicas.partitions.get(topic, index) else {
+        return unknown(asked, broker.replicas.not_hosted(topic, index));
+    };
+    let mut hosted = hosted.lock();
+    if let Err(failure) = hosted.check_epoch(LeaderEpoch(asked.current_leader_epoch)) {
+        return unknown(asked, error_map::read_failure(&failure));
+    }
+    if !matches!(hosted.replica.role(), Role::Leader(_)) {
+        return unknown(asked, ErrorCode::NotLeaderOrFollower);
+    }
+    match hosted.log.end_of_epoch(LeaderEpoch(asked.leader_epoch)) {
+        Ok(Some(found)) => EpochEndOffset {
+            partition: asked.partition,
+            leader_epoch: found.epoch.0,
+            end_offset: found.end_offset.0,
+            ..EpochEndOffset::default()
+        },
+        Ok(None) => unknown(asked, ErrorCode::None),
+        Err(error) => unknown(asked, error_map::log_error(&error)),
+    }
+}
+
+fn unknown(asked: &OffsetForLeaderPartition, error: ErrorCode) -> EpochEndOffset {
+    EpochEndOffset {
+        error_code: error.code(),
+        partition: asked.partition,
+        leader_epoch: -1,
+        end_offset: -1,
+    }
+}

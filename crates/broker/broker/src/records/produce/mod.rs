@@ -1,0 +1,574 @@
+//! Produce: one batch for each partition, appended as received; the answer leaves when its acks are reached.
+
+mod transactional;
+
+use std::collections::BTreeSet;
+use std::sync::{Arc, Weak};
+use std::time::Duration;
+
+use bytes::Bytes;
+use codec::{Piece, Records, Text};
+use environment::{Output, Reply};
+use log_state::AppendOrigin;
+use metadata::Image;
+use metadata::internal_topics::WRITTEN_BY_BROKERS;
+use protocol::ErrorCode;
+use protocol::messages::produce::{
+    BatchIndexAndErrorMessage, LeaderIdAndEpoch, NodeEndpoint, PartitionProduceData,
+    PartitionProduceResponse, ProduceRequest, ProduceResponse, TopicProduceData,
+    TopicProduceResponse,
+};
+use records::{Batch, BatchError, Compression};
+use replica_core::{AckOutcome, Acks};
+use replicas::partitions::{AppendFailure, Appended, HostedPartition, NewBatch};
+use replicas::runtime::context::Context;
+use replicas::runtime::deadlines::Due;
+use replicas::runtime::shared::ImageView;
+use replicas::waiting::{PendingProduce, Slot, Waiter};
+use transactional::Verified;
+use types::{Offset, PartitionIndex, TopicId, TopicName, TopicPartition};
+
+use crate::api::access::{Operation, Resource, Topics, own_topic};
+use crate::api::request::Request;
+use crate::api::{error_map, quotas};
+use crate::broker::Broker;
+use crate::discovery::metadata::client_endpoint;
+
+/// The client that may write into internal topics.
+const ADMIN_CLIENT_ID: &str = "__admin_client";
+/// So many refused records of a batch have a message of their own.
+const EXPLAINED_MAX: usize = 100;
+/// Waiting requests with fewer bytes of records keep their buffer, which saves copying topic names.
+const RELEASE_BYTES_MIN: u64 = 4 << 10;
+
+/// A produce request while its batches are appended.
+struct Producing<'a> {
+    request: &'a Request<'a>,
+    image: &'a Image,
+    acks: Acks,
+    pending: &'a Arc<PendingProduce>,
+    verified: &'a Verified,
+}
+
+pub(crate) fn produce(
+    broker: &Broker,
+    cx: &mut Context<'_>,
+    request: &Request<'_>,
+    body: ProduceRequest,
+) -> Reply {
+    let throttled = throttled(broker, cx, request, &body);
+    let request = throttled.as_ref().unwrap_or(request);
+    let acks = match body.acks {
+        0 => Some(Acks::None),
+        1 => Some(Acks::Leader),
+        -1 => Some(Acks::AllInSync),
+        _ => None,
+    };
+    let transaction = transactional::find(&body, request.version()).and_then(|found| {
+        if let Some(transaction) = &found {
+            let id = Resource::transactional_id(transaction.id());
+            request.check(broker, Operation::Write, id)?;
+        }
+        Ok(found)
+    });
+    let transaction = match transaction {
+        Ok(found) => found,
+        // As in Kafka, one batch that belongs to no transaction refuses the whole request.
+        Err(error) if acks == Some(Acks::None) => return Reply::Close(error.name().to_owned()),
+        Err(error) => return request.reply(&refused(&body, error)),
+    };
+    let Some(acks) = acks else {
+        return request.reply(&refuse_acks(broker, request, &body));
+    };
+    match transaction {
+        Some(transaction) => transactional::produce(broker, cx, request, acks, body, transaction),
+        None => append_all(broker, cx, request, acks, &body, &Verified::default()),
+    }
+}
+
+/// The same request, of a client that is above its quota. As in Kafka, who wants no answer is not throttled for the time that its
+/// requests take.
+fn throttled<'a>(
+    broker: &Broker,
+    cx: &Context<'_>,
+    request: &Request<'a>,
+    body: &ProduceRequest,
+) -> Option<Request<'a>> {
+    let (client, now) = (request.client(), cx.now.instant);
+    let by_bytes = broker.clients.quotas.produced(client, request.bytes, now);
+    if body.acks == 0 {
+        request.takes_time.set(false);
+    }
+    let by_time = match body.acks {
+        0 => Duration::ZERO,
+        _ => broker.clients.quotas.throttle_by_time(client, now),
+    };
+    let time = by_bytes.max(by_time);
+    (!time.is_zero()).then(|| request.throttled(quotas::milliseconds(time)))
+}
+
+/// Appends the batches of a request, as far as the coordinators of their transactions allow it.
+fn append_all(
+    broker: &Broker,
+    cx: &mut Context<'_>,
+    request: &Request<'_>,
+    acks: Acks,
+    body: &ProduceRequest,
+    verified: &Verified,
+) -> Reply {
+    let image = broker.shared.image.load();
+    let pending = Arc::new(PendingProduce::new(
+        request.to,
+        &request.from.listener,
+        places(body),
+    ));
+    let producing = Producing {
+        request,
+        image: &image,
+        acks,
+        pending: &pending,
+        verified,
+    };
+    for (topic_at, topic) in body.topic_data.iter().enumerate() {
+        let known = find_topic(request.topics(&image), request.version(), topic);
+        let mut is_named = false;
+        for (partition_at, data) in topic.partition_data.iter().enumerate() {
+            if cx.effects.has_new_log
+                && !std::mem::replace(&mut is_named, true)
+                && let Ok((topic_id, _)) = &known
+            {
+                let next = topic.partition_data.iter().skip(partition_at);
+                let next = next.map(|data| (*topic_id, PartitionIndex(data.index)));
+                broker.replicas.name_new_logs(next);
+            }
+            let slot = Slot {
+                topic: topic_at,
+                partition: partition_at,
+            };
+            let result = match &known {
+                Ok(found) => produce_partition(broker, cx, &producing, found, data, slot),
+                Err(error) => (failed(data.index, *error, None), false),
+            };
+            count_produced(broker, result.0.error_code);
+            pending.note(slot, result.0, result.1);
+        }
+    }
+    answer_produce(broker, cx, request, acks, body, &pending)
+}
+
+/// Refuses `acks` that do not exist. As in Kafka, partitions that do not exist come first.
+fn refuse_acks(broker: &Broker, request: &Request<'_>, body: &ProduceRequest) -> ProduceResponse {
+    let image = broker.shared.image.load();
+    let mut response = refused(body, ErrorCode::InvalidRequiredAcks);
+    for (topic, asked) in response.responses.iter_mut().zip(&body.topic_data) {
+        let known = find_topic(request.topics(&image), request.version(), asked);
+        for place in &mut topic.partition_responses {
+            let found = known.as_ref().map_err(|error| *error).and_then(|(id, _)| {
+                let partition = image.partition(*id, PartitionIndex(place.index));
+                partition.ok_or(ErrorCode::UnknownTopicOrPartition)
+            });
+            if let Err(error) = found {
+                *place = failed(place.index, error, None);
+            }
+        }
+    }
+    response
+}
+
+fn produce_partition(
+    broker: &Broker,
+    cx: &mut Context<'_>,
+    producing: &Producing<'_>,
+    topic: &(TopicId, TopicName),
+    data: &PartitionProduceData,
+    slot: Slot,
+) -> (PartitionProduceResponse, bool) {
+    let Producing { request, image, .. } = *producing;
+    let index = PartitionIndex(data.index);
+    if is_closed_to(request, &topic.1) {
+        let why = format!("clients cannot write to the internal topic {}", topic.1);
+        let error = ErrorCode::InvalidTopicException;
+        return (failed(data.index, error, Some(why)), false);
+    }
+    let Some(hosted) = broker.replicas.partitions.get(topic.0, index) else {
+        let (error, why) = match image.partition(topic.0, index) {
+            // As in Kafka, a batch that no broker takes is refused by any.
+            Some(_) => match single_batch(data, request.version()) {
+                Ok(_) => (broker.replicas.not_hosted(topic.0, index), None),
+                Err((error, why)) => (error, Some(why)),
+            },
+            None => (ErrorCode::UnknownTopicOrPartition, None),
+        };
+        return (failed(data.index, error, why), false);
+    };
+    let produced = append_produced(broker, cx, producing, &hosted, data, slot);
+    let failed = produced.0.error_code != ErrorCode::None.code();
+    hosted.counters().produced(failed);
+    produced
+}
+
+fn append_produced(
+    broker: &Broker,
+    cx: &mut Context<'_>,
+    producing: &Producing<'_>,
+    hosted: &Arc<HostedPartition>,
+    data: &PartitionProduceData,
+    slot: Slot,
+) -> (PartitionProduceResponse, bool) {
+    let Producing {
+        request,
+        image,
+        acks,
+        pending,
+        verified,
+    } = *producing;
+    let verification = match verified.of(slot) {
+        Ok(verification) => verification,
+        Err((error, why)) => return (failed(data.index, error, Some(why)), false),
+    };
+    let batch = match single_batch(data, request.version()) {
+        Ok(batch) => batch,
+        Err((error, why)) => return (failed(data.index, error, Some(why)), false),
+    };
+    let waiter = || {
+        // Under the partition's lock: as soon as that is let go, a follower's fetch on another thread may settle it.
+        pending.open(slot);
+        Waiter::Produce(pending.clone(), slot)
+    };
+    let new = NewBatch {
+        batch: &batch,
+        acks,
+        origin: AppendOrigin::Client,
+        verification,
+    };
+    match hosted.append(cx.now, &new, waiter, &ImageView(image), &mut cx.effects) {
+        Ok(appended) => {
+            let bytes = batch.bytes().len() as u64;
+            let records = u64::try_from(batch.header().record_count).unwrap_or(0);
+            broker.shared.counters.bytes_in.add(bytes);
+            broker.shared.counters.messages_in.add(records);
+            hosted.counters().bytes_in.add(bytes);
+            hosted.counters().messages_in.add(records);
+            appended_response(broker, &hosted.name, data.index, &appended)
+        }
+        Err(failure) => {
+            if let AppendFailure::Log(error) = &failure {
+                cx.effects.note_disk_failure(hosted, error);
+            }
+            let mut result = append_failed(&hosted.name, data.index, &failure);
+            if has_log_start(result.error_code) {
+                result.log_start_offset = hosted.lock().replica.offsets().log_start.0;
+            }
+            (result, false)
+        }
+    }
+}
+
+/// One more partition of a produce request, which may have failed at once.
+fn count_produced(broker: &Broker, error_code: i16) {
+    broker.shared.counters.produce_requests.one();
+    if error_code != ErrorCode::None.code() {
+        broker.shared.counters.failed_produce_requests.one();
+    }
+}
+
+fn appended_response(
+    _: &Broker,
+    name: &TopicPartition,
+    index: i32,
+    appended: &Appended,
+) -> (PartitionProduceResponse, bool) {
+    let response = PartitionProduceResponse {
+        index,
+        base_offset: appended.base_offset.0,
+        log_append_time_ms: appended.log_append_time.0,
+        log_start_offset: appended.log_start.0,
+        ..PartitionProduceResponse::default()
+    };
+    match appended.outcome {
+        AckOutcome::Waiting => (response, true),
+        outcome => {
+            let (error, why) = error_map::ack_outcome(name, outcome);
+            if error.is_none() {
+                (response, false)
+            } else {
+                (failed(index, error, why), false)
+            }
+        }
+    }
+}
+
+fn answer_produce(
+    broker: &Broker,
+    cx: &mut Context<'_>,
+    request: &Request<'_>,
+    acks: Acks,
+    body: &ProduceRequest,
+    pending: &Arc<PendingProduce>,
+) -> Reply {
+    let answer = pending.filled();
+    if acks == Acks::None {
+        // No response reports an error either; Kafka closes the connection, so that the client looks for the leader again.
+        let failed = answer.as_ref().is_some_and(has_errors);
+        return if failed {
+            Reply::Close("a produce request with acks=0 failed".into())
+        } else {
+            request.to.without_answer()
+        };
+    }
+    match answer {
+        Some(response) => request.reply(&with_leaders(broker, pending, response)),
+        None => {
+            let timeout = Duration::from_millis(u64::try_from(body.timeout_ms).unwrap_or(0));
+            let due = Due::Produce(Arc::downgrade(pending));
+            let at = cx.now.instant + timeout;
+            broker.shared.deadlines.enter(at, due, cx.out);
+            park(body, pending)
+        }
+    }
+}
+
+/// Releases the buffer of a request whose records are appended, unless it is small.
+fn park(body: &ProduceRequest, pending: &PendingProduce) -> Reply {
+    let partitions = body.topic_data.iter().flat_map(|it| &it.partition_data);
+    let records = partitions.filter_map(|it| it.records.as_ref());
+    if records.map(Records::len).sum::<u64>() < RELEASE_BYTES_MIN {
+        return Reply::Later;
+    }
+    let held_bytes = pending.detach_from_request();
+    Reply::Parked { held_bytes }
+}
+
+/// Settles one partition of a produce request that waited.
+pub(crate) fn settle(
+    broker: &Broker,
+    pending: &Arc<PendingProduce>,
+    slot: Slot,
+    partition: &HostedPartition,
+    outcome: AckOutcome,
+    out: &mut Vec<Output>,
+) {
+    let (error, why) = error_map::ack_outcome(&partition.name, outcome);
+    if !error.is_none() {
+        broker.shared.counters.failed_produce_requests.one();
+        partition.counters().failed_produce_requests.one();
+    }
+    let answer = pending.settle(slot, |result| mark_failed(result, error, why));
+    if let Some(response) = answer {
+        let response = with_leaders(broker, pending, response);
+        pending.to.send(&response, out);
+    }
+}
+
+/// Answers a produce request whose time is over.
+pub(crate) fn expire(broker: &Broker, pending: &Weak<PendingProduce>, out: &mut Vec<Output>) {
+    let Some(pending) = pending.upgrade() else {
+        return;
+    };
+    let answer = pending.expire(|result| {
+            let why = "the in-sync replicas did not replicate the record within the request's timeout; it may still be committed";
+            broker.shared.counters.failed_produce_requests.one();
+            mark_failed(result, ErrorCode::RequestTimedOut, Some(why.to_owned()));
+        });
+    if let Some(response) = answer {
+        let response = with_leaders(broker, &pending, response);
+        pending.to.send(&response, out);
+    }
+}
+
+/// Adds to errors of partitions that another broker leads who that is, and its address on the client's listener (KIP-951).
+fn with_leaders(
+    broker: &Broker,
+    pending: &PendingProduce,
+    mut response: ProduceResponse,
+) -> ProduceResponse {
+    response.throttle_time_ms = pending.to.throttle_time_ms;
+    let version = pending.to.version;
+    if version < 10 {
+        return response;
+    }
+    let image = broker.shared.image.load();
+    let mut named = BTreeSet::new();
+    for topic in &mut response.responses {
+        let id = if version >= 13 {
+            Some(topic.topic_id)
+        } else {
+            own_topic(&image, &topic.name).map(|topic| topic.id)
+        };
+        for partition in &mut topic.partition_responses {
+            if partition.error_code != ErrorCode::NotLeaderOrFollower.code() {
+                continue;
+            }
+            let registered = id.and_then(|id| image.partition(id, PartitionIndex(partition.index)));
+            let Some(registered) = registered else {
+                continue;
+            };
+            partition.current_leader = LeaderIdAndEpoch {
+                leader_id: registered.leader.0,
+                leader_epoch: registered.leader_epoch.0,
+            };
+            named.insert(registered.leader);
+        }
+    }
+    for leader in named {
+        if let Some((host, port, rack)) = client_endpoint(&image, leader, &pending.listener) {
+            response.node_endpoints.push(NodeEndpoint {
+                node_id: leader.0,
+                host,
+                port,
+                rack,
+            });
+        }
+    }
+    response
+}
+
+/// A response with a place for every partition of the request.
+fn places(body: &ProduceRequest) -> ProduceResponse {
+    let topics = body.topic_data.iter().map(|topic| TopicProduceResponse {
+        name: topic.name.clone(),
+        topic_id: topic.topic_id,
+        partition_responses: vec![PartitionProduceResponse::default(); topic.partition_data.len()],
+    });
+    ProduceResponse {
+        responses: topics.collect(),
+        ..ProduceResponse::default()
+    }
+}
+
+/// The whole request refused for one reason.
+fn refused(body: &ProduceRequest, error: ErrorCode) -> ProduceResponse {
+    let mut response = places(body);
+    for (topic, asked) in response.responses.iter_mut().zip(&body.topic_data) {
+        for (place, data) in topic
+            .partition_responses
+            .iter_mut()
+            .zip(&asked.partition_data)
+        {
+            *place = failed(data.index, error, None);
+        }
+    }
+    response
+}
+
+fn has_errors(response: &ProduceResponse) -> bool {
+    response
+        .responses
+        .iter()
+        .flat_map(|topic| &topic.partition_responses)
+        .any(|place| place.error_code != 0)
+}
+
+fn failed(index: i32, error: ErrorCode, why: Option<String>) -> PartitionProduceResponse {
+    PartitionProduceResponse {
+        index,
+        error_code: error.code(),
+        base_offset: Offset::NONE.0,
+        log_append_time_ms: -1,
+        log_start_offset: -1,
+        error_message: why.map(Text::from),
+        ..PartitionProduceResponse::default()
+    }
+}
+
+fn mark_failed(result: &mut PartitionProduceResponse, error: ErrorCode, why: Option<String>) {
+    if !error.is_none() {
+        *result = failed(result.index, error, why);
+    }
+}
+
+fn append_failed(
+    name: &TopicPartition,
+    index: i32,
+    failure: &AppendFailure,
+) -> PartitionProduceResponse {
+    let (mut error, why) = error_map::append_failure(name, failure);
+    if let AppendFailure::Batch(BatchError::AboveSegment { .. }) = failure {
+        error = ErrorCode::RecordListTooLarge;
+    }
+    let mut result = failed(index, error, Some(why));
+    if let AppendFailure::Batch(batch) = failure {
+        let refused = batch.refused_records().iter().enumerate();
+        let errors = refused.map(|(at, record)| BatchIndexAndErrorMessage {
+            batch_index: record.index,
+            // Where a record has no message, clients take the partition's.
+            batch_index_error_message: (at < EXPLAINED_MAX).then(|| Text::from(record.to_string())),
+        });
+        result.record_errors = errors.collect();
+    }
+    result
+}
+
+/// Whether an error comes with the start of the log. As in Kafka, one that has nothing to do with what the log holds does not.
+fn has_log_start(error_code: i16) -> bool {
+    const WITHOUT: [ErrorCode; 5] = [
+        ErrorCode::CorruptMessage,
+        ErrorCode::NotLeaderOrFollower,
+        ErrorCode::MessageTooLarge,
+        ErrorCode::RecordListTooLarge,
+        ErrorCode::KafkaStorageError,
+    ];
+    !WITHOUT.iter().any(|error| error.code() == error_code)
+}
+
+/// Whether a client may not write into a topic: only the brokers know what has to be in an internal one. As in Kafka, one
+/// client id is excepted.
+fn is_closed_to(request: &Request<'_>, topic: &TopicName) -> bool {
+    WRITTEN_BY_BROKERS.contains(&topic.as_str())
+        && request.client_id.as_deref() != Some(ADMIN_CLIENT_ID)
+}
+
+/// The topic that a request means, and its id.
+fn find_topic(
+    topics: Topics<'_>,
+    version: i16,
+    asked: &TopicProduceData,
+) -> Result<(TopicId, TopicName), ErrorCode> {
+    let topic = match version {
+        13.. => topics.by_id(asked.topic_id, Operation::Write)?,
+        _ => topics.by_name(&asked.name, Operation::Write)?,
+    };
+    Ok((topic.id, topic.name.clone()))
+}
+
+/// The records of one partition. In a decoded request they are one slice of its buffer.
+fn record_bytes(data: &PartitionProduceData) -> Option<&Bytes> {
+    match data.records.as_ref()?.pieces.first()? {
+        Piece::Bytes(bytes) => Some(bytes),
+        Piece::File(_) => None,
+    }
+}
+
+/// From here on a producer may compress with zstd (KIP-110).
+const ZSTD_VERSION: i16 = 7;
+
+/// The batch of one partition. Since version 3 a producer sends exactly one.
+fn single_batch(data: &PartitionProduceData, version: i16) -> Result<Batch, (ErrorCode, String)> {
+    let invalid = |why: &str| (ErrorCode::InvalidRecord, why.to_owned());
+    let Some(bytes) = record_bytes(data).filter(|bytes| !bytes.is_empty()) else {
+        return Err(invalid(
+            "a produce request must contain exactly one record batch for each partition, this has none",
+        ));
+    };
+    // As in Kafka, what follows the batch and is no whole batch is cut off.
+    let mut batches = Batch::split_lenient(bytes.clone());
+    let to_code =
+        |error: records::BatchError| (error_map::batch_kind(error.kind()), error.to_string());
+    let first = batches
+        .next()
+        .ok_or_else(|| invalid("the record batch is missing"))?
+        .map_err(to_code)?;
+    match batches.next() {
+        None if version < ZSTD_VERSION && first.header().compression() == Ok(Compression::Zstd) => {
+            let why = format!(
+                "zstd needs version {ZSTD_VERSION} or later of Produce, but the request has version {version}"
+            );
+            Err((ErrorCode::UnsupportedCompressionType, why))
+        }
+        None => Ok(first),
+        Some(Err(error)) => Err(to_code(error)),
+        Some(Ok(_)) => Err(invalid(
+            "a produce request must contain exactly one record batch for each partition, this has more",
+        )),
+    }
+}

@@ -1,0 +1,181 @@
+//! Delegation tokens: this broker describes them, and forwards the requests that change them.
+
+use authentication::DelegationTokenKey;
+use bytes::Bytes;
+use environment::Reply;
+use metadata::records::DelegationTokenRecord;
+use protocol::messages::create_delegation_token::{
+    CreateDelegationTokenRequest, CreateDelegationTokenResponse,
+};
+use protocol::messages::describe_delegation_token::request::DescribeDelegationTokenOwner;
+use protocol::messages::describe_delegation_token::response::{
+    DescribedDelegationToken, DescribedDelegationTokenRenewer,
+};
+use protocol::messages::describe_delegation_token::{
+    DescribeDelegationTokenRequest, DescribeDelegationTokenResponse,
+};
+use protocol::messages::expire_delegation_token::ExpireDelegationTokenResponse;
+use protocol::messages::renew_delegation_token::RenewDelegationTokenResponse;
+use protocol::{ErrorCode, Text, decode_request, decode_request_header};
+use replicas::runtime::context::Context;
+
+use crate::api::access::{Operation, Resource};
+use crate::api::request::Request;
+use crate::broker::Broker;
+
+/// What an answer has in place of a time when there is no token.
+const NO_TIME: i64 = -1;
+/// From this version on, answers name who requested a token.
+const REQUESTER_VERSION: i16 = 3;
+
+/// The controllers do not see how the client has proven who it is.
+macro_rules! forward_if_identified {
+    ($name:ident, $response:ident) => {
+        pub(crate) fn $name(
+            _: &Broker,
+            request: &Request<'_>,
+            frame: Bytes,
+        ) -> Result<Bytes, Reply> {
+            if request.from.may_ask_for_tokens() {
+                return Ok(frame);
+            }
+            Err(request.reply(&$response {
+                error_code: ErrorCode::DelegationTokenRequestNotAllowed.code(),
+                expiry_timestamp_ms: NO_TIME,
+                ..$response::default()
+            }))
+        }
+    };
+}
+
+/// As in Kafka, a refusal names the requester and the owner.
+pub(crate) fn create(_: &Broker, request: &Request<'_>, frame: Bytes) -> Result<Bytes, Reply> {
+    if request.from.may_ask_for_tokens() {
+        return Ok(frame);
+    }
+    let (header, reader) =
+        decode_request_header(frame).map_err(|error| Reply::Close(error.to_string()))?;
+    let body: CreateDelegationTokenRequest =
+        decode_request(&header, reader).map_err(|error| Reply::Close(error.to_string()))?;
+    let requester = parts(&request.from.principal.to_string().into());
+    let (principal_type, principal_name) = match body.owner_principal_name {
+        Some(name) if !name.is_empty() => (body.owner_principal_type.unwrap_or_default(), name),
+        _ => requester.clone(),
+    };
+    let mut response = CreateDelegationTokenResponse {
+        error_code: ErrorCode::DelegationTokenRequestNotAllowed.code(),
+        principal_type,
+        principal_name,
+        issue_timestamp_ms: NO_TIME,
+        expiry_timestamp_ms: NO_TIME,
+        max_timestamp_ms: NO_TIME,
+        ..CreateDelegationTokenResponse::default()
+    };
+    if request.version() >= REQUESTER_VERSION {
+        (
+            response.token_requester_principal_type,
+            response.token_requester_principal_name,
+        ) = requester;
+    }
+    Err(request.reply(&response))
+}
+
+forward_if_identified!(renew, RenewDelegationTokenResponse);
+forward_if_identified!(expire, ExpireDelegationTokenResponse);
+
+/// Whether somebody owns a token, has asked for it, or may renew it.
+fn belongs_to(token: &DelegationTokenRecord, user: &str) -> bool {
+    let mut users = token
+        .renewers
+        .iter()
+        .chain([&token.owner, &token.requester]);
+    users.any(|it| it.as_str() == user)
+}
+
+/// Type and name of a user, as records name it.
+fn parts(user: &Text) -> (Text, Text) {
+    let (kind, name) = user.as_str().split_once(':').unwrap_or_default();
+    (kind.into(), name.into())
+}
+
+fn described(
+    token: &DelegationTokenRecord,
+    key: &DelegationTokenKey,
+    version: i16,
+) -> DescribedDelegationToken {
+    let (principal_type, principal_name) = parts(&token.owner);
+    let requester = match version {
+        REQUESTER_VERSION.. => parts(&token.requester),
+        _ => Default::default(),
+    };
+    let renewers = token.renewers.iter().map(|renewer| {
+        let (principal_type, principal_name) = parts(renewer);
+        DescribedDelegationTokenRenewer {
+            principal_type,
+            principal_name,
+        }
+    });
+    DescribedDelegationToken {
+        principal_type,
+        principal_name,
+        token_requester_principal_type: requester.0,
+        token_requester_principal_name: requester.1,
+        issue_timestamp: token.issue_timestamp,
+        expiry_timestamp: token.expiration_timestamp,
+        max_timestamp: token.max_timestamp,
+        token_id: token.token_id.clone(),
+        hmac: key.hmac(&token.token_id).into(),
+        renewers: renewers.collect(),
+    }
+}
+
+/// Everybody sees the tokens that concern him, and those of others only with a permission.
+pub(crate) fn describe(
+    broker: &Broker,
+    _: &mut Context<'_>,
+    request: &Request<'_>,
+    asked: DescribeDelegationTokenRequest,
+) -> Reply {
+    let refuse = |error: ErrorCode| {
+        request.reply(&DescribeDelegationTokenResponse {
+            error_code: error.code(),
+            ..DescribeDelegationTokenResponse::default()
+        })
+    };
+    if !request.from.may_ask_for_tokens() {
+        return refuse(ErrorCode::DelegationTokenRequestNotAllowed);
+    }
+    let Some(config) = &broker.shared.config.delegation_tokens else {
+        return refuse(ErrorCode::DelegationTokenAuthDisabled);
+    };
+    let owners = asked.owners.map(|owners| {
+        let name = |owner: &DescribeDelegationTokenOwner| {
+            format!("{}:{}", owner.principal_type, owner.principal_name)
+        };
+        owners.iter().map(name).collect::<Vec<String>>()
+    });
+    let image = broker.shared.image.load();
+    let access = request.access(&image);
+    let own = request.principal().to_string();
+    let is_wanted = |token: &DelegationTokenRecord| match &owners {
+        Some(owners) => owners.iter().any(|owner| belongs_to(token, owner)),
+        None => true,
+    };
+    let sees = |token: &DelegationTokenRecord| {
+        belongs_to(token, &own)
+            || access.may(
+                Operation::Describe,
+                Resource::delegation_token(&token.token_id),
+            )
+            || access.may(Operation::DescribeTokens, Resource::user(&token.owner))
+    };
+    let key = DelegationTokenKey::new(&config.secret);
+    let tokens = image.security_and_quotas().delegation_tokens.values();
+    let tokens = tokens.filter(|token| is_wanted(token) && sees(token));
+    request.reply(&DescribeDelegationTokenResponse {
+        tokens: tokens
+            .map(|token| described(token, &key, request.version()))
+            .collect(),
+        ..DescribeDelegationTokenResponse::default()
+    })
+}

@@ -1,0 +1,74 @@
+//! DescribeAcls: access control entries, as this broker knows them.
+
+use authorizer_core::AclFilter;
+use codec::Text;
+use environment::Reply;
+use protocol::ErrorCode;
+use protocol::messages::describe_acls::response::{AclDescription, DescribeAclsResource};
+use protocol::messages::describe_acls::{DescribeAclsRequest, DescribeAclsResponse};
+use replicas::runtime::context::Context;
+
+use crate::api::access::{Operation, Resource};
+use crate::api::request::Request;
+use crate::broker::Broker;
+
+pub(crate) fn describe_acls(
+    broker: &Broker,
+    _: &mut Context<'_>,
+    request: &Request<'_>,
+    asked: DescribeAclsRequest,
+) -> Reply {
+    let refuse = |error: ErrorCode, why: String| {
+        request.reply(&DescribeAclsResponse {
+            error_code: error.code(),
+            error_message: Some(Text::from(why)),
+            ..DescribeAclsResponse::default()
+        })
+    };
+    if broker.authorizer().is_none() {
+        return refuse(
+            ErrorCode::SecurityDisabled,
+            "No Authorizer is configured.".to_owned(),
+        );
+    }
+    if let Err(error) = request.check(broker, Operation::Describe, Resource::CLUSTER) {
+        return refuse(error, "DESCRIBE on the cluster is not allowed.".to_owned());
+    }
+    let pattern = (asked.resource_type_filter, asked.pattern_type_filter);
+    let filter = match AclFilter::from_numbers(pattern, (asked.operation, asked.permission_type)) {
+        Ok(filter) => filter,
+        Err(error) => return refuse(ErrorCode::InvalidRequest, error.to_string()),
+    };
+    let filter = AclFilter {
+        name: asked.resource_name_filter.as_deref(),
+        principal: asked.principal_filter.as_deref(),
+        host: asked.host_filter.as_deref(),
+        ..filter
+    };
+    let image = broker.shared.image.load();
+    let known = &image.security_and_quotas().access_control_entries;
+    let patterns = filter.patterns(known.values().map(|entry| &**entry));
+    let resources = patterns
+        .into_iter()
+        .map(
+            |((resource_type, pattern_type, name), entries)| DescribeAclsResource {
+                resource_type,
+                resource_name: Text::from(name),
+                pattern_type,
+                acls: entries
+                    .into_iter()
+                    .map(|entry| AclDescription {
+                        principal: entry.principal.clone(),
+                        host: entry.host.clone(),
+                        operation: entry.operation,
+                        permission_type: entry.permission_type,
+                    })
+                    .collect(),
+            },
+        );
+    request.reply(&DescribeAclsResponse {
+        error_message: None,
+        resources: resources.collect(),
+        ..DescribeAclsResponse::default()
+    })
+}

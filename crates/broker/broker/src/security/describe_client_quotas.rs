@@ -1,0 +1,81 @@
+//! DescribeClientQuotas (48): which quotas are set.
+
+use environment::Reply;
+use protocol::messages::describe_client_quotas::{
+    DescribeClientQuotasRequest, DescribeClientQuotasResponse, EntityData, EntryData, ValueData,
+};
+use protocol::{ErrorCode, Text};
+use quota_core::{QuotaFilter, QuotaFilterError};
+use replicas::runtime::context::Context;
+
+use crate::api::access::{Operation, Resource};
+use crate::api::request::Request;
+use crate::broker::Broker;
+
+pub(crate) fn describe_client_quotas(
+    broker: &Broker,
+    _: &mut Context<'_>,
+    request: &Request<'_>,
+    body: DescribeClientQuotasRequest,
+) -> Reply {
+    let refuse = |error: ErrorCode, why: &str| {
+        request.reply(&DescribeClientQuotasResponse {
+            error_code: error.code(),
+            error_message: Some(why.into()),
+            entries: None,
+            ..DescribeClientQuotasResponse::default()
+        })
+    };
+    if let Err(error) = request.check(broker, Operation::DescribeConfigs, Resource::CLUSTER) {
+        return refuse(error, error.name());
+    }
+    let filter = match filter(&body) {
+        Ok(filter) => filter,
+        Err(error) => return refuse(error_code(&error), &error.to_string()),
+    };
+    let image = broker.shared.image.load();
+    let mut entries: Vec<EntryData> = Vec::new();
+    let mut last = None;
+    // The quotas of an entity are next to each other.
+    for ((entity, key), value) in image.security_and_quotas().client_quotas.iter() {
+        if !filter.matches(entity) {
+            continue;
+        }
+        if last.replace(entity) != Some(entity) {
+            let parts = entity.iter().map(|(kind, name)| EntityData {
+                entity_type: (&**kind).into(),
+                entity_name: name.as_deref().map(Text::from),
+            });
+            entries.push(EntryData {
+                entity: parts.collect(),
+                values: Vec::new(),
+            });
+        }
+        if let Some(entry) = entries.last_mut() {
+            let key = (&**key).into();
+            entry.values.push(ValueData { key, value: *value });
+        }
+    }
+    request.reply(&DescribeClientQuotasResponse {
+        error_message: None,
+        entries: Some(entries),
+        ..DescribeClientQuotasResponse::default()
+    })
+}
+
+fn filter(body: &DescribeClientQuotasRequest) -> Result<QuotaFilter, QuotaFilterError> {
+    let mut filter = QuotaFilter::new(body.strict);
+    for component in &body.components {
+        let name = component.r#match.as_deref();
+        filter.add(&component.entity_type, component.match_type, name)?;
+    }
+    filter.check()?;
+    Ok(filter)
+}
+
+fn error_code(error: &QuotaFilterError) -> ErrorCode {
+    match error {
+        QuotaFilterError::UnknownKind(_) => ErrorCode::UnsupportedVersion,
+        _ => ErrorCode::InvalidRequest,
+    }
+}

@@ -1,0 +1,77 @@
+//! DescribeUserScramCredentials (50): who can log in with SCRAM. No answer contains keys.
+
+use std::collections::BTreeMap;
+
+use environment::Reply;
+use protocol::messages::describe_user_scram_credentials::response::{
+    CredentialInfo, DescribeUserScramCredentialsResult,
+};
+use protocol::messages::describe_user_scram_credentials::{
+    DescribeUserScramCredentialsRequest, DescribeUserScramCredentialsResponse,
+};
+use protocol::{ErrorCode, Text};
+use replicas::runtime::context::Context;
+
+use crate::api::access::{Operation, Resource};
+use crate::api::request::Request;
+use crate::broker::Broker;
+
+pub(crate) fn describe_user_scram_credentials(
+    broker: &Broker,
+    _: &mut Context<'_>,
+    request: &Request<'_>,
+    body: DescribeUserScramCredentialsRequest,
+) -> Reply {
+    if let Err(error) = request.check(broker, Operation::Describe, Resource::CLUSTER) {
+        return request.reply(&DescribeUserScramCredentialsResponse {
+            error_code: error.code(),
+            ..DescribeUserScramCredentialsResponse::default()
+        });
+    }
+    let image = broker.shared.image.load();
+    let credentials = &image.security_and_quotas().scram_credentials;
+    let mut known: BTreeMap<&str, Vec<CredentialInfo>> = BTreeMap::new();
+    for ((user, mechanism), record) in credentials.iter() {
+        known.entry(user).or_default().push(CredentialInfo {
+            mechanism: *mechanism,
+            iterations: record.iterations,
+        });
+    }
+    // How often the request names each user.
+    let mut asked: BTreeMap<Text, usize> = BTreeMap::new();
+    for user in body.users.into_iter().flatten() {
+        *asked.entry(user.name).or_default() += 1;
+    }
+    if asked.is_empty() {
+        asked = known.keys().map(|user| ((*user).into(), 1)).collect();
+    }
+    let results = asked.into_iter().map(|(user, times)| {
+        let (error, message) = match known.get(user.as_str()) {
+            _ if times > 1 => (
+                ErrorCode::DuplicateResource,
+                "Cannot describe SCRAM credentials for the same user twice in a single request: ",
+            ),
+            Some(infos) => {
+                return DescribeUserScramCredentialsResult {
+                    user,
+                    credential_infos: infos.clone(),
+                    ..DescribeUserScramCredentialsResult::default()
+                };
+            }
+            None => (
+                ErrorCode::ResourceNotFound,
+                "Attempt to describe a user credential that does not exist: ",
+            ),
+        };
+        DescribeUserScramCredentialsResult {
+            error_code: error.code(),
+            error_message: Some(format!("{message}{user}").into()),
+            user,
+            ..DescribeUserScramCredentialsResult::default()
+        }
+    });
+    request.reply(&DescribeUserScramCredentialsResponse {
+        results: results.collect(),
+        ..DescribeUserScramCredentialsResponse::default()
+    })
+}

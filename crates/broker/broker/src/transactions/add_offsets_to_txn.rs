@@ -1,0 +1,69 @@
+//! AddOffsetsToTxn: a producer will commit offsets of a group in its transaction. Their partition becomes part of it.
+
+use environment::Reply;
+use metadata::internal_topics::CONSUMER_OFFSETS;
+use protocol::ErrorCode;
+use protocol::messages::add_offsets_to_txn::{AddOffsetsToTxnRequest, AddOffsetsToTxnResponse};
+use replicas::runtime::context::Context;
+use transaction_core::{AddPartitions, TransactionVersion};
+use types::{TopicName, TopicPartition};
+
+use super::convert::{Answer, known_to, may_commit_offsets, outcome_of, producer};
+use crate::api::request::Request;
+use crate::broker::Broker;
+use crate::coordinator::partition_of;
+
+/// From here on clients know the code for a fenced producer.
+const FENCED_VERSION: i16 = 2;
+
+pub(crate) fn add_offsets_to_txn(
+    broker: &Broker,
+    cx: &mut Context<'_>,
+    request: &Request<'_>,
+    body: AddOffsetsToTxnRequest,
+) -> Reply {
+    let version = request.version();
+    let names = (&*body.transactional_id, &*body.group_id);
+    if let Err(error) = may_commit_offsets(broker, request, names) {
+        return request.reply(&failed(version, error));
+    }
+    let image = broker.shared.image.load();
+    let offsets = request.topics(&image).internal(CONSUMER_OFFSETS);
+    let error = match offsets {
+        _ if body.transactional_id.is_empty() => ErrorCode::InvalidRequest,
+        // A client that has read with a group has looked for its coordinator, which creates the topic.
+        None => ErrorCode::CoordinatorNotAvailable,
+        Some(_) => ErrorCode::None,
+    };
+    let Some(offsets) = offsets.filter(|_| error == ErrorCode::None) else {
+        return request.reply(&failed(version, error));
+    };
+    let add = AddPartitions {
+        id: (&*body.transactional_id).into(),
+        producer: producer(body.producer_id, body.producer_epoch),
+        partitions: vec![TopicPartition {
+            topic: TopicName::trusted(CONSUMER_OFFSETS),
+            partition: partition_of(&body.group_id, offsets.partition_count()),
+        }],
+        // Newer clients name no group here: the group's coordinator adds the partition.
+        version: TransactionVersion::FIRST,
+    };
+    broker.coordinators.transactions.ask(
+        cx,
+        request.to,
+        &body.transactional_id,
+        |transactions, ticket, step| transactions.add_partitions(ticket, add, step),
+        move |answer| response(version, answer),
+    )
+}
+
+fn response(version: i16, answer: Answer) -> AddOffsetsToTxnResponse {
+    failed(version, outcome_of(answer).err().unwrap_or(ErrorCode::None))
+}
+
+fn failed(version: i16, error: ErrorCode) -> AddOffsetsToTxnResponse {
+    AddOffsetsToTxnResponse {
+        error_code: known_to(version, FENCED_VERSION, error),
+        ..AddOffsetsToTxnResponse::default()
+    }
+}

@@ -1,0 +1,243 @@
+//! AddPartitionsToTxn: partitions become part of a transaction, or are verified to be. Older clients name their own transaction.
+//! Since version 4 partition leaders ask, each for the producers that write to it.
+
+use codec::Text;
+use environment::Reply;
+use metadata::Image;
+use protocol::ErrorCode;
+use protocol::messages::add_partitions_to_txn::{
+    AddPartitionsToTxnPartitionResult, AddPartitionsToTxnRequest, AddPartitionsToTxnResponse,
+    AddPartitionsToTxnResult, AddPartitionsToTxnTopic, AddPartitionsToTxnTopicResult,
+    AddPartitionsToTxnTransaction,
+};
+use replicas::runtime::context::Context;
+use transaction_core::{AddPartitions, TransactionVersion, VerifyPartitions};
+use types::{PartitionIndex, TopicName, TopicPartition};
+
+use super::convert::{Answer, known_to, outcome_of, partition, producer};
+use crate::api::access::{Operation, Resource, Topics};
+use crate::api::request::Request;
+use crate::broker::Broker;
+use crate::groups::convert::Parts;
+
+/// From here on clients know the code for a fenced producer.
+const FENCED_VERSION: i16 = 2;
+/// From here on a request names many transactions, and comes from a broker.
+const BATCHED_VERSION: i16 = 4;
+
+pub(crate) fn add_partitions_to_txn(
+    broker: &Broker,
+    cx: &mut Context<'_>,
+    request: &Request<'_>,
+    body: AddPartitionsToTxnRequest,
+) -> Reply {
+    let version = request.version();
+    if version >= BATCHED_VERSION
+        && let Err(error) = request.check(broker, Operation::ClusterAction, Resource::CLUSTER)
+    {
+        return request.reply(&AddPartitionsToTxnResponse {
+            error_code: error.code(),
+            ..AddPartitionsToTxnResponse::default()
+        });
+    }
+    let transactions = match version {
+        BATCHED_VERSION.. => body.transactions,
+        _ => vec![only_transaction(body)],
+    };
+    if transactions.is_empty() {
+        return request.reply(&AddPartitionsToTxnResponse::default());
+    }
+    let results = transactions
+        .iter()
+        .map(|transaction| AddPartitionsToTxnResult {
+            transactional_id: transaction.transactional_id.detached(),
+            ..AddPartitionsToTxnResult::default()
+        });
+    let results = Parts::new(results.collect());
+    let image = broker.shared.image.load();
+    let mut reply = Reply::Later;
+    for (place, transaction) in transactions.iter().enumerate() {
+        let results = results.clone();
+        let asked = asked_partitions(transaction);
+        let respond = move |topic_results| {
+            let results = results.complete(place, |result| result.topic_results = topic_results)?;
+            Some(response(version, results))
+        };
+        let refused = refused(request, &image, transaction, &asked);
+        if let Some(refused) = refused {
+            if let Some(response) = respond(results_by_topic(&asked, &refused)) {
+                reply = request.reply(&response);
+            }
+            continue;
+        }
+        reply = ask(broker, cx, request, transaction, move |answer| {
+            respond(results_of(version, &asked, answer))
+        });
+    }
+    reply
+}
+
+fn ask(
+    broker: &Broker,
+    cx: &mut Context<'_>,
+    request: &Request<'_>,
+    transaction: &AddPartitionsToTxnTransaction,
+    respond: impl FnOnce(Answer) -> Option<AddPartitionsToTxnResponse> + Send + 'static,
+) -> Reply {
+    let key = &transaction.transactional_id;
+    let id = (&**key).into();
+    let producer = producer(transaction.producer_id, transaction.producer_epoch);
+    let partitions = asked_partitions(transaction);
+    let transactions = &broker.coordinators.transactions;
+    if transaction.verify_only {
+        let verify = VerifyPartitions {
+            id,
+            producer,
+            partitions,
+        };
+        return transactions.ask_part(
+            cx,
+            request.to,
+            key,
+            |transactions, ticket, step| transactions.verify_partitions(ticket, &verify, step),
+            respond,
+        );
+    }
+    let add = AddPartitions {
+        id,
+        producer,
+        partitions,
+        version: match request.version() {
+            BATCHED_VERSION.. => TransactionVersion::RISING_EPOCH,
+            _ => TransactionVersion::FIRST,
+        },
+    };
+    transactions.ask_part(
+        cx,
+        request.to,
+        key,
+        |transactions, ticket, step| transactions.add_partitions(ticket, add, step),
+        respond,
+    )
+}
+
+/// A request of the older form in the newer one.
+fn only_transaction(body: AddPartitionsToTxnRequest) -> AddPartitionsToTxnTransaction {
+    AddPartitionsToTxnTransaction {
+        transactional_id: body.v3_and_below_transactional_id,
+        producer_id: body.v3_and_below_producer_id,
+        producer_epoch: body.v3_and_below_producer_epoch,
+        verify_only: false,
+        topics: body.v3_and_below_topics,
+    }
+}
+
+fn asked_partitions(transaction: &AddPartitionsToTxnTransaction) -> Vec<TopicPartition> {
+    let topics = transaction.topics.iter();
+    let all = topics.flat_map(|AddPartitionsToTxnTopic { name, partitions }| {
+        let topic = TopicName::trusted(name);
+        let partitions = partitions.iter();
+        partitions.map(move |index| partition(&topic, *index))
+    });
+    all.collect()
+}
+
+/// The code for each partition where one of them does not exist or may not be written to, or the request names nobody: then
+/// nothing is added.
+fn refused(
+    request: &Request<'_>,
+    image: &Image,
+    transaction: &AddPartitionsToTxnTransaction,
+    asked: &[TopicPartition],
+) -> Option<Vec<ErrorCode>> {
+    let all = |error| Some(vec![error; asked.len()]);
+    let id = &*transaction.transactional_id;
+    let topics = match request.version() {
+        // The broker that asks has checked what its client may do.
+        BATCHED_VERSION.. => Topics::new(image),
+        _ => {
+            let access = request.access(image);
+            if let Err(error) = access.check(Operation::Write, Resource::transactional_id(id)) {
+                return all(error);
+            }
+            access.topics()
+        }
+    };
+    if id.is_empty() {
+        return all(ErrorCode::InvalidRequest);
+    }
+    let find = |asked: &TopicPartition| {
+        topics.with_partition(asked.topic.as_str(), asked.partition, Operation::Write)
+    };
+    let found: Vec<_> = asked.iter().map(find).collect();
+    if found.iter().all(Result::is_ok) {
+        return None;
+    }
+    let codes = found.into_iter();
+    Some(
+        codes
+            .map(|it| it.err().unwrap_or(ErrorCode::OperationNotAttempted))
+            .collect(),
+    )
+}
+
+fn results_of(
+    version: i16,
+    asked: &[TopicPartition],
+    answer: Answer,
+) -> Vec<AddPartitionsToTxnTopicResult> {
+    let codes = match outcome_of(answer) {
+        Ok(granted) => {
+            let code = |asked| match granted.missing.contains(asked) {
+                true => ErrorCode::TransactionAbortable.code(),
+                false => ErrorCode::None.code(),
+            };
+            asked.iter().map(code).collect()
+        }
+        Err(error) => vec![known_to(version, FENCED_VERSION, error); asked.len()],
+    };
+    by_topic(asked, codes)
+}
+
+fn results_by_topic(
+    asked: &[TopicPartition],
+    codes: &[ErrorCode],
+) -> Vec<AddPartitionsToTxnTopicResult> {
+    by_topic(asked, codes.iter().map(|code| code.code()).collect())
+}
+
+/// Partitions of one topic follow each other, as in the request.
+fn by_topic(asked: &[TopicPartition], codes: Vec<i16>) -> Vec<AddPartitionsToTxnTopicResult> {
+    let mut topics: Vec<AddPartitionsToTxnTopicResult> = Vec::new();
+    for (asked, partition_error_code) in asked.iter().zip(codes) {
+        let PartitionIndex(partition_index) = asked.partition;
+        let result = AddPartitionsToTxnPartitionResult {
+            partition_index,
+            partition_error_code,
+        };
+        match topics.last_mut() {
+            Some(topic) if &*topic.name == asked.topic.as_str() => {
+                topic.results_by_partition.push(result);
+            }
+            _ => topics.push(AddPartitionsToTxnTopicResult {
+                name: Text::from(asked.topic.as_str()),
+                results_by_partition: vec![result],
+            }),
+        }
+    }
+    topics
+}
+
+fn response(version: i16, results: Vec<AddPartitionsToTxnResult>) -> AddPartitionsToTxnResponse {
+    if version >= BATCHED_VERSION {
+        return AddPartitionsToTxnResponse {
+            results_by_transaction: results,
+            ..AddPartitionsToTxnResponse::default()
+        };
+    }
+    let topics = results.into_iter().flat_map(|result| result.topic_results);
+    AddPartitionsToTxnResponse {
+        results_by_topic_v3_and_below: topics.collect(),
+        ..AddPartitionsToTxnResponse::default()
+    }
+}

@@ -1,0 +1,53 @@
+//! What the handlers of the transaction APIs share.
+
+use protocol::ErrorCode;
+use transaction_core::{Granted, Producer, TransactionError};
+use types::{PartitionIndex, ProducerEpoch, ProducerId, TopicName, TopicPartition};
+
+use crate::api::access::{Operation, Resource};
+use crate::api::error_map;
+use crate::api::request::Request;
+use crate::broker::Broker;
+use crate::coordinator::Unavailable;
+
+/// What a coordinator of transactions answers.
+pub(super) type Answer = Result<Result<Granted, TransactionError>, Unavailable>;
+
+pub(super) fn producer(id: i64, epoch: i16) -> Producer {
+    Producer {
+        id: ProducerId(id),
+        epoch: ProducerEpoch(epoch),
+    }
+}
+
+pub(super) fn partition(topic: &TopicName, index: i32) -> TopicPartition {
+    TopicPartition {
+        topic: topic.clone(),
+        partition: PartitionIndex(index),
+    }
+}
+
+/// Whether the client may commit offsets of a group in its transaction.
+pub(super) fn may_commit_offsets(
+    broker: &Broker,
+    request: &Request<'_>,
+    (transactional_id, group_id): (&str, &str),
+) -> Result<(), ErrorCode> {
+    let id = Resource::transactional_id(transactional_id);
+    request.check(broker, Operation::Write, id)?;
+    request.check(broker, Operation::Read, Resource::group(group_id))
+}
+
+/// What came of a request to a coordinator, as a code where it failed.
+pub(super) fn outcome_of(answer: Answer) -> Result<Granted, ErrorCode> {
+    let answer = answer.map_err(error_map::unavailable)?;
+    answer.map_err(error_map::transaction_error)
+}
+
+/// The code for a client of this version: older ones than `since` do not know the one for a fenced producer.
+pub(super) fn known_to(version: i16, since: i16, error: ErrorCode) -> i16 {
+    match error {
+        ErrorCode::ProducerFenced if version < since => ErrorCode::InvalidProducerEpoch.code(),
+        error => error.code(),
+    }
+}

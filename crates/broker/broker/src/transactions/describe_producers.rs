@@ -1,0 +1,91 @@
+//! DescribeProducers: who writes to a partition (KIP-664).
+
+use codec::Text;
+use environment::Reply;
+use protocol::ErrorCode;
+use protocol::messages::describe_producers::{
+    DescribeProducersRequest, DescribeProducersResponse, PartitionResponse, ProducerState,
+    TopicResponse,
+};
+use replicas::runtime::context::Context;
+use types::{PartitionIndex, TopicId, TopicName};
+
+use crate::api::access::Operation;
+use crate::api::error_map;
+use crate::api::request::Request;
+use crate::broker::Broker;
+
+pub(crate) fn describe_producers(
+    broker: &Broker,
+    _: &mut Context<'_>,
+    request: &Request<'_>,
+    body: DescribeProducersRequest,
+) -> Reply {
+    let image = broker.shared.image.load();
+    let topics = body.topics.iter().map(|topic| {
+        let is_name = TopicName::new(&topic.name).is_ok();
+        let partitions = topic.partition_indexes.iter().map(|&partition_index| {
+            let index = PartitionIndex(partition_index);
+            let topics = request.topics(&image);
+            let found = match topics.with_partition(&topic.name, index, Operation::Read) {
+                Ok(known) => producers_of(broker, known.id, index),
+                Err(_) if !is_name => Err(ErrorCode::InvalidTopicException),
+                Err(error) => Err(error),
+            };
+            let error = found.as_ref().err().copied();
+            PartitionResponse {
+                partition_index,
+                error_code: error.unwrap_or(ErrorCode::None).code(),
+                error_message: error.map(|error| Text::from(message(error))),
+                active_producers: found.unwrap_or_default(),
+            }
+        });
+        TopicResponse {
+            name: topic.name.clone(),
+            partitions: partitions.collect(),
+        }
+    });
+    let topics = topics.collect();
+    request.reply(&DescribeProducersResponse {
+        topics,
+        ..DescribeProducersResponse::default()
+    })
+}
+
+fn producers_of(
+    broker: &Broker,
+    topic: TopicId,
+    index: PartitionIndex,
+) -> Result<Vec<ProducerState>, ErrorCode> {
+    let hosted = broker
+        .replicas
+        .partitions
+        .get(topic, index)
+        .ok_or_else(|| broker.replicas.not_hosted(topic, index))?;
+    // As in Kafka, a follower answers too: tools compare the replicas.
+    let mut hosted = hosted.lock();
+    let producers = hosted
+        .log
+        .producers()
+        .map_err(|error| error_map::log_error(&error))?;
+    let states = producers.iter().map(|producer| ProducerState {
+        producer_id: producer.producer_id.0,
+        producer_epoch: i32::from(producer.producer_epoch.0),
+        last_sequence: producer.last_sequence,
+        last_timestamp: producer.last_timestamp.0,
+        coordinator_epoch: producer.coordinator_epoch,
+        current_txn_start_offset: producer
+            .transaction_first_offset
+            .map_or(-1, |first| first.0),
+    });
+    Ok(states.collect())
+}
+
+fn message(error: ErrorCode) -> &'static str {
+    match error {
+        ErrorCode::InvalidTopicException => "The topic name is invalid.",
+        ErrorCode::NotLeaderOrFollower => "This broker has no replica of the partition.",
+        ErrorCode::UnknownTopicOrPartition => "This server does not host this topic-partition.",
+        _ => "The log of the partition cannot be read.",
+    }
+}

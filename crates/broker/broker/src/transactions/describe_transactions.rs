@@ -1,0 +1,104 @@
+//! DescribeTransactions: where transactional ids are, and the partitions of their open transactions.
+
+use codec::Text;
+use environment::Reply;
+use protocol::ErrorCode;
+use protocol::messages::describe_transactions::{
+    DescribeTransactionsRequest, DescribeTransactionsResponse, TopicData, TransactionState,
+};
+use replicas::runtime::context::Context;
+use transaction_core::Transaction;
+
+use super::hanging::unfiltered::{self, UNFILTERED};
+use crate::api::access::{Access, Operation, Resource};
+use crate::api::error_map;
+use crate::api::request::Request;
+use crate::broker::Broker;
+
+pub(crate) fn describe_transactions(
+    broker: &Broker,
+    _: &mut Context<'_>,
+    request: &Request<'_>,
+    body: DescribeTransactionsRequest,
+) -> Reply {
+    let image = broker.shared.image.load();
+    let access = request.access(&image);
+    let is_unfiltered = unfiltered::is_granted(access, &body.transactional_ids);
+    let filter = (!is_unfiltered).then_some(access);
+    let ids = body.transactional_ids.iter();
+    let transaction_states = ids.map(|id| {
+        let seen = match is_unfiltered && *id == UNFILTERED {
+            true => Ok(TransactionState {
+                transaction_state: Text::from(UNFILTERED),
+                ..TransactionState::default()
+            }),
+            false => see(broker, filter, id),
+        };
+        TransactionState {
+            transactional_id: id.clone(),
+            ..seen.unwrap_or_else(|error| TransactionState {
+                error_code: error.code(),
+                ..TransactionState::default()
+            })
+        }
+    });
+    request.reply(&DescribeTransactionsResponse {
+        transaction_states: transaction_states.collect(),
+        ..DescribeTransactionsResponse::default()
+    })
+}
+
+/// Describes one transactional id. `filter` is `None` for an unfiltered request.
+fn see(
+    broker: &Broker,
+    filter: Option<Access<'_>>,
+    id: &str,
+) -> Result<TransactionState, ErrorCode> {
+    if let Some(access) = filter {
+        access.check(Operation::Describe, Resource::transactional_id(id))?;
+    }
+    if id.is_empty() {
+        return Err(ErrorCode::InvalidRequest);
+    }
+    let transactions = &broker.coordinators.transactions;
+    let seen = transactions.see(id, |transactions| {
+        let found = transactions.get(id);
+        found.map(|transaction| describe(filter, transaction))
+    });
+    let found = seen.map_err(error_map::unavailable)?;
+    found.ok_or(ErrorCode::TransactionalIdNotFound)
+}
+
+fn describe(filter: Option<Access<'_>>, transaction: &Transaction) -> TransactionState {
+    let mut topics: Vec<TopicData> = Vec::new();
+    let partitions = transaction.partitions.iter();
+    let visible = partitions.filter(|partition| {
+        let topic = Resource::topic(partition.topic.as_str());
+        filter.is_none_or(|access| access.may(Operation::Describe, topic))
+    });
+    for partition in visible {
+        match topics.last_mut() {
+            Some(topic) if *topic.topic == *partition.topic.as_str() => {
+                topic.partitions.push(partition.partition.0);
+            }
+            _ => topics.push(TopicData {
+                topic: Text::from(partition.topic.as_str()),
+                partitions: vec![partition.partition.0],
+            }),
+        }
+    }
+    let state_name = match filter {
+        Some(_) => transaction.state.name(),
+        None => unfiltered::state_name(transaction),
+    };
+    TransactionState {
+        error_code: ErrorCode::None.code(),
+        transactional_id: Text::default(),
+        transaction_state: Text::from(state_name),
+        transaction_timeout_ms: transaction.timeout_ms,
+        transaction_start_time_ms: transaction.started.0,
+        producer_id: transaction.producer.id.0,
+        producer_epoch: transaction.producer.epoch.0,
+        topics,
+    }
+}

@@ -1,0 +1,68 @@
+//! EndTxn: a producer commits or aborts its transaction. The answer leaves when that is recorded; markers follow.
+
+use environment::Reply;
+use protocol::ErrorCode;
+use protocol::messages::end_txn::{EndTxnRequest, EndTxnResponse};
+use replicas::runtime::context::Context;
+use transaction_core::{EndTransaction, TransactionVersion};
+
+use super::convert::{Answer, known_to, outcome_of, producer};
+use crate::api::access::{Operation, Resource};
+use crate::api::request::Request;
+use crate::broker::Broker;
+
+/// From here on clients know the code for a fenced producer.
+const FENCED_VERSION: i16 = 2;
+/// From here on the epoch rises with each transaction.
+const RISING_EPOCH_VERSION: i16 = 5;
+
+pub(crate) fn end_txn(
+    broker: &Broker,
+    cx: &mut Context<'_>,
+    request: &Request<'_>,
+    body: EndTxnRequest,
+) -> Reply {
+    let id = Resource::transactional_id(&body.transactional_id);
+    let allowed = request.check(broker, Operation::Write, id);
+    let allowed = match id.name {
+        "" => allowed.and(Err(ErrorCode::InvalidRequest)),
+        _ => allowed,
+    };
+    if let Err(error) = allowed {
+        return request.reply(&EndTxnResponse {
+            error_code: error.code(),
+            ..EndTxnResponse::default()
+        });
+    }
+    let version = request.version();
+    let end = EndTransaction {
+        id: (&*body.transactional_id).into(),
+        producer: producer(body.producer_id, body.producer_epoch),
+        is_commit: body.committed,
+        version: match version {
+            RISING_EPOCH_VERSION.. => TransactionVersion::RISING_EPOCH,
+            _ => TransactionVersion::FIRST,
+        },
+    };
+    broker.coordinators.transactions.ask(
+        cx,
+        request.to,
+        &body.transactional_id,
+        |transactions, ticket, step| transactions.end(ticket, &end, step),
+        move |answer| response(version, answer),
+    )
+}
+
+fn response(version: i16, answer: Answer) -> EndTxnResponse {
+    match outcome_of(answer) {
+        Ok(granted) => EndTxnResponse {
+            producer_id: granted.producer.id.0,
+            producer_epoch: granted.producer.epoch.0,
+            ..EndTxnResponse::default()
+        },
+        Err(error) => EndTxnResponse {
+            error_code: known_to(version, FENCED_VERSION, error),
+            ..EndTxnResponse::default()
+        },
+    }
+}

@@ -1,0 +1,407 @@
+//! Ends hanging transactions: those that are open in a partition although no coordinator will end
+//! them, because an unclean election lost their marker or Kafka left them behind. They would block
+//! `read_committed` consumers forever.
+//!
+//! The leader looks up long-running transactions at all coordinators. It ends one only if two
+//! lookups at the same coordinators prove that it is hanging, and its producer has not written to
+//! the partition since the last lookup began.
+
+pub(crate) mod unfiltered;
+mod verdict;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt::Debug;
+use std::sync::Arc;
+use std::time::Duration;
+
+use codec::Text;
+use coordinator_core::{Producer, TransactionEnd};
+use metadata::internal_topics::{CONSUMER_OFFSETS, TRANSACTION_STATE};
+use protocol::Request;
+use protocol::messages::describe_transactions::{
+    DescribeTransactionsRequest, DescribeTransactionsResponse,
+};
+use protocol::messages::list_transactions::{ListTransactionsRequest, ListTransactionsResponse};
+use replicas::locked;
+use replicas::partitions::{HostedPartition, OpenTransaction};
+use replicas::runtime::calls::LANE_TRANSACTIONS;
+use replicas::runtime::context::Context;
+use replicas::runtime::deadlines::{Due, Task};
+use replicas::runtime::shared::ImageView;
+use replicas::runtime::sync::Mutex;
+use types::{
+    BrokerId, Instant, LeaderEpoch, Offset, PartitionIndex, ProducerId, Timestamp, TopicId,
+};
+
+use self::unfiltered::UNFILTERED;
+use self::verdict::{Description, Evidence, Verdict};
+use crate::api::access::Topics;
+use crate::broker::Broker;
+use crate::coordinator::{Leadership, partition_of};
+
+/// How often open transactions are looked at.
+const LOOK_EVERY: Duration = Duration::from_secs(10);
+/// So long one has to be open before anybody is asked about it.
+const OPEN_FOR: Duration = Duration::from_secs(30);
+/// A transaction is late when its producer has written nothing for so long beyond the longest time-out, as in Kafka.
+const LATE_AFTER_TIMEOUT_MS: i64 = 300_000;
+
+/// A transaction in a partition.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+struct Place {
+    topic: TopicId,
+    partition: PartitionIndex,
+    producer_id: ProducerId,
+    first_offset: Offset,
+}
+
+/// Who coordinates each partition of the topic of transactions.
+type Coordinators = BTreeMap<PartitionIndex, (BrokerId, LeaderEpoch)>;
+
+/// What was found so far. A leaf lock.
+#[derive(Default)]
+pub(crate) struct HangingTransactions(Mutex<State>);
+
+#[derive(Default)]
+struct State {
+    /// Since when each is known to be open.
+    open: BTreeMap<Place, Instant>,
+    /// Those that all coordinators have denied, and who these were.
+    denied: BTreeMap<Place, Coordinators>,
+    lookup: Option<Lookup>,
+    /// Partitions that are led here whose oldest transaction is late.
+    late_partitions: usize,
+    /// The broker without transactions that was logged while one was open.
+    logged_without: Option<BrokerId>,
+}
+
+impl State {
+    /// Logs once that an earlier release has come back too early.
+    fn log_release_without(&mut self, broker: &Broker, is_any_open: bool) {
+        let without = broker.shared.image.load().transaction_version().err();
+        let without = without.filter(|_| is_any_open);
+        if let Some(without) = without
+            && self.logged_without != Some(without)
+        {
+            tracing::warn!(
+                "transactions are open while broker {without} runs a release without them, and cannot end in the partitions that it \
+                 leads: consumers with isolation.level=read_committed wait there. Upgrade it, or end all transactions before you go \
+                 back to that release: `highwater transaction list --open` shows them"
+            );
+        }
+        self.logged_without = without;
+    }
+}
+
+impl HangingTransactions {
+    /// Partitions that were led here at the last look, and whose oldest transaction was late.
+    pub(crate) fn late_partitions(&self) -> usize {
+        locked(&self.0).late_partitions
+    }
+}
+
+/// A lookup of the long-running transactions at all coordinators.
+struct Lookup {
+    started: Instant,
+    /// The transactions as they were when the lookup began.
+    suspects: Vec<(Place, OpenTransaction)>,
+    coordinators: Coordinators,
+    /// The coordinators that have not responded yet.
+    waiting: BTreeSet<BrokerId>,
+    evidence: Evidence,
+}
+
+/// The part of a lookup that goes to one coordinator.
+#[derive(Clone, Copy)]
+struct Query {
+    /// Identifies the lookup, so that a late response does not count for the next one.
+    started: Instant,
+    coordinator: BrokerId,
+}
+
+impl Query {
+    /// Sends a request to the coordinator. If it fails, the lookup never completes.
+    fn send<R: Request + Debug + Send + Sync + 'static>(
+        self,
+        broker: &Broker,
+        cx: &mut Context<'_>,
+        request: R,
+        on_response: impl FnOnce(&Broker, &mut Context<'_>, R::Response) + Send + 'static,
+    ) {
+        let (shared, timeout) = (&broker.shared, LOOK_EVERY / 2);
+        let image = shared.image.load();
+        let target = shared.broker_target(&image, self.coordinator, LANE_TRANSACTIONS, timeout);
+        let Some(target) = target else { return };
+        broker
+            .calls
+            .ask(cx, target, request, move |broker, cx, response| {
+                if let Ok(response) = response {
+                    on_response(broker, cx, response);
+                }
+            });
+    }
+
+    /// Returns the lookup that this query belongs to, unless a newer one has replaced it.
+    fn lookup(self, state: &mut State) -> Option<&mut Lookup> {
+        let lookup = state.lookup.as_mut();
+        lookup.filter(|lookup| lookup.started == self.started)
+    }
+}
+
+/// Looks at all open transactions, and asks about those that are open for long.
+pub(crate) fn look(broker: &Broker, cx: &mut Context<'_>) {
+    let due = Due::Task(Task::Transactions);
+    let at = cx.now.instant + LOOK_EVERY;
+    broker.shared.deadlines.enter(at, due, cx.out);
+    let (open, late_partitions) = open_here(broker, cx.now.wall);
+    let mut state = locked(&broker.clients.hanging_transactions.0);
+    state.late_partitions = late_partitions;
+    state.log_release_without(broker, !open.is_empty());
+    let mut known = std::mem::take(&mut state.open);
+    let mut since = |place: &Place| known.remove(place).unwrap_or(cx.now.instant);
+    state.open = open.keys().map(|place| (*place, since(place))).collect();
+    state.denied.retain(|place, _| open.contains_key(place));
+    let is_suspect = |place: &Place| {
+        let since = state.open.get(place).copied();
+        since.is_some_and(|since| cx.now.instant.since(since) >= OPEN_FOR)
+    };
+    let suspects: Vec<_> = open.into_iter().filter(|it| is_suspect(&it.0)).collect();
+    if suspects.is_empty() {
+        state.lookup = None;
+        return;
+    }
+    let Some(coordinators) = coordinators(broker) else {
+        return;
+    };
+    let waiting: BTreeSet<_> = coordinators.values().map(|(leader, _)| *leader).collect();
+    let producers: BTreeSet<_> = suspects.iter().map(|it| it.0.producer_id.0).collect();
+    let started = cx.now.instant;
+    state.lookup = Some(Lookup {
+        started,
+        suspects,
+        coordinators,
+        waiting: waiting.clone(),
+        evidence: Evidence::default(),
+    });
+    drop(state);
+    if waiting.is_empty() {
+        return judge(broker, cx);
+    }
+    for coordinator in waiting {
+        // Kafka would match nothing if the only state filter were one that it does not know.
+        let states = transaction_core::State::names().chain([UNFILTERED]);
+        let request = ListTransactionsRequest {
+            state_filters: states.map(Text::from).collect(),
+            producer_id_filters: producers.iter().copied().collect(),
+            ..ListTransactionsRequest::default()
+        };
+        let query = Query {
+            started,
+            coordinator,
+        };
+        query.send(broker, cx, request, move |broker, cx, response| {
+            on_listed(broker, cx, query, &response);
+        });
+    }
+}
+
+/// The transactions that are open in partitions that are led here, and in how many of these the oldest one is late.
+fn open_here(broker: &Broker, now: Timestamp) -> (BTreeMap<Place, OpenTransaction>, usize) {
+    let (mut open, mut late) = (BTreeMap::new(), 0);
+    let timeout_ms = i64::from(broker.shared.config.transactions.timeout_ms_max);
+    for hosted in broker.replicas.partitions.all() {
+        let transactions = hosted.open_transactions_led();
+        let oldest = transactions.iter().min_by_key(|it| it.first_offset);
+        late += usize::from(oldest.is_some_and(|it| is_late(it.last_timestamp, now, timeout_ms)));
+        for transaction in transactions {
+            let place = Place {
+                topic: hosted.topic_id(),
+                partition: hosted.name.partition,
+                producer_id: transaction.producer_id,
+                first_offset: transaction.first_offset,
+            };
+            open.insert(place, transaction);
+        }
+    }
+    (open, late)
+}
+
+/// Whether a producer with an open transaction has written nothing for so long that its coordinator should have ended it.
+fn is_late(last_written: Timestamp, now: Timestamp, timeout_ms: i64) -> bool {
+    let silent_ms = now.0.saturating_sub(last_written.0);
+    last_written.0 > 0 && silent_ms > timeout_ms + LATE_AFTER_TIMEOUT_MS
+}
+
+/// None while one of them is missing. Where there never was a transaction here, nobody coordinates any.
+fn coordinators(broker: &Broker) -> Option<Coordinators> {
+    let image = broker.shared.image.load();
+    let Some(topic) = Topics::new(&image).internal(TRANSACTION_STATE) else {
+        return Some(Coordinators::new());
+    };
+    let partitions = topic.partitions.iter();
+    partitions
+        .map(|(index, known)| {
+            let is_led = known.leader != BrokerId::NONE;
+            is_led.then_some((*index, (known.leader, known.leader_epoch)))
+        })
+        .collect()
+}
+
+fn on_listed(
+    broker: &Broker,
+    cx: &mut Context<'_>,
+    query: Query,
+    listed: &ListTransactionsResponse,
+) {
+    if listed.error_code != 0 {
+        return;
+    }
+    let mut state = locked(&broker.clients.hanging_transactions.0);
+    let Some(lookup) = query.lookup(&mut state) else {
+        return;
+    };
+    let coordinators = lookup.coordinators.iter();
+    let led: BTreeMap<_, _> = coordinators
+        .filter(|(_, (leader, _))| *leader == query.coordinator)
+        .map(|(&partition, &(_, epoch))| (partition, Leadership { partition, epoch }))
+        .collect();
+    let is_covered = |it: &Leadership| {
+        listed
+            .unknown_state_filters
+            .contains(&unfiltered::coverage(*it))
+    };
+    lookup.evidence.may_omit_ids |= !led.values().all(is_covered);
+    // A broker may still list ids from a partition that it no longer leads.
+    let partition_count = lookup.coordinators.len();
+    let mut transactional_ids: Vec<Text> = listed
+        .transaction_states
+        .iter()
+        .map(|state| state.transactional_id.detached())
+        .filter(|id| led.contains_key(&partition_of(id, partition_count)))
+        .collect();
+    drop(state);
+    if transactional_ids.is_empty() {
+        return complete_query(broker, cx, query, Vec::new());
+    }
+    let ids = transactional_ids.clone();
+    transactional_ids.push(Text::from(UNFILTERED));
+    let request = DescribeTransactionsRequest { transactional_ids };
+    query.send(broker, cx, request, move |broker, cx, response| {
+        if let Some(descriptions) = descriptions(&ids, &response) {
+            complete_query(broker, cx, query, descriptions);
+        }
+    });
+}
+
+/// Returns a description of each id, or `None` if one is missing or has an error.
+fn descriptions(ids: &[Text], response: &DescribeTransactionsResponse) -> Option<Vec<Description>> {
+    let states = response.transaction_states.iter();
+    let states = states.filter(|state| state.error_code == 0);
+    let by_id: BTreeMap<&str, _> = states.map(|it| (&*it.transactional_id, it)).collect();
+    let confirmation = by_id.get(UNFILTERED);
+    let is_unfiltered = confirmation.is_some_and(|it| it.transaction_state == UNFILTERED);
+    let describe = |id: &Text| {
+        let state = (*by_id.get(&**id)?).clone();
+        Some(Description {
+            state,
+            is_unfiltered,
+        })
+    };
+    ids.iter().map(describe).collect()
+}
+
+/// Records one coordinator's descriptions, and evaluates the lookup if they were the last.
+fn complete_query(
+    broker: &Broker,
+    cx: &mut Context<'_>,
+    query: Query,
+    descriptions: Vec<Description>,
+) {
+    let is_last = {
+        let mut state = locked(&broker.clients.hanging_transactions.0);
+        let Some(lookup) = query.lookup(&mut state) else {
+            return;
+        };
+        lookup.evidence.descriptions.extend(descriptions);
+        lookup.waiting.remove(&query.coordinator) && lookup.waiting.is_empty()
+    };
+    if is_last {
+        judge(broker, cx);
+    }
+}
+
+/// Evaluates a completed lookup and ends the transactions that it confirms as hanging.
+fn judge(broker: &Broker, cx: &mut Context<'_>) {
+    let current = coordinators(broker);
+    let image = broker.shared.image.load();
+    let mut state = locked(&broker.clients.hanging_transactions.0);
+    let Some(lookup) = state.lookup.take_if(|lookup| lookup.waiting.is_empty()) else {
+        return;
+    };
+    if current.as_ref() != Some(&lookup.coordinators) {
+        return;
+    }
+    let mut hanging = Vec::new();
+    for (place, transaction) in lookup.suspects {
+        let Some(topic) = image.topics().by_id(place.topic) else {
+            continue;
+        };
+        let partition = (topic.name.as_str(), place.partition);
+        let epoch = transaction.producer_epoch;
+        let verdict = lookup.evidence.verdict(partition, place.producer_id, epoch);
+        let Verdict::Hanging { committed } = verdict else {
+            state.denied.remove(&place);
+            continue;
+        };
+        let before = state.denied.insert(place, lookup.coordinators.clone());
+        if before.as_ref() == Some(&lookup.coordinators) {
+            hanging.push((place, transaction, committed));
+        }
+    }
+    drop((state, image));
+    for (place, transaction, committed) in hanging {
+        if let Some(hosted) = broker.replicas.partitions.get(place.topic, place.partition) {
+            end(broker, cx, &hosted, &transaction, committed);
+        }
+    }
+}
+
+/// Writes the marker, unless the transaction has changed since the lookup began.
+fn end(
+    broker: &Broker,
+    cx: &mut Context<'_>,
+    hosted: &Arc<HostedPartition>,
+    transaction: &OpenTransaction,
+    committed: bool,
+) {
+    let mut ended = false;
+    if hosted.name.topic.as_str() == CONSUMER_OFFSETS {
+        let end = TransactionEnd {
+            producer: Producer {
+                id: transaction.producer_id,
+                epoch: transaction.producer_epoch,
+            },
+            new_epoch: false,
+            coordinator_epoch: transaction.coordinator_epoch,
+            committed,
+        };
+        let groups = &broker.coordinators.groups;
+        // The group coordinator is the only writer, so its lock makes the check and the marker atomic.
+        groups.act_on(cx, hosted.name.partition, |_, step| {
+            ended = hosted.open_transactions_led().contains(transaction);
+            if ended {
+                step.end_transaction(end);
+            }
+        });
+    } else {
+        let image = broker.shared.image.load();
+        let view = ImageView(&image);
+        ended = hosted.end_hanging(cx.now, transaction, committed, &view, &mut cx.effects);
+    }
+    if ended {
+        tracing::warn!(
+            partition = %hosted.name, producer_id = %transaction.producer_id, first_offset = %transaction.first_offset, committed,
+            "ended a transaction that no coordinator knows to be open: an unclean election may have cost its end"
+        );
+    }
+}

@@ -1,0 +1,47 @@
+//! Unfiltered `ListTransactions` and `DescribeTransactions` requests between brokers.
+//!
+//! Both APIs silently omit what the requester may not describe, so an ordinary response cannot
+//! prove that a transaction does not exist. A broker therefore adds [`UNFILTERED`] to the state
+//! filters or transactional ids. If it has `ClusterAction`, which already lets it replicate
+//! `__transaction_state`, the coordinator omits nothing and confirms that in the response:
+//!
+//! - `ListTransactions` returns a [`coverage`] entry in `unknown_state_filters` for each
+//!   `__transaction_state` partition that it searched.
+//! - `DescribeTransactions` returns [`UNFILTERED`] as the state of that id, and
+//!   [`COMMITTED_WITH_EPOCH_BUMP`] in place of `CompleteCommit` where that applies.
+//!
+//! Kafka and earlier releases treat the name as an unknown state or id and confirm nothing.
+
+use codec::Text;
+use transaction_core::{State, Transaction};
+
+use crate::api::access::{Access, Operation, Resource};
+use crate::coordinator::Leadership;
+
+/// The state filter or transactional id that requests an unfiltered response.
+pub(crate) const UNFILTERED: &str = "__highwater_unfiltered";
+
+/// `CompleteCommit` after a commit that bumped the producer epoch (`transaction.version=2`).
+pub(super) const COMMITTED_WITH_EPOCH_BUMP: &str = "CompleteCommitWithEpochBump";
+
+/// Returns the state name for an unfiltered description.
+pub(crate) fn state_name(transaction: &Transaction) -> &'static str {
+    match transaction.state {
+        State::CompleteCommit if transaction.client_version.raises_epoch() => {
+            COMMITTED_WITH_EPOCH_BUMP
+        }
+        state => state.name(),
+    }
+}
+
+/// Returns whether `names` requests an unfiltered response and the requester may have one.
+pub(crate) fn is_granted(access: Access<'_>, names: &[Text]) -> bool {
+    names.iter().any(|name| *name == UNFILTERED)
+        && access.may(Operation::ClusterAction, Resource::CLUSTER)
+}
+
+/// Confirms that a listing covers one coordinator partition at one leader epoch.
+pub(crate) fn coverage(leadership: Leadership) -> Text {
+    let Leadership { partition, epoch } = leadership;
+    Text::from(format!("{UNFILTERED}:{}:{}", partition.0, epoch.0))
+}

@@ -1,0 +1,114 @@
+//! ListTransactions: the transactional ids that are coordinated here, by state, producer, duration and name.
+
+use codec::Text;
+use environment::Reply;
+use protocol::ErrorCode;
+use protocol::messages::list_transactions::{
+    ListTransactionsRequest, ListTransactionsResponse, TransactionState,
+};
+use regex::{Regex, RegexBuilder};
+use replicas::runtime::context::Context;
+use transaction_core::{State, Transaction, TransactionalId};
+use types::Timestamp;
+
+use super::hanging::unfiltered;
+use crate::api::access::{Operation, Resource};
+use crate::api::error_map;
+use crate::api::request::Request;
+use crate::broker::Broker;
+
+/// The most memory that a pattern may take.
+const PATTERN_BYTES_MAX: usize = 1 << 20;
+
+pub(crate) fn list_transactions(
+    broker: &Broker,
+    cx: &mut Context<'_>,
+    request: &Request<'_>,
+    body: ListTransactionsRequest,
+) -> Reply {
+    let pattern = match body.transactional_id_pattern.as_deref() {
+        None | Some("") => None,
+        Some(pattern) => match compile(pattern) {
+            Some(pattern) => Some(pattern),
+            None => return request.reply(&failed(ErrorCode::InvalidRegularExpression)),
+        },
+    };
+    let passes = |id: &TransactionalId, transaction: &Transaction| {
+        passes(&body, transaction, cx.now.wall)
+            && pattern
+                .as_ref()
+                .is_none_or(|pattern| pattern.is_match(id.as_str()))
+    };
+    let image = broker.shared.image.load();
+    let access = request.access(&image);
+    let is_unfiltered = unfiltered::is_granted(access, &body.state_filters);
+    let may_see = |id: &TransactionalId| {
+        let id = Resource::transactional_id(id.as_str());
+        is_unfiltered || access.may(Operation::Describe, id)
+    };
+    let mut transaction_states = Vec::new();
+    let mut coverage = Vec::new();
+    let coordinators = &broker.coordinators.transactions;
+    let seen = coordinators.see_each(|leadership, transactions| {
+        coverage.extend(is_unfiltered.then(|| unfiltered::coverage(leadership)));
+        let wanted = transactions.iter();
+        let wanted = wanted.filter(|(id, it)| passes(id, it) && may_see(id));
+        transaction_states.extend(wanted.map(|(id, transaction)| TransactionState {
+            transactional_id: Text::from(id.as_str()),
+            producer_id: transaction.producer.id.0,
+            transaction_state: Text::from(transaction.state.name()),
+        }));
+    });
+    let unknown = body.state_filters.iter();
+    let unknown = unknown.filter(|name| !State::is_name(name));
+    request.reply(&match seen {
+        Ok(()) => ListTransactionsResponse {
+            unknown_state_filters: unknown.cloned().chain(coverage).collect(),
+            transaction_states,
+            ..ListTransactionsResponse::default()
+        },
+        Err(error) => failed(error_map::unavailable(error)),
+    })
+}
+
+/// A pattern for whole names.
+fn compile(pattern: &str) -> Option<Regex> {
+    let whole = format!("^(?:{pattern})$");
+    let mut builder = RegexBuilder::new(&whole);
+    builder.size_limit(PATTERN_BYTES_MAX).build().ok()
+}
+
+fn passes(filter: &ListTransactionsRequest, transaction: &Transaction, now: Timestamp) -> bool {
+    let states = &filter.state_filters;
+    let producers = &filter.producer_id_filters;
+    let mut names = states.iter();
+    let duration = now.0.saturating_sub(transaction.started.0);
+    (states.is_empty() || names.any(|name| **name == *transaction.state.name()))
+        && (producers.is_empty() || producers.contains(&transaction.producer.id.0))
+        && (filter.duration_filter < 0 || duration > filter.duration_filter)
+}
+
+fn failed(error: ErrorCode) -> ListTransactionsResponse {
+    ListTransactionsResponse {
+        error_code: error.code(),
+        ..ListTransactionsResponse::default()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_pattern_matches_whole_names() {
+        let pattern = compile("pay|orders-[0-9]+").expect("a pattern");
+        assert!(pattern.is_match("pay"));
+        assert!(pattern.is_match("orders-12"));
+        assert!(!pattern.is_match("payments"));
+        assert!(compile("(").is_none());
+        assert!(
+            compile("(a{1000}){1000}").is_none(),
+            "it takes too much memory"
+        );
+    }
+}

@@ -1,0 +1,214 @@
+//! Markers: the leader of each partition of a transaction writes how it ended. Coordinators here say what is to be written, and
+//! hear of it when it is; who leads is looked up again for each attempt.
+
+use std::collections::BTreeMap;
+
+use codec::Text;
+use environment::CallError;
+use metadata::Image;
+use protocol::ErrorCode;
+use protocol::messages::write_txn_markers::{
+    WritableTxnMarker, WritableTxnMarkerTopic, WriteTxnMarkersRequest, WriteTxnMarkersResponse,
+};
+use replicas::runtime::calls::LANE_MARKERS;
+use replicas::runtime::context::Context;
+use transaction_core::{Marker, MarkerOutcome, MarkerResult};
+use types::{BrokerId, TopicPartition};
+
+use crate::broker::Broker;
+use crate::coordinator::Leadership;
+
+/// A marker for the partitions that one broker leads, and the coordinator that waits for it.
+type Sent = (Leadership, Marker);
+
+/// Sends the markers that coordinators have ready.
+pub(crate) fn send(broker: &Broker, cx: &mut Context<'_>) {
+    let mut markers: Vec<Sent> = Vec::new();
+    broker
+        .coordinators
+        .transactions
+        .work(cx, |leadership, transactions| {
+            let ready = transactions.take_markers().into_iter();
+            markers.extend(ready.map(|marker| (leadership, marker)));
+        });
+    let image = broker.shared.image.load_full();
+    let mut by_leader: BTreeMap<BrokerId, Vec<Sent>> = BTreeMap::new();
+    let mut known: Vec<(Leadership, MarkerResult)> = Vec::new();
+    for (leadership, marker) in markers {
+        let mut partitions: BTreeMap<BrokerId, Vec<TopicPartition>> = BTreeMap::new();
+        let mut outcomes = Vec::new();
+        for partition in &marker.partitions {
+            match leader(&image, partition) {
+                Ok(leader) => partitions
+                    .entry(leader)
+                    .or_default()
+                    .push(partition.clone()),
+                Err(outcome) => outcomes.push((partition.clone(), outcome)),
+            }
+        }
+        if !outcomes.is_empty() {
+            known.push((leadership, result(&marker, outcomes)));
+        }
+        for (leader, partitions) in partitions {
+            let marker = Marker {
+                partitions,
+                ..marker.clone()
+            };
+            by_leader
+                .entry(leader)
+                .or_default()
+                .push((leadership, marker));
+        }
+    }
+    tell(broker, cx, known);
+    for (leader, markers) in by_leader {
+        ask_leader(broker, cx, &image, leader, markers);
+    }
+}
+
+/// Who is to write. In a partition that is gone there is nothing to end.
+fn leader(image: &Image, partition: &TopicPartition) -> Result<BrokerId, MarkerOutcome> {
+    let topic = image.topic(partition.topic.as_str());
+    let found = topic.and_then(|topic| topic.partition(partition.partition));
+    let found = found.ok_or(MarkerOutcome::Written)?;
+    match found.has_leader() {
+        true => Ok(found.leader),
+        false => Err(MarkerOutcome::Repeat),
+    }
+}
+
+fn ask_leader(
+    broker: &Broker,
+    cx: &mut Context<'_>,
+    image: &Image,
+    leader: BrokerId,
+    markers: Vec<Sent>,
+) {
+    let patience = broker.shared.config.request_timeout;
+    let target = broker
+        .shared
+        .broker_target(image, leader, LANE_MARKERS, patience);
+    let Some(target) = target else {
+        return on_answer(broker, cx, markers, Err(CallError::Refused));
+    };
+    let request = WriteTxnMarkersRequest {
+        markers: markers.iter().map(wire_marker).collect(),
+    };
+    broker
+        .calls
+        .ask(cx, target, request, move |broker, cx, answer| {
+            on_answer(broker, cx, markers, answer);
+        });
+}
+
+fn wire_marker((leadership, marker): &Sent) -> WritableTxnMarker {
+    let mut topics: Vec<WritableTxnMarkerTopic> = Vec::new();
+    for partition in &marker.partitions {
+        match topics.last_mut() {
+            Some(topic) if *topic.name == *partition.topic.as_str() => {
+                topic.partition_indexes.push(partition.partition.0);
+            }
+            _ => topics.push(WritableTxnMarkerTopic {
+                name: Text::from(partition.topic.as_str()),
+                partition_indexes: vec![partition.partition.0],
+            }),
+        }
+    }
+    WritableTxnMarker {
+        producer_id: marker.producer.id.0,
+        producer_epoch: marker.producer.epoch.0,
+        transaction_result: marker.is_commit,
+        topics,
+        coordinator_epoch: leadership.epoch.0,
+        transaction_version: i8::try_from(marker.version.0).unwrap_or(i8::MAX),
+    }
+}
+
+fn on_answer(
+    broker: &Broker,
+    cx: &mut Context<'_>,
+    markers: Vec<Sent>,
+    answer: Result<WriteTxnMarkersResponse, CallError>,
+) {
+    let errors = answer.map(errors).unwrap_or_default();
+    let results = markers.into_iter().map(|(leadership, marker)| {
+        let partitions = marker.partitions.iter();
+        let outcomes = partitions.map(|partition| {
+            let key = (
+                marker.producer.id.0,
+                partition.partition.0,
+                partition.topic.as_str(),
+            );
+            let error = errors.get(&key.0).and_then(|errors| {
+                let mut errors = errors.iter();
+                errors.find(|(topic, index, _)| **topic == *key.2 && *index == key.1)
+            });
+            let outcome = match error {
+                Some((.., error)) => outcome(&marker, partition, *error),
+                None => MarkerOutcome::Repeat,
+            };
+            (partition.clone(), outcome)
+        });
+        let outcomes = outcomes.collect();
+        (leadership, result(&marker, outcomes))
+    });
+    tell(broker, cx, results.collect());
+}
+
+/// For each producer id: topic, partition and error.
+type Errors = BTreeMap<i64, Vec<(Text, i32, i16)>>;
+
+fn errors(response: WriteTxnMarkersResponse) -> Errors {
+    let mut errors = Errors::new();
+    for marker in response.markers {
+        let of_producer = errors.entry(marker.producer_id).or_default();
+        for topic in marker.topics {
+            let partitions = topic.partitions.iter();
+            of_producer.extend(partitions.map(|partition| {
+                (
+                    topic.name.clone(),
+                    partition.partition_index,
+                    partition.error_code,
+                )
+            }));
+        }
+    }
+    errors
+}
+
+fn outcome(marker: &Marker, partition: &TopicPartition, error: i16) -> MarkerOutcome {
+    match ErrorCode::from_code(error) {
+        Some(ErrorCode::None) => MarkerOutcome::Written,
+        // A later producer has written there, and nothing is left open that this marker could end.
+        Some(ErrorCode::InvalidProducerEpoch) => {
+            tracing::warn!(
+                transactional_id = %marker.id, %partition,
+                "a newer producer has written to a partition of a transaction that was ending"
+            );
+            MarkerOutcome::Written
+        }
+        _ => MarkerOutcome::Repeat,
+    }
+}
+
+fn result(marker: &Marker, outcomes: Vec<(TopicPartition, MarkerOutcome)>) -> MarkerResult {
+    MarkerResult {
+        id: marker.id.clone(),
+        producer: marker.producer,
+        outcomes,
+    }
+}
+
+/// Tells coordinators what became of their markers.
+fn tell(broker: &Broker, cx: &mut Context<'_>, results: Vec<(Leadership, MarkerResult)>) {
+    let mut by_leadership: BTreeMap<Leadership, Vec<MarkerResult>> = BTreeMap::new();
+    for (leadership, result) in results {
+        by_leadership.entry(leadership).or_default().push(result);
+    }
+    for (leadership, results) in by_leadership {
+        let transactions = &broker.coordinators.transactions;
+        transactions.act_under(cx, leadership, |transactions, step| {
+            transactions.markers_written(&results, step);
+        });
+    }
+}

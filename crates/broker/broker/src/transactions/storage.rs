@@ -1,0 +1,225 @@
+//! Transactions: their settings, and the records of `__transaction_state`.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::Bytes;
+use codec::{DecodeError, EncodeError, Reader, Text};
+use metadata::Image;
+use metadata::internal_topics::TRANSACTION_STATE;
+use protocol::Message;
+use protocol::records::transaction::transaction_log::{
+    PartitionsSchema, TransactionLogKey, TransactionLogValue,
+};
+use protocol::records::{CoordinatorKey, decode_value, encode_key, encode_value};
+use records::Compression;
+use settings::BrokerConfig;
+use transaction_core::{
+    Producer, ProducerIds, State, Transaction, TransactionRecord, TransactionSettings,
+    TransactionVersion, Transactions,
+};
+use types::{PartitionIndex, ProducerEpoch, ProducerId, Timestamp, TopicName, TopicPartition};
+
+use crate::coordinator::{Storage, Stored};
+
+/// How long an answer waits for its record to be committed.
+const COMMIT_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// The state of an empty partition.
+pub(crate) fn new(config: &BrokerConfig, ids: Box<dyn ProducerIds>) -> Transactions {
+    let transactions = &config.transactions;
+    let settings = TransactionSettings {
+        timeout_ms_max: transactions.timeout_ms_max,
+        timeout_check_interval: transactions.timeout_check_interval,
+        expiration: transactions.id_expiration,
+        expiration_check_interval: transactions.id_expiration_check_interval,
+    };
+    Transactions::new(settings, ids)
+}
+
+impl Stored for Transactions {
+    const TOPIC: &'static str = TRANSACTION_STATE;
+    const CONTENT: &'static str = "transactions";
+
+    fn storage(config: &BrokerConfig) -> Storage {
+        Storage {
+            compression: Compression::None,
+            read_bytes_max: config.transactions.load_buffer_bytes as usize,
+            commit_timeout: COMMIT_TIMEOUT,
+        }
+    }
+
+    fn encode(record: &TransactionRecord) -> Result<(Bytes, Option<Bytes>), EncodeError> {
+        let key = encode_key(&TransactionLogKey {
+            transactional_id: Text::from(record.id.as_str()),
+        })?;
+        let has_tags = record.version >= TransactionVersion::TAGGED;
+        let value = record.value.as_ref();
+        let value = value.map(|value| encode_value(&wire_value(value, has_tags), has_tags.into()));
+        Ok((key, value.transpose()?))
+    }
+
+    fn decode(key: Bytes, value: Option<Bytes>) -> Result<Option<TransactionRecord>, DecodeError> {
+        let mut reader = Reader::trusting(key);
+        if reader.i16("key")? != TransactionLogKey::TYPE {
+            return Ok(None);
+        }
+        let key = TransactionLogKey::decode(&mut reader, 0)?;
+        let value = value.map(decode_value::<TransactionLogValue>).transpose()?;
+        let value = match value.map(transaction) {
+            Some(None) => return Ok(None),
+            value => value.flatten(),
+        };
+        Ok(Some(TransactionRecord {
+            id: (&*key.transactional_id).into(),
+            value: value.map(Arc::new),
+            version: TransactionVersion::FIRST,
+        }))
+    }
+
+    fn set_features(&mut self, image: &Image) {
+        let version = image.transaction_version().unwrap_or_default();
+        self.set_version(TransactionVersion(version));
+    }
+
+    fn has_work(&self) -> bool {
+        self.has_markers()
+    }
+}
+
+fn wire_value(transaction: &Transaction, has_tags: bool) -> TransactionLogValue {
+    let mut topics: Vec<PartitionsSchema> = Vec::new();
+    for partition in &transaction.partitions {
+        match topics.last_mut() {
+            Some(topic) if *topic.topic == *partition.topic.as_str() => {
+                topic.partition_ids.push(partition.partition.0);
+            }
+            _ => topics.push(PartitionsSchema {
+                topic: Text::from(partition.topic.as_str()),
+                partition_ids: vec![partition.partition.0],
+            }),
+        }
+    }
+    let value = TransactionLogValue {
+        producer_id: transaction.producer.id.0,
+        producer_epoch: transaction.producer.epoch.0,
+        transaction_timeout_ms: transaction.timeout_ms,
+        transaction_status: transaction.state.number(),
+        transaction_partitions: (transaction.state != State::Empty).then_some(topics),
+        transaction_last_update_timestamp_ms: transaction.updated.0,
+        transaction_start_timestamp_ms: transaction.started.0,
+        ..TransactionLogValue::default()
+    };
+    if !has_tags {
+        return value;
+    }
+    TransactionLogValue {
+        previous_producer_id: transaction.previous_id.0,
+        next_producer_id: transaction.next_id.0,
+        client_transaction_version: transaction.client_version.0,
+        ..value
+    }
+}
+
+/// None where the state has a number that is not known.
+fn transaction(value: TransactionLogValue) -> Option<Transaction> {
+    let topics = value.transaction_partitions.into_iter().flatten();
+    let partitions = topics.flat_map(|topic| {
+        let name = TopicName::trusted(&topic.topic);
+        let partitions = topic.partition_ids.into_iter();
+        partitions.map(move |index| TopicPartition {
+            topic: name.clone(),
+            partition: PartitionIndex(index),
+        })
+    });
+    Some(Transaction {
+        producer: Producer {
+            id: ProducerId(value.producer_id),
+            epoch: ProducerEpoch(value.producer_epoch),
+        },
+        last_epoch: ProducerEpoch::NONE,
+        previous_id: ProducerId(value.previous_producer_id),
+        next_id: ProducerId(value.next_producer_id),
+        timeout_ms: value.transaction_timeout_ms,
+        state: State::from_number(value.transaction_status)?,
+        partitions: partitions.collect(),
+        started: Timestamp(value.transaction_start_timestamp_ms),
+        updated: Timestamp(value.transaction_last_update_timestamp_ms),
+        client_version: TransactionVersion(value.client_transaction_version),
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn ongoing() -> Transaction {
+        let partition = |topic, index| TopicPartition {
+            topic: TopicName::trusted(topic),
+            partition: PartitionIndex(index),
+        };
+        Transaction {
+            producer: Producer {
+                id: ProducerId(7),
+                epoch: ProducerEpoch(3),
+            },
+            last_epoch: ProducerEpoch::NONE,
+            previous_id: ProducerId(7),
+            next_id: ProducerId::NONE,
+            timeout_ms: 60_000,
+            state: State::Ongoing,
+            partitions: [partition("a", 0), partition("a", 2), partition("b", 1)].into(),
+            started: Timestamp(100),
+            updated: Timestamp(200),
+            client_version: TransactionVersion::RISING_EPOCH,
+        }
+    }
+
+    #[test]
+    fn records_read_back_as_they_were_written() {
+        for value in [Some(ongoing()), None] {
+            let record = TransactionRecord {
+                id: "t".into(),
+                value: value.map(Arc::new),
+                version: TransactionVersion::RISING_EPOCH,
+            };
+            let (key, value) = Transactions::encode(&record).expect("encodes");
+            let read = Transactions::decode(key, value).expect("decodes");
+            let read = read.expect("known");
+            assert_eq!((read.id, read.value), (record.id, record.value));
+        }
+    }
+
+    #[test]
+    fn the_first_version_has_no_tagged_fields() {
+        let record = TransactionRecord {
+            id: "t".into(),
+            value: Some(Arc::new(ongoing())),
+            version: TransactionVersion::FIRST,
+        };
+        let (_, value) = Transactions::encode(&record).expect("encodes");
+        let value = value.expect("a value");
+        assert_eq!(&value[..2], [0, 0]);
+        let value = decode_value::<TransactionLogValue>(value).expect("decodes");
+        assert_eq!(value.client_transaction_version, 0);
+    }
+
+    #[test]
+    fn keys_and_states_of_later_versions_are_passed_over() {
+        let record = |status| {
+            let value = TransactionLogValue {
+                transaction_status: status,
+                ..TransactionLogValue::default()
+            };
+            encode_value(&value, 1).expect("encodes")
+        };
+        let known = Bytes::from_static(&[0, 0, 0, 1, b't']);
+        let unknown = Bytes::from_static(&[0, 9, 0, 1, b't']);
+        for (key, status, is_known) in
+            [(&known, 4, true), (&known, 99, false), (&unknown, 4, false)]
+        {
+            let read = Transactions::decode(key.clone(), Some(record(status)));
+            assert_eq!(read.expect("decodes").is_some(), is_known);
+        }
+    }
+}

@@ -1,0 +1,300 @@
+//! TxnOffsetCommit: a producer commits how far its transaction has read. The offsets count when the transaction does (KIP-447).
+
+use codec::Text;
+use coordinator_core::Producer;
+use environment::Reply;
+use group_core::{Answer, Commit, Generation};
+use log_state::{FirstBatch, Verification};
+use metadata::Topic;
+use metadata::internal_topics::CONSUMER_OFFSETS;
+use protocol::ErrorCode;
+use protocol::messages::txn_offset_commit::{
+    TxnOffsetCommitRequest, TxnOffsetCommitRequestTopic, TxnOffsetCommitResponse,
+    TxnOffsetCommitResponsePartition, TxnOffsetCommitResponseTopic,
+};
+use replicas::runtime::context::Context;
+use replicas::runtime::return_address::ReturnAddress;
+use types::{PartitionIndex, ProducerEpoch, ProducerId, TopicName};
+
+use super::convert::may_commit_offsets;
+use super::verification::{self, ClientSupport, Question, Turn};
+use crate::api::access::{Operation, Topics};
+use crate::api::error_map;
+use crate::api::request::Request;
+use crate::broker::Broker;
+use crate::coordinator::{Unavailable, partition_of};
+use crate::groups::convert::{instance, outcome_of};
+use crate::groups::offset_commit::offset_to_commit;
+
+/// From here on topics are named by their ids.
+const TOPIC_ID_VERSION: i16 = 6;
+/// From here on the coordinator of the group adds it to the transaction.
+const LEADER_ADDS_VERSION: i16 = 5;
+/// From here on clients know `TRANSACTION_ABORTABLE`.
+const KNOWS_ABORTABLE_VERSION: i16 = 4;
+/// Before this version clients fail when a coordinator is still loading.
+const KNOWS_LOADING_VERSION: i16 = 2;
+/// Coordinators have no sequence numbers.
+const NO_SEQUENCE: i32 = -1;
+
+pub(crate) fn txn_offset_commit(
+    broker: &Broker,
+    cx: &mut Context<'_>,
+    request: &Request<'_>,
+    body: TxnOffsetCommitRequest,
+) -> Reply {
+    let version = request.version();
+    let mut response = places(&body);
+    let names = (&*body.transactional_id, &*body.group_id);
+    if let Err(error) = may_commit_offsets(broker, request, names) {
+        return request.reply(&all_refused(response, error));
+    }
+    let mut offsets = Vec::new();
+    // Of each offset, its place in the response.
+    let mut asked = Vec::new();
+    let image = broker.shared.image.load();
+    for (at, topic) in body.topics.iter().enumerate() {
+        let known = known_topic(request.topics(&image), version, topic);
+        for (partition_at, partition) in topic.partitions.iter().enumerate() {
+            let index = PartitionIndex(partition.partition_index);
+            let missing = ErrorCode::UnknownTopicOrPartition;
+            let found = known.and_then(|it| it.partition(index).map(|_| it).ok_or(missing));
+            match found {
+                Ok(known) => {
+                    asked.push((at, partition_at));
+                    offsets.push(offset_to_commit(
+                        (known, index),
+                        partition.committed_offset,
+                        partition.committed_leader_epoch,
+                        partition.committed_metadata.as_deref(),
+                    ));
+                }
+                Err(error) => put(&mut response, (at, partition_at), error),
+            }
+        }
+    }
+    if offsets.is_empty() {
+        return request.reply(&response);
+    }
+    let commit = Commit {
+        group: (&*body.group_id).into(),
+        member: (&*body.member_id).into(),
+        instance: instance(body.group_instance_id.as_ref()),
+        generation: Generation(body.generation_id_or_member_epoch),
+        retention_ms: None,
+        offsets,
+    };
+    let committing = Committing {
+        to: request.to,
+        transactional_id: body.transactional_id.clone(),
+        group_id: body.group_id.detached(),
+        producer: Producer {
+            id: ProducerId(body.producer_id),
+            epoch: ProducerEpoch(body.producer_epoch),
+        },
+        commit,
+        response,
+        asked,
+    };
+    if body.group_id.is_empty() {
+        return request.reply(&committing.refused(ErrorCode::InvalidGroupId));
+    }
+    let (id, request) = (&body.transactional_id, request.to.id);
+    verification::take_turn(broker, cx, id, request, move |broker, cx| {
+        committing.verify(broker, cx)
+    })
+}
+
+/// A request that may have to wait for the coordinator of its transaction.
+struct Committing {
+    to: ReturnAddress,
+    transactional_id: Text,
+    group_id: Text,
+    producer: Producer,
+    commit: Commit,
+    response: TxnOffsetCommitResponse,
+    asked: Vec<(usize, usize)>,
+}
+
+impl Committing {
+    /// The offsets are records in a partition like any other: it has to be in the transaction.
+    fn verify(self, broker: &Broker, cx: &mut Context<'_>) -> Turn {
+        let support = match self.to.version {
+            LEADER_ADDS_VERSION.. => ClientSupport::LeaderAdds,
+            KNOWS_ABORTABLE_VERSION => ClientSupport::KnowsAbortable,
+            _ => ClientSupport::AddsPartitions,
+        };
+        let has_epoch_for_each = support == ClientSupport::LeaderAdds;
+        let image = broker.shared.image.load();
+        if !has_epoch_for_each && !verification::is_enabled(broker, &image) {
+            return Turn::Done(self.commit(broker, cx, Verification::Off));
+        }
+        let batch = FirstBatch {
+            producer_id: self.producer.id,
+            producer_epoch: self.producer.epoch,
+            base_sequence: NO_SEQUENCE,
+        };
+        let topic = Topics::new(&image).internal(CONSUMER_OFFSETS);
+        let hosted = topic.and_then(|topic| {
+            let index = partition_of(&self.group_id, topic.partition_count());
+            broker.replicas.partitions.get(topic.id, index)
+        });
+        let Some(hosted) = hosted else {
+            return Turn::Done(self.to.reply(&self.refused(ErrorCode::NotCoordinator)));
+        };
+        let guard = match hosted.begin_verification(cx.now, &batch, has_epoch_for_each) {
+            Ok(Some(guard)) => guard,
+            Ok(None) => return Turn::Done(self.commit(broker, cx, Verification::NotAsked)),
+            Err(_) => {
+                return Turn::Done(self.to.reply(&self.refused(ErrorCode::NotCoordinator)));
+            }
+        };
+        let partition = (TopicName::trusted(CONSUMER_OFFSETS), hosted.name.partition);
+        let question = Question {
+            transactional_id: self.transactional_id.clone(),
+            producer_id: self.producer.id,
+            producer_epoch: self.producer.epoch,
+            partitions: vec![partition],
+            support,
+        };
+        let request = self.to.id;
+        verification::ask(
+            broker,
+            cx,
+            question,
+            request,
+            move |broker, cx, refused| match refused.into_values().next() {
+                Some(error) => self.to.reply(&self.refused(for_producer(error))),
+                None => self.commit(broker, cx, Verification::Verified(guard)),
+            },
+        )
+    }
+
+    fn commit(self, broker: &Broker, cx: &mut Context<'_>, verification: Verification) -> Reply {
+        let Self {
+            to,
+            group_id,
+            producer,
+            commit,
+            mut response,
+            asked,
+            ..
+        } = self;
+        broker.coordinators.groups.ask_in_transaction(
+            cx,
+            to,
+            (&group_id, verification),
+            |groups, ticket, step| groups.commit_in_transaction(ticket, producer, commit, step),
+            move |answer| {
+                complete(to.version, &mut response, &asked, answer);
+                response
+            },
+        )
+    }
+
+    /// The response where nothing is committed.
+    fn refused(&self, error: ErrorCode) -> TxnOffsetCommitResponse {
+        let mut response = self.response.clone();
+        for place in &self.asked {
+            put(&mut response, *place, for_version(error, self.to.version));
+        }
+        response
+    }
+}
+
+/// Where the coordinator of the transaction cannot be reached, clients ask the same group coordinator again.
+fn for_producer(error: ErrorCode) -> ErrorCode {
+    match error {
+        ErrorCode::NetworkException => ErrorCode::CoordinatorLoadInProgress,
+        other => other,
+    }
+}
+
+fn for_version(error: ErrorCode, version: i16) -> ErrorCode {
+    match error {
+        ErrorCode::CoordinatorLoadInProgress if version < KNOWS_LOADING_VERSION => {
+            ErrorCode::CoordinatorNotAvailable
+        }
+        other => other,
+    }
+}
+
+/// The topic that a request means.
+fn known_topic<'a>(
+    topics: Topics<'a>,
+    version: i16,
+    asked: &TxnOffsetCommitRequestTopic,
+) -> Result<&'a Topic, ErrorCode> {
+    let known = match version {
+        TOPIC_ID_VERSION.. => topics.by_id(asked.topic_id, Operation::Read),
+        _ => topics.by_name(&asked.name, Operation::Read),
+    };
+    known.map(|topic| &**topic)
+}
+
+/// A response with a place for every partition of the request.
+fn places(body: &TxnOffsetCommitRequest) -> TxnOffsetCommitResponse {
+    let topics = body.topics.iter().map(|topic| {
+        let partitions = topic.partitions.iter();
+        let partitions = partitions.map(|partition| TxnOffsetCommitResponsePartition {
+            partition_index: partition.partition_index,
+            ..TxnOffsetCommitResponsePartition::default()
+        });
+        TxnOffsetCommitResponseTopic {
+            // The response may outlive the request by long.
+            name: topic.name.detached(),
+            topic_id: topic.topic_id,
+            partitions: partitions.collect(),
+        }
+    });
+    TxnOffsetCommitResponse {
+        topics: topics.collect(),
+        ..TxnOffsetCommitResponse::default()
+    }
+}
+
+fn all_refused(mut response: TxnOffsetCommitResponse, error: ErrorCode) -> TxnOffsetCommitResponse {
+    let topics = response.topics.iter_mut();
+    for place in topics.flat_map(|topic| &mut topic.partitions) {
+        place.error_code = error.code();
+    }
+    response
+}
+
+fn put(
+    response: &mut TxnOffsetCommitResponse,
+    (topic, partition): (usize, usize),
+    error: ErrorCode,
+) {
+    let topic = response.topics.get_mut(topic);
+    if let Some(place) = topic.and_then(|topic| topic.partitions.get_mut(partition)) {
+        place.error_code = error.code();
+    }
+}
+
+fn complete(
+    version: i16,
+    response: &mut TxnOffsetCommitResponse,
+    asked: &[(usize, usize)],
+    answer: Result<Answer, Unavailable>,
+) {
+    let outcome = outcome_of(answer, |answer| match answer {
+        Answer::Commit(outcome) => Some(outcome),
+        _ => None,
+    });
+    match outcome {
+        Ok(outcomes) => {
+            for (place, outcome) in asked.iter().zip(&outcomes) {
+                let error = outcome
+                    .error
+                    .map_or(ErrorCode::None, error_map::group_error);
+                put(response, *place, error);
+            }
+        }
+        Err(error) => {
+            for place in asked {
+                put(response, *place, for_version(error, version));
+            }
+        }
+    }
+}

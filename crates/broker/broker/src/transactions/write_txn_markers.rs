@@ -1,0 +1,227 @@
+//! WriteTxnMarkers: the coordinator of transactions has their ends written where they have records.
+
+use std::sync::{Arc, Weak};
+
+use coordinator_core::{Producer, TransactionEnd};
+use environment::{Output, Reply};
+use group_core::Answer;
+use metadata::Image;
+use metadata::internal_topics::CONSUMER_OFFSETS;
+use protocol::ErrorCode;
+use protocol::messages::write_txn_markers::{WritableTxnMarker, WriteTxnMarkersRequest};
+use replica_core::AckOutcome;
+use replicas::partitions::{HostedPartition, Marker};
+use replicas::runtime::context::Context;
+use replicas::runtime::deadlines::Due;
+use replicas::runtime::shared::ImageView;
+use replicas::waiting::{Markers, PendingMarkers, Slot, Waiter};
+use types::{PartitionIndex, ProducerEpoch, ProducerId};
+
+use crate::api::access::{Operation, Resource, own_topic};
+use crate::api::error_map;
+use crate::api::request::Request;
+use crate::broker::Broker;
+use crate::groups::convert::outcome_of;
+
+/// From this level of `transaction.version` on, the epoch of a marker is new.
+const NEW_EPOCH_VERSION: i8 = 2;
+
+pub(crate) fn write_txn_markers(
+    broker: &Broker,
+    cx: &mut Context<'_>,
+    request: &Request<'_>,
+    body: WriteTxnMarkersRequest,
+) -> Reply {
+    let image = broker.shared.image.load();
+    let access = request.access(&image);
+    // As in Kafka, an operator may end a transaction that nobody else ends.
+    if !access.may(Operation::Alter, Resource::CLUSTER)
+        && let Err(error) = access.check(Operation::ClusterAction, Resource::CLUSTER)
+    {
+        return request.reply(&Markers::refused(body, error).into_response());
+    }
+    let markers = Markers::new(body.clone());
+    let pending = PendingMarkers::new(request.to, &request.from.listener, markers);
+    let pending = Arc::new(pending);
+    let mut partition = 0;
+    for asked in &body.markers {
+        let marker = marker(asked);
+        for topic in &asked.topics {
+            for &index in &topic.partition_indexes {
+                let slot = Slot {
+                    topic: 0,
+                    partition,
+                };
+                partition += 1;
+                let place = (topic.name.as_str(), PartitionIndex(index));
+                let writing = Writing {
+                    request,
+                    image: &image,
+                    pending: &pending,
+                };
+                let (outcome, waits) = writing.write(broker, cx, &marker, place, slot);
+                pending.note(slot, outcome, waits);
+            }
+        }
+    }
+    match pending.filled() {
+        Some(markers) => request.reply(&markers.into_response()),
+        None => {
+            let due = Due::Markers(Arc::downgrade(&pending));
+            let at = cx.now.instant + broker.shared.config.request_timeout;
+            broker.shared.deadlines.enter(at, due, cx.out);
+            Reply::Later
+        }
+    }
+}
+
+fn marker(asked: &WritableTxnMarker) -> Marker {
+    Marker {
+        producer_id: ProducerId(asked.producer_id),
+        producer_epoch: ProducerEpoch(asked.producer_epoch),
+        new_epoch: asked.transaction_version >= NEW_EPOCH_VERSION,
+        coordinator_epoch: asked.coordinator_epoch,
+        committed: asked.transaction_result,
+    }
+}
+
+/// A request while its markers are written.
+struct Writing<'a> {
+    request: &'a Request<'a>,
+    image: &'a Image,
+    pending: &'a Arc<PendingMarkers>,
+}
+
+impl Writing<'_> {
+    /// Writes one marker; what became of it so far, and whether it still has to be committed.
+    fn write(
+        &self,
+        broker: &Broker,
+        cx: &mut Context<'_>,
+        marker: &Marker,
+        (topic, index): (&str, PartitionIndex),
+        slot: Slot,
+    ) -> (ErrorCode, bool) {
+        if marker.producer_id < ProducerId(0) || marker.producer_epoch < ProducerEpoch(0) {
+            return (ErrorCode::InvalidRequest, false);
+        }
+        let known = own_topic(self.image, topic);
+        let hosted = known.and_then(|known| broker.replicas.partitions.get(known.id, index));
+        let hosted = hosted.ok_or(ErrorCode::UnknownTopicOrPartition);
+        match hosted {
+            Err(error) => (error, false),
+            Ok(_) if topic == CONSUMER_OFFSETS => {
+                self.end_for_groups(broker, cx, marker, index, slot);
+                (ErrorCode::None, true)
+            }
+            Ok(hosted) => self.append(cx, marker, &hosted, slot),
+        }
+    }
+
+    fn append(
+        &self,
+        cx: &mut Context<'_>,
+        marker: &Marker,
+        hosted: &Arc<HostedPartition>,
+        slot: Slot,
+    ) -> (ErrorCode, bool) {
+        let waiter = || {
+            // Under the partition's lock: as soon as that is let go, a follower's fetch on another thread may settle it.
+            self.pending.open(slot);
+            Waiter::Markers(Arc::clone(self.pending), slot)
+        };
+        let view = ImageView(self.image);
+        match hosted.append_marker(cx.now, marker, waiter, &view, &mut cx.effects) {
+            Ok(appended) if appended.outcome == AckOutcome::Waiting => (ErrorCode::None, true),
+            Ok(appended) => {
+                let (error, _) = error_map::ack_outcome(&hosted.name, appended.outcome);
+                (error, false)
+            }
+            Err(failure) => {
+                if let replicas::partitions::AppendFailure::Log(error) = &failure {
+                    cx.effects.note_disk_failure(hosted, error);
+                }
+                let (error, why) = error_map::append_failure(&hosted.name, &failure);
+                tracing::debug!(partition = %hosted.name, producer_id = %marker.producer_id, "cannot end a transaction: {why}");
+                (error, false)
+            }
+        }
+    }
+
+    /// The offsets of a transaction count with its end, so that the groups' coordinator writes it.
+    fn end_for_groups(
+        &self,
+        broker: &Broker,
+        cx: &mut Context<'_>,
+        marker: &Marker,
+        index: PartitionIndex,
+        slot: Slot,
+    ) {
+        let end = TransactionEnd {
+            producer: Producer {
+                id: marker.producer_id,
+                epoch: marker.producer_epoch,
+            },
+            new_epoch: marker.new_epoch,
+            coordinator_epoch: marker.coordinator_epoch,
+            committed: marker.committed,
+        };
+        self.pending.open(slot);
+        let pending = Arc::clone(self.pending);
+        let to = self.request.to;
+        let reply = broker.coordinators.groups.ask_partition(
+            cx,
+            to,
+            index,
+            |groups, ticket, step| groups.end_transaction(ticket, end, step),
+            move |answer| {
+                let outcome = outcome_of(answer, |answer| match answer {
+                    Answer::EndTransaction(outcome) => Some(outcome),
+                    _ => None,
+                });
+                let error = outcome.err().map_or(ErrorCode::None, for_coordinator);
+                let markers = pending.settle(slot, |place| *place = error);
+                markers.map(Markers::into_response)
+            },
+        );
+        debug_assert!(
+            matches!(reply, Reply::Later),
+            "the handler still adds partitions"
+        );
+    }
+}
+
+/// Coordinators of transactions look for leaders of partitions, not for coordinators of groups.
+fn for_coordinator(error: ErrorCode) -> ErrorCode {
+    match error {
+        ErrorCode::CoordinatorNotAvailable
+        | ErrorCode::CoordinatorLoadInProgress
+        | ErrorCode::NotCoordinator => ErrorCode::NotLeaderOrFollower,
+        other => other,
+    }
+}
+
+/// Settles one marker that waited.
+pub(crate) fn settle(
+    pending: &PendingMarkers,
+    slot: Slot,
+    partition: &HostedPartition,
+    outcome: AckOutcome,
+    out: &mut Vec<Output>,
+) {
+    let (error, _) = error_map::ack_outcome(&partition.name, outcome);
+    let answer = pending.settle(slot, |place| *place = error);
+    if let Some(markers) = answer {
+        pending.to.send(&markers.into_response(), out);
+    }
+}
+
+/// Answers a request whose time is over. The markers are in the logs, and may still be committed.
+pub(crate) fn expire(pending: &Weak<PendingMarkers>, out: &mut Vec<Output>) {
+    let Some(pending) = pending.upgrade() else {
+        return;
+    };
+    if let Some(markers) = pending.expire(|place| *place = ErrorCode::RequestTimedOut) {
+        pending.to.send(&markers.into_response(), out);
+    }
+}
