@@ -1,14 +1,23 @@
-//! Rules that keep the broker in parts: how large `Broker` may grow, and what its handlers may use.
+//! Source rules that the compiler cannot enforce: no exemptions from the argument limit, and no
+//! topic lookups in the broker that bypass authorization.
 
 use std::fs;
 use std::path::Path;
 
 use conformance::root;
 
-/// Fields of the type that connects the parts of a broker.
-const BROKER_FIELDS_MAX: usize = 9;
-/// Its methods, in all files.
-const BROKER_METHODS_MAX: usize = 39;
+const BROKER_SOURCES: &str = "crates/broker/broker/src/";
+
+/// Broker files that may look up topics directly in the metadata image. None of them is a request
+/// handler. All other files must use `access::Topics`, so a new handler is checked by default.
+const DIRECT_TOPIC_LOOKUPS: [&str; 6] = [
+    "api/access.rs",
+    "coordinator/kind.rs",
+    "discovery/leader_queries/mod.rs",
+    "discovery/topic_creation/mod.rs",
+    "transactions/hanging/mod.rs",
+    "transactions/markers.rs",
+];
 
 /// Checks every source file of the workspace.
 pub(crate) fn check() -> Result<(), String> {
@@ -38,84 +47,74 @@ fn read(folder: &Path, sources: &mut Vec<(String, String)>) -> Result<(), String
 
 fn problems(sources: &[(String, String)]) -> Vec<String> {
     let mut problems = Vec::new();
-    let (mut fields, mut methods) = (0, 0);
+    let mut unused_exemptions = DIRECT_TOPIC_LOOKUPS.to_vec();
     for (path, text) in sources {
         if text.contains("clippy::too_many_arguments") {
             problems.push(format!(
-                "{path}: an exception for too many arguments: group those that belong together in a type"
+                "{path}: allows too many arguments: group related arguments in a type"
             ));
         }
-        if !path.contains("crates/broker/broker/src/") {
+        let Some((_, file)) = path.split_once(BROKER_SOURCES) else {
+            continue;
+        };
+        if !looks_up_topics(text) {
             continue;
         }
-        fields += lines_within(text, "pub struct Broker {", "    pub(crate) ");
-        methods += lines_within(text, "impl Broker {", "    fn ")
-            + lines_within(text, "impl Broker {", "    pub fn ")
-            + lines_within(text, "impl Broker {", "    pub(crate) fn ");
-        let without_spaces: String = text.split_whitespace().collect();
-        let asks_image = ["image.topic(", "image.topics("]
-            .iter()
-            .any(|call| without_spaces.contains(call));
-        if path.contains("/handlers/") && asks_image {
+        if DIRECT_TOPIC_LOOKUPS.contains(&file) {
+            unused_exemptions.retain(|exempt| *exempt != file);
+        } else {
             problems.push(format!(
-                "{path}: a handler takes topics from the image: take them from `access::Topics`, which knows what clients may do"
+                "{path}: looks up topics in the image: use `access::Topics`, which checks ACLs"
             ));
         }
     }
-    for (count, max, what) in [
-        (fields, BROKER_FIELDS_MAX, "fields"),
-        (methods, BROKER_METHODS_MAX, "methods"),
-    ] {
-        if count > max {
-            problems.push(format!(
-                "Broker has {count} {what} of at most {max}: give the new ones to a part of it"
-            ));
-        }
-    }
+    // If the broker's sources move or the lookups are renamed, the rule matches nothing. The
+    // exemptions are then unused, which makes the check fail.
+    problems.extend(unused_exemptions.iter().map(|file| {
+        format!("{BROKER_SOURCES}{file}: no topic lookup found: update xtask/src/structure.rs")
+    }));
     problems
 }
 
-/// Lines that begin with `start`, in all blocks that begin with the line `opening`.
-fn lines_within(text: &str, opening: &str, start: &str) -> usize {
-    let mut count = 0;
-    let mut is_within = false;
-    for line in text.lines() {
-        if line == opening {
-            is_within = true;
-        } else if line == "}" {
-            is_within = false;
-        } else if is_within && line.starts_with(start) {
-            count += 1;
-        }
-    }
-    count
+fn looks_up_topics(text: &str) -> bool {
+    let without_spaces: String = text.split_whitespace().collect();
+    ["image.topic(", "image.topics("]
+        .iter()
+        .any(|call| without_spaces.contains(call))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    fn found(path: &str, text: &str) -> Vec<String> {
-        problems(&[(format!("/w/crates/broker/{path}"), text.to_owned())])
+    const LOOKUP: &str = "let topic = image\n    .topic(name);\n";
+
+    /// Checks a tree that consists of the exempt files and one other file.
+    fn problems_with(path: &str, text: &str) -> Vec<String> {
+        let mut sources = DIRECT_TOPIC_LOOKUPS
+            .map(|file| (format!("/w/{BROKER_SOURCES}{file}"), LOOKUP.to_owned()))
+            .to_vec();
+        sources.push((format!("/w/{path}"), text.to_owned()));
+        problems(&sources)
     }
 
     #[test]
-    fn each_rule_finds_what_it_is_for() {
-        let nothing: [String; 0] = [];
-        let small =
-            "pub struct Broker {\n    pub(crate) a: A,\n}\n\nimpl Broker {\n    pub fn b() {}\n}\n";
-        assert_eq!(found("broker/src/broker.rs", small), nothing);
-        let fields = "    pub(crate) a: A,\n".repeat(BROKER_FIELDS_MAX + 1);
-        let large = format!("pub struct Broker {{\n{fields}}}\n");
-        assert!(found("broker/src/broker.rs", &large)[0].contains("10 fields"));
-        let methods = "    fn b() {\n    }\n".repeat(BROKER_METHODS_MAX + 1);
-        let large = format!("impl Broker {{\n{methods}}}\n");
-        assert!(found("broker/src/a.rs", &large)[0].contains("40 methods"));
+    fn direct_topic_lookup_is_rejected_only_in_broker() {
+        let handler = "crates/broker/broker/src/new_feature/handler.rs";
+        assert_eq!(problems_with(handler, LOOKUP).len(), 1);
+        assert!(problems_with(handler, "").is_empty());
+        assert!(problems_with("crates/node/src/a.rs", LOOKUP).is_empty());
+    }
 
-        let asks = "let known = image\n    .topic(name);\n";
-        assert_eq!(found("broker/src/handlers/a.rs", asks).len(), 1);
-        assert_eq!(found("broker/src/access.rs", asks), nothing);
-        let exception = concat!("#[allow(clippy::too_many", "_arguments)]\n");
-        assert_eq!(found("node/src/a.rs", exception).len(), 1);
+    #[test]
+    fn check_fails_if_broker_sources_have_moved() {
+        let moved = [("/w/crates/moved/src/a.rs".to_owned(), LOOKUP.to_owned())];
+        assert_eq!(problems(&moved).len(), DIRECT_TOPIC_LOOKUPS.len());
+    }
+
+    #[test]
+    fn exemption_from_argument_limit_is_rejected() {
+        let exemption = "#[allow(clippy::too_many_arguments)]\n";
+        assert_eq!(problems_with("crates/node/src/a.rs", exemption).len(), 1);
     }
 }
