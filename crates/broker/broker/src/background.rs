@@ -2,9 +2,9 @@
 //! updates.
 //!
 //! At most one thread owns the background state at a time, and no thread waits for it. Background
-//! tasks can wait for a disk, so the request, timer and control threads queue them with [`defer`]
+//! tasks can wait for a disk, so the request, timer and control threads queue them with [`Background::defer`]
 //! for the driver's background thread. A job thread that finds the state free runs its task at once
-//! with [`run`], and so does a shutdown. The owner does not run queued tasks: it passes the
+//! with [`Background::run`], and so does a shutdown. The owner does not run queued tasks: it passes the
 //! ownership to the background thread with [`Output::Defer`].
 
 use std::collections::VecDeque;
@@ -14,87 +14,100 @@ use replicas::locked;
 use replicas::runtime::context::Context;
 use replicas::runtime::sync::Mutex;
 
-use crate::broker::Broker;
-
 /// The id of the [`Output::Defer`] that passes the ownership on. Disk jobs count from one.
 pub(crate) const HANDOVER: JobId = JobId(0);
 
-type Task = Box<dyn FnOnce(&Broker, &mut Context<'_>) + Send>;
+type Task<B> = Box<dyn FnOnce(&B, &mut Context<'_>) + Send>;
 
 /// The ownership of the background state, and the tasks that wait for it. A leaf lock.
-#[derive(Default)]
-pub(crate) struct Background {
-    state: Mutex<State>,
+///
+/// Tasks receive a `&B`. It is the broker, but a type parameter lets features queue tasks without
+/// depending on it.
+pub(crate) struct Background<B> {
+    state: Mutex<State<B>>,
 }
 
-#[derive(Default)]
-struct State {
+struct State<B> {
     /// Whether a task is running or a handover is in flight.
     is_owned: bool,
     /// In order of arrival. Empty unless the state is owned.
-    queued: VecDeque<Task>,
+    queued: VecDeque<Task<B>>,
 }
 
-/// Runs `task` with exclusive access to the background state: now if the state is free or already
-/// owned by the caller, otherwise after the tasks that arrived earlier.
-pub(crate) fn run(
-    broker: &Broker,
-    cx: &mut Context<'_>,
-    task: impl FnOnce(&Broker, &mut Context<'_>) + Send + 'static,
-) {
-    if cx.owns_background {
-        return task(broker, cx);
-    }
-    {
-        let mut state = locked(&broker.background.state);
-        if state.is_owned {
-            return state.queued.push_back(Box::new(task));
+impl<B> Background<B> {
+    pub(crate) fn new() -> Self {
+        let state = State {
+            is_owned: false,
+            queued: VecDeque::new(),
+        };
+        Self {
+            state: Mutex::new(state),
         }
-        assert!(state.queued.is_empty(), "queued tasks have no owner");
-        state.is_owned = true;
     }
-    run_and_release(broker, cx, task);
-}
 
-/// Queues `task` for the driver's background thread, after the tasks that arrived earlier.
-pub(crate) fn defer(
-    broker: &Broker,
-    cx: &mut Context<'_>,
-    task: impl FnOnce(&Broker, &mut Context<'_>) + Send + 'static,
-) {
-    let mut state = locked(&broker.background.state);
-    state.queued.push_back(Box::new(task));
-    if !std::mem::replace(&mut state.is_owned, true) {
-        cx.out.push(Output::Defer(HANDOVER));
+    /// Runs `task` with exclusive access to the background state: now if the state is free or already
+    /// owned by the caller, otherwise after the tasks that arrived earlier.
+    pub(crate) fn run(
+        &self,
+        broker: &B,
+        cx: &mut Context<'_>,
+        task: impl FnOnce(&B, &mut Context<'_>) + Send + 'static,
+    ) {
+        if cx.owns_background {
+            return task(broker, cx);
+        }
+        {
+            let mut state = locked(&self.state);
+            if state.is_owned {
+                return state.queued.push_back(Box::new(task));
+            }
+            assert!(state.queued.is_empty(), "queued tasks have no owner");
+            state.is_owned = true;
+        }
+        self.run_and_release(broker, cx, task);
     }
-}
 
-/// Completes a handover by running the oldest queued task. One task runs per event, so that its
-/// outputs are not delayed by the next.
-pub(crate) fn resume(broker: &Broker, cx: &mut Context<'_>) {
-    let task = {
-        let mut state = locked(&broker.background.state);
-        assert!(state.is_owned, "a handover without ownership");
-        state.queued.pop_front()
-    };
-    let Some(task) = task else {
-        unreachable!("the ownership is passed on only while a task is queued");
-    };
-    run_and_release(broker, cx, task);
-}
+    /// Queues `task` for the driver's background thread, after the tasks that arrived earlier.
+    pub(crate) fn defer(
+        &self,
+        cx: &mut Context<'_>,
+        task: impl FnOnce(&B, &mut Context<'_>) + Send + 'static,
+    ) {
+        let mut state = locked(&self.state);
+        state.queued.push_back(Box::new(task));
+        if !std::mem::replace(&mut state.is_owned, true) {
+            cx.out.push(Output::Defer(HANDOVER));
+        }
+    }
 
-fn run_and_release(
-    broker: &Broker,
-    cx: &mut Context<'_>,
-    task: impl FnOnce(&Broker, &mut Context<'_>),
-) {
-    cx.owns_background = true;
-    task(broker, cx);
-    cx.owns_background = false;
-    let mut state = locked(&broker.background.state);
-    if state.queued.is_empty() {
-        state.is_owned = false;
-    } else {
-        cx.out.push(Output::Defer(HANDOVER));
+    /// Completes a handover by running the oldest queued task. One task runs per event, so that its
+    /// outputs are not delayed by the next.
+    pub(crate) fn resume(&self, broker: &B, cx: &mut Context<'_>) {
+        let task = {
+            let mut state = locked(&self.state);
+            assert!(state.is_owned, "a handover without ownership");
+            state.queued.pop_front()
+        };
+        let Some(task) = task else {
+            unreachable!("the ownership is passed on only while a task is queued");
+        };
+        self.run_and_release(broker, cx, task);
+    }
+
+    fn run_and_release(
+        &self,
+        broker: &B,
+        cx: &mut Context<'_>,
+        task: impl FnOnce(&B, &mut Context<'_>),
+    ) {
+        cx.owns_background = true;
+        task(broker, cx);
+        cx.owns_background = false;
+        let mut state = locked(&self.state);
+        if state.queued.is_empty() {
+            state.is_owned = false;
+        } else {
+            cx.out.push(Output::Defer(HANDOVER));
+        }
     }
 }

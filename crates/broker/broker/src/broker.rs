@@ -15,7 +15,7 @@ use replica_core::AckOutcome;
 use replicas::disks::jobs::DiskJob;
 use replicas::monitoring::counters::Counters;
 use replicas::partitions::HostedPartition;
-use replicas::runtime::calls::{CallNumbers, Calls};
+use replicas::runtime::calls::CallNumbers;
 use replicas::runtime::context::Context;
 use replicas::runtime::controllers::{Controllers, Voter};
 use replicas::runtime::deadlines::{Deadlines, Due, Task};
@@ -24,23 +24,29 @@ use replicas::runtime::sync::Swap;
 use replicas::waiting::Waiter;
 use replicas::{Loss, ReplicaView, Replicas};
 use settings::BrokerConfig;
-use types::{IncarnationId, Now, Offset, Uuid};
+use types::{BrokerEpoch, ControllerEpoch, IncarnationId, Now, Offset};
 
-use crate::admin::forwarding::{self, Forwarding};
+use crate::admin::forwarding::Forwarding;
+use crate::api::access;
 use crate::api::quotas::ClientQuotas;
 use crate::background::{self, Background};
-use crate::cluster::lifecycle::{self, Lifecycle, startup_deadline};
+use crate::cluster::lifecycle::{Lifecycle, LifecycleListener, Run};
+use crate::cluster::metadata_log::MetadataFetcher;
 use crate::coordinator::Coordinators;
-use crate::discovery::leader_queries::{self, LeaderQueries};
-use crate::discovery::topic_creation::{self, TopicCreation};
+use crate::discovery::{Discovery, leader_queries, topic_creation};
 use crate::dispatch::{dispatch, versions};
-use crate::records::fetch::sessions::FetchSessions;
-use crate::records::{delete_records, fetch, produce};
+use crate::groups::{self, GroupCoordinator};
+use crate::records::fetch::FetchHandler;
+use crate::records::{delete_records, produce};
+use crate::security::listeners::stored::ListenerSettingsUpdater;
 use crate::security::listeners::{ListenerSecurity, SecurityPlatform};
-use crate::transactions::hanging::{self, HangingTransactions};
-use crate::transactions::producer_ids::{self, ProducerIds};
-use crate::transactions::verification::{self, Verifications};
-use crate::transactions::{markers, write_txn_markers};
+use crate::startup_gate::StartupGate;
+use crate::transactions::availability::RefusedTransactions;
+use crate::transactions::hanging::HangingTransactions;
+use crate::transactions::markers::MarkerSender;
+use crate::transactions::producer_ids::{ProducerIdAllocator, ProducerIds};
+use crate::transactions::verification::Verifications;
+use crate::transactions::{self, TransactionCoordinator, write_txn_markers};
 
 /// Everything that a broker is made of, general to specific.
 pub struct BrokerParts {
@@ -76,33 +82,30 @@ impl fmt::Display for StartError {
 
 impl std::error::Error for StartError {}
 
-/// A broker: the replicas, what clients wait for, and its life with the controllers. What is done with these parts are
-/// functions in their modules.
+/// A Kafka broker. It owns all features and routes requests, responses, timers and metadata updates
+/// to them.
 pub struct Broker {
     pub(crate) shared: Arc<Shared>,
-    pub(crate) replicas: Replicas,
-    pub(crate) waits: Waits,
-    pub(crate) coordinators: Coordinators,
+    pub(crate) replicas: Arc<Replicas>,
+    pub(crate) background: Background<Self>,
+    pub(crate) startup_gate: StartupGate,
+    pub(crate) quotas: Arc<ClientQuotas>,
+
     pub(crate) lifecycle: Lifecycle,
-    pub(crate) background: Background,
-    pub(crate) forwarding: Forwarding,
-    pub(crate) clients: Clients,
-    pub(crate) calls: Calls<Self>,
-}
-
-/// Requests that are not answered yet.
-pub(crate) struct Waits {
-    pub(crate) fetch_sessions: FetchSessions,
-    pub(crate) leader_queries: LeaderQueries,
-    pub(crate) topic_creation: TopicCreation,
-    pub(crate) verifications: Verifications,
-}
-
-/// The security settings and quotas of clients, the ids of new producers, and transactions that producers left open.
-pub(crate) struct Clients {
+    pub(crate) metadata_log: Arc<MetadataFetcher>,
     pub(crate) security: Arc<ListenerSecurity>,
-    pub(crate) quotas: ClientQuotas,
-    pub(crate) producer_ids: Arc<ProducerIds>,
+    pub(crate) listener_settings: ListenerSettingsUpdater,
+    pub(crate) forwarding: Arc<Forwarding>,
+    pub(crate) discovery: Discovery,
+    pub(crate) fetches: FetchHandler,
+
+    pub(crate) coordinators: Coordinators,
+    pub(crate) group_coordinator: Arc<GroupCoordinator>,
+    pub(crate) txn_coordinator: Arc<TransactionCoordinator>,
+    pub(crate) producer_ids: ProducerIdAllocator,
+    pub(crate) refused_transactions: RefusedTransactions,
+    pub(crate) verifications: Verifications,
+    pub(crate) markers: MarkerSender,
     pub(crate) hanging_transactions: HangingTransactions,
 }
 
@@ -114,10 +117,27 @@ impl fmt::Debug for Broker {
     }
 }
 
-fn first_session_id(entropy: &dyn Entropy) -> i32 {
-    let mut id = [0; 4];
-    entropy.fill(&mut id);
-    i32::from_be_bytes(id) & i32::MAX
+fn new_incarnation(entropy: &dyn Entropy) -> IncarnationId {
+    let mut bytes = [0; 16];
+    entropy.fill(&mut bytes);
+    IncarnationId::from_u128(u128::from_be_bytes(bytes) | 1 << 100)
+}
+
+fn new_shared(parts: &BrokerParts) -> Shared {
+    Shared {
+        id: parts.config.node_id,
+        config: Arc::clone(&parts.config),
+        cluster_id: parts
+            .cluster_id
+            .clone()
+            .map(OnceLock::from)
+            .unwrap_or_default(),
+        entropy: Arc::clone(&parts.entropy),
+        image: Swap::from_pointee(Image::empty()),
+        controllers: Controllers::new(&parts.config, parts.voters.clone()),
+        deadlines: Deadlines::default(),
+        counters: Counters::new(versions::served().map(|served| served.api)),
+    }
 }
 
 impl Broker {
@@ -126,70 +146,68 @@ impl Broker {
     /// # Errors
     /// Without a log directory.
     pub fn new(parts: BrokerParts) -> Result<Self, StartError> {
-        let BrokerParts {
-            entropy,
-            clock,
-            security,
-            config,
-            cluster_id,
-            directories,
-            offline_directories,
-            endpoints,
-            voters,
-        } = parts;
-        if directories.is_empty() {
+        if parts.directories.is_empty() {
             let why =
                 "no log directory is usable: set log.dirs to at least one that can be written";
             return Err(StartError(why.into()));
         }
-        let mut incarnation = [0; 16];
-        entropy.fill(&mut incarnation);
-        let incarnation =
-            IncarnationId::from_u128(u128::from_be_bytes(Uuid(incarnation).0) | 1 << 100);
+        let shared = Arc::new(new_shared(&parts));
+        let (config, directories) = (parts.config, parts.directories);
         for directory in &directories {
             directory.set_reserve(config.log.disk_reserve_bytes);
         }
-        let lifecycle = Lifecycle::new(&config, incarnation, endpoints, &directories);
-        let slots = config.network.fetch_sessions_max as usize;
-        let fetch_sessions = FetchSessions::new(slots, first_session_id(&*entropy));
-        let counters = Counters::new(versions::served().map(|served| served.api));
-        let shared = Arc::new(Shared {
-            id: config.node_id,
-            cluster_id: cluster_id.map(OnceLock::from).unwrap_or_default(),
-            entropy,
-            image: Swap::from_pointee(Image::empty()),
-            controllers: Controllers::new(&config, voters),
-            deadlines: Deadlines::default(),
-            counters,
-            config,
-        });
+        let incarnation = new_incarnation(&*parts.entropy);
+        let run = Run::of(incarnation, &config, parts.endpoints, &directories);
+        let controller_epoch = directories
+            .iter()
+            .map(LogDirectory::controller_epoch)
+            .max()
+            .unwrap_or(ControllerEpoch::NONE);
+
         let calls = CallNumbers::default();
-        let producer_ids = Arc::new(ProducerIds::default());
+        let offline = parts.offline_directories;
+        let replicas = Arc::new(Replicas::new(
+            Arc::clone(&shared),
+            directories,
+            offline,
+            calls.clone(),
+        ));
+        let metadata_log = Arc::new(MetadataFetcher::new(
+            &shared,
+            &replicas,
+            &calls,
+            controller_epoch,
+        ));
+        let quotas = Arc::new(ClientQuotas::new(parts.clock, config.quotas.clients));
+        let security = Arc::new(ListenerSecurity::new(config, parts.security));
+        let ids = Arc::new(ProducerIds::default());
+        let mut coordinators = Coordinators::new(&shared);
+        let groups = coordinators.register(groups::storage::new);
+        let transactions = coordinators.register({
+            let ids = Arc::clone(&ids);
+            move |config| transactions::storage::new(config, Box::new(Arc::clone(&ids).source()))
+        });
         Ok(Self {
-            replicas: Replicas::new(
-                shared.clone(),
-                directories,
-                offline_directories,
-                calls.clone(),
-            ),
-            waits: Waits {
-                fetch_sessions,
-                leader_queries: LeaderQueries::default(),
-                topic_creation: TopicCreation::default(),
-                verifications: Verifications::default(),
-            },
-            coordinators: Coordinators::new(&shared, &producer_ids),
-            lifecycle,
-            background: Background::default(),
-            forwarding: Forwarding::default(),
-            clients: Clients {
-                security: Arc::new(ListenerSecurity::new(shared.config.clone(), security)),
-                quotas: ClientQuotas::new(clock, shared.config.quotas.clients),
-                producer_ids,
-                hanging_transactions: HangingTransactions::default(),
-            },
-            calls: Calls::new(calls, Arc::clone(&shared)),
+            background: Background::new(),
+            startup_gate: StartupGate::default(),
+            lifecycle: Lifecycle::new(&shared, &replicas, &metadata_log, &calls, run),
+            listener_settings: ListenerSettingsUpdater::new(&shared, &security, &calls),
+            forwarding: Arc::new(Forwarding::new(&shared, &metadata_log, &calls)),
+            discovery: Discovery::new(&shared, &replicas, &calls),
+            fetches: FetchHandler::new(&shared, &replicas, &quotas),
+            producer_ids: ProducerIdAllocator::new(&shared, &ids, &transactions, &calls),
+            refused_transactions: RefusedTransactions::default(),
+            verifications: Verifications::new(&shared, &replicas, &calls),
+            markers: MarkerSender::new(&shared, &transactions, &calls),
+            hanging_transactions: HangingTransactions::new(&shared, &replicas, &groups, &calls),
+            group_coordinator: groups,
+            txn_coordinator: transactions,
+            coordinators,
             shared,
+            replicas,
+            quotas,
+            metadata_log,
+            security,
         })
     }
 
@@ -201,7 +219,7 @@ impl Broker {
                 self.on_settled(cx, waiter, &partition, outcome, until);
             }
             for session in round.woken {
-                fetch::resume(self, cx, &session);
+                self.fetches.resume(cx, &session);
             }
             for (partition, proposal) in round.proposals {
                 self.replicas.propose_isr(cx, &partition, &proposal);
@@ -211,7 +229,7 @@ impl Broker {
                 self.replicas.begin_disk_job(cx, work, flush.files);
             }
             for partition in round.damaged {
-                background::defer(self, cx, move |broker, cx| {
+                self.background.defer(cx, move |broker, cx| {
                     broker.replicas.on_damaged(cx, &partition);
                 });
             }
@@ -223,14 +241,14 @@ impl Broker {
                     for partition in closed {
                         self.coordinators.resign(cx, &partition);
                     }
-                    startup_deadline::report_failed_directory(self, cx);
+                    self.lifecycle.report_failed_directory(self, cx);
                 }
             }
             if round.coordinators_have_work {
-                markers::send(self, cx);
+                self.markers.send(cx);
             }
             if round.leader_is_back {
-                leader_queries::review(self, cx);
+                leader_queries::review(&self.discovery, cx);
             }
         }
     }
@@ -246,7 +264,7 @@ impl Broker {
     ) {
         match waiter {
             Waiter::Produce(pending, slot) => {
-                produce::settle(self, &pending, slot, partition, outcome, cx.out);
+                produce::settle(&self.shared, &pending, slot, partition, outcome, cx.out);
             }
             Waiter::Delete(pending, slot) => {
                 delete_records::settle(&pending, slot, partition, outcome, cx.out);
@@ -260,20 +278,20 @@ impl Broker {
 
     fn on_due(&self, cx: &mut Context<'_>, due: Due) {
         match due {
-            Due::Fetch(session, serial) => fetch::expire(self, cx, &session, serial),
-            Due::WatermarkUpdate(session) => fetch::send_watermark_update(self, cx, &session),
-            Due::Produce(pending) => produce::expire(self, &pending, cx.out),
+            Due::Fetch(session, serial) => self.fetches.expire(cx, &session, serial),
+            Due::WatermarkUpdate(session) => self.fetches.send_watermark_update(cx, &session),
+            Due::Produce(pending) => produce::expire(&self.shared, &pending, cx.out),
             Due::Delete(pending) => delete_records::expire(&pending, cx.out),
             Due::Markers(pending) => write_txn_markers::expire(&pending, cx.out),
-            Due::Verification(number) => verification::resume(self, cx, number),
+            Due::Verification(number) => self.verifications.resume(cx, number),
             Due::Following(session) => self.replicas.fetch_due(cx, session),
-            Due::Metadata(parked) => topic_creation::expire(self, cx, parked),
+            Due::Metadata(parked) => topic_creation::expire(&self.discovery, cx, parked),
             Due::DeletedLogs => self.replicas.remove_deleted_logs(cx.now),
-            Due::Task(Task::Lifecycle) => lifecycle::advance(self, cx),
-            Due::Task(Task::Forward) => forwarding::resend(self, cx),
+            Due::Task(Task::Lifecycle) => self.lifecycle.advance(self, cx),
+            Due::Task(Task::Forward) => self.forwarding.resend(cx),
             Due::Task(Task::Retention) => self.replicas.enforce_retention(cx),
-            Due::Task(Task::Creation) => topic_creation::resume(self, cx),
-            Due::Task(Task::LeaderQueries) => leader_queries::review(self, cx),
+            Due::Task(Task::Creation) => topic_creation::resume(&self.discovery, cx),
+            Due::Task(Task::LeaderQueries) => leader_queries::review(&self.discovery, cx),
             Due::Task(Task::Flush) => self.replicas.flush_due(cx),
             Due::Task(Task::Checkpoint) => self.replicas.checkpoint(cx),
             Due::Task(Task::Proposals) => self.replicas.send_proposals(cx),
@@ -282,13 +300,13 @@ impl Broker {
                 self.replicas.review_contact(cx);
                 self.replicas.review_in_sync_sets(cx);
                 if self.replicas.check_for_hangs() {
-                    lifecycle::heartbeat_now(self, cx);
+                    self.lifecycle.heartbeat_now(self, cx);
                 }
-                background::defer(self, cx, |broker, cx| {
+                self.background.defer(cx, |broker, cx| {
                     broker.replicas.review_disks(cx);
                     broker.replicas.review_space(cx);
                     broker.replicas.review_file_descriptors(cx);
-                    let closed = broker.clients.security.closed_listeners();
+                    let closed = broker.security.closed_listeners();
                     broker.replicas.review_listeners(cx, !closed.is_empty());
                     broker.replicas.send_directory_assignments(cx);
                 });
@@ -298,10 +316,10 @@ impl Broker {
             Due::Task(Task::Compact) => self.replicas.compact_due(cx),
             Due::Task(Task::CompactStep) => self.replicas.compact_step_due(cx),
             Due::Task(Task::Repair) => self.replicas.repair_due(cx),
-            Due::Task(Task::Transactions) => hanging::look(self, cx),
+            Due::Task(Task::Transactions) => self.hanging_transactions.look(cx),
             Due::Task(Task::Coordinators) => {
                 self.coordinators.tick(cx);
-                producer_ids::refill(self, cx);
+                self.producer_ids.refill(cx);
             }
         }
     }
@@ -336,10 +354,23 @@ impl Broker {
         self.shared.controllers.broker_epoch().is_some()
     }
 
+    /// Returns whether the connection uses the inter-broker listener of this or any other broker.
+    pub fn is_for_brokers(&self, from: &ConnectionInfo) -> bool {
+        access::is_for_brokers(&self.shared, from)
+    }
+
+    /// Sends further controller requests to `active`. This node's own controller calls it as soon as
+    /// it learns the result of an election.
+    pub fn note_active_controller(&self, now: Now, active: Voter, out: &mut Vec<Output>) {
+        let mut cx = Context::new(now, out);
+        self.lifecycle.note_active_controller(self, &mut cx, active);
+        self.carry_out(&mut cx);
+    }
+
     /// The TLS and SASL settings that are in effect.
     #[must_use]
     pub fn listener_security(&self) -> Arc<ListenerSecurity> {
-        Arc::clone(&self.clients.security)
+        Arc::clone(&self.security)
     }
 
     /// All replicas that this broker hosts.
@@ -362,7 +393,9 @@ impl Broker {
 /// Handles an expired deadline.
 pub(crate) fn fire(broker: &Broker, cx: &mut Context<'_>, due: Due) {
     if due.is_background() {
-        background::defer(broker, cx, |broker, cx| broker.on_due(cx, due));
+        broker
+            .background
+            .defer(cx, |broker, cx| broker.on_due(cx, due));
     } else {
         broker.on_due(cx, due);
     }
@@ -375,13 +408,30 @@ fn complete_call(
     call: CallId,
     response: Result<Response, CallError>,
 ) {
-    if let Some((lane, then)) = broker.calls.take(call) {
-        route(lane, broker, cx, |broker, cx| then(broker, cx, response));
-    } else if let Some((lane, then)) = broker.replicas.calls.take(call) {
-        route(lane, broker, cx, |broker, cx| {
-            then(&broker.replicas, cx, response)
-        });
+    // Each part keeps its own calls in flight. Every part with a `Calls` field must be listed here.
+    macro_rules! deliver {
+        ($part:ident) => {
+            deliver!($part, |broker| &broker.$part)
+        };
+        ($part:ident, |$broker:ident| $receiver:expr) => {
+            if let Some((lane, then)) = broker.$part.calls.take(call) {
+                return route(lane, broker, cx, |$broker, cx| {
+                    then($receiver, cx, response)
+                });
+            }
+        };
     }
+    // Replica fetches are by far the most frequent calls.
+    deliver!(replicas);
+    deliver!(verifications);
+    deliver!(markers);
+    deliver!(metadata_log, |listener| listener);
+    deliver!(lifecycle, |listener| listener);
+    deliver!(forwarding);
+    deliver!(discovery);
+    deliver!(producer_ids);
+    deliver!(hanging_transactions);
+    deliver!(listener_settings);
 }
 
 /// Runs a response handler directly, or on the background thread if it opens or repairs logs.
@@ -392,7 +442,7 @@ fn route(
     task: impl FnOnce(&Broker, &mut Context<'_>) + Send + 'static,
 ) {
     if matches!(lane, Lane::Metadata | Lane::Repair) {
-        background::defer(broker, cx, task);
+        broker.background.defer(cx, task);
     } else {
         task(broker, cx);
     }
@@ -402,12 +452,40 @@ fn route(
 fn complete_job(broker: &Broker, cx: &mut Context<'_>, job: JobId, result: io::Result<()>) {
     match broker.replicas.take_disk_job(cx.now.instant, job) {
         Some(work) if work.completes_in_background(&result) => {
-            background::run(broker, cx, |broker, cx| {
+            broker.background.run(broker, cx, |broker, cx| {
                 broker.replicas.on_ran(cx, work, result);
             });
         }
         Some(work) => broker.replicas.on_ran(cx, work, result),
         None => broker.replicas.run_offloaded(cx, job),
+    }
+}
+
+impl LifecycleListener for Broker {
+    fn lifecycle(&self) -> &Lifecycle {
+        &self.lifecycle
+    }
+
+    fn on_registered(&self, cx: &mut Context<'_>, epoch: BrokerEpoch) {
+        self.background.defer(cx, move |broker, cx| {
+            broker.replicas.write_broker_epoch(epoch);
+            broker.lifecycle.note_applied(broker, cx);
+        });
+    }
+
+    fn on_started(&self, cx: &mut Context<'_>) {
+        self.startup_gate.admit(cx, |now, from, id, request, out| {
+            self.serve(now, from, id, request, out)
+        });
+    }
+
+    fn on_stopped(&self, cx: &mut Context<'_>) {
+        // A metadata update that is in progress may still open logs and start fetches.
+        self.background.run(self, cx, |broker, cx| {
+            broker.replicas.fetcher.stop();
+            broker.replicas.close_logs(cx);
+            cx.out.push(Output::Stopped);
+        });
     }
 }
 
@@ -425,7 +503,7 @@ impl Node for Broker {
         if has_controller && request.starts_with(&ApiKey::ApiVersions.code().to_be_bytes()) {
             return self.serve(now, from, id, request, out);
         }
-        match self.lifecycle.gate.keep(from, id, request) {
+        match self.startup_gate.keep(from, id, request) {
             Some(request) => self.serve(now, from, id, request, out),
             None => Reply::Later,
         }
@@ -435,26 +513,25 @@ impl Node for Broker {
         let mut cx = Context::new(now, out);
         match event {
             Event::Called(call, response) => complete_call(self, &mut cx, call, response),
-            Event::Ran(background::HANDOVER, _) => background::resume(self, &mut cx),
+            Event::Ran(background::HANDOVER, _) => self.background.resume(self, &mut cx),
             Event::Ran(job, result) => complete_job(self, &mut cx, job, result),
             Event::Disconnected(connection) => {
-                self.lifecycle.gate.forget(connection);
-                forwarding::forget(self, connection);
-                self.waits.leader_queries.forget(connection);
-                self.waits.topic_creation.forget(connection);
-                self.clients.producer_ids.forget(connection);
-                fetch::end_follower_sessions(self, connection);
+                self.startup_gate.forget(connection);
+                self.forwarding.forget(connection);
+                self.discovery.forget(connection);
+                self.producer_ids.forget(connection);
+                self.fetches.end_follower_sessions(connection);
             }
             // The store is the controller's.
             Event::Ensemble(_) => {}
-            Event::Stop => lifecycle::begin_stop(self, &mut cx),
+            Event::Stop => self.lifecycle.begin_stop(self, &mut cx),
         }
         self.carry_out(&mut cx);
     }
 
     fn tick(&self, now: Now, out: &mut Vec<Output>) {
         let mut cx = Context::new(now, out);
-        lifecycle::begin_once(self, &mut cx);
+        self.lifecycle.begin_once(self, &mut cx);
         for due in self.shared.deadlines.take_due(now.instant) {
             fire(self, &mut cx, due);
         }

@@ -1,10 +1,29 @@
-//! A broker: requests in, answers and effects out.
+//! A Kafka broker as a deterministic state machine.
 //!
-//! A driver calls [`Broker`] as a [`environment::Node`]. The crate owns no thread, socket or timer. A request comes in on the thread that
-//! read it and is carried as far as it goes on that thread; what has to wait is answered by the thread that ends the wait.
+//! A driver calls [`Broker`] through [`environment::Node`]; the crate owns no threads, sockets or
+//! timers. A request is handled on the thread that read it. If it has to wait, the thread that ends
+//! the wait sends the response.
 //!
-//! A part of the broker is a struct with its state, and functions over a [`Broker`] in the module of that struct. Everything about
-//! replicas is in the crate `replicas`, which knows nothing of this one.
+//! # Layers
+//!
+//! A module imports only from the rows below its own, except that the top row forms one unit.
+//!
+//! | Modules | Purpose |
+//! |---|---|
+//! | `broker`, `dispatch`, `metadata_applier`, `metrics` | Own all features and route events to them |
+//! | `records`, `discovery` | Produce and Fetch; Metadata and FindCoordinator |
+//! | `transactions`, `admin` | Transactions and producer IDs; configurations and forwarding |
+//! | `groups`, `security`, `cluster` | Consumer groups; TLS, SASL and ACLs; cluster membership |
+//! | `coordinator` | The runtime of the group and transaction coordinators |
+//! | `api`, `background`, `startup_gate` | Request context and authorization; task ordering |
+//!
+//! Partitions, disks and the shared runtime are in the `replicas` crate, below all of these.
+//!
+//! Only the top row knows [`Broker`]. A request handler takes the parts that it uses as arguments,
+//! and `dispatch::apis` lists them for each API. A part that continues after a timer or a response,
+//! such as `Forwarding`, is a struct that holds its dependencies and its own calls in flight.
+//! Events travel upwards in two ways: as `Effects` in the `Context`, or through the listener traits
+//! of `cluster`, which [`Broker`] implements.
 
 mod admin;
 mod api;
@@ -18,11 +37,11 @@ mod groups;
 mod metadata_applier;
 mod metrics;
 mod records;
+#[cfg(all(test, feature = "schedules"))]
+mod schedules;
 mod security;
 mod startup_gate;
 mod transactions;
-#[cfg(all(test, feature = "schedules"))]
-mod schedules;
 
 pub use broker::{Broker, BrokerParts, StartError};
 pub use replicas::{Loss, ReplicaView, Voter};

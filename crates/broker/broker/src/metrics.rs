@@ -17,10 +17,10 @@ impl Broker {
         text.value(&metric::BROKER_STATE, state_number(self, &image));
         text.value(&metric::BROKER_METADATA_OFFSET, image.position().offset.0);
         self.shared.counters.expose(text, &partitions);
-        let (sessions, evictions) = self.waits.fetch_sessions.counts();
+        let (sessions, evictions) = self.fetches.sessions.counts();
         text.value(&metric::FETCH_SESSIONS, sessions);
         text.value(&metric::FETCH_SESSION_EVICTIONS, evictions);
-        self.clients.quotas.expose(text);
+        self.quotas.expose(text);
         expose_groups(self, text);
         expose_transactions(self, text);
     }
@@ -41,8 +41,7 @@ fn expose_groups(broker: &Broker, text: &mut Exposition) {
     let mut states = Vec::new();
     // Groups of partitions that are still being loaded are not known.
     let _ = broker
-        .coordinators
-        .groups
+        .group_coordinator
         .see_all(|groups| states.extend(groups.list().map(|it| it.state)));
     text.value(&metric::GROUPS, states.len());
     for (metric, state) in [
@@ -61,7 +60,7 @@ fn expose_transactions(broker: &Broker, text: &mut Exposition) {
     let (mut open, mut oldest) = (0, None);
     let (mut waiting, mut unrecorded) = (0, 0);
     // Transactions of partitions that are still being loaded are not known.
-    let _ = broker.coordinators.transactions.see_all(|transactions| {
+    let _ = broker.txn_coordinator.see_all(|transactions| {
         for transaction in transactions.open() {
             open += 1;
             let started = transaction.started.0 / 1000;
@@ -77,6 +76,6 @@ fn expose_transactions(broker: &Broker, text: &mut Exposition) {
     }
     text.value(&metric::MARKERS_WITHOUT_LEADER, waiting);
     text.value(&metric::MARKERS_UNRECORDED, unrecorded);
-    let late = broker.clients.hanging_transactions.late_partitions();
+    let late = broker.hanging_transactions.late_partitions();
     text.value(&metric::LATE_TRANSACTIONS, late);
 }

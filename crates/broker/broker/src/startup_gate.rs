@@ -6,8 +6,7 @@ use environment::{ConnectionId, ConnectionInfo, Output, Reply, RequestId};
 use replicas::locked;
 use replicas::runtime::context::Context;
 use replicas::runtime::sync::{AtomicBool, Mutex, Ordering};
-
-use crate::broker::Broker;
+use types::Now;
 
 /// A request as it came.
 #[derive(Debug)]
@@ -59,18 +58,22 @@ impl StartupGate {
         }
         std::mem::take(&mut early)
     }
-}
 
-/// Serves what came too early, in the order in which it came. The gate opens when nothing of it is left, so that no
-/// request overtakes an earlier one of its connection. Called once.
-pub(crate) fn admit(broker: &Broker, cx: &mut Context<'_>) {
-    while !broker.lifecycle.gate.open.load(Ordering::Acquire) {
-        for HeldRequest { from, id, request } in broker.lifecycle.gate.take() {
-            let reply = broker.serve(cx.now, &from, id, request, cx.out);
-            if !matches!(reply, Reply::Later) {
-                cx.out.push(Output::Reply(id, reply));
+    /// Serves what came too early, in the order in which it came. The gate opens when nothing of it is left, so that no
+    /// request overtakes an earlier one of its connection. Called once.
+    pub(crate) fn admit(
+        &self,
+        cx: &mut Context<'_>,
+        serve: impl Fn(Now, &ConnectionInfo, RequestId, Bytes, &mut Vec<Output>) -> Reply,
+    ) {
+        while !self.open.load(Ordering::Acquire) {
+            for HeldRequest { from, id, request } in self.take() {
+                let reply = serve(cx.now, &from, id, request, cx.out);
+                if !matches!(reply, Reply::Later) {
+                    cx.out.push(Output::Reply(id, reply));
+                }
             }
         }
+        cx.out.push(Output::Ready);
     }
-    cx.out.push(Output::Ready);
 }

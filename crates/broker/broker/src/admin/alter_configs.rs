@@ -3,6 +3,7 @@
 //! resources, and their errors are added to its response.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use bytes::Bytes;
 use codec::{Frame, Text};
@@ -14,16 +15,18 @@ use environment::{ConnectionInfo, Output, Reply};
 use metadata::{Config, ConfigResource, ConfigResourceType};
 use protocol::messages::alter_configs::{self, AlterConfigsRequest};
 use protocol::messages::incremental_alter_configs::{self, IncrementalAlterConfigsRequest};
-use protocol::{ApiKey, ErrorCode, Request as WireRequest, decode_response, encode_request};
+use protocol::{ErrorCode, Request as WireRequest, decode_response, encode_request};
 use replicas::runtime::context::Context;
 use replicas::runtime::return_address::ReturnAddress;
+use replicas::runtime::shared::Shared;
 use settings::{SecurityValues, broker_setting, is_security_password, security_setting};
 
-use super::{alter_security, forwarding};
+use super::alter_security;
+use super::forwarding::{Forwarding, RequestKind};
 use crate::api::access::{self, Operation};
 use crate::api::request::Request;
-use crate::background;
-use crate::broker::Broker;
+use crate::background::Background;
+use crate::security::listeners::ListenerSecurity;
 
 /// The type of a broker's settings in requests.
 const BROKER: i8 = 4;
@@ -154,15 +157,18 @@ fn broker_resource(name: &str) -> ConfigResource {
 }
 
 /// Sends a change of settings to the controller, without what this broker refuses.
-pub(crate) fn alter_configs<R: Alter>(
-    broker: &Broker,
+pub(crate) fn alter_configs<R: Alter, B>(
+    shared: &Arc<Shared>,
+    security: &Arc<ListenerSecurity>,
+    forwarding: &Arc<Forwarding>,
+    background: &Background<B>,
     cx: &mut Context<'_>,
     request: &Request<'_>,
     body: R,
 ) -> Reply {
     let resources = body.resources();
     // The controller refuses who may not alter brokers, without a word about their settings.
-    let allowed = (request.access(&broker.shared.image.load()))
+    let allowed = (request.access(&shared.image.load()))
         .may(Operation::AlterConfigs, access::Resource::CLUSTER);
     // It also refuses a resource that is named twice, and has to see both.
     let mut times: BTreeMap<(i8, Text), u32> = BTreeMap::new();
@@ -176,11 +182,11 @@ pub(crate) fn alter_configs<R: Alter>(
         if kind != BROKER || !is_once(kind, &name) {
             continue;
         }
-        if let Some(why) = thread_step(broker, &name, &values).filter(|_| allowed) {
+        if let Some(why) = thread_step(shared, &name, &values).filter(|_| allowed) {
             refused.insert(index, Rejection::invalid(name, why));
             continue;
         }
-        match security_change(broker, request, &body, index, &name) {
+        match security_change(shared, request, &body, index, &name) {
             Ok(None) => {}
             Ok(Some(values)) => own_change = Some((index, name, values)),
             Err(rejection) => refused.extend([(index, rejection)]),
@@ -194,18 +200,19 @@ pub(crate) fn alter_configs<R: Alter>(
         refused,
     };
     let Some((index, name, values)) = own_change else {
-        return pending.forward(broker, cx);
+        return pending.forward(forwarding, cx);
     };
-    background::defer(broker, cx, move |broker, cx| {
+    let (shared, security, forwarding) = (shared.clone(), security.clone(), forwarding.clone());
+    background.defer(cx, move |_, cx| {
         let validate_only = pending.body.is_validate_only();
-        match alter_security::validate(broker, cx.now.instant, &values, validate_only) {
+        match alter_security::validate(&shared, &security, cx.now.instant, &values, validate_only) {
             Ok(encoded) => pending.body.replace_passwords(index, &encoded),
             Err(why) => pending
                 .refused
                 .extend([(index, Rejection::invalid(name, why))]),
         }
         let id = pending.to.id;
-        match pending.forward(broker, cx) {
+        match pending.forward(&forwarding, cx) {
             Reply::Later => {}
             reply => cx.out.push(Output::Reply(id, reply)),
         }
@@ -216,13 +223,13 @@ pub(crate) fn alter_configs<R: Alter>(
 /// Returns the new values of the broker resource at `index` if this broker must validate them, or `None` if the resource can be
 /// forwarded as it is.
 fn security_change(
-    broker: &Broker,
+    shared: &Shared,
     request: &Request<'_>,
     body: &impl Alter,
     index: usize,
     name: &Text,
 ) -> Result<Option<NewValues>, Rejection> {
-    let (image, empty) = (broker.shared.image.load(), Config::new());
+    let (image, empty) = (shared.image.load(), Config::new());
     let current = image.config(&broker_resource(name)).unwrap_or(&empty);
     let values = body.new_values(index, current).unwrap_or_default();
     // The controller decides on cluster-wide defaults.
@@ -231,13 +238,13 @@ fn security_change(
     }
     // A denied change is not forwarded: the controller may know a newer ACL, and would store it unvalidated.
     request
-        .check(broker, Operation::AlterConfigs, access::Resource::CLUSTER)
+        .check(Operation::AlterConfigs, access::Resource::CLUSTER)
         .map_err(|error| Rejection {
             name: name.clone(),
             error,
             message: None,
         })?;
-    if **name == *broker.shared.id.0.to_string() {
+    if **name == *shared.id.0.to_string() {
         return Ok(Some(values));
     }
     if needs_broker_validation(current, &values) {
@@ -257,13 +264,15 @@ struct Pending<R> {
 }
 
 impl<R: Alter> Pending<R> {
-    fn forward(mut self, broker: &Broker, cx: &mut Context<'_>) -> Reply {
+    fn forward(mut self, forwarding: &Forwarding, cx: &mut Context<'_>) -> Reply {
         self.body.leave_out(&self.refused);
         let client = self.client_id.as_ref().map(Text::as_str);
         let encoded = encode_request(self.to.version, self.to.correlation_id, client, &self.body);
         match encoded.map(Frame::into_bytes) {
             Ok(Ok(frame)) => {
-                forwarding::forward_part(broker, cx, &self.from, self.to, frame, self.refused)
+                let (to, refused) = (self.to, self.refused);
+                let respond = Box::new(move |response| complete::<R>(to, response, &refused));
+                forwarding.forward_with(cx, &self.from, to, frame, RequestKind::Mutating, respond)
             }
             _ => Reply::Close(format!("{} cannot be encoded again", R::KEY.name())),
         }
@@ -271,8 +280,7 @@ impl<R: Alter> Pending<R> {
 }
 
 /// What is wrong with the first change of a number of threads of this broker, or of all brokers, whose step is too large.
-fn thread_step(broker: &Broker, name: &Text, values: &[(Text, Text)]) -> Option<String> {
-    let shared = &broker.shared;
+fn thread_step(shared: &Shared, name: &Text, values: &[(Text, Text)]) -> Option<String> {
     if !(name.is_empty() || **name == *shared.id.0.to_string()) {
         return None;
     }
@@ -288,15 +296,10 @@ fn thread_step(broker: &Broker, name: &Text, values: &[(Text, Text)]) -> Option<
 }
 
 /// The controller's answer with the resources that were refused here.
-pub(crate) fn complete(to: ReturnAddress, answer: Bytes, refused: &Refused) -> Reply {
-    match to.api {
-        _ if refused.is_empty() => to.pass_on(Frame::from(answer)),
-        ApiKey::AlterConfigs => completed::<AlterConfigsRequest>(to, answer, refused),
-        _ => completed::<IncrementalAlterConfigsRequest>(to, answer, refused),
+fn complete<R: Alter>(to: ReturnAddress, answer: Bytes, refused: &Refused) -> Reply {
+    if refused.is_empty() {
+        return to.pass_on(Frame::from(answer));
     }
-}
-
-fn completed<R: Alter>(to: ReturnAddress, answer: Bytes, refused: &Refused) -> Reply {
     match decode_response::<R>(to.version, answer) {
         Ok((_, mut response)) => {
             R::complete(&mut response, refused);

@@ -11,23 +11,25 @@ use protocol::messages::alter_replica_log_dirs::{
     AlterReplicaLogDirPartitionResult, AlterReplicaLogDirTopicResult, AlterReplicaLogDirsRequest,
     AlterReplicaLogDirsResponse,
 };
+use replicas::Replicas;
 use replicas::runtime::context::Context;
+use replicas::runtime::shared::Shared;
 use types::PartitionIndex;
 
 use crate::api::access::{Operation, Resource, own_topic};
 use crate::api::request::Request;
-use crate::broker::Broker;
 
 pub(crate) fn alter_replica_log_dirs(
-    broker: &Broker,
+    shared: &Shared,
+    replicas: &Replicas,
     _: &mut Context<'_>,
     request: &Request<'_>,
     body: AlterReplicaLogDirsRequest,
 ) -> Reply {
-    let allowed = request.check(broker, Operation::Alter, Resource::CLUSTER);
+    let allowed = request.check(Operation::Alter, Resource::CLUSTER);
     let mut changes = Vec::new();
     let mut place = |topic: &Text, index: i32, path: &str| match allowed {
-        Ok(()) => place(broker, topic, index, path, &mut changes),
+        Ok(()) => place(shared, replicas, topic, index, path, &mut changes),
         Err(error) => error,
     };
     let mut results: Vec<AlterReplicaLogDirTopicResult> = Vec::new();
@@ -59,39 +61,31 @@ pub(crate) fn alter_replica_log_dirs(
 
 /// Whether a replica lies in a directory, or will.
 fn place(
-    broker: &Broker,
+    shared: &Shared,
+    replicas: &Replicas,
     topic: &Text,
     index: i32,
     path: &str,
     changes: &mut Vec<Change>,
 ) -> ErrorCode {
     let path = Path::new(path);
-    if !broker
-        .shared
-        .config
-        .log_dirs
-        .iter()
-        .any(|known| known == path)
-    {
+    if !shared.config.log_dirs.iter().any(|known| known == path) {
         return ErrorCode::LogDirNotFound;
     }
-    let mut online = broker.replicas.online_directories().into_iter();
+    let mut online = replicas.online_directories().into_iter();
     let Some((named, _)) = online.find(|(_, directory)| directory.path() == path) else {
         return ErrorCode::KafkaStorageError;
     };
     let index = PartitionIndex(index);
-    let image = broker.shared.image.load();
+    let image = shared.image.load();
     let known = own_topic(&image, topic).filter(|known| known.partition(index).is_some());
     let Some(known) = known else {
         return ErrorCode::UnknownTopicOrPartition;
     };
-    match broker.replicas.partitions.get(known.id, index) {
+    match replicas.partitions.get(known.id, index) {
         // The old code for a replica of another broker, which Kafka keeps here alone.
         None => {
-            broker
-                .replicas
-                .requested_directories
-                .add(known.id, index, named);
+            replicas.requested_directories.add(known.id, index, named);
             let change = Change::of("set_log_dir", Resource::topic(topic));
             changes.push(
                 change

@@ -4,10 +4,11 @@
 
 use controller_core::{AlterConfigError, NewValues, VALUE_BYTES_MAX};
 use metadata::ConfigResource;
+use replicas::runtime::shared::Shared;
 use settings::{SecurityValues, security_setting, validate_broker_dynamic};
 use types::Instant;
 
-use crate::broker::Broker;
+use crate::security::listeners::ListenerSecurity;
 use crate::security::listeners::checks::check_listener_name;
 use crate::security::listeners::in_flight::with_change;
 use crate::security::listeners::stored::security_values;
@@ -16,12 +17,12 @@ use crate::security::listeners::stored::security_values;
 ///
 /// Reads files and derives keys, so it must not run on a request thread.
 pub(super) fn validate(
-    broker: &Broker,
+    shared: &Shared,
+    security: &ListenerSecurity,
     now: Instant,
     values: &NewValues,
     validate_only: bool,
 ) -> Result<SecurityValues, String> {
-    let (shared, security) = (&broker.shared, &broker.clients.security);
     let image = shared.image.load_full();
     let current = image.config(&ConfigResource::broker(shared.id));
     let current = current.cloned().unwrap_or_default();

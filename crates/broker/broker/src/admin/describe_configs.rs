@@ -14,14 +14,16 @@ use protocol::messages::describe_configs::{
 use protocol::messages::list_config_resources::{
     ConfigResource as ListedResource, ListConfigResourcesRequest, ListConfigResourcesResponse,
 };
+use replicas::Replicas;
 use replicas::monitoring::losses;
 use replicas::runtime::context::Context;
+use replicas::runtime::shared::Shared;
 use settings::{Described, Kind, Source};
 use types::{PartitionIndex, TopicName, TopicPartition};
 
 use crate::api::access::{Access, Operation, Resource, Topics, own_topic};
 use crate::api::request::Request;
-use crate::broker::Broker;
+use crate::security::listeners::ListenerSecurity;
 
 const BROKER_LOGGER: i8 = 8;
 const CLIENT_METRICS: i8 = ConfigResourceType::CLIENT_METRICS.0;
@@ -39,16 +41,18 @@ const LISTENER_PROBLEMS: &str = "highwater.listener.problems";
 type Refusal = (ErrorCode, String);
 
 pub(crate) fn describe_configs(
-    broker: &Broker,
+    shared: &Shared,
+    replicas: &Replicas,
+    security: &ListenerSecurity,
     _: &mut Context<'_>,
     request: &Request<'_>,
     body: DescribeConfigsRequest,
 ) -> Reply {
-    let image = broker.shared.image.load();
+    let image = shared.image.load();
     let written_losses = OnceCell::new();
     let results = body.resources.iter().map(|resource| {
         let described = may_describe(request.access(&image), resource)
-            .and_then(|()| describe_resource(broker, &image, resource));
+            .and_then(|()| describe_resource(shared, &image, resource));
         let base = DescribeConfigsResult {
             resource_type: resource.resource_type,
             resource_name: resource.resource_name.clone(),
@@ -65,9 +69,14 @@ pub(crate) fn describe_configs(
                     .iter()
                     .filter(|setting| wanted(resource, &setting.name))
                     .map(|setting| answered(setting, &body))
-                    .chain(losses_asked_for(broker, &image, resource, &written_losses))
-                    .chain(requested_problems(broker, &image, resource))
-                    .chain(requested_listener_problems(broker, resource))
+                    .chain(losses_asked_for(
+                        replicas,
+                        &image,
+                        resource,
+                        &written_losses,
+                    ))
+                    .chain(requested_problems(replicas, &image, resource))
+                    .chain(requested_listener_problems(security, resource))
                     .collect(),
                 ..base
             },
@@ -97,23 +106,23 @@ fn may_describe(access: Access<'_>, resource: &DescribeConfigsResource) -> Resul
     })
 }
 
-fn describe_topic(broker: &Broker, image: &Image, name: &str) -> Result<Vec<Described>, Refusal> {
+fn describe_topic(shared: &Shared, image: &Image, name: &str) -> Result<Vec<Described>, Refusal> {
     TopicName::new(name).map_err(|error| (ErrorCode::InvalidTopicException, error.to_string()))?;
     if own_topic(image, name).is_none() {
         let why = format!("The topic '{name}' does not exist.");
         return Err((ErrorCode::UnknownTopicOrPartition, why));
     }
-    Ok(describe_topic_configs(broker, image, name))
+    Ok(describe_topic_configs(shared, image, name))
 }
 
 fn describe_resource(
-    broker: &Broker,
+    shared: &Shared,
     image: &Image,
     resource: &DescribeConfigsResource,
 ) -> Result<Vec<Described>, Refusal> {
     let name = &*resource.resource_name;
     match resource.resource_type {
-        TOPIC => describe_topic(broker, image, name),
+        TOPIC => describe_topic(shared, image, name),
         BROKER if name.is_empty() => {
             let all = image.config(&ConfigResource::all_brokers());
             let names = all.into_iter().flat_map(Config::keys).map(|key| &**key);
@@ -121,21 +130,21 @@ fn describe_resource(
                 look_up(all, key)
             }))
         }
-        BROKER if name == broker.shared.id.to_string() => {
-            let node = image.config(&ConfigResource::broker(broker.shared.id));
+        BROKER if name == shared.id.to_string() => {
+            let node = image.config(&ConfigResource::broker(shared.id));
             let all = image.config(&ConfigResource::all_brokers());
             let names = node.into_iter().chain(all).flat_map(Config::keys);
             Ok(settings::describe_broker(
                 names.map(|key| &**key),
                 &|key| look_up(node, key),
                 &|key| look_up(all, key),
-                &broker.shared.config,
+                &shared.config,
             ))
         }
         BROKER => {
             let why = format!(
                 "Unexpected broker id, expected {} or empty string, but received {name}: send the request to that broker",
-                broker.shared.id
+                shared.id
             );
             Err((ErrorCode::InvalidRequest, why))
         }
@@ -154,11 +163,11 @@ fn describe_resource(
                 .map(|(key, value)| stored_setting(key, value))
                 .collect())
         }
-        BROKER_LOGGER if name == broker.shared.id.to_string() => Ok(Vec::new()),
+        BROKER_LOGGER if name == shared.id.to_string() => Ok(Vec::new()),
         BROKER_LOGGER => {
             let why = format!(
                 "Unexpected broker id, expected {} but received {name}: send the request to that broker",
-                broker.shared.id
+                shared.id
             );
             Err((ErrorCode::InvalidRequest, why))
         }
@@ -172,7 +181,7 @@ fn describe_resource(
 /// What replicas here had to give up, of each partition of a topic whose losses are asked for by name. It is no setting, so
 /// nobody else learns of it; a broker that does not know it leaves it out, as it does any other name.
 fn losses_asked_for(
-    broker: &Broker,
+    replicas: &Replicas,
     image: &Image,
     resource: &DescribeConfigsResource,
     written: &OnceCell<Vec<String>>,
@@ -191,7 +200,7 @@ fn losses_asked_for(
             topic: topic.name.clone(),
             partition: index,
         };
-        let written = written.get_or_init(|| broker.replicas.written_losses());
+        let written = written.get_or_init(|| replicas.written_losses());
         let lines = losses::newest_of(written, topic.id, &partition);
         Some(diagnostic_entry(key, lines.join("\n")))
     });
@@ -201,7 +210,7 @@ fn losses_asked_for(
 /// Returns an entry `PARTITION KIND DESCRIPTION` for each problem, if the request names
 /// [`PROBLEMS`]. The first entry is empty, and shows the client that the key is supported.
 fn requested_problems(
-    broker: &Broker,
+    replicas: &Replicas,
     image: &Image,
     resource: &DescribeConfigsResource,
 ) -> Vec<DescribeConfigsResourceResult> {
@@ -210,7 +219,7 @@ fn requested_problems(
     let Some(topic) = own_topic(image, &resource.resource_name).filter(|_| is_requested) else {
         return Vec::new();
     };
-    let problems = broker.replicas.problems(topic).into_iter();
+    let problems = replicas.problems(topic).into_iter();
     let values = problems.map(|(index, problem)| format!("{index} {} {problem}", problem.kind()));
     let values = std::iter::once(String::new()).chain(values);
     let entries = values.map(|value| diagnostic_entry(PROBLEMS, value));
@@ -219,14 +228,14 @@ fn requested_problems(
 
 /// Returns an entry for each listener whose dynamic settings are unusable, if the request names [`LISTENER_PROBLEMS`].
 fn requested_listener_problems(
-    broker: &Broker,
+    security: &ListenerSecurity,
     resource: &DescribeConfigsResource,
 ) -> Vec<DescribeConfigsResourceResult> {
     let mut keys = resource.configuration_keys.iter().flatten();
     if resource.resource_type != BROKER || !keys.any(|key| key.as_str() == LISTENER_PROBLEMS) {
         return Vec::new();
     }
-    let problems = broker.clients.security.problems().into_iter();
+    let problems = security.problems().into_iter();
     let entries = problems.map(|problem| diagnostic_entry(LISTENER_PROBLEMS, problem));
     entries.collect()
 }
@@ -248,28 +257,28 @@ fn diagnostic_entry(key: &str, value: String) -> DescribeConfigsResourceResult {
 
 /// The settings of a topic as they hold; also what a successful creation is answered with.
 pub(crate) fn describe_topic_configs(
-    broker: &Broker,
+    shared: &Shared,
     image: &Image,
     topic: &str,
 ) -> Vec<Described> {
     let own = image.topic_config(topic);
-    let node = image.config(&ConfigResource::broker(broker.shared.id));
+    let node = image.config(&ConfigResource::broker(shared.id));
     let all = image.config(&ConfigResource::all_brokers());
     settings::describe_topic(
         &|key| look_up(own, key),
         &|key| look_up(node, key),
         &|key| look_up(all, key),
-        &broker.shared.config,
+        &shared.config,
     )
 }
 
 pub(crate) fn list_config_resources(
-    broker: &Broker,
+    shared: &Shared,
     _: &mut Context<'_>,
     request: &Request<'_>,
     body: ListConfigResourcesRequest,
 ) -> Reply {
-    if let Err(error) = request.check(broker, Operation::DescribeConfigs, Resource::CLUSTER) {
+    if let Err(error) = request.check(Operation::DescribeConfigs, Resource::CLUSTER) {
         return request.reply(&ListConfigResourcesResponse {
             error_code: error.code(),
             ..ListConfigResourcesResponse::default()
@@ -289,7 +298,7 @@ pub(crate) fn list_config_resources(
             ..ListConfigResourcesResponse::default()
         });
     }
-    let image = broker.shared.image.load();
+    let image = shared.image.load();
     let mut listed = BTreeSet::new();
     let brokers = image.brokers().keys().map(ToString::to_string);
     let of = |kind: i8| asked.contains(&kind);

@@ -10,19 +10,19 @@ use protocol::messages::describe_log_dirs::{
     DescribeLogDirsResult, DescribeLogDirsTopic,
 };
 use replica_core::Role;
+use replicas::Replicas;
 use replicas::runtime::context::Context;
 
 use crate::api::access::{Operation, Resource};
 use crate::api::request::Request;
-use crate::broker::Broker;
 
 pub(crate) fn describe_log_dirs(
-    broker: &Broker,
+    replicas: &Replicas,
     _: &mut Context<'_>,
     request: &Request<'_>,
     body: DescribeLogDirsRequest,
 ) -> Reply {
-    if let Err(error) = request.check(broker, Operation::Describe, Resource::CLUSTER) {
+    if let Err(error) = request.check(Operation::Describe, Resource::CLUSTER) {
         return request.reply(&DescribeLogDirsResponse {
             error_code: error.code(),
             ..DescribeLogDirsResponse::default()
@@ -38,12 +38,12 @@ pub(crate) fn describe_log_dirs(
         });
         pairs.collect()
     });
-    let mut by_directory = sizes_by_directory(broker, asked.as_ref());
-    let directories = broker.replicas.online_directories();
+    let mut by_directory = sizes_by_directory(replicas, asked.as_ref());
+    let directories = replicas.online_directories();
     let results = directories.into_iter().map(|(place, directory)| {
         let usage = directory.usage().unwrap_or_default();
         // What is kept for metadata is free, but no record can use it.
-        let usable = match broker.replicas.full_disks.contains(place) {
+        let usable = match replicas.full_disks.contains(place) {
             true => 0,
             false => usage.available,
         };
@@ -63,7 +63,7 @@ pub(crate) fn describe_log_dirs(
         }
     });
     // Nobody knows what was in a directory that failed.
-    let offline = broker.replicas.offline.paths().into_iter();
+    let offline = replicas.offline.paths().into_iter();
     let offline = offline.map(|path| DescribeLogDirsResult {
         error_code: ErrorCode::KafkaStorageError.code(),
         log_dir: Text::from(path.display().to_string()),
@@ -77,11 +77,11 @@ pub(crate) fn describe_log_dirs(
 }
 
 fn sizes_by_directory(
-    broker: &Broker,
+    replicas: &Replicas,
     asked: Option<&BTreeSet<(Text, i32)>>,
 ) -> BTreeMap<usize, BTreeMap<String, Vec<DescribeLogDirsPartition>>> {
     let mut by_directory: BTreeMap<usize, BTreeMap<_, Vec<_>>> = BTreeMap::new();
-    for hosted in broker.replicas.partitions.all() {
+    for hosted in replicas.partitions.all() {
         let name = Text::from(hosted.name.topic.as_str());
         let index = hosted.name.partition.0;
         if asked.is_some_and(|asked| !asked.contains(&(name, index))) {

@@ -7,3 +7,4 @@ mod alter_security;
 pub(crate) mod describe_configs;
 pub(crate) mod describe_log_dirs;
 pub(crate) mod forwarding;
+pub(crate) mod topics;

@@ -9,12 +9,14 @@ use authorizer_core::{Authorizer, Denied, Origin, Requester, ResourceType};
 use environment::{ConnectionInfo, LoginState};
 use metadata::{Image, Topic};
 use protocol::{ApiKey, ErrorCode};
+use replicas::runtime::shared::Shared;
 use settings::BrokerConfig;
 use types::{PartitionIndex, TopicId};
 
-use crate::broker::Broker;
-
 pub(crate) use authorizer_core::{Operation, Resource};
+
+/// The authorized operations in a response if the request did not include them.
+pub(crate) const OPERATIONS_OMITTED: i32 = i32::MIN;
 
 /// None where everybody may do everything.
 pub(crate) fn authorizer(config: &BrokerConfig) -> Option<Authorizer<'_>> {
@@ -23,24 +25,18 @@ pub(crate) fn authorizer(config: &BrokerConfig) -> Option<Authorizer<'_>> {
     Some(Authorizer::new(&settings.super_users, by_default))
 }
 
-impl Broker {
-    /// None where everybody may do everything.
-    pub(crate) fn authorizer(&self) -> Option<Authorizer<'_>> {
-        authorizer(&self.shared.config)
+/// Identifies the sender of a request for authorization. Requests from this process are trusted.
+pub(crate) fn requester(config: &BrokerConfig, from: &ConnectionInfo, api: ApiKey) -> Requester {
+    if authorizer(config).is_none() || from.login == LoginState::OwnProcess {
+        return Requester::Trusted;
     }
+    Requester::client(Origin::new(&from.principal, &from.host, api.name()))
+}
 
-    /// Who sends requests by a connection. A node needs no permission of its own.
-    pub(crate) fn requester(&self, from: &ConnectionInfo, api: ApiKey) -> Requester {
-        if self.authorizer().is_none() || from.login == LoginState::OwnProcess {
-            return Requester::Trusted;
-        }
-        Requester::client(Origin::new(&from.principal, &from.host, api.name()))
-    }
-
-    /// What somebody may do, by an image.
-    pub(crate) fn access<'a>(&'a self, requester: &'a Requester, image: &'a Image) -> Access<'a> {
-        Access::new(self.authorizer(), requester, image)
-    }
+/// Returns whether the connection uses the inter-broker listener of this or any other broker. Two
+/// names are in use while a rolling restart changes `inter.broker.listener.name`.
+pub(crate) fn is_for_brokers(shared: &Shared, from: &ConnectionInfo) -> bool {
+    from.privileged || shared.image.load().is_inter_broker_listener(&from.listener)
 }
 
 /// What one client may do, as the present metadata say.
@@ -61,6 +57,11 @@ impl<'a> Access<'a> {
             image,
             access: authorizer_core::Access::new(authorizer, requester, entries),
         }
+    }
+
+    /// Like [`Access::new`], with the authorizer that `config` specifies.
+    pub(crate) fn of(config: &'a BrokerConfig, requester: &'a Requester, image: &'a Image) -> Self {
+        Self::new(authorizer(config), requester, image)
     }
 
     /// Returns whether the client has a permission, without recording a denial. Use [`Access::check`] to reject a request.

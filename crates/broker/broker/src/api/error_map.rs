@@ -1,4 +1,4 @@
-//! From typed outcomes to Kafka's error codes: the one place where a decision becomes a number.
+//! From typed outcomes to Kafka's error codes.
 
 use group_core::GroupError;
 use log_state::SequenceError;
@@ -9,9 +9,6 @@ use replica_core::{AckOutcome, AppendRefusal};
 use replicas::partitions::{AppendFailure, ReadFailure};
 use transaction_core::TransactionError;
 use types::TopicPartition;
-
-use crate::coordinator::Unavailable;
-use crate::records::fetch::sessions::SessionError;
 
 /// Code and message for an append that failed.
 pub(crate) fn append_failure(
@@ -123,22 +120,6 @@ pub(crate) fn timed_out(partition: &TopicPartition) -> String {
     format!(
         "the in-sync replicas of {partition} did not replicate the record within the request's timeout"
     )
-}
-
-pub(crate) fn session_error(error: SessionError) -> ErrorCode {
-    match error {
-        SessionError::NotFound => ErrorCode::FetchSessionIdNotFound,
-        SessionError::InvalidEpoch => ErrorCode::InvalidFetchSessionEpoch,
-        SessionError::NamesTopicsOtherwise => ErrorCode::FetchSessionTopicIdError,
-    }
-}
-
-/// Why this broker cannot answer for a group now.
-pub(crate) fn unavailable(why: Unavailable) -> ErrorCode {
-    match why {
-        Unavailable::NotCoordinator => ErrorCode::NotCoordinator,
-        Unavailable::Loading => ErrorCode::CoordinatorLoadInProgress,
-    }
 }
 
 /// Why a coordinator refused.

@@ -2,7 +2,8 @@
 //! error codes.
 
 pub(crate) mod access;
+pub(crate) mod endpoints;
 pub(crate) mod error_map;
-pub(crate) mod operations;
+pub(crate) mod parts;
 pub(crate) mod quotas;
 pub(crate) mod request;

@@ -7,14 +7,14 @@ use authorizer_core::{Authorizer, Origin, Requester};
 use codec::Text;
 use environment::{ConnectionInfo, Reply};
 use metadata::Image;
-use protocol::{ErrorCode, Message};
+use protocol::{ErrorCode, Message, Reader, Request as WireRequest, RequestHeader, decode_request};
 use quota_core::ClientName;
 use replicas::runtime::return_address::ReturnAddress;
+use replicas::runtime::sync::Swap;
 use types::Principal;
 
 use super::access::{Access, Operation, Resource, Topics};
 use super::quotas;
-use crate::broker::Broker;
 
 /// What every handler receives beside the body of the request.
 pub(crate) struct Request<'a> {
@@ -25,6 +25,8 @@ pub(crate) struct Request<'a> {
     /// Whether the time that it takes counts for the quota of its client.
     pub(crate) takes_time: Cell<bool>,
     pub(crate) client_id: Option<Text>,
+    /// The current metadata image, which holds the ACLs.
+    pub(crate) metadata: &'a Swap<Image>,
     pub(crate) authorizer: Option<Authorizer<'a>>,
     pub(crate) requester: Requester,
 }
@@ -46,14 +48,13 @@ impl Request<'_> {
     /// With the code for this type of resource where it may not.
     pub(crate) fn check(
         &self,
-        broker: &Broker,
         operation: Operation,
         resource: Resource<'_>,
     ) -> Result<(), ErrorCode> {
         match self.requester {
             Requester::Trusted => Ok(()),
             Requester::Client(_) => {
-                let image = broker.shared.image.load();
+                let image = self.metadata.load();
                 self.access(&image).check(operation, resource)
             }
         }
@@ -70,6 +71,7 @@ impl Request<'_> {
             bytes: self.bytes,
             takes_time: self.takes_time.clone(),
             client_id: self.client_id.clone(),
+            metadata: self.metadata,
             authorizer: self.authorizer,
             requester: self.requester.clone(),
         }
@@ -98,5 +100,24 @@ impl Request<'_> {
     /// The version that the client speaks.
     pub(crate) fn version(&self) -> i16 {
         self.to.version
+    }
+}
+
+/// The part of a request behind its header.
+pub(crate) struct Body<'a> {
+    pub(crate) header: &'a RequestHeader,
+    pub(crate) reader: Reader,
+}
+
+impl Body<'_> {
+    /// One that cannot be decoded ends the connection, as in Kafka: nothing after it can be trusted.
+    pub(crate) fn decode<R: WireRequest>(self) -> Result<R, Reply> {
+        decode_request(self.header, self.reader).map_err(|error| {
+            Reply::Close(format!(
+                "{} version {} cannot be decoded: {error}",
+                R::KEY.name(),
+                self.header.api_version
+            ))
+        })
     }
 }

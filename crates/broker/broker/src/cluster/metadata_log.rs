@@ -17,17 +17,15 @@ use protocol::messages::fetch::{
 use protocol::messages::fetch_snapshot::request::{PartitionSnapshot, SnapshotId, TopicSnapshot};
 use protocol::messages::fetch_snapshot::{FetchSnapshotRequest, FetchSnapshotResponse};
 use records::Batch;
-use replicas::locked;
-use replicas::runtime::calls::{LANE_METADATA, Target};
+use replicas::runtime::calls::{CallNumbers, Calls, LANE_METADATA, Target};
 use replicas::runtime::context::Context;
 use replicas::runtime::deadlines::{Due, Task};
+use replicas::runtime::shared::Shared;
 use replicas::runtime::sync::Mutex;
-use types::{BrokerId, ControllerEpoch, Instant, Offset, TopicId};
+use replicas::{Replicas, locked};
+use types::{BrokerId, ControllerEpoch, IncarnationId, Instant, Offset, TopicId};
 
-use super::lifecycle::{self, startup_deadline};
-use crate::admin::forwarding;
-use crate::broker::Broker;
-use crate::metadata_applier;
+use super::finds_controllers_by;
 
 /// How long the controller may hold a fetch that has nothing to tell.
 const LONG_POLL: Duration = Duration::from_millis(500);
@@ -36,9 +34,25 @@ const SNAPSHOT_PATIENCE: Duration = Duration::from_secs(4);
 /// What one record of metadata may inflate to; records are small and never compressed by our controllers.
 const INFLATED_BYTES_MAX: u64 = 64 << 20;
 
-/// Where this broker stands in the metadata log. A leaf lock.
-#[derive(Debug)]
+/// Receives the metadata that a [`MetadataFetcher`] replays. All methods run on the background
+/// thread.
+pub(crate) trait MetadataListener {
+    /// Returns the fetcher, so that a response handler can reach it.
+    fn metadata_log(&self) -> &MetadataFetcher;
+
+    /// Publishes a new image and acts on the changes in it.
+    fn on_metadata(&self, cx: &mut Context<'_>, image: Image, delta: &Delta);
+
+    /// Called after a response has been applied, when the next fetch may be sent.
+    fn on_fetch_completed(&self, cx: &mut Context<'_>);
+}
+
+/// Replicates the metadata log from the active controller.
 pub(crate) struct MetadataFetcher {
+    shared: Arc<Shared>,
+    replicas: Arc<Replicas>,
+    pub(crate) calls: Calls<dyn MetadataListener>,
+    /// A leaf lock.
     state: Mutex<State>,
 }
 
@@ -88,7 +102,12 @@ struct Snapshot {
 
 impl MetadataFetcher {
     /// From the beginning of the log of no older controller than that of `epoch`.
-    pub(crate) fn of(epoch: ControllerEpoch) -> Self {
+    pub(crate) fn new(
+        shared: &Arc<Shared>,
+        replicas: &Arc<Replicas>,
+        calls: &CallNumbers,
+        epoch: ControllerEpoch,
+    ) -> Self {
         let state = State {
             next: Offset::ZERO,
             last_epoch: ControllerEpoch(0),
@@ -102,6 +121,9 @@ impl MetadataFetcher {
             removed_before: BTreeMap::new(),
         };
         Self {
+            shared: Arc::clone(shared),
+            replicas: Arc::clone(replicas),
+            calls: Calls::new(calls.clone(), Arc::clone(shared)),
             state: Mutex::new(state),
         }
     }
@@ -152,71 +174,334 @@ impl MetadataFetcher {
             .map(|question| question.is_answered = true)
             .is_some()
     }
-}
 
-/// Asks for what comes next in the metadata log, unless a question is open.
-pub(crate) fn fetch_if_idle(broker: &Broker, cx: &mut Context<'_>) {
-    let (controller, endpoint) = broker.shared.controllers.active();
-    let (number, position, snapshot) = {
-        let mut state = locked(&broker.lifecycle.metadata_log.state);
-        if state.under_way.is_some() || cx.now.instant < state.not_before {
-            return;
+    /// Asks for what comes next in the metadata log, unless a question is open.
+    pub(crate) fn fetch_if_idle(&self, cx: &mut Context<'_>) {
+        let (controller, endpoint) = self.shared.controllers.active();
+        let (number, position, snapshot) = {
+            let mut state = locked(&self.state);
+            if state.under_way.is_some() || cx.now.instant < state.not_before {
+                return;
+            }
+            state.asked += 1;
+            state.under_way = Some(Question {
+                number: state.asked,
+                to: controller,
+                sent_at: cx.now.instant,
+                is_answered: false,
+            });
+            let snapshot = state
+                .snapshot
+                .as_ref()
+                .map(|snapshot| (snapshot.end_offset, snapshot.epoch, snapshot.received.len()));
+            let position = (state.next, state.last_epoch, state.leader_epoch);
+            (state.asked, position, snapshot)
+        };
+        let to = |patience| Target {
+            node: controller,
+            endpoint,
+            role: environment::Role::Controller,
+            lane: LANE_METADATA,
+            patience,
+        };
+        if let Some((end_offset, epoch, received)) = snapshot {
+            let (.., leader_epoch) = position;
+            let request = snapshot_request(&self.shared, end_offset, epoch, leader_epoch, received);
+            let to = to(SNAPSHOT_PATIENCE);
+            return self
+                .calls
+                .ask(cx, to, request, move |listener, cx, answer| {
+                    listener
+                        .metadata_log()
+                        .on_snapshot_fetched(listener, cx, number, answer);
+                });
         }
-        state.asked += 1;
-        state.under_way = Some(Question {
-            number: state.asked,
-            to: controller,
-            sent_at: cx.now.instant,
-            is_answered: false,
-        });
-        let snapshot = state
-            .snapshot
-            .as_ref()
-            .map(|snapshot| (snapshot.end_offset, snapshot.epoch, snapshot.received.len()));
-        let position = (state.next, state.last_epoch, state.leader_epoch);
-        (state.asked, position, snapshot)
-    };
-    let to = |patience| Target {
-        node: controller,
-        endpoint,
-        role: environment::Role::Controller,
-        lane: LANE_METADATA,
-        patience,
-    };
-    if let Some((end_offset, epoch, received)) = snapshot {
-        let (.., leader_epoch) = position;
-        let request = snapshot_request(broker, end_offset, epoch, leader_epoch, received);
-        let to = to(SNAPSHOT_PATIENCE);
-        return broker
-            .calls
-            .ask(cx, to, request, move |broker, cx, answer| {
-                on_snapshot_fetched(broker, cx, number, answer);
+        let max_bytes = self.shared.config.quorum.fetch_bytes_max;
+        let request = metadata_fetch(&self.shared, position, LONG_POLL, max_bytes);
+        let to = to(LONG_POLL + self.shared.controllers.patience());
+        self.calls
+            .ask(cx, to, request, move |listener, cx, answer| {
+                listener.metadata_log().on_metadata_fetched(
+                    listener,
+                    cx,
+                    (controller, number),
+                    answer,
+                );
             });
     }
-    let max_bytes = broker.shared.config.quorum.fetch_bytes_max;
-    let request = metadata_fetch(broker, position, LONG_POLL, max_bytes);
-    let to = to(LONG_POLL + broker.shared.controllers.patience());
-    broker
-        .calls
-        .ask(cx, to, request, move |broker, cx, answer| {
-            on_metadata_fetched(broker, cx, (controller, number), answer);
+
+    /// Builds a fetch whose response tells where the committed log ends. See [`metadata_end`].
+    pub(crate) fn end_offset_request(&self) -> FetchRequest {
+        let position = {
+            let state = locked(&self.state);
+            (state.next, state.last_epoch, state.leader_epoch)
+        };
+        // Only the high watermark is needed, and a large response would delay the heartbeats on this connection.
+        metadata_fetch(&self.shared, position, Duration::ZERO, 1)
+    }
+
+    /// Takes an answer of the controller, then asks for the next.
+    fn on_metadata_fetched(
+        &self,
+        listener: &dyn MetadataListener,
+        cx: &mut Context<'_>,
+        (controller, number): (BrokerId, u64),
+        answer: Result<FetchResponse, CallError>,
+    ) {
+        if !self.takes_answer(number) {
+            return;
+        }
+        let partition = answer.ok().and_then(|response| {
+            self.shared.learn_leader(&response.node_endpoints);
+            let error = ErrorCode::from_code(response.error_code);
+            let topic = response.responses.into_iter().next();
+            let partition = topic.and_then(|topic| topic.partitions.into_iter().next());
+            partition.filter(|_| error == Some(ErrorCode::None))
         });
+        let Some(partition) = partition else {
+            self.shared.controllers.not_active(controller, None);
+            return self.pause_metadata(cx);
+        };
+        let learned = self.note_controller(controller, &partition);
+        if ErrorCode::from_code(partition.error_code) != Some(ErrorCode::None) {
+            // With the epoch that was missing, the question can be asked again at once.
+            return if learned {
+                self.end_fetch();
+                self.fetch_if_idle(cx)
+            } else {
+                self.pause_metadata(cx)
+            };
+        }
+        self.shared.controllers.note_active();
+        self.shared
+            .controllers
+            .disconnect_former(controller, cx.out);
+        let needs_snapshot = partition.snapshot_id.end_offset >= 0;
+        locked(&self.state).is_stalled &= needs_snapshot;
+        if needs_snapshot {
+            let snapshot = Snapshot {
+                end_offset: Offset(partition.snapshot_id.end_offset),
+                epoch: ControllerEpoch(partition.snapshot_id.epoch),
+                received: BytesMut::new(),
+            };
+            locked(&self.state).snapshot = Some(snapshot);
+        } else if partition.diverging_epoch.epoch >= 0 {
+            // What was applied was committed; only an empty log of a foreign quorum says otherwise.
+            return refuse_metadata(
+                &self.shared,
+                "the controller's metadata log does not contain the records that this broker has applied",
+                cx.out,
+            );
+        } else if let Some(records) = partition.records
+            && let Err(why) =
+                self.apply_records(listener, cx, records.into_bytes().unwrap_or_default())
+        {
+            return refuse_metadata(&self.shared, &why, cx.out);
+        }
+
+        let caught_up_at = self.caught_up_at(Offset(partition.high_watermark));
+        if let Some(at) = caught_up_at.filter(|_| !needs_snapshot) {
+            self.replicas.note_metadata_current(at);
+        }
+        self.end_fetch();
+        listener.on_fetch_completed(cx);
+    }
+
+    fn pause_metadata(&self, cx: &mut Context<'_>) {
+        let at = cx.now.instant + self.shared.controllers.pause();
+        {
+            let mut state = locked(&self.state);
+            state.not_before = at;
+            state.is_stalled = true;
+            state.under_way = None;
+        }
+        self.shared
+            .deadlines
+            .enter(at, Due::Task(Task::Lifecycle), cx.out);
+    }
+
+    /// Learns from any answer who leads the quorum; says whether it is of an epoch that was not known.
+    fn note_controller(&self, asked: BrokerId, partition: &PartitionData) -> bool {
+        let leader = &partition.current_leader;
+        let mut learned = false;
+        if leader.leader_epoch >= 0 {
+            let mut state = locked(&self.state);
+            learned = ControllerEpoch(leader.leader_epoch) > state.leader_epoch;
+            state.leader_epoch = state.leader_epoch.max(ControllerEpoch(leader.leader_epoch));
+        }
+        // A quorum keeps the epoch of its leader in its own logs.
+        if learned && self.shared.config.zookeeper.is_some() {
+            self.replicas
+                .write_controller_epoch(ControllerEpoch(leader.leader_epoch));
+        }
+        let hint = (leader.leader_id >= 0).then_some(BrokerId(leader.leader_id));
+        let refused = ErrorCode::from_code(partition.error_code) != Some(ErrorCode::None);
+        if refused && hint != Some(asked) {
+            self.shared.controllers.not_active(asked, hint);
+        }
+        learned
+    }
+
+    /// Takes a piece of a snapshot; the last one is loaded as a difference.
+    fn on_snapshot_fetched(
+        &self,
+        listener: &dyn MetadataListener,
+        cx: &mut Context<'_>,
+        number: u64,
+        answer: Result<FetchSnapshotResponse, CallError>,
+    ) {
+        if !self.takes_answer(number) {
+            return;
+        }
+        let piece = answer.ok().and_then(|response| {
+            let topic = response.topics.into_iter().next()?;
+            topic.partitions.into_iter().next()
+        });
+        let whole = {
+            let mut state = locked(&self.state);
+            match (piece, &mut state.snapshot) {
+                (Some(piece), Some(snapshot))
+                    if piece.error_code == 0
+                        && usize::try_from(piece.position) == Ok(snapshot.received.len()) =>
+                {
+                    let bytes = piece.unaligned_records.into_bytes().unwrap_or_default();
+                    snapshot.received.extend_from_slice(&bytes);
+                    let whole = u64::try_from(piece.size) == Ok(snapshot.received.len() as u64);
+                    state.is_stalled = false;
+                    whole.then(|| state.snapshot.take()).flatten()
+                }
+                _ => {
+                    state.snapshot = None;
+                    drop(state);
+                    return self.pause_metadata(cx);
+                }
+            }
+        };
+        if let Some(snapshot) = whole
+            && let Err(why) = self.load_snapshot(listener, cx, snapshot)
+        {
+            return refuse_metadata(&self.shared, &why, cx.out);
+        }
+        self.end_fetch();
+        listener.on_fetch_completed(cx);
+    }
+
+    fn load_snapshot(
+        &self,
+        listener: &dyn MetadataListener,
+        cx: &mut Context<'_>,
+        snapshot: Snapshot,
+    ) -> Result<(), String> {
+        let Snapshot {
+            end_offset,
+            epoch,
+            received,
+        } = snapshot;
+        let mut all = Vec::new();
+        for batch in Batch::split(received.freeze()) {
+            let batch = batch.map_err(|error| error.to_string())?;
+            if batch.header().is_control() {
+                self.shared.learn_voters(&batch);
+            }
+            all.extend(decoded_records(&batch)?);
+        }
+        let position = Position {
+            epoch,
+            offset: Offset(end_offset.0 - 1),
+        };
+        tracing::info!(
+            name: "a broker loads a snapshot", %epoch, %end_offset,
+            "the controller no longer has the next records of the metadata log: loading its snapshot"
+        );
+        let image = Image::from_snapshot(position, all).map_err(|error| error.to_string())?;
+        let delta = Delta::between(&self.shared.image.load(), &image);
+        {
+            let mut state = locked(&self.state);
+            (state.next, state.last_epoch) = (end_offset, epoch);
+        }
+        listener.on_metadata(cx, image, &delta);
+        self.shared.apply_connection_limits(&delta, cx.out);
+        Ok(())
+    }
+
+    fn apply_records(
+        &self,
+        listener: &dyn MetadataListener,
+        cx: &mut Context<'_>,
+        records: Bytes,
+    ) -> Result<(), String> {
+        for batch in Batch::split_lenient(records) {
+            let batch = batch.map_err(|error| error.to_string())?;
+            let header = *batch.header();
+            let epoch = ControllerEpoch(header.leader_epoch.0);
+            if !header.is_control() {
+                let records = decoded_records(&batch)?;
+                let image = self.shared.image.load_full();
+                let (image, delta) = replay(&image, header.base_offset, epoch, &records)
+                    .map_err(|error| error.to_string())?;
+                listener.on_metadata(cx, image, &delta);
+                self.shared.apply_connection_limits(&delta, cx.out);
+            } else {
+                self.shared.learn_voters(&batch);
+                let position = Position {
+                    epoch,
+                    offset: header.last_offset(),
+                };
+                self.shared
+                    .image
+                    .store(Arc::new(self.shared.image.load().passed(position)));
+            }
+            let mut state = locked(&self.state);
+            (state.next, state.last_epoch) = (header.next_offset(), epoch);
+        }
+        Ok(())
+    }
+
+    /// Whether this broker acts on metadata yet: from its own registration on.
+    pub(crate) fn begin_to_act(
+        &self,
+        incarnation: IncarnationId,
+        image: &Image,
+        delta: &Delta,
+    ) -> Acting {
+        let mut state = locked(&self.state);
+        if state.acts {
+            return Acting::Already;
+        }
+        for (id, removed) in &delta.removed_topics {
+            if removed.removal == Removal::ByRecord {
+                state.removed_before.insert(*id, removed.last.clone());
+            }
+        }
+        let registered = image
+            .broker(self.shared.id)
+            .map(|known| known.incarnation_id);
+        if registered != Some(incarnation) {
+            return Acting::NotYet;
+        }
+        state.acts = true;
+        Acting::FromNow(
+            std::mem::take(&mut state.removed_before)
+                .into_values()
+                .collect(),
+        )
+    }
 }
 
 /// Where this node is a voter too, its controller fetches under the node's id, and only that position may count: the
 /// broker reads like a client.
-fn metadata_replica_id(broker: &Broker) -> i32 {
-    let mut voters = broker.shared.config.quorum.voters.iter();
-    let votes = voters.any(|voter| voter.id == broker.shared.id);
-    if votes && broker.shared.config.zookeeper.is_none() {
+fn metadata_replica_id(shared: &Shared) -> i32 {
+    let mut voters = shared.config.quorum.voters.iter();
+    let votes = voters.any(|voter| voter.id == shared.id);
+    if votes && shared.config.zookeeper.is_none() {
         BrokerId::NONE.0
     } else {
-        broker.shared.id.0
+        shared.id.0
     }
 }
 
 fn metadata_fetch(
-    broker: &Broker,
+    shared: &Shared,
     (next, last_epoch, leader_epoch): (Offset, ControllerEpoch, ControllerEpoch),
     wait: Duration,
     max_bytes: i32,
@@ -236,9 +521,9 @@ fn metadata_fetch(
         partitions: vec![partition],
     };
     FetchRequest {
-        cluster_id: broker.shared.cluster_id().map(Text::from),
+        cluster_id: shared.cluster_id().map(Text::from),
         replica_state: ReplicaState {
-            replica_id: metadata_replica_id(broker),
+            replica_id: metadata_replica_id(shared),
             replica_epoch: -1,
         },
         max_wait_ms: i32::try_from(wait.as_millis()).unwrap_or(i32::MAX),
@@ -249,24 +534,8 @@ fn metadata_fetch(
     }
 }
 
-/// Asks the controller where its committed log ends, beside the long poll: for the answer to request `number`.
-pub(crate) fn ask_metadata_end(broker: &Broker, cx: &mut Context<'_>, number: u64) {
-    let position = {
-        let state = locked(&broker.lifecycle.metadata_log.state);
-        (state.next, state.last_epoch, state.leader_epoch)
-    };
-    // Only the high watermark is needed, and a large response would delay the heartbeats on this connection.
-    let request = metadata_fetch(broker, position, Duration::ZERO, 1);
-    let to = broker.shared.controllers.short_request();
-    broker
-        .calls
-        .ask(cx, to, request, move |broker, cx, answer| {
-            forwarding::on_metadata_end(broker, cx, number, metadata_end(answer));
-        });
-}
-
 fn snapshot_request(
-    broker: &Broker,
+    shared: &Shared,
     end_offset: Offset,
     epoch: ControllerEpoch,
     leader_epoch: ControllerEpoch,
@@ -284,9 +553,9 @@ fn snapshot_request(
     };
     let name = Text::from(CLUSTER_METADATA);
     FetchSnapshotRequest {
-        cluster_id: broker.shared.cluster_id().map(Text::from),
-        replica_id: metadata_replica_id(broker),
-        max_bytes: broker.shared.config.quorum.fetch_snapshot_bytes_max,
+        cluster_id: shared.cluster_id().map(Text::from),
+        replica_id: metadata_replica_id(shared),
+        max_bytes: shared.config.quorum.fetch_snapshot_bytes_max,
         topics: vec![TopicSnapshot {
             name,
             partitions: vec![partition],
@@ -294,251 +563,16 @@ fn snapshot_request(
     }
 }
 
-/// Takes an answer of the controller, then asks for the next.
-fn on_metadata_fetched(
-    broker: &Broker,
-    cx: &mut Context<'_>,
-    (controller, number): (BrokerId, u64),
-    answer: Result<FetchResponse, CallError>,
-) {
-    if !broker.lifecycle.metadata_log.takes_answer(number) {
-        return;
-    }
-    let partition = answer.ok().and_then(|response| {
-        broker.shared.learn_leader(&response.node_endpoints);
-        let error = ErrorCode::from_code(response.error_code);
-        let topic = response.responses.into_iter().next();
-        let partition = topic.and_then(|topic| topic.partitions.into_iter().next());
-        partition.filter(|_| error == Some(ErrorCode::None))
-    });
-    let Some(partition) = partition else {
-        broker.shared.controllers.not_active(controller, None);
-        return pause_metadata(broker, cx);
-    };
-    let learned = note_controller(broker, controller, &partition);
-    if ErrorCode::from_code(partition.error_code) != Some(ErrorCode::None) {
-        // With the epoch that was missing, the question can be asked again at once.
-        return if learned {
-            broker.lifecycle.metadata_log.end_fetch();
-            fetch_if_idle(broker, cx)
-        } else {
-            pause_metadata(broker, cx)
-        };
-    }
-    broker.shared.controllers.note_active();
-    broker
-        .shared
-        .controllers
-        .disconnect_former(controller, cx.out);
-    let needs_snapshot = partition.snapshot_id.end_offset >= 0;
-    locked(&broker.lifecycle.metadata_log.state).is_stalled &= needs_snapshot;
-    if needs_snapshot {
-        let snapshot = Snapshot {
-            end_offset: Offset(partition.snapshot_id.end_offset),
-            epoch: ControllerEpoch(partition.snapshot_id.epoch),
-            received: BytesMut::new(),
-        };
-        locked(&broker.lifecycle.metadata_log.state).snapshot = Some(snapshot);
-    } else if partition.diverging_epoch.epoch >= 0 {
-        // What was applied was committed; only an empty log of a foreign quorum says otherwise.
-        return refuse_metadata(
-            broker,
-            "the controller's metadata log does not contain the records that this broker has applied",
-            cx.out,
-        );
-    } else if let Some(records) = partition.records
-        && let Err(why) = apply_records(broker, cx, records.into_bytes().unwrap_or_default())
-    {
-        return refuse_metadata(broker, &why, cx.out);
-    }
-    let fetcher = &broker.lifecycle.metadata_log;
-    let caught_up_at = fetcher.caught_up_at(Offset(partition.high_watermark));
-    if let Some(at) = caught_up_at.filter(|_| !needs_snapshot) {
-        broker.replicas.note_metadata_current(at);
-    }
-    fetcher.end_fetch();
-    lifecycle::note_applied(broker, cx);
-    lifecycle::advance(broker, cx);
-}
-
-fn refuse_metadata(broker: &Broker, why: &str, out: &mut Vec<Output>) {
+fn refuse_metadata(shared: &Shared, why: &str, out: &mut Vec<Output>) {
     out.push(Output::Exit(format!(
             "broker {} cannot replicate the cluster's metadata: {why}. Check that {} names the controllers of this cluster",
-            broker.shared.id,
-            startup_deadline::finds_controllers_by(broker)
+            shared.id,
+            finds_controllers_by(&shared.config)
         )));
 }
 
-fn pause_metadata(broker: &Broker, cx: &mut Context<'_>) {
-    let at = cx.now.instant + broker.shared.controllers.pause();
-    {
-        let mut state = locked(&broker.lifecycle.metadata_log.state);
-        state.not_before = at;
-        state.is_stalled = true;
-        state.under_way = None;
-    }
-    broker
-        .shared
-        .deadlines
-        .enter(at, Due::Task(Task::Lifecycle), cx.out);
-}
-
-/// Learns from any answer who leads the quorum; says whether it is of an epoch that was not known.
-fn note_controller(broker: &Broker, asked: BrokerId, partition: &PartitionData) -> bool {
-    let leader = &partition.current_leader;
-    let mut learned = false;
-    if leader.leader_epoch >= 0 {
-        let mut state = locked(&broker.lifecycle.metadata_log.state);
-        learned = ControllerEpoch(leader.leader_epoch) > state.leader_epoch;
-        state.leader_epoch = state.leader_epoch.max(ControllerEpoch(leader.leader_epoch));
-    }
-    // A quorum keeps the epoch of its leader in its own logs.
-    if learned && broker.shared.config.zookeeper.is_some() {
-        broker
-            .replicas
-            .write_controller_epoch(ControllerEpoch(leader.leader_epoch));
-    }
-    let hint = (leader.leader_id >= 0).then_some(BrokerId(leader.leader_id));
-    let refused = ErrorCode::from_code(partition.error_code) != Some(ErrorCode::None);
-    if refused && hint != Some(asked) {
-        broker.shared.controllers.not_active(asked, hint);
-    }
-    learned
-}
-
-/// Takes a piece of a snapshot; the last one is loaded as a difference.
-fn on_snapshot_fetched(
-    broker: &Broker,
-    cx: &mut Context<'_>,
-    number: u64,
-    answer: Result<FetchSnapshotResponse, CallError>,
-) {
-    if !broker.lifecycle.metadata_log.takes_answer(number) {
-        return;
-    }
-    let piece = answer.ok().and_then(|response| {
-        let topic = response.topics.into_iter().next()?;
-        topic.partitions.into_iter().next()
-    });
-    let whole = {
-        let mut state = locked(&broker.lifecycle.metadata_log.state);
-        match (piece, &mut state.snapshot) {
-            (Some(piece), Some(snapshot))
-                if piece.error_code == 0
-                    && usize::try_from(piece.position) == Ok(snapshot.received.len()) =>
-            {
-                let bytes = piece.unaligned_records.into_bytes().unwrap_or_default();
-                snapshot.received.extend_from_slice(&bytes);
-                let whole = u64::try_from(piece.size) == Ok(snapshot.received.len() as u64);
-                state.is_stalled = false;
-                whole.then(|| state.snapshot.take()).flatten()
-            }
-            _ => {
-                state.snapshot = None;
-                drop(state);
-                return pause_metadata(broker, cx);
-            }
-        }
-    };
-    if let Some(snapshot) = whole
-        && let Err(why) = load_snapshot(broker, cx, snapshot)
-    {
-        return refuse_metadata(broker, &why, cx.out);
-    }
-    broker.lifecycle.metadata_log.end_fetch();
-    lifecycle::note_applied(broker, cx);
-    lifecycle::advance(broker, cx);
-}
-
-fn load_snapshot(broker: &Broker, cx: &mut Context<'_>, snapshot: Snapshot) -> Result<(), String> {
-    let Snapshot {
-        end_offset,
-        epoch,
-        received,
-    } = snapshot;
-    let mut all = Vec::new();
-    for batch in Batch::split(received.freeze()) {
-        let batch = batch.map_err(|error| error.to_string())?;
-        if batch.header().is_control() {
-            broker.shared.learn_voters(&batch);
-        }
-        all.extend(decoded_records(&batch)?);
-    }
-    let position = Position {
-        epoch,
-        offset: Offset(end_offset.0 - 1),
-    };
-    tracing::info!(
-        name: "a broker loads a snapshot", %epoch, %end_offset,
-        "the controller no longer has the next records of the metadata log: loading its snapshot"
-    );
-    let image = Image::from_snapshot(position, all).map_err(|error| error.to_string())?;
-    let delta = Delta::between(&broker.shared.image.load(), &image);
-    {
-        let mut state = locked(&broker.lifecycle.metadata_log.state);
-        (state.next, state.last_epoch) = (end_offset, epoch);
-    }
-    metadata_applier::apply(broker, cx, image, &delta);
-    broker.shared.apply_connection_limits(&delta, cx.out);
-    Ok(())
-}
-
-fn apply_records(broker: &Broker, cx: &mut Context<'_>, records: Bytes) -> Result<(), String> {
-    for batch in Batch::split_lenient(records) {
-        let batch = batch.map_err(|error| error.to_string())?;
-        let header = *batch.header();
-        let epoch = ControllerEpoch(header.leader_epoch.0);
-        if !header.is_control() {
-            let records = decoded_records(&batch)?;
-            let image = broker.shared.image.load_full();
-            let (image, delta) = replay(&image, header.base_offset, epoch, &records)
-                .map_err(|error| error.to_string())?;
-            metadata_applier::apply(broker, cx, image, &delta);
-            broker.shared.apply_connection_limits(&delta, cx.out);
-        } else {
-            broker.shared.learn_voters(&batch);
-            let position = Position {
-                epoch,
-                offset: header.last_offset(),
-            };
-            broker
-                .shared
-                .image
-                .store(Arc::new(broker.shared.image.load().passed(position)));
-        }
-        let mut state = locked(&broker.lifecycle.metadata_log.state);
-        (state.next, state.last_epoch) = (header.next_offset(), epoch);
-    }
-    Ok(())
-}
-
-/// Whether this broker acts on metadata yet: from its own registration on.
-pub(crate) fn begin_to_act(broker: &Broker, image: &Image, delta: &Delta) -> Acting {
-    let mut state = locked(&broker.lifecycle.metadata_log.state);
-    if state.acts {
-        return Acting::Already;
-    }
-    for (id, removed) in &delta.removed_topics {
-        if removed.removal == Removal::ByRecord {
-            state.removed_before.insert(*id, removed.last.clone());
-        }
-    }
-    let registered = image
-        .broker(broker.shared.id)
-        .map(|known| known.incarnation_id);
-    if registered != Some(broker.lifecycle.incarnation()) {
-        return Acting::NotYet;
-    }
-    state.acts = true;
-    Acting::FromNow(
-        std::mem::take(&mut state.removed_before)
-            .into_values()
-            .collect(),
-    )
-}
-
 /// Where the committed metadata log ends, if the answer says so.
-fn metadata_end(answer: Result<FetchResponse, CallError>) -> Option<Offset> {
+pub(crate) fn metadata_end(answer: Result<FetchResponse, CallError>) -> Option<Offset> {
     let topic = answer.ok()?.responses.into_iter().next()?;
     let partition = topic.partitions.into_iter().next()?;
     (partition.error_code == 0 && partition.high_watermark >= 0)

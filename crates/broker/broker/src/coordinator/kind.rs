@@ -7,7 +7,7 @@ use coordinator_core::{Answers, Coordinator, Step, Ticket};
 use environment::{Output, Reply, RequestId};
 use log_state::Verification;
 use metadata::{Delta, Image, Removal};
-use protocol::Message;
+use protocol::{ErrorCode, Message};
 use replicas::locked;
 use replicas::partitions::{HostedPartition, Table};
 use replicas::runtime::context::Context;
@@ -26,6 +26,15 @@ pub(crate) enum Unavailable {
     NotCoordinator,
     /// Its partition is still being read.
     Loading,
+}
+
+impl Unavailable {
+    pub(crate) fn error_code(self) -> ErrorCode {
+        match self {
+            Self::NotCoordinator => ErrorCode::NotCoordinator,
+            Self::Loading => ErrorCode::CoordinatorLoadInProgress,
+        }
+    }
 }
 
 /// Makes the response of an answer; [`Reply::Later`] as long as the request needs other answers, too.

@@ -2,7 +2,7 @@
 //!
 //! A [`Kind`] has one coordinator for each partition of its topic that is led here, for one leader epoch. The coordinator reads
 //! the partition, decides, appends what is decided, and lets an answer go when the records that it rests on are committed. A new
-//! kind is a [`coordinator_core::Shard`], its [`Stored`] records, and its place in [`Coordinators`].
+//! kind is a [`coordinator_core::Shard`], its [`Stored`] records, and a call of [`Coordinators::register`].
 //!
 //! A coordinator's lock comes before the lock of its partition: nothing here is called under a partition's lock. Answers are
 //! encoded under it, and leave as outputs.
@@ -18,7 +18,6 @@ use bytes::Bytes;
 use codec::{DecodeError, EncodeError};
 use coordinator_core::{Shard, Step};
 use environment::Output;
-use group_core::Groups;
 use metadata::{Delta, Image};
 use records::Compression;
 use replica_core::AckOutcome;
@@ -28,10 +27,7 @@ use replicas::runtime::deadlines::{Due, Task};
 use replicas::runtime::shared::Shared;
 use replicas::runtime::sync::{AtomicU64, Ordering};
 use settings::BrokerConfig;
-use transaction_core::Transactions;
 use types::{Instant, Offset, TopicName};
-
-use crate::transactions::producer_ids::ProducerIds;
 
 pub(crate) use kind::{Kind, Leadership, Unavailable, partition_of};
 
@@ -72,36 +68,36 @@ pub(crate) struct Storage {
     pub(crate) commit_timeout: Duration,
 }
 
-/// All coordinators of this broker, by kind.
+/// Passes timer, commit and metadata events to all registered kinds of coordinators.
 pub(crate) struct Coordinators {
-    pub(crate) groups: Kind<Groups>,
-    pub(crate) transactions: Kind<Transactions>,
+    kinds: Vec<Arc<dyn AnyKind + Send + Sync>>,
     schedule: Arc<Schedule>,
 }
 
 impl Coordinators {
-    pub(crate) fn new(shared: &Arc<Shared>, producer_ids: &Arc<ProducerIds>) -> Self {
+    pub(crate) fn new(shared: &Arc<Shared>) -> Self {
         let schedule = Arc::new(Schedule {
             shared: Arc::clone(shared),
             next: AtomicU64::new(Instant::NEVER.0),
         });
-        let (of_groups, of_transactions) = (Arc::clone(shared), Arc::clone(shared));
-        let ids = Arc::clone(producer_ids);
-        let new_transactions = move || {
-            let ids = Box::new(Arc::clone(&ids).source());
-            crate::transactions::storage::new(&of_transactions.config, ids)
-        };
         Self {
-            groups: Kind::new(&schedule, move || {
-                crate::groups::storage::new(&of_groups.config)
-            }),
-            transactions: Kind::new(&schedule, new_transactions),
+            kinds: Vec::new(),
             schedule,
         }
     }
 
-    fn all(&self) -> [&dyn AnyKind; 2] {
-        [&self.groups, &self.transactions]
+    /// Adds a kind of coordinator. `new_shard` creates the state of an empty partition.
+    pub(crate) fn register<S: Stored>(
+        &mut self,
+        new_shard: impl Fn(&BrokerConfig) -> S + Send + Sync + 'static,
+    ) -> Arc<Kind<S>>
+    where
+        Kind<S>: Send + Sync + 'static,
+    {
+        let config = Arc::clone(&self.schedule.shared.config);
+        let kind = Arc::new(Kind::new(&self.schedule, move || new_shard(&config)));
+        self.kinds.push(kind.clone());
+        kind
     }
 
     /// Leaderships of internal topics may have come or gone, and topics that coordinators know of.
@@ -112,7 +108,7 @@ impl Coordinators {
         delta: &Delta,
         partitions: &Table,
     ) {
-        for kind in self.all() {
+        for kind in &self.kinds {
             kind.apply(cx, image, delta, partitions);
         }
     }
@@ -127,7 +123,7 @@ impl Coordinators {
         until: Offset,
     ) {
         if log::is_committed(outcome) {
-            for kind in self.all() {
+            for kind in &self.kinds {
                 kind.committed(cx, partition, until);
             }
         }
@@ -135,7 +131,7 @@ impl Coordinators {
 
     /// The log of a partition is gone from here before the metadata say so: clients look for another coordinator.
     pub(crate) fn resign(&self, cx: &mut Context<'_>, partition: &Arc<HostedPartition>) {
-        for kind in self.all() {
+        for kind in &self.kinds {
             kind.resign(cx, partition);
         }
     }
@@ -143,7 +139,7 @@ impl Coordinators {
     /// Time-outs, and the loading that goes on.
     pub(crate) fn tick(&self, cx: &mut Context<'_>) {
         if self.schedule.begin(cx.now.instant) {
-            for kind in self.all() {
+            for kind in &self.kinds {
                 kind.tick(cx);
             }
         }

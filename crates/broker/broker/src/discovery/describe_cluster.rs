@@ -7,17 +7,17 @@ use protocol::messages::describe_cluster::{
     DescribeClusterBroker, DescribeClusterRequest, DescribeClusterResponse,
 };
 use replicas::runtime::context::Context;
+use replicas::runtime::shared::Shared;
 
 use super::metadata::shown_controller;
-use crate::api::operations;
+use crate::api::access::OPERATIONS_OMITTED;
 use crate::api::request::Request;
-use crate::broker::Broker;
 
 const BROKERS: i8 = 1;
 const CONTROLLERS: i8 = 2;
 
 pub(crate) fn describe_cluster(
-    broker: &Broker,
+    shared: &Shared,
     _: &mut Context<'_>,
     request: &Request<'_>,
     body: DescribeClusterRequest,
@@ -39,7 +39,7 @@ pub(crate) fn describe_cluster(
             ..DescribeClusterResponse::default()
         });
     }
-    let image = broker.shared.image.load();
+    let image = shared.image.load();
     let brokers = image
         .brokers()
         .values()
@@ -56,13 +56,13 @@ pub(crate) fn describe_cluster(
     });
     request.reply(&DescribeClusterResponse {
         endpoint_type: BROKERS,
-        cluster_id: Text::from(broker.shared.cluster_id().unwrap_or_default()),
-        controller_id: shown_controller(broker, &image).0,
+        cluster_id: Text::from(shared.cluster_id().unwrap_or_default()),
+        controller_id: shown_controller(shared, &image).0,
         brokers: brokers.collect(),
         cluster_authorized_operations: if body.include_cluster_authorized_operations {
             request.access(&image).cluster_operations()
         } else {
-            operations::NOT_ASKED
+            OPERATIONS_OMITTED
         },
         ..DescribeClusterResponse::default()
     })

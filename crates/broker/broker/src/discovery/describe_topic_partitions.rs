@@ -11,16 +11,15 @@ use protocol::messages::describe_topic_partitions::{
     DescribeTopicPartitionsResponsePartition, DescribeTopicPartitionsResponseTopic,
 };
 use replicas::runtime::context::Context;
+use replicas::runtime::shared::Shared;
 use types::{BrokerId, PartitionIndex, TopicName};
 
 use super::metadata::is_offline;
-use crate::api::access::{Access, Operation, Resource};
-use crate::api::operations;
+use crate::api::access::{Access, OPERATIONS_OMITTED, Operation, Resource};
 use crate::api::request::Request;
-use crate::broker::Broker;
 
 pub(crate) fn describe_topic_partitions(
-    broker: &Broker,
+    shared: &Shared,
     _: &mut Context<'_>,
     request: &Request<'_>,
     body: DescribeTopicPartitionsRequest,
@@ -32,7 +31,7 @@ pub(crate) fn describe_topic_partitions(
             return request.reply(&refused(&body, ErrorCode::InvalidRequest));
         }
     }
-    let image = broker.shared.image.load();
+    let image = shared.image.load();
     let mut names: Vec<Text> = body.topics.iter().map(|topic| topic.name.clone()).collect();
     if names.is_empty() {
         names = request
@@ -51,7 +50,7 @@ pub(crate) fn describe_topic_partitions(
         names.retain(|name| name >= topic);
     }
     let asked = u32::try_from(body.response_partition_limit).unwrap_or(0);
-    let limit = asked.min(broker.shared.config.network.request_partitions_max);
+    let limit = asked.min(shared.config.network.request_partitions_max);
     let mut response = DescribeTopicPartitionsResponse::default();
     let mut left = usize::try_from(limit.max(1)).unwrap_or(usize::MAX);
     for name in names {
@@ -98,7 +97,7 @@ fn refused(
     let topics = topics.map(|asked| DescribeTopicPartitionsResponseTopic {
         error_code: error.code(),
         name: Some(asked.name.clone()),
-        topic_authorized_operations: operations::NOT_ASKED,
+        topic_authorized_operations: OPERATIONS_OMITTED,
         ..DescribeTopicPartitionsResponseTopic::default()
     });
     DescribeTopicPartitionsResponse {
@@ -116,7 +115,7 @@ fn unknown(
         return DescribeTopicPartitionsResponseTopic {
             error_code: error.code(),
             name: Some(name),
-            topic_authorized_operations: operations::NOT_ASKED,
+            topic_authorized_operations: OPERATIONS_OMITTED,
             ..DescribeTopicPartitionsResponseTopic::default()
         };
     }

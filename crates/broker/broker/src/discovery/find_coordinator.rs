@@ -11,15 +11,15 @@ use protocol::messages::find_coordinator::{
 };
 use replicas::runtime::context::Context;
 use replicas::runtime::return_address::ReturnAddress;
+use replicas::runtime::shared::Shared;
 use types::TopicName;
 
 use super::leader_queries::{self, LeaderQuery, WaitingRequest};
-use super::topic_creation;
-use crate::api::access::{Operation, Resource, Topics};
+use super::{Discovery, topic_creation};
+use crate::api::access::{Access, Operation, Resource, Topics};
 use crate::api::request::Request;
-use crate::broker::Broker;
 use crate::coordinator::partition_of;
-use crate::transactions::availability;
+use crate::transactions::availability::{self, RefusedTransactions};
 
 /// Kinds of coordinators, as they are numbered in requests.
 const GROUP: i8 = 0;
@@ -37,12 +37,13 @@ struct Place {
 }
 
 pub(crate) fn find_coordinator(
-    broker: &Broker,
+    discovery: &Discovery,
+    refused_transactions: &RefusedTransactions,
     cx: &mut Context<'_>,
     request: &Request<'_>,
     body: FindCoordinatorRequest,
 ) -> Reply {
-    let image = broker.shared.image.load();
+    let image = discovery.shared.image.load();
     let access = request.access(&image);
     let one = (request.version() < BATCHED_VERSION).then_some(&body.key);
     let keys = || one.into_iter().chain(&body.coordinator_keys);
@@ -51,12 +52,18 @@ pub(crate) fn find_coordinator(
         None => true,
     };
     let has_coordinator = |key: &Text| {
-        body.key_type != TRANSACTION || availability::check(broker, request, key).is_ok()
+        body.key_type != TRANSACTION
+            || availability::check(&discovery.shared, refused_transactions, request, key).is_ok()
     };
     // Nobody has a topic made for keys that it may not use.
     if !keys().any(may_find) || !keys().all(has_coordinator) {
         let from = (&request.requester, &*request.from.listener);
-        return request.reply(&coordinator_response(broker, request.to, from, &body));
+        return request.reply(&coordinator_response(
+            &discovery.shared,
+            request.to,
+            from,
+            &body,
+        ));
     }
     let missing = topic_of(body.key_type);
     let missing = missing.filter(|topic| request.topics(&image).internal(topic).is_none());
@@ -64,11 +71,11 @@ pub(crate) fn find_coordinator(
     if let Some(topic) = missing {
         let topics = vec![TopicName::trusted(topic)];
         let query = LeaderQuery::FindCoordinator(body);
-        topic_creation::create_and_park(broker, cx, request, query, topics);
+        topic_creation::create_and_park(discovery, cx, request, query, topics);
         return Reply::Later;
     }
     let request = WaitingRequest::new(request, LeaderQuery::FindCoordinator(body));
-    leader_queries::answer_or_park(broker, cx, request)
+    leader_queries::answer_or_park(discovery, cx, request)
 }
 
 /// What a client must be allowed to describe if it is to find the coordinator.
@@ -91,13 +98,13 @@ pub(crate) fn topic_of(key_type: i8) -> Option<&'static str> {
 
 /// The answer from the present image.
 pub(crate) fn coordinator_response(
-    broker: &Broker,
+    shared: &Shared,
     to: ReturnAddress,
     (requester, listener): (&Requester, &str),
     body: &FindCoordinatorRequest,
 ) -> FindCoordinatorResponse {
-    let image = broker.shared.image.load();
-    let access = broker.access(requester, &image);
+    let image = shared.image.load();
+    let access = Access::of(&shared.config, requester, &image);
     let find = |key: &str| {
         if let Some(resource) = resource(body.key_type, key) {
             let allowed = access.check(Operation::Describe, resource);

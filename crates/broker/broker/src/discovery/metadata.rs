@@ -12,22 +12,22 @@ use protocol::messages::metadata::{
     MetadataRequest, MetadataRequestTopic, MetadataResponse, MetadataResponseBroker,
     MetadataResponsePartition, MetadataResponseTopic,
 };
+use replicas::Replicas;
 use replicas::runtime::context::Context;
 use replicas::runtime::return_address::ReturnAddress;
+use replicas::runtime::shared::Shared;
 use types::{BrokerId, Now, PartitionIndex, TopicName, Uuid};
 
 use super::leader_queries::{self, LeaderQuery, WaitingRequest};
-use super::topic_creation;
-use crate::api::access::{Access, Operation, Resource};
-use crate::api::operations;
+use super::{Discovery, topic_creation};
+use crate::api::access::{Access, OPERATIONS_OMITTED, Operation, Resource};
 use crate::api::request::Request;
-use crate::broker::Broker;
 
 /// From here on topics may be named by their ids (KIP-516).
 const TOPIC_ID_VERSION: i16 = 12;
 
 pub(crate) fn metadata(
-    broker: &Broker,
+    discovery: &Discovery,
     cx: &mut Context<'_>,
     request: &Request<'_>,
     body: MetadataRequest,
@@ -39,9 +39,9 @@ pub(crate) fn metadata(
     if body.topics.iter().flatten().any(is_unclear) {
         return request.reply(&refused(&body, ErrorCode::InvalidRequest));
     }
-    let image = broker.shared.image.load();
+    let image = discovery.shared.image.load();
     let missing =
-        if broker.shared.config.replica.auto_create_topics && body.allow_auto_topic_creation {
+        if discovery.shared.config.replica.auto_create_topics && body.allow_auto_topic_creation {
             missing_topics(request.access(&image), request.version(), &body)
         } else {
             BTreeSet::new()
@@ -49,28 +49,28 @@ pub(crate) fn metadata(
     drop(image);
     if missing.is_empty() {
         let request = WaitingRequest::new(request, LeaderQuery::Metadata(body));
-        return leader_queries::answer_or_park(broker, cx, request);
+        return leader_queries::answer_or_park(discovery, cx, request);
     }
     let (query, missing) = (LeaderQuery::Metadata(body), missing.into_iter().collect());
-    topic_creation::create_and_park(broker, cx, request, query, missing);
+    topic_creation::create_and_park(discovery, cx, request, query, missing);
     Reply::Later
 }
 
 /// The answer from the present image.
 pub(crate) fn metadata_response(
-    broker: &Broker,
+    discovery: &Discovery,
     now: Now,
     to: ReturnAddress,
     (requester, listener): (&Requester, &str),
     body: &MetadataRequest,
 ) -> MetadataResponse {
-    let image = broker.shared.image.load();
-    let access = broker.access(requester, &image);
+    let image = discovery.shared.image.load();
+    let access = Access::of(&discovery.shared.config, requester, &image);
     // A client that asks for brokers alone, such as Kafka's tools, may send a request to each of them.
     let asks_for_topics = body.topics.as_ref().is_none_or(|it| !it.is_empty());
     let (fenced, limit) = (
-        &broker.waits.leader_queries.fenced,
-        broker.shared.config.session_timeout,
+        &discovery.leader_queries.fenced,
+        discovery.shared.config.session_timeout,
     );
     let is_listed = |broker: &BrokerRegistration| {
         !broker.fenced || asks_for_topics && fenced.has(broker, now.instant, limit)
@@ -85,7 +85,8 @@ pub(crate) fn metadata_response(
             rack: broker.rack.as_deref().map(Text::from),
         })
     });
-    let creates = broker.shared.config.replica.auto_create_topics && body.allow_auto_topic_creation;
+    let creates =
+        discovery.shared.config.replica.auto_create_topics && body.allow_auto_topic_creation;
     let topics = match &body.topics {
         None => all_topics(access, &image, listener),
         // Version 0 has no null: an empty list asks for all.
@@ -98,7 +99,7 @@ pub(crate) fn metadata_response(
                 .iter()
                 .filter(|asked| once.insert((&asked.name, asked.topic_id)));
             topics
-                .map(|asked| asked_topic(broker, (access, &image), listener, asked, creates))
+                .map(|asked| asked_topic(discovery, (access, &image), listener, asked, creates))
                 .collect()
         }
     };
@@ -107,20 +108,21 @@ pub(crate) fn metadata_response(
         add_operations(access, &mut topics);
     }
     let mut brokers: Vec<_> = brokers.collect();
-    let is_useless = disown_isolated_partitions(broker, &image, &mut topics);
+    let is_useless =
+        disown_isolated_partitions(&discovery.shared, &discovery.replicas, &image, &mut topics);
     // Clients keep asking a broker that they are connected to for as long as it is listed.
     if is_useless && body.topics.is_some() {
-        brokers.retain(|listed| listed.node_id != broker.shared.id.0);
+        brokers.retain(|listed| listed.node_id != discovery.shared.id.0);
     }
     MetadataResponse {
         brokers,
-        cluster_id: broker.shared.cluster_id().map(Text::from),
-        controller_id: shown_controller(broker, &image).0,
+        cluster_id: discovery.shared.cluster_id().map(Text::from),
+        controller_id: shown_controller(&discovery.shared, &image).0,
         topics,
         cluster_authorized_operations: if body.include_cluster_authorized_operations {
             access.cluster_operations()
         } else {
-            operations::NOT_ASKED
+            OPERATIONS_OMITTED
         },
         ..MetadataResponse::default()
     }
@@ -129,17 +131,18 @@ pub(crate) fn metadata_response(
 /// Names no leader for partitions that this broker may have lost without learning of it. Returns
 /// whether there are such partitions, and this broker leads none of the others in `topics`.
 fn disown_isolated_partitions(
-    broker: &Broker,
+    shared: &Shared,
+    replicas: &Replicas,
     image: &Image,
     topics: &mut [MetadataResponseTopic],
 ) -> bool {
     let (mut disowns, mut leads) = (false, false);
     for topic in topics {
         let partitions = topic.partitions.iter_mut();
-        for partition in partitions.filter(|it| it.leader_id == broker.shared.id.0) {
+        for partition in partitions.filter(|it| it.leader_id == shared.id.0) {
             let registered =
                 image.partition(topic.topic_id, PartitionIndex(partition.partition_index));
-            if registered.is_some_and(|it| broker.replicas.is_isolated_leader(image, it)) {
+            if registered.is_some_and(|it| replicas.is_isolated_leader(image, it)) {
                 partition.error_code = ErrorCode::LeaderNotAvailable.code();
                 partition.leader_id = BrokerId::NONE.0;
                 disowns = true;
@@ -168,12 +171,12 @@ fn add_operations(access: Access<'_>, topics: &mut [MetadataResponseTopic]) {
 
 /// In a quorum brokers forward to the controller, so any of them may be named as such; Kafka names one at random. In ZooKeeper
 /// the controller is a broker, and Kafka names it.
-pub(crate) fn shown_controller(broker: &Broker, image: &Image) -> BrokerId {
-    if broker.shared.config.zookeeper.is_some() {
-        return broker.shared.controllers.active().0;
+pub(crate) fn shown_controller(shared: &Shared, image: &Image) -> BrokerId {
+    if shared.config.zookeeper.is_some() {
+        return shared.controllers.active().0;
     }
-    if image.is_active(broker.shared.id) {
-        return broker.shared.id;
+    if image.is_active(shared.id) {
+        return shared.id;
     }
     let active = image.brokers().values().find(|broker| broker.is_active());
     active.map_or(BrokerId::NONE, |broker| broker.id)
@@ -188,7 +191,7 @@ fn all_topics(access: Access<'_>, image: &Image, listener: &str) -> Vec<Metadata
 }
 
 fn asked_topic(
-    broker: &Broker,
+    discovery: &Discovery,
     (access, image): (Access<'_>, &Image),
     listener: &str,
     asked: &MetadataRequestTopic,
@@ -210,7 +213,7 @@ fn asked_topic(
             error_code: unknown.code(),
             name: asked.name.clone().filter(|_| !by_id),
             topic_id: asked.topic_id,
-            topic_authorized_operations: operations::NOT_ASKED,
+            topic_authorized_operations: OPERATIONS_OMITTED,
             ..MetadataResponseTopic::default()
         };
     }
@@ -219,7 +222,7 @@ fn asked_topic(
         Some(name) if creates && !is_creatable(access, name) => ErrorCode::TopicAuthorizationFailed,
         Some(name) if TopicName::new(name).is_err() => ErrorCode::InvalidTopicException,
         Some(name) => {
-            topic_creation::error_of(broker, name).unwrap_or(ErrorCode::UnknownTopicOrPartition)
+            topic_creation::error_of(discovery, name).unwrap_or(ErrorCode::UnknownTopicOrPartition)
         }
         None => ErrorCode::InvalidRequest,
     };
@@ -232,21 +235,9 @@ fn asked_topic(
             .name
             .as_ref()
             .is_some_and(|name| WRITTEN_BY_BROKERS.contains(&&**name)),
-        topic_authorized_operations: operations::NOT_ASKED,
+        topic_authorized_operations: OPERATIONS_OMITTED,
         ..MetadataResponseTopic::default()
     }
-}
-
-/// Host, port and rack of a broker for clients of a listener; none where the broker is fenced or has no such listener.
-pub(crate) fn client_endpoint(
-    image: &Image,
-    broker: BrokerId,
-    listener: &str,
-) -> Option<(Text, i32, Option<Text>)> {
-    let broker = image.broker(broker).filter(|broker| !broker.fenced)?;
-    let endpoint = broker.endpoint(listener)?;
-    let rack = broker.rack.as_deref().map(Text::from);
-    Some((Text::from(&*endpoint.host), i32::from(endpoint.port), rack))
 }
 
 /// The whole request refused for one reason.
@@ -256,14 +247,14 @@ fn refused(body: &MetadataRequest, error: ErrorCode) -> MetadataResponse {
         error_code: error.code(),
         name: Some(asked.name.clone().unwrap_or_default()),
         topic_id: asked.topic_id,
-        topic_authorized_operations: operations::NOT_ASKED,
+        topic_authorized_operations: OPERATIONS_OMITTED,
         ..MetadataResponseTopic::default()
     });
     MetadataResponse {
         cluster_id: None,
         controller_id: BrokerId::NONE.0,
         topics: topics.collect(),
-        cluster_authorized_operations: operations::NOT_ASKED,
+        cluster_authorized_operations: OPERATIONS_OMITTED,
         ..MetadataResponse::default()
     }
 }
@@ -350,7 +341,7 @@ fn described(image: &Image, listener: &str, topic: &Topic) -> MetadataResponseTo
         topic_id: topic.id,
         is_internal: WRITTEN_BY_BROKERS.contains(&topic.name.as_str()),
         partitions: partitions.collect(),
-        topic_authorized_operations: operations::NOT_ASKED,
+        topic_authorized_operations: OPERATIONS_OMITTED,
         ..MetadataResponseTopic::default()
     }
 }

@@ -8,14 +8,14 @@ use protocol::messages::api_versions::{
 };
 use replicas::runtime::context::Context;
 use replicas::runtime::return_address::ReturnAddress;
+use replicas::runtime::shared::Shared;
 
 use super::versions::{advertised, served_to_nodes};
 use crate::api::request::Request;
-use crate::broker::Broker;
 use crate::cluster::lifecycle::controller_features;
 
 pub(crate) fn api_versions(
-    broker: &Broker,
+    shared: &Shared,
     _: &mut Context<'_>,
     request: &Request<'_>,
     body: ApiVersionsRequest,
@@ -23,10 +23,10 @@ pub(crate) fn api_versions(
     let version = request.version();
     let error = if !body.is_valid(version) {
         ErrorCode::InvalidRequest
-    } else if is_mistaken_for_another(broker, &body) {
+    } else if is_mistaken_for_another(shared, &body) {
         ErrorCode::RebootstrapRequired
     } else {
-        return request.reply(&versions_response(broker, ErrorCode::None, version));
+        return request.reply(&versions_response(shared, ErrorCode::None, version));
     };
     request.reply(&ApiVersionsResponse {
         error_code: error.code(),
@@ -35,25 +35,25 @@ pub(crate) fn api_versions(
 }
 
 /// Whether the client expects another broker or cluster here: its metadata is stale (KIP-1242).
-fn is_mistaken_for_another(broker: &Broker, body: &ApiVersionsRequest) -> bool {
+fn is_mistaken_for_another(shared: &Shared, body: &ApiVersionsRequest) -> bool {
     body.cluster_id.as_deref().is_some_and(|expected| {
-        let own = broker.shared.cluster_id();
-        own.is_some_and(|own| own != expected) || broker.shared.id.0 != body.node_id
+        let own = shared.cluster_id();
+        own.is_some_and(|own| own != expected) || shared.id.0 != body.node_id
     })
 }
 
 /// The answer to an ApiVersions request of an unknown version: in version 0, with what is known.
-pub(crate) fn api_versions_unsupported(broker: &Broker, to: ReturnAddress) -> Reply {
+pub(crate) fn api_versions_unsupported(shared: &Shared, to: ReturnAddress) -> Reply {
     to.reply(&versions_response(
-        broker,
+        shared,
         ErrorCode::UnsupportedVersion,
         to.version,
     ))
 }
 
-fn versions_response(broker: &Broker, error: ErrorCode, version: i16) -> ApiVersionsResponse {
-    let image = broker.shared.image.load();
-    let has_controller = broker.shared.config.zookeeper.is_some();
+fn versions_response(shared: &Shared, error: ErrorCode, version: i16) -> ApiVersionsResponse {
+    let image = shared.image.load();
+    let has_controller = shared.config.zookeeper.is_some();
     let to_nodes = served_to_nodes().filter(|_| has_controller);
     let api_keys = advertised().chain(to_nodes).map(|served| ApiVersion {
         api_key: served.api.code(),

@@ -15,10 +15,11 @@ use replicas::runtime::context::Context;
 use replicas::runtime::return_address::ReturnAddress;
 
 use self::api_versions::api_versions_unsupported;
-use self::apis::{Body, Route};
-use crate::admin::forwarding;
+use self::apis::Route;
+use crate::admin::forwarding::RequestKind;
+use crate::api::access::{authorizer, requester};
 use crate::api::quotas;
-use crate::api::request::Request;
+use crate::api::request::{Body, Request};
 use crate::broker::Broker;
 
 /// Decodes a request and hands it to who answers it.
@@ -49,7 +50,7 @@ pub(crate) fn dispatch(
         _ => {
             let client = quotas::name(&from.principal, header.client_id.as_ref());
             let now = cx.now.instant;
-            broker.clients.quotas.throttle_by_time(client, now)
+            broker.quotas.throttle_by_time(client, now)
         }
     };
     let request = Request {
@@ -64,23 +65,27 @@ pub(crate) fn dispatch(
         bytes: frame.len(),
         takes_time: Cell::new(is_limited),
         client_id: header.client_id.clone(),
-        authorizer: broker.authorizer(),
-        requester: broker.requester(from, key),
+        metadata: &broker.shared.image,
+        authorizer: authorizer(&broker.shared.config),
+        requester: requester(&broker.shared.config, from, key),
     };
     let header = &header;
     let reply = match api.route {
         Route::Here(handler) => handler(broker, cx, &request, Body { header, reader }),
         Route::Controller(prepare) => match prepare(broker, &request, frame) {
-            Ok(frame) => forwarding::forward(broker, cx, &request, frame, false),
+            Ok(frame) => broker
+                .forwarding
+                .forward(cx, &request, frame, RequestKind::Mutating),
             Err(reply) => reply,
         },
-        Route::ControllerReads => forwarding::forward(broker, cx, &request, frame, true),
+        Route::ControllerReads => {
+            broker
+                .forwarding
+                .forward(cx, &request, frame, RequestKind::ReadOnly)
+        }
     };
     if request.takes_time.get() {
-        broker
-            .clients
-            .quotas
-            .note_time(request.client(), cx.now.instant);
+        broker.quotas.note_time(request.client(), cx.now.instant);
     }
     reply
 }
@@ -101,7 +106,7 @@ fn refuse_header(broker: &Broker, id: RequestId, error: &HeaderError) -> Reply {
                 correlation_id,
                 throttle_time_ms: 0,
             };
-            api_versions_unsupported(broker, to)
+            api_versions_unsupported(&broker.shared, to)
         }
         HeaderError::UnsupportedVersion {
             api, api_version, ..

@@ -17,17 +17,11 @@ use protocol::messages::streams_group_heartbeat::{
 use replicas::runtime::context::Context;
 
 use crate::api::request::Request;
-use crate::broker::Broker;
 
 /// The first request of a new kind of group gets the answer of a Kafka that has this kind switched off.
 macro_rules! refuse_group {
     ($handler:ident, $request:ident, $response:ident, $why:literal) => {
-        pub(crate) fn $handler(
-            _: &Broker,
-            _: &mut Context<'_>,
-            request: &Request<'_>,
-            _: $request,
-        ) -> Reply {
+        pub(crate) fn $handler(_: &mut Context<'_>, request: &Request<'_>, _: $request) -> Reply {
             request.reply(&$response {
                 error_code: ErrorCode::UnsupportedVersion.code(),
                 error_message: Some($why.into()),
@@ -58,7 +52,6 @@ refuse_group!(
 
 /// A client that is set up for SASL learns that the listener has none.
 pub(crate) fn sasl_handshake(
-    _: &Broker,
     _: &mut Context<'_>,
     request: &Request<'_>,
     _: SaslHandshakeRequest,
@@ -70,7 +63,6 @@ pub(crate) fn sasl_handshake(
 }
 
 pub(crate) fn sasl_authenticate(
-    _: &Broker,
     _: &mut Context<'_>,
     request: &Request<'_>,
     _: SaslAuthenticateRequest,

@@ -1,4 +1,4 @@
-//! What the handlers of the group APIs share: outcomes, responses in parts, and texts.
+//! What the handlers of the group APIs share: outcomes and texts.
 
 use std::sync::Arc;
 
@@ -7,8 +7,6 @@ use codec::Text;
 use environment::Reply;
 use group_core::{Answer, GroupError, InstanceId};
 use protocol::ErrorCode;
-use replicas::locked;
-use replicas::runtime::sync::Mutex;
 
 use crate::api::error_map;
 use crate::coordinator::Unavailable;
@@ -18,7 +16,7 @@ pub(crate) fn outcome_of<T>(
     answer: Result<Answer, Unavailable>,
     pick: impl FnOnce(Answer) -> Option<Result<T, GroupError>>,
 ) -> Result<T, ErrorCode> {
-    let answer = answer.map_err(error_map::unavailable)?;
+    let answer = answer.map_err(Unavailable::error_code)?;
     // A coordinator answers a request with an answer to such a request.
     let outcome = pick(answer).unwrap_or(Err(GroupError::NotAppended));
     outcome.map_err(error_map::group_error)
@@ -37,31 +35,8 @@ pub(crate) fn instance_text(instance: Option<&InstanceId>) -> Option<Text> {
     instance.map(|instance| Text::from(instance.as_str()))
 }
 
-pub(crate) fn shared(text: &Text) -> Arc<str> {
+pub(crate) fn shared_str(text: &Text) -> Arc<str> {
     Arc::from(text.as_str())
-}
-
-/// The parts of a response that come from several coordinators.
-pub(crate) struct Parts<T> {
-    /// With the number of those that are still to come. A leaf lock.
-    state: Mutex<(Vec<T>, usize)>,
-}
-
-impl<T> Parts<T> {
-    pub(crate) fn new(parts: Vec<T>) -> Arc<Self> {
-        let open = parts.len();
-        Arc::new(Self {
-            state: Mutex::new((parts, open)),
-        })
-    }
-
-    /// Completes one part. Returns all of them with the last.
-    pub(crate) fn complete(&self, place: usize, change: impl FnOnce(&mut T)) -> Option<Vec<T>> {
-        let (parts, open) = &mut *locked(&self.state);
-        parts.get_mut(place).map(change);
-        *open -= 1;
-        (*open == 0).then(|| std::mem::take(parts))
-    }
 }
 
 /// Releases the memory of a request that waits for other members, whose requests may need it. The

@@ -9,14 +9,15 @@ use protocol::messages::delete_groups::{
 };
 use replicas::runtime::context::Context;
 
-use super::convert::{Parts, outcome_of};
+use super::GroupCoordinator;
+use super::convert::outcome_of;
 use super::deletion_audit::DeletionAudit;
 use crate::api::access::{Operation, Resource};
+use crate::api::parts::Parts;
 use crate::api::request::Request;
-use crate::broker::Broker;
 
 pub(crate) fn delete_groups(
-    broker: &Broker,
+    group_coordinator: &GroupCoordinator,
     cx: &mut Context<'_>,
     request: &Request<'_>,
     body: DeleteGroupsRequest,
@@ -35,7 +36,7 @@ pub(crate) fn delete_groups(
     let mut reply = Reply::Later;
     for (place, group) in body.groups_names.iter().enumerate() {
         let id = (&**group).into();
-        let allowed = request.check(broker, Operation::Delete, Resource::group(group));
+        let allowed = request.check(Operation::Delete, Resource::group(group));
         if let Err(error) = allowed {
             let results = results.complete(place, |result| result.error_code = error.code());
             if let Some(results) = results {
@@ -50,7 +51,7 @@ pub(crate) fn delete_groups(
         let change = Change::of("delete_group", Resource::group(group));
         let audit = DeletionAudit::new(request);
         let started = audit.clone();
-        reply = broker.coordinators.groups.ask_part(
+        reply = group_coordinator.ask_part(
             cx,
             request.to,
             group,

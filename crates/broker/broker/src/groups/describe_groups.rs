@@ -7,23 +7,24 @@ use protocol::messages::describe_groups::{
     DescribeGroupsRequest, DescribeGroupsResponse, DescribedGroup, DescribedGroupMember,
 };
 use replicas::runtime::context::Context;
+use replicas::runtime::shared::Shared;
 
+use super::GroupCoordinator;
 use super::convert::instance_text;
 use crate::api::access::{Operation, Resource};
-use crate::api::error_map;
 use crate::api::request::Request;
-use crate::broker::Broker;
 
 /// From here on a group that does not exist is an error (KIP-1043).
 const NOT_FOUND_VERSION: i16 = 6;
 
 pub(crate) fn describe_groups(
-    broker: &Broker,
+    shared: &Shared,
+    group_coordinator: &GroupCoordinator,
     _: &mut Context<'_>,
     request: &Request<'_>,
     body: DescribeGroupsRequest,
 ) -> Reply {
-    let image = broker.shared.image.load();
+    let image = shared.image.load();
     let access = request.access(&image);
     let groups = body.groups.iter().map(|group| {
         if let Err(error) = access.check(Operation::Describe, Resource::group(group)) {
@@ -33,7 +34,7 @@ pub(crate) fn describe_groups(
                 ..DescribedGroup::default()
             };
         }
-        let described = describe_one(broker, request.version(), group);
+        let described = describe_one(group_coordinator, request.version(), group);
         let may = body.include_authorized_operations && described.error_code == 0;
         let authorized_operations = if may {
             access.operations(Resource::group(group))
@@ -51,23 +52,24 @@ pub(crate) fn describe_groups(
     })
 }
 
-fn describe_one(broker: &Broker, version: i16, group_id: &Text) -> DescribedGroup {
-    let found = match broker
-        .coordinators
-        .groups
-        .see(group_id, |groups| groups.describe(&(&**group_id).into()))
-    {
-        Ok(Some(found)) => found,
-        Ok(None) => return not_found(version, group_id),
-        Err(error) => {
-            let error_code = error_map::unavailable(error).code();
-            return DescribedGroup {
-                error_code,
-                group_id: group_id.clone(),
-                ..DescribedGroup::default()
-            };
-        }
-    };
+fn describe_one(
+    group_coordinator: &GroupCoordinator,
+    version: i16,
+    group_id: &Text,
+) -> DescribedGroup {
+    let found =
+        match group_coordinator.see(group_id, |groups| groups.describe(&(&**group_id).into())) {
+            Ok(Some(found)) => found,
+            Ok(None) => return not_found(version, group_id),
+            Err(error) => {
+                let error_code = error.error_code().code();
+                return DescribedGroup {
+                    error_code,
+                    group_id: group_id.clone(),
+                    ..DescribedGroup::default()
+                };
+            }
+        };
     let members = found
         .members
         .into_iter()

@@ -6,19 +6,19 @@ use protocol::ErrorCode;
 use protocol::messages::heartbeat::{HeartbeatRequest, HeartbeatResponse};
 use replicas::runtime::context::Context;
 
+use super::GroupCoordinator;
 use super::convert::{instance, outcome_of};
 use crate::api::access::{Operation, Resource};
 use crate::api::request::Request;
-use crate::broker::Broker;
 use crate::coordinator::Unavailable;
 
 pub(crate) fn heartbeat(
-    broker: &Broker,
+    group_coordinator: &GroupCoordinator,
     cx: &mut Context<'_>,
     request: &Request<'_>,
     body: HeartbeatRequest,
 ) -> Reply {
-    if let Err(error) = request.check(broker, Operation::Read, Resource::group(&body.group_id)) {
+    if let Err(error) = request.check(Operation::Read, Resource::group(&body.group_id)) {
         return request.reply(&HeartbeatResponse {
             error_code: error.code(),
             ..HeartbeatResponse::default()
@@ -30,7 +30,7 @@ pub(crate) fn heartbeat(
         instance: instance(body.group_instance_id.as_ref()),
         generation: Generation(body.generation_id),
     };
-    broker.coordinators.groups.ask(
+    group_coordinator.ask(
         cx,
         request.to,
         &body.group_id,

@@ -10,12 +10,13 @@ use protocol::messages::join_group::{
     JoinGroupRequest, JoinGroupResponse, JoinGroupResponseMember,
 };
 use replicas::runtime::context::Context;
+use replicas::runtime::shared::Shared;
 
-use super::convert::{detached, instance, instance_text, release_buffer, shared};
+use super::GroupCoordinator;
+use super::convert::{detached, instance, instance_text, release_buffer, shared_str};
 use crate::api::access::{Operation, Resource};
 use crate::api::error_map;
 use crate::api::request::Request;
-use crate::broker::Broker;
 use crate::coordinator::Unavailable;
 
 /// From here on a request says how long its member needs to rejoin.
@@ -28,17 +29,18 @@ const NULLABLE_PROTOCOL_VERSION: i16 = 7;
 const SKIP_ASSIGNMENT_VERSION: i16 = 9;
 
 pub(crate) fn join_group(
-    broker: &Broker,
+    shared: &Shared,
+    group_coordinator: &GroupCoordinator,
     cx: &mut Context<'_>,
     request: &Request<'_>,
     body: JoinGroupRequest,
 ) -> Reply {
     let version = request.version();
-    if let Err(error) = request.check(broker, Operation::Read, Resource::group(&body.group_id)) {
+    if let Err(error) = request.check(Operation::Read, Resource::group(&body.group_id)) {
         return request.reply(&failed(version, Text::EMPTY, error));
     }
     let protocols = body.protocols.iter().map(|protocol| JoinProtocol {
-        name: shared(&protocol.name),
+        name: shared_str(&protocol.name),
         metadata: detached(&protocol.metadata),
     });
     let has_rebalance_timeout = version >= REBALANCE_TIMEOUT_VERSION;
@@ -49,7 +51,7 @@ pub(crate) fn join_group(
         client_id: request
             .client_id
             .as_ref()
-            .map_or_else(|| Arc::from(""), shared),
+            .map_or_else(|| Arc::from(""), shared_str),
         // As Java writes an address.
         client_host: format!("/{}", request.from.host).into(),
         session_timeout_ms: body.session_timeout_ms,
@@ -58,14 +60,14 @@ pub(crate) fn join_group(
         } else {
             body.session_timeout_ms
         },
-        protocol_type: shared(&body.protocol_type),
+        protocol_type: shared_str(&body.protocol_type),
         protocols: protocols.collect(),
         requires_known_member_id: version >= KNOWN_MEMBER_ID_VERSION,
         supports_skipping_assignment: version >= SKIP_ASSIGNMENT_VERSION,
-        random: broker.shared.random_id(),
+        random: shared.random_id(),
     };
     let member = body.member_id.detached();
-    release_buffer(broker.coordinators.groups.ask(
+    release_buffer(group_coordinator.ask(
         cx,
         request.to,
         &body.group_id,
@@ -82,7 +84,7 @@ fn response(version: i16, asked: Text, answer: Result<Answer, Unavailable>) -> J
             failed(version, Text::from(refused.member.as_str()), code)
         }
         Ok(_) => failed(version, asked, ErrorCode::UnknownServerError),
-        Err(error) => failed(version, asked, error_map::unavailable(error)),
+        Err(error) => failed(version, asked, error.error_code()),
     }
 }
 

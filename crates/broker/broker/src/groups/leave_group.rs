@@ -7,24 +7,24 @@ use protocol::ErrorCode;
 use protocol::messages::leave_group::{LeaveGroupRequest, LeaveGroupResponse, MemberResponse};
 use replicas::runtime::context::Context;
 
+use super::GroupCoordinator;
 use super::convert::{instance, instance_text, outcome_of};
 use crate::api::access::{Operation, Resource};
 use crate::api::error_map;
 use crate::api::request::Request;
-use crate::broker::Broker;
 use crate::coordinator::Unavailable;
 
 /// From here on a request names many members, and each has its own outcome.
 const BATCHED_VERSION: i16 = 3;
 
 pub(crate) fn leave_group(
-    broker: &Broker,
+    group_coordinator: &GroupCoordinator,
     cx: &mut Context<'_>,
     request: &Request<'_>,
     body: LeaveGroupRequest,
 ) -> Reply {
     let version = request.version();
-    if let Err(error) = request.check(broker, Operation::Read, Resource::group(&body.group_id)) {
+    if let Err(error) = request.check(Operation::Read, Resource::group(&body.group_id)) {
         return request.reply(&LeaveGroupResponse {
             error_code: error.code(),
             ..LeaveGroupResponse::default()
@@ -46,7 +46,7 @@ pub(crate) fn leave_group(
         group: (&*body.group_id).into(),
         members,
     };
-    broker.coordinators.groups.ask(
+    group_coordinator.ask(
         cx,
         request.to,
         &body.group_id,

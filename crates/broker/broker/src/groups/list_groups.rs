@@ -4,17 +4,18 @@ use codec::Text;
 use environment::Reply;
 use protocol::messages::list_groups::{ListGroupsRequest, ListGroupsResponse, ListedGroup};
 use replicas::runtime::context::Context;
+use replicas::runtime::shared::Shared;
 
+use super::GroupCoordinator;
 use crate::api::access::{Operation, Resource};
-use crate::api::error_map;
 use crate::api::request::Request;
-use crate::broker::Broker;
 
 /// The one type of groups there is.
 const CLASSIC: &str = "classic";
 
 pub(crate) fn list_groups(
-    broker: &Broker,
+    shared: &Shared,
+    group_coordinator: &GroupCoordinator,
     _: &mut Context<'_>,
     request: &Request<'_>,
     body: ListGroupsRequest,
@@ -25,12 +26,12 @@ pub(crate) fn list_groups(
                 .iter()
                 .any(|wanted| wanted.trim().eq_ignore_ascii_case(value))
     };
-    let image = broker.shared.image.load();
+    let image = shared.image.load();
     let access = request.access(&image);
     let sees_all = access.may(Operation::Describe, Resource::CLUSTER);
     let sees = |group: &str| sees_all || access.may(Operation::Describe, Resource::group(group));
     let mut listed = Vec::new();
-    let seen = broker.coordinators.groups.see_all(|groups| {
+    let seen = group_coordinator.see_all(|groups| {
         let groups = groups.list();
         let wanted = groups.filter(|group| {
             passes(&body.states_filter, group.state.name())
@@ -50,7 +51,7 @@ pub(crate) fn list_groups(
             ..ListGroupsResponse::default()
         },
         Err(error) => ListGroupsResponse {
-            error_code: error_map::unavailable(error).code(),
+            error_code: error.error_code().code(),
             ..ListGroupsResponse::default()
         },
     };

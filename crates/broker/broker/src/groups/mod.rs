@@ -14,3 +14,10 @@ pub(crate) mod offset_delete;
 pub(crate) mod offset_fetch;
 pub(crate) mod storage;
 pub(crate) mod sync_group;
+
+use group_core::Groups;
+
+use crate::coordinator::Kind;
+
+/// The group coordinators of all `__consumer_offsets` partitions that this broker leads.
+pub(crate) type GroupCoordinator = Kind<Groups>;

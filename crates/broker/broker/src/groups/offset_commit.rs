@@ -11,13 +11,14 @@ use protocol::messages::offset_commit::{
     OffsetCommitResponsePartition, OffsetCommitResponseTopic,
 };
 use replicas::runtime::context::Context;
+use replicas::runtime::shared::Shared;
 use types::{LeaderEpoch, Offset, PartitionIndex};
 
+use super::GroupCoordinator;
 use super::convert::{instance, outcome_of};
 use crate::api::access::{Operation, Resource, Topics};
 use crate::api::error_map;
 use crate::api::request::Request;
-use crate::broker::Broker;
 use crate::coordinator::Unavailable;
 
 /// From here on a group that does not exist has another error than an old generation.
@@ -26,14 +27,15 @@ const NOT_FOUND_VERSION: i16 = 9;
 const TOPIC_ID_VERSION: i16 = 10;
 
 pub(crate) fn offset_commit(
-    broker: &Broker,
+    shared: &Shared,
+    group_coordinator: &GroupCoordinator,
     cx: &mut Context<'_>,
     request: &Request<'_>,
     body: OffsetCommitRequest,
 ) -> Reply {
     let version = request.version();
     let mut response = places(&body);
-    if let Err(error) = request.check(broker, Operation::Read, Resource::group(&body.group_id)) {
+    if let Err(error) = request.check(Operation::Read, Resource::group(&body.group_id)) {
         for place in response.topics.iter_mut().flat_map(|it| &mut it.partitions) {
             place.error_code = error.code();
         }
@@ -42,7 +44,7 @@ pub(crate) fn offset_commit(
     let mut offsets = Vec::new();
     // Of each offset, its place in the response.
     let mut asked = Vec::new();
-    let image = broker.shared.image.load();
+    let image = shared.image.load();
     for (at, topic) in body.topics.iter().enumerate() {
         let known = known_topic(request.topics(&image), version, topic);
         for (partition_at, partition) in topic.partitions.iter().enumerate() {
@@ -78,7 +80,7 @@ pub(crate) fn offset_commit(
         retention_ms: (body.retention_time_ms >= 0).then_some(body.retention_time_ms),
         offsets,
     };
-    broker.coordinators.groups.ask(
+    group_coordinator.ask(
         cx,
         request.to,
         &body.group_id,

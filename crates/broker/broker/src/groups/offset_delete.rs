@@ -12,28 +12,30 @@ use protocol::messages::offset_delete::{
     OffsetDeleteResponseTopic,
 };
 use replicas::runtime::context::Context;
+use replicas::runtime::shared::Shared;
 use types::{PartitionIndex, TopicName};
 
+use super::GroupCoordinator;
 use super::convert::outcome_of;
 use super::deletion_audit::DeletionAudit;
 use crate::api::access::{Operation, Resource};
 use crate::api::error_map;
 use crate::api::request::Request;
-use crate::broker::Broker;
 
 pub(crate) fn offset_delete(
-    broker: &Broker,
+    shared: &Shared,
+    group_coordinator: &GroupCoordinator,
     cx: &mut Context<'_>,
     request: &Request<'_>,
     body: OffsetDeleteRequest,
 ) -> Reply {
-    if let Err(error) = request.check(broker, Operation::Delete, Resource::group(&body.group_id)) {
+    if let Err(error) = request.check(Operation::Delete, Resource::group(&body.group_id)) {
         return request.reply(&OffsetDeleteResponse {
             error_code: error.code(),
             ..OffsetDeleteResponse::default()
         });
     }
-    let image = broker.shared.image.load();
+    let image = shared.image.load();
     let mut refused = Vec::new();
     let mut deleted: Vec<(TopicName, Vec<PartitionIndex>)> = Vec::new();
     for topic in &body.topics {
@@ -65,7 +67,7 @@ pub(crate) fn offset_delete(
     };
     let (requested, audit) = (delete.clone(), DeletionAudit::new(request));
     let started = audit.clone();
-    broker.coordinators.groups.ask(
+    group_coordinator.ask(
         cx,
         request.to,
         &body.group_id,

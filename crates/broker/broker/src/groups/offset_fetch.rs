@@ -13,12 +13,14 @@ use protocol::messages::offset_fetch::{
     OffsetFetchResponseTopic, OffsetFetchResponseTopics,
 };
 use replicas::runtime::context::Context;
+use replicas::runtime::shared::Shared;
 use types::{PartitionIndex, TopicId, TopicName, Uuid};
 
-use super::convert::{Parts, outcome_of};
+use super::GroupCoordinator;
+use super::convert::outcome_of;
 use crate::api::access::{Access, Operation, Resource, authorizer, own_topic};
+use crate::api::parts::Parts;
 use crate::api::request::Request;
-use crate::broker::Broker;
 
 /// From here on a group's error has a place of its own.
 const TOP_LEVEL_ERROR_VERSION: i16 = 2;
@@ -28,7 +30,8 @@ const BATCHED_VERSION: i16 = 8;
 const TOPIC_ID_VERSION: i16 = 10;
 
 pub(crate) fn offset_fetch(
-    broker: &Broker,
+    shared: &Shared,
+    group_coordinator: &GroupCoordinator,
     cx: &mut Context<'_>,
     request: &Request<'_>,
     body: OffsetFetchRequest,
@@ -47,7 +50,8 @@ pub(crate) fn offset_fetch(
     let mut reply = Reply::Later;
     for (place, asked) in groups.iter().enumerate() {
         reply = fetch_group(
-            broker,
+            shared,
+            group_coordinator,
             cx,
             request,
             asked,
@@ -59,7 +63,8 @@ pub(crate) fn offset_fetch(
 }
 
 fn fetch_group(
-    broker: &Broker,
+    shared: &Shared,
+    group_coordinator: &GroupCoordinator,
     cx: &mut Context<'_>,
     request: &Request<'_>,
     asked: &OffsetFetchRequestGroup,
@@ -74,14 +79,14 @@ fn fetch_group(
         Vec::new()
     };
     let group = Resource::group(&asked.group_id);
-    if let Err(error) = request.check(broker, Operation::Describe, group) {
+    if let Err(error) = request.check(Operation::Describe, group) {
         let group = failed_group(group_id, &requested, error);
         let groups = parts.complete(place, |part| *part = group);
         return groups.map_or(Reply::Later, |groups| {
             request.reply(&fetched_response(version, groups))
         });
     }
-    let image = broker.shared.image.load_full();
+    let image = shared.image.load_full();
     let access = request.access(&image);
     let mut refused = Vec::new();
     let topics = asked.topics.as_ref().map(|topics| {
@@ -93,7 +98,7 @@ fn fetch_group(
         known.collect()
     });
     let asks_for_all = asked.topics.is_none();
-    let (requester, config) = (request.requester.clone(), broker.shared.config.clone());
+    let (requester, config) = (request.requester.clone(), shared.config.clone());
     let fetch = FetchOffsets {
         group: (&*asked.group_id).into(),
         topics,
@@ -117,7 +122,7 @@ fn fetch_group(
         let groups = parts.complete(place, |part| *part = group)?;
         Some(fetched_response(version, groups))
     };
-    broker.coordinators.groups.ask_part(
+    group_coordinator.ask_part(
         cx,
         request.to,
         &asked.group_id,

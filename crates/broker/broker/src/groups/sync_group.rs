@@ -7,17 +7,17 @@ use protocol::ErrorCode;
 use protocol::messages::sync_group::{SyncGroupRequest, SyncGroupResponse};
 use replicas::runtime::context::Context;
 
-use super::convert::{detached, instance, outcome_of, release_buffer, shared};
+use super::GroupCoordinator;
+use super::convert::{detached, instance, outcome_of, release_buffer, shared_str};
 use crate::api::access::{Operation, Resource};
 use crate::api::request::Request;
-use crate::broker::Broker;
 use crate::coordinator::Unavailable;
 
 /// From here on a request must say what it takes the group's protocol for (KIP-559).
 const PROTOCOL_VERSION: i16 = 5;
 
 pub(crate) fn sync_group(
-    broker: &Broker,
+    group_coordinator: &GroupCoordinator,
     cx: &mut Context<'_>,
     request: &Request<'_>,
     body: SyncGroupRequest,
@@ -26,7 +26,7 @@ pub(crate) fn sync_group(
     if request.version() >= PROTOCOL_VERSION && !says_protocol {
         return request.reply(&failed(ErrorCode::InconsistentGroupProtocol));
     }
-    if let Err(error) = request.check(broker, Operation::Read, Resource::group(&body.group_id)) {
+    if let Err(error) = request.check(Operation::Read, Resource::group(&body.group_id)) {
         return request.reply(&failed(error));
     }
     let assignments = body.assignments.iter();
@@ -37,11 +37,11 @@ pub(crate) fn sync_group(
         member: (&*body.member_id).into(),
         instance: instance(body.group_instance_id.as_ref()),
         generation: Generation(body.generation_id),
-        protocol_type: body.protocol_type.as_ref().map(shared),
-        protocol: body.protocol_name.as_ref().map(shared),
+        protocol_type: body.protocol_type.as_ref().map(shared_str),
+        protocol: body.protocol_name.as_ref().map(shared_str),
         assignments: assignments.collect(),
     };
-    release_buffer(broker.coordinators.groups.ask(
+    release_buffer(group_coordinator.ask(
         cx,
         request.to,
         &body.group_id,

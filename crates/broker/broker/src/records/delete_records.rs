@@ -13,27 +13,29 @@ use protocol::messages::delete_records::{
     DeleteRecordsResponse, DeleteRecordsTopicResult,
 };
 use replica_core::{AckOutcome, AppendTerms, Consequences, Role};
+use replicas::Replicas;
 use replicas::partitions::{HostedPartition, PartitionState, ReadFailure};
 use replicas::runtime::context::Context;
 use replicas::runtime::deadlines::Due;
+use replicas::runtime::shared::Shared;
 use replicas::waiting::{Pending, PendingDelete, Slot, Waiter};
 use types::{Now, Offset, PartitionIndex, TopicId};
 
 use crate::api::access::{Operation, Resource};
 use crate::api::error_map;
 use crate::api::request::Request;
-use crate::broker::Broker;
 
 /// Stands for the high watermark.
 const TO_HIGH_WATERMARK: i64 = -1;
 
 pub(crate) fn delete_records(
-    broker: &Broker,
+    shared: &Shared,
+    replicas: &Replicas,
     cx: &mut Context<'_>,
     request: &Request<'_>,
     body: DeleteRecordsRequest,
 ) -> Reply {
-    let image = broker.shared.image.load();
+    let image = shared.image.load();
     let pending = Arc::new(Pending::new(
         request.to,
         &request.from.listener,
@@ -56,7 +58,7 @@ pub(crate) fn delete_records(
                 }
                 Ok(known) => {
                     let waiter = (&pending, slot);
-                    delete_in(broker, cx, known.id, asked, waiter, &mut changes)
+                    delete_in(replicas, cx, known.id, asked, waiter, &mut changes)
                 }
             };
             let (low_watermark, waits) = result.unwrap_or((Offset::NONE, false));
@@ -75,7 +77,7 @@ pub(crate) fn delete_records(
             let timeout = Duration::from_millis(u64::try_from(body.timeout_ms).unwrap_or(0));
             let due = Due::Delete(Arc::downgrade(&pending));
             let at = cx.now.instant + timeout;
-            broker.shared.deadlines.enter(at, due, cx.out);
+            shared.deadlines.enter(at, due, cx.out);
             Reply::Later
         }
     }
@@ -83,7 +85,7 @@ pub(crate) fn delete_records(
 
 /// Returns the new log start offset and whether followers must catch up. Adds to `changes` if records were deleted.
 fn delete_in(
-    broker: &Broker,
+    replicas: &Replicas,
     cx: &mut Context<'_>,
     topic: TopicId,
     asked: &DeleteRecordsPartition,
@@ -91,11 +93,10 @@ fn delete_in(
     changes: &mut Vec<Change>,
 ) -> Result<(Offset, bool), ErrorCode> {
     let index = PartitionIndex(asked.partition_index);
-    let hosted = broker
-        .replicas
+    let hosted = replicas
         .partitions
         .get(topic, index)
-        .ok_or_else(|| broker.replicas.not_hosted(topic, index))?;
+        .ok_or_else(|| replicas.not_hosted(topic, index))?;
     let settings = hosted.lock().settings.topic.clone();
     if !settings.cleanup_policy.delete {
         // Kafka's rule: a topic that is only compacted has no beginning that could be moved.

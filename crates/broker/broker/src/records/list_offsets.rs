@@ -11,14 +11,15 @@ use protocol::messages::list_offsets::{
     ListOffsetsTopicResponse,
 };
 use replica_core::{Isolation, Role};
+use replicas::Replicas;
 use replicas::partitions::{PartitionState, ReadFailure};
 use replicas::runtime::context::Context;
+use replicas::runtime::shared::Shared;
 use types::{BrokerId, LeaderEpoch, Offset, PartitionIndex, Timestamp};
 
 use crate::api::access::{Operation, Resource, Topics};
 use crate::api::error_map;
 use crate::api::request::Request;
-use crate::broker::Broker;
 
 /// The end of the log, as far as the reader may see it.
 const LATEST: i64 = -1;
@@ -75,12 +76,13 @@ fn failed(partition: i32, error: ErrorCode) -> ListOffsetsPartitionResponse {
 }
 
 pub(crate) fn list_offsets(
-    broker: &Broker,
+    shared: &Shared,
+    replicas: &Replicas,
     _: &mut Context<'_>,
     request: &Request<'_>,
     body: ListOffsetsRequest,
 ) -> Reply {
-    let image = broker.shared.image.load();
+    let image = shared.image.load();
     let any_replica = body.replica_id == BrokerId::DEBUGGING.0;
     let isolation = if body.replica_id >= 0 || any_replica {
         Isolation::Replica
@@ -106,7 +108,7 @@ pub(crate) fn list_offsets(
             }
             let reader = (isolation, any_replica);
             list_offset(
-                broker,
+                replicas,
                 visible,
                 request.version(),
                 &topic.name,
@@ -127,7 +129,7 @@ pub(crate) fn list_offsets(
 }
 
 fn list_offset(
-    broker: &Broker,
+    replicas: &Replicas,
     topics: Topics<'_>,
     version: i16,
     topic: &Text,
@@ -144,8 +146,8 @@ fn list_offset(
         Ok(known) => known,
         Err(error) => return failed(error),
     };
-    let Some(hosted) = broker.replicas.partitions.get(known.id, index) else {
-        return failed(broker.replicas.not_hosted(known.id, index));
+    let Some(hosted) = replicas.partitions.get(known.id, index) else {
+        return failed(replicas.not_hosted(known.id, index));
     };
     let epoch = if version >= 4 {
         LeaderEpoch(asked.current_leader_epoch)

@@ -8,21 +8,23 @@ use protocol::messages::offset_for_leader_epoch::{
     OffsetForLeaderPartition, OffsetForLeaderTopicResult,
 };
 use replica_core::Role;
+use replicas::Replicas;
 use replicas::runtime::context::Context;
+use replicas::runtime::shared::Shared;
 use types::{LeaderEpoch, PartitionIndex, TopicId};
 
 use crate::api::access::{Operation, Resource, own_topic};
 use crate::api::error_map;
 use crate::api::request::Request;
-use crate::broker::Broker;
 
 pub(crate) fn offset_for_leader_epoch(
-    broker: &Broker,
+    shared: &Shared,
+    replicas: &Replicas,
     _: &mut Context<'_>,
     request: &Request<'_>,
     body: OffsetForLeaderEpochRequest,
 ) -> Reply {
-    let image = broker.shared.image.load();
+    let image = shared.image.load();
     let access = request.access(&image);
     let asks_as_broker = access.may(Operation::ClusterAction, Resource::CLUSTER);
     let topics = body.topics.iter().map(|topic| {
@@ -38,7 +40,7 @@ pub(crate) fn offset_for_leader_epoch(
                 }
             };
             match known {
-                Ok(known) => end_of_epoch(broker, known.id, asked),
+                Ok(known) => end_of_epoch(replicas, known.id, asked),
                 Err(error) => unknown(asked, error),
             }
         });
@@ -55,13 +57,13 @@ pub(crate) fn offset_for_leader_epoch(
 }
 
 fn end_of_epoch(
-    broker: &Broker,
+    replicas: &Replicas,
     topic: TopicId,
     asked: &OffsetForLeaderPartition,
 ) -> EpochEndOffset {
     let index = PartitionIndex(asked.partition);
-    let Some(hosted) = broker.replicas.partitions.get(topic, index) else {
-        return unknown(asked, broker.replicas.not_hosted(topic, index));
+    let Some(hosted) = replicas.partitions.get(topic, index) else {
+        return unknown(asked, replicas.not_hosted(topic, index));
     };
     let mut hosted = hosted.lock();
     if let Err(failure) = hosted.check_epoch(LeaderEpoch(asked.current_leader_epoch)) {

@@ -26,8 +26,7 @@ use settings::{BrokerConfig, Properties};
 use types::{BrokerId, ControllerEpoch, Instant, LeaderEpoch, Now, Offset, Timestamp, Uuid};
 
 use super::requests::{Ask, Reported};
-use crate::background;
-use crate::startup_gate;
+use crate::cluster::lifecycle::LifecycleListener;
 use crate::{Broker, BrokerParts, Voter};
 use replicas::runtime::context::Context;
 use replicas::runtime::deadlines::{Due, Task};
@@ -192,10 +191,9 @@ impl Stage {
         stage.tick(Duration::ZERO);
         stage.commit(&records);
         let mut out = Vec::new();
-        startup_gate::admit(
-            &stage.broker,
-            &mut Context::new(at(Duration::ZERO), &mut out),
-        );
+        stage
+            .broker
+            .on_started(&mut Context::new(at(Duration::ZERO), &mut out));
         stage.take(out);
         Arc::new(stage)
     }
@@ -425,7 +423,9 @@ impl Stage {
     pub(super) fn while_background_is_busy(self: &Arc<Self>, body: fn(&Self)) {
         let (stage, mut out) = (Arc::clone(self), Vec::new());
         let mut cx = Context::new(at(Duration::ZERO), &mut out);
-        background::run(&self.broker, &mut cx, move |_, _| body(&stage));
+        self.broker
+            .background
+            .run(&self.broker, &mut cx, move |_, _| body(&stage));
         self.take(out);
     }
 

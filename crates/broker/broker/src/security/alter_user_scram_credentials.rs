@@ -3,19 +3,20 @@
 use bytes::Bytes;
 use environment::Reply;
 use protocol::decode_request_header;
+use replicas::runtime::shared::Shared;
 
+use super::listeners::ListenerSecurity;
 use crate::api::access::{Operation, Resource};
-use crate::api::request::Request;
-use crate::broker::Broker;
-use crate::dispatch::apis::Body;
+use crate::api::request::{Body, Request};
 
 /// Rejects the deletion of this broker's own user, which a dedicated controller may not know.
 pub(crate) fn prepare(
-    broker: &Broker,
+    shared: &Shared,
+    security: &ListenerSecurity,
     request: &Request<'_>,
     frame: Bytes,
 ) -> Result<Bytes, Reply> {
-    let image = broker.image();
+    let image = shared.image.load_full();
     // The controller denies unauthorized clients, which must not learn the user's name.
     if !request
         .access(&image)
@@ -27,7 +28,7 @@ pub(crate) fn prepare(
         decode_request_header(frame.clone()).map_err(|error| Reply::Close(error.to_string()))?;
     let header = &header;
     let body = Body { header, reader }.decode()?;
-    match logins::reject_node_user_deletion(&broker.clients.security.config(), &body) {
+    match logins::reject_node_user_deletion(&security.config(), &body) {
         Some(response) => Err(request.reply(&response)),
         None => Ok(frame),
     }

@@ -18,10 +18,10 @@ use protocol::messages::expire_delegation_token::ExpireDelegationTokenResponse;
 use protocol::messages::renew_delegation_token::RenewDelegationTokenResponse;
 use protocol::{ErrorCode, Text, decode_request, decode_request_header};
 use replicas::runtime::context::Context;
+use replicas::runtime::shared::Shared;
 
 use crate::api::access::{Operation, Resource};
 use crate::api::request::Request;
-use crate::broker::Broker;
 
 /// What an answer has in place of a time when there is no token.
 const NO_TIME: i64 = -1;
@@ -31,11 +31,7 @@ const REQUESTER_VERSION: i16 = 3;
 /// The controllers do not see how the client has proven who it is.
 macro_rules! forward_if_identified {
     ($name:ident, $response:ident) => {
-        pub(crate) fn $name(
-            _: &Broker,
-            request: &Request<'_>,
-            frame: Bytes,
-        ) -> Result<Bytes, Reply> {
+        pub(crate) fn $name(request: &Request<'_>, frame: Bytes) -> Result<Bytes, Reply> {
             if request.from.may_ask_for_tokens() {
                 return Ok(frame);
             }
@@ -49,7 +45,7 @@ macro_rules! forward_if_identified {
 }
 
 /// As in Kafka, a refusal names the requester and the owner.
-pub(crate) fn create(_: &Broker, request: &Request<'_>, frame: Bytes) -> Result<Bytes, Reply> {
+pub(crate) fn create(request: &Request<'_>, frame: Bytes) -> Result<Bytes, Reply> {
     if request.from.may_ask_for_tokens() {
         return Ok(frame);
     }
@@ -131,7 +127,7 @@ fn described(
 
 /// Everybody sees the tokens that concern him, and those of others only with a permission.
 pub(crate) fn describe(
-    broker: &Broker,
+    shared: &Shared,
     _: &mut Context<'_>,
     request: &Request<'_>,
     asked: DescribeDelegationTokenRequest,
@@ -145,7 +141,7 @@ pub(crate) fn describe(
     if !request.from.may_ask_for_tokens() {
         return refuse(ErrorCode::DelegationTokenRequestNotAllowed);
     }
-    let Some(config) = &broker.shared.config.delegation_tokens else {
+    let Some(config) = &shared.config.delegation_tokens else {
         return refuse(ErrorCode::DelegationTokenAuthDisabled);
     };
     let owners = asked.owners.map(|owners| {
@@ -154,7 +150,7 @@ pub(crate) fn describe(
         };
         owners.iter().map(name).collect::<Vec<String>>()
     });
-    let image = broker.shared.image.load();
+    let image = shared.image.load();
     let access = request.access(&image);
     let own = request.principal().to_string();
     let is_wanted = |token: &DelegationTokenRecord| match &owners {

@@ -7,13 +7,13 @@ use protocol::ErrorCode;
 use protocol::messages::describe_acls::response::{AclDescription, DescribeAclsResource};
 use protocol::messages::describe_acls::{DescribeAclsRequest, DescribeAclsResponse};
 use replicas::runtime::context::Context;
+use replicas::runtime::shared::Shared;
 
-use crate::api::access::{Operation, Resource};
+use crate::api::access::{Operation, Resource, authorizer};
 use crate::api::request::Request;
-use crate::broker::Broker;
 
 pub(crate) fn describe_acls(
-    broker: &Broker,
+    shared: &Shared,
     _: &mut Context<'_>,
     request: &Request<'_>,
     asked: DescribeAclsRequest,
@@ -25,13 +25,13 @@ pub(crate) fn describe_acls(
             ..DescribeAclsResponse::default()
         })
     };
-    if broker.authorizer().is_none() {
+    if authorizer(&shared.config).is_none() {
         return refuse(
             ErrorCode::SecurityDisabled,
             "No Authorizer is configured.".to_owned(),
         );
     }
-    if let Err(error) = request.check(broker, Operation::Describe, Resource::CLUSTER) {
+    if let Err(error) = request.check(Operation::Describe, Resource::CLUSTER) {
         return refuse(error, "DESCRIBE on the cluster is not allowed.".to_owned());
     }
     let pattern = (asked.resource_type_filter, asked.pattern_type_filter);
@@ -45,7 +45,7 @@ pub(crate) fn describe_acls(
         host: asked.host_filter.as_deref(),
         ..filter
     };
-    let image = broker.shared.image.load();
+    let image = shared.image.load();
     let known = &image.security_and_quotas().access_control_entries;
     let patterns = filter.patterns(known.values().map(|entry| &**entry));
     let resources = patterns

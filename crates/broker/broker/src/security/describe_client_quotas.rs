@@ -7,13 +7,13 @@ use protocol::messages::describe_client_quotas::{
 use protocol::{ErrorCode, Text};
 use quota_core::{QuotaFilter, QuotaFilterError};
 use replicas::runtime::context::Context;
+use replicas::runtime::shared::Shared;
 
 use crate::api::access::{Operation, Resource};
 use crate::api::request::Request;
-use crate::broker::Broker;
 
 pub(crate) fn describe_client_quotas(
-    broker: &Broker,
+    shared: &Shared,
     _: &mut Context<'_>,
     request: &Request<'_>,
     body: DescribeClientQuotasRequest,
@@ -26,14 +26,14 @@ pub(crate) fn describe_client_quotas(
             ..DescribeClientQuotasResponse::default()
         })
     };
-    if let Err(error) = request.check(broker, Operation::DescribeConfigs, Resource::CLUSTER) {
+    if let Err(error) = request.check(Operation::DescribeConfigs, Resource::CLUSTER) {
         return refuse(error, error.name());
     }
     let filter = match filter(&body) {
         Ok(filter) => filter,
         Err(error) => return refuse(error_code(&error), &error.to_string()),
     };
-    let image = broker.shared.image.load();
+    let image = shared.image.load();
     let mut entries: Vec<EntryData> = Vec::new();
     let mut last = None;
     // The quotas of an entity are next to each other.

@@ -11,24 +11,24 @@ use protocol::messages::describe_user_scram_credentials::{
 };
 use protocol::{ErrorCode, Text};
 use replicas::runtime::context::Context;
+use replicas::runtime::shared::Shared;
 
 use crate::api::access::{Operation, Resource};
 use crate::api::request::Request;
-use crate::broker::Broker;
 
 pub(crate) fn describe_user_scram_credentials(
-    broker: &Broker,
+    shared: &Shared,
     _: &mut Context<'_>,
     request: &Request<'_>,
     body: DescribeUserScramCredentialsRequest,
 ) -> Reply {
-    if let Err(error) = request.check(broker, Operation::Describe, Resource::CLUSTER) {
+    if let Err(error) = request.check(Operation::Describe, Resource::CLUSTER) {
         return request.reply(&DescribeUserScramCredentialsResponse {
             error_code: error.code(),
             ..DescribeUserScramCredentialsResponse::default()
         });
     }
-    let image = broker.shared.image.load();
+    let image = shared.image.load();
     let credentials = &image.security_and_quotas().scram_credentials;
     let mut known: BTreeMap<&str, Vec<CredentialInfo>> = BTreeMap::new();
     for ((user, mechanism), record) in credentials.iter() {

@@ -5,29 +5,31 @@ use metadata::internal_topics::CONSUMER_OFFSETS;
 use protocol::ErrorCode;
 use protocol::messages::add_offsets_to_txn::{AddOffsetsToTxnRequest, AddOffsetsToTxnResponse};
 use replicas::runtime::context::Context;
+use replicas::runtime::shared::Shared;
 use transaction_core::{AddPartitions, TransactionVersion};
 use types::{TopicName, TopicPartition};
 
+use super::TransactionCoordinator;
 use super::convert::{Answer, known_to, may_commit_offsets, outcome_of, producer};
 use crate::api::request::Request;
-use crate::broker::Broker;
 use crate::coordinator::partition_of;
 
 /// From here on clients know the code for a fenced producer.
 const FENCED_VERSION: i16 = 2;
 
 pub(crate) fn add_offsets_to_txn(
-    broker: &Broker,
+    shared: &Shared,
+    txn_coordinator: &TransactionCoordinator,
     cx: &mut Context<'_>,
     request: &Request<'_>,
     body: AddOffsetsToTxnRequest,
 ) -> Reply {
     let version = request.version();
     let names = (&*body.transactional_id, &*body.group_id);
-    if let Err(error) = may_commit_offsets(broker, request, names) {
+    if let Err(error) = may_commit_offsets(request, names) {
         return request.reply(&failed(version, error));
     }
-    let image = broker.shared.image.load();
+    let image = shared.image.load();
     let offsets = request.topics(&image).internal(CONSUMER_OFFSETS);
     let error = match offsets {
         _ if body.transactional_id.is_empty() => ErrorCode::InvalidRequest,
@@ -48,7 +50,7 @@ pub(crate) fn add_offsets_to_txn(
         // Newer clients name no group here: the group's coordinator adds the partition.
         version: TransactionVersion::FIRST,
     };
-    broker.coordinators.transactions.ask(
+    txn_coordinator.ask(
         cx,
         request.to,
         &body.transactional_id,

@@ -11,14 +11,15 @@ use protocol::messages::add_partitions_to_txn::{
     AddPartitionsToTxnTransaction,
 };
 use replicas::runtime::context::Context;
+use replicas::runtime::shared::Shared;
 use transaction_core::{AddPartitions, TransactionVersion, VerifyPartitions};
 use types::{PartitionIndex, TopicName, TopicPartition};
 
+use super::TransactionCoordinator;
 use super::convert::{Answer, known_to, outcome_of, partition, producer};
 use crate::api::access::{Operation, Resource, Topics};
+use crate::api::parts::Parts;
 use crate::api::request::Request;
-use crate::broker::Broker;
-use crate::groups::convert::Parts;
 
 /// From here on clients know the code for a fenced producer.
 const FENCED_VERSION: i16 = 2;
@@ -26,14 +27,15 @@ const FENCED_VERSION: i16 = 2;
 const BATCHED_VERSION: i16 = 4;
 
 pub(crate) fn add_partitions_to_txn(
-    broker: &Broker,
+    shared: &Shared,
+    txn_coordinator: &TransactionCoordinator,
     cx: &mut Context<'_>,
     request: &Request<'_>,
     body: AddPartitionsToTxnRequest,
 ) -> Reply {
     let version = request.version();
     if version >= BATCHED_VERSION
-        && let Err(error) = request.check(broker, Operation::ClusterAction, Resource::CLUSTER)
+        && let Err(error) = request.check(Operation::ClusterAction, Resource::CLUSTER)
     {
         return request.reply(&AddPartitionsToTxnResponse {
             error_code: error.code(),
@@ -54,7 +56,7 @@ pub(crate) fn add_partitions_to_txn(
             ..AddPartitionsToTxnResult::default()
         });
     let results = Parts::new(results.collect());
-    let image = broker.shared.image.load();
+    let image = shared.image.load();
     let mut reply = Reply::Later;
     for (place, transaction) in transactions.iter().enumerate() {
         let results = results.clone();
@@ -70,7 +72,7 @@ pub(crate) fn add_partitions_to_txn(
             }
             continue;
         }
-        reply = ask(broker, cx, request, transaction, move |answer| {
+        reply = ask(txn_coordinator, cx, request, transaction, move |answer| {
             respond(results_of(version, &asked, answer))
         });
     }
@@ -78,7 +80,7 @@ pub(crate) fn add_partitions_to_txn(
 }
 
 fn ask(
-    broker: &Broker,
+    txn_coordinator: &TransactionCoordinator,
     cx: &mut Context<'_>,
     request: &Request<'_>,
     transaction: &AddPartitionsToTxnTransaction,
@@ -88,14 +90,14 @@ fn ask(
     let id = (&**key).into();
     let producer = producer(transaction.producer_id, transaction.producer_epoch);
     let partitions = asked_partitions(transaction);
-    let transactions = &broker.coordinators.transactions;
+
     if transaction.verify_only {
         let verify = VerifyPartitions {
             id,
             producer,
             partitions,
         };
-        return transactions.ask_part(
+        return txn_coordinator.ask_part(
             cx,
             request.to,
             key,
@@ -112,7 +114,7 @@ fn ask(
             _ => TransactionVersion::FIRST,
         },
     };
-    transactions.ask_part(
+    txn_coordinator.ask_part(
         cx,
         request.to,
         key,

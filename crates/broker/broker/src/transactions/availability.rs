@@ -5,11 +5,11 @@ use std::collections::BTreeSet;
 
 use protocol::ErrorCode;
 use replicas::locked;
+use replicas::runtime::shared::Shared;
 use replicas::runtime::sync::Mutex;
 use types::BrokerId;
 
 use crate::api::request::Request;
-use crate::broker::Broker;
 
 /// What clients show to their users, and the log says.
 pub(crate) fn refusal(without: BrokerId) -> String {
@@ -22,10 +22,15 @@ pub(crate) fn refusal(without: BrokerId) -> String {
 ///
 /// # Errors
 /// Some broker has none. Every client gives up at this code.
-pub(crate) fn check(broker: &Broker, request: &Request<'_>, id: &str) -> Result<(), ErrorCode> {
-    let image = broker.shared.image.load();
+pub(crate) fn check(
+    shared: &Shared,
+    refused_transactions: &RefusedTransactions,
+    request: &Request<'_>,
+    id: &str,
+) -> Result<(), ErrorCode> {
+    let image = shared.image.load();
     image.transaction_version().map(drop).map_err(|without| {
-        log_refused(broker, request, id, without);
+        log_refused(refused_transactions, request, id, without);
         ErrorCode::TransactionalIdAuthorizationFailed
     })
 }
@@ -78,8 +83,13 @@ impl RefusedTransactions {
 }
 
 /// Logs that a transactional id is refused, once for each.
-fn log_refused(broker: &Broker, request: &Request<'_>, id: &str, without: BrokerId) {
-    let news = broker.clients.producer_ids.refused.note(id);
+fn log_refused(
+    refused_transactions: &RefusedTransactions,
+    request: &Request<'_>,
+    id: &str,
+    without: BrokerId,
+) {
+    let news = refused_transactions.note(id);
     let is_last = matches!(news, News::LastId(_));
     if let News::Id(id) | News::LastId(id) = news {
         let client = request.client_id.as_deref().unwrap_or_default();

@@ -7,7 +7,6 @@ use types::{PartitionIndex, ProducerEpoch, ProducerId, TopicName, TopicPartition
 use crate::api::access::{Operation, Resource};
 use crate::api::error_map;
 use crate::api::request::Request;
-use crate::broker::Broker;
 use crate::coordinator::Unavailable;
 
 /// What a coordinator of transactions answers.
@@ -29,18 +28,17 @@ pub(super) fn partition(topic: &TopicName, index: i32) -> TopicPartition {
 
 /// Whether the client may commit offsets of a group in its transaction.
 pub(super) fn may_commit_offsets(
-    broker: &Broker,
     request: &Request<'_>,
     (transactional_id, group_id): (&str, &str),
 ) -> Result<(), ErrorCode> {
     let id = Resource::transactional_id(transactional_id);
-    request.check(broker, Operation::Write, id)?;
-    request.check(broker, Operation::Read, Resource::group(group_id))
+    request.check(Operation::Write, id)?;
+    request.check(Operation::Read, Resource::group(group_id))
 }
 
 /// What came of a request to a coordinator, as a code where it failed.
 pub(super) fn outcome_of(answer: Answer) -> Result<Granted, ErrorCode> {
-    let answer = answer.map_err(error_map::unavailable)?;
+    let answer = answer.map_err(Unavailable::error_code)?;
     answer.map_err(error_map::transaction_error)
 }
 

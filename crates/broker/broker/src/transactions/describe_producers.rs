@@ -7,28 +7,30 @@ use protocol::messages::describe_producers::{
     DescribeProducersRequest, DescribeProducersResponse, PartitionResponse, ProducerState,
     TopicResponse,
 };
+use replicas::Replicas;
 use replicas::runtime::context::Context;
+use replicas::runtime::shared::Shared;
 use types::{PartitionIndex, TopicId, TopicName};
 
 use crate::api::access::Operation;
 use crate::api::error_map;
 use crate::api::request::Request;
-use crate::broker::Broker;
 
 pub(crate) fn describe_producers(
-    broker: &Broker,
+    shared: &Shared,
+    replicas: &Replicas,
     _: &mut Context<'_>,
     request: &Request<'_>,
     body: DescribeProducersRequest,
 ) -> Reply {
-    let image = broker.shared.image.load();
+    let image = shared.image.load();
     let topics = body.topics.iter().map(|topic| {
         let is_name = TopicName::new(&topic.name).is_ok();
         let partitions = topic.partition_indexes.iter().map(|&partition_index| {
             let index = PartitionIndex(partition_index);
             let topics = request.topics(&image);
             let found = match topics.with_partition(&topic.name, index, Operation::Read) {
-                Ok(known) => producers_of(broker, known.id, index),
+                Ok(known) => producers_of(replicas, known.id, index),
                 Err(_) if !is_name => Err(ErrorCode::InvalidTopicException),
                 Err(error) => Err(error),
             };
@@ -53,15 +55,14 @@ pub(crate) fn describe_producers(
 }
 
 fn producers_of(
-    broker: &Broker,
+    replicas: &Replicas,
     topic: TopicId,
     index: PartitionIndex,
 ) -> Result<Vec<ProducerState>, ErrorCode> {
-    let hosted = broker
-        .replicas
+    let hosted = replicas
         .partitions
         .get(topic, index)
-        .ok_or_else(|| broker.replicas.not_hosted(topic, index))?;
+        .ok_or_else(|| replicas.not_hosted(topic, index))?;
     // As in Kafka, a follower answers too: tools compare the replicas.
     let mut hosted = hosted.lock();
     let producers = hosted

@@ -7,21 +7,23 @@ use protocol::messages::describe_transactions::{
     DescribeTransactionsRequest, DescribeTransactionsResponse, TopicData, TransactionState,
 };
 use replicas::runtime::context::Context;
+use replicas::runtime::shared::Shared;
 use transaction_core::Transaction;
 
+use super::TransactionCoordinator;
 use super::hanging::unfiltered::{self, UNFILTERED};
 use crate::api::access::{Access, Operation, Resource};
-use crate::api::error_map;
 use crate::api::request::Request;
-use crate::broker::Broker;
+use crate::coordinator::Unavailable;
 
 pub(crate) fn describe_transactions(
-    broker: &Broker,
+    shared: &Shared,
+    txn_coordinator: &TransactionCoordinator,
     _: &mut Context<'_>,
     request: &Request<'_>,
     body: DescribeTransactionsRequest,
 ) -> Reply {
-    let image = broker.shared.image.load();
+    let image = shared.image.load();
     let access = request.access(&image);
     let is_unfiltered = unfiltered::is_granted(access, &body.transactional_ids);
     let filter = (!is_unfiltered).then_some(access);
@@ -32,7 +34,7 @@ pub(crate) fn describe_transactions(
                 transaction_state: Text::from(UNFILTERED),
                 ..TransactionState::default()
             }),
-            false => see(broker, filter, id),
+            false => see(txn_coordinator, filter, id),
         };
         TransactionState {
             transactional_id: id.clone(),
@@ -50,7 +52,7 @@ pub(crate) fn describe_transactions(
 
 /// Describes one transactional id. `filter` is `None` for an unfiltered request.
 fn see(
-    broker: &Broker,
+    txn_coordinator: &TransactionCoordinator,
     filter: Option<Access<'_>>,
     id: &str,
 ) -> Result<TransactionState, ErrorCode> {
@@ -60,12 +62,11 @@ fn see(
     if id.is_empty() {
         return Err(ErrorCode::InvalidRequest);
     }
-    let transactions = &broker.coordinators.transactions;
-    let seen = transactions.see(id, |transactions| {
+    let seen = txn_coordinator.see(id, |transactions| {
         let found = transactions.get(id);
         found.map(|transaction| describe(filter, transaction))
     });
-    let found = seen.map_err(error_map::unavailable)?;
+    let found = seen.map_err(Unavailable::error_code)?;
     found.ok_or(ErrorCode::TransactionalIdNotFound)
 }
 

@@ -6,10 +6,10 @@ use protocol::messages::end_txn::{EndTxnRequest, EndTxnResponse};
 use replicas::runtime::context::Context;
 use transaction_core::{EndTransaction, TransactionVersion};
 
+use super::TransactionCoordinator;
 use super::convert::{Answer, known_to, outcome_of, producer};
 use crate::api::access::{Operation, Resource};
 use crate::api::request::Request;
-use crate::broker::Broker;
 
 /// From here on clients know the code for a fenced producer.
 const FENCED_VERSION: i16 = 2;
@@ -17,13 +17,13 @@ const FENCED_VERSION: i16 = 2;
 const RISING_EPOCH_VERSION: i16 = 5;
 
 pub(crate) fn end_txn(
-    broker: &Broker,
+    txn_coordinator: &TransactionCoordinator,
     cx: &mut Context<'_>,
     request: &Request<'_>,
     body: EndTxnRequest,
 ) -> Reply {
     let id = Resource::transactional_id(&body.transactional_id);
-    let allowed = request.check(broker, Operation::Write, id);
+    let allowed = request.check(Operation::Write, id);
     let allowed = match id.name {
         "" => allowed.and(Err(ErrorCode::InvalidRequest)),
         _ => allowed,
@@ -44,7 +44,7 @@ pub(crate) fn end_txn(
             _ => TransactionVersion::FIRST,
         },
     };
-    broker.coordinators.transactions.ask(
+    txn_coordinator.ask(
         cx,
         request.to,
         &body.transactional_id,

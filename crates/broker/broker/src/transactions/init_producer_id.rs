@@ -2,44 +2,26 @@
 
 use environment::Reply;
 use protocol::ErrorCode;
-use protocol::messages::init_producer_id::{InitProducerIdRequest, InitProducerIdResponse};
+use protocol::messages::init_producer_id::InitProducerIdRequest;
 use replicas::runtime::context::Context;
-use replicas::runtime::return_address::ReturnAddress;
+use replicas::runtime::shared::Shared;
 use transaction_core::{InitProducer, Producer};
-use types::ProducerEpoch;
 
-use super::convert::{known_to, outcome_of, producer};
-use super::{availability, producer_ids};
+use super::availability::{self, RefusedTransactions};
+use super::convert::producer;
+use super::producer_ids::{InitProducerId, ProducerIdAllocator, failed};
 use crate::api::access::{Operation, Resource};
 use crate::api::request::Request;
-use crate::broker::Broker;
-
-/// From here on clients know the code for a fenced producer.
-const FENCED_VERSION: i16 = 4;
-
-/// A request that may have to wait for producer ids.
-#[derive(Debug)]
-pub(crate) struct InitProducerId {
-    pub(crate) to: ReturnAddress,
-    /// What a transactional producer asks of its coordinator.
-    transactional: Option<InitProducer>,
-}
-
-impl InitProducerId {
-    /// There are no producer ids.
-    pub(crate) fn fail(&self) -> Reply {
-        self.to
-            .reply(&failed(ErrorCode::CoordinatorNotAvailable.code()))
-    }
-}
 
 pub(crate) fn init_producer_id(
-    broker: &Broker,
+    shared: &Shared,
+    producer_ids: &ProducerIdAllocator,
+    refused_transactions: &RefusedTransactions,
     cx: &mut Context<'_>,
     request: &Request<'_>,
     body: InitProducerIdRequest,
 ) -> Reply {
-    if let Err(error) = check(broker, request, &body) {
+    if let Err(error) = check(shared, request, &body) {
         return request.reply(&failed(error.code()));
     }
     let expected = producer(body.producer_id, body.producer_epoch);
@@ -49,7 +31,7 @@ pub(crate) fn init_producer_id(
         return request.reply(&failed(ErrorCode::InvalidRequest.code()));
     }
     if let Some(id) = id
-        && let Err(error) = availability::check(broker, request, id)
+        && let Err(error) = availability::check(shared, refused_transactions, request, id)
     {
         return request.reply(&failed(error.code()));
     }
@@ -62,73 +44,27 @@ pub(crate) fn init_producer_id(
         to: request.to,
         transactional,
     };
-    match broker.clients.producer_ids.has_next() {
-        true => init_with_ids(broker, cx, request),
-        false => producer_ids::wait(broker, cx, request),
-    }
+    producer_ids.init_producer(cx, request)
 }
 
 /// Whether the client may write with a producer id: with its transactional id, else anywhere.
 fn check(
-    broker: &Broker,
+    shared: &Shared,
     request: &Request<'_>,
     body: &InitProducerIdRequest,
 ) -> Result<(), ErrorCode> {
     if let Some(id) = &body.transactional_id {
         let id = Resource::transactional_id(id);
-        request.check(broker, Operation::Write, id)?;
+        request.check(Operation::Write, id)?;
         return match body.enable2_pc {
-            true => request.check(broker, Operation::TwoPhaseCommit, id),
+            true => request.check(Operation::TwoPhaseCommit, id),
             false => Ok(()),
         };
     }
-    let image = broker.shared.image.load();
+    let image = shared.image.load();
     let access = request.access(&image);
     if access.may_with_any_topic(Operation::Write) {
         return Ok(());
     }
     access.check(Operation::IdempotentWrite, Resource::CLUSTER)
-}
-
-/// Goes on where there are producer ids.
-pub(crate) fn init_with_ids(
-    broker: &Broker,
-    cx: &mut Context<'_>,
-    request: InitProducerId,
-) -> Reply {
-    let InitProducerId { to, transactional } = request;
-    let Some(init) = transactional else {
-        let epoch = ProducerEpoch(0);
-        return match broker.clients.producer_ids.next() {
-            Some(id) => to.reply(&given(Producer { id, epoch })),
-            None => producer_ids::wait(broker, cx, InitProducerId { to, transactional }),
-        };
-    };
-    let key = init.id.clone();
-    broker.coordinators.transactions.ask(
-        cx,
-        to,
-        key.as_str(),
-        |transactions, ticket, step| transactions.init_producer(ticket, init, step),
-        move |answer| match outcome_of(answer) {
-            Ok(granted) => given(granted.producer),
-            Err(error) => failed(known_to(to.version, FENCED_VERSION, error)),
-        },
-    )
-}
-
-fn given(producer: Producer) -> InitProducerIdResponse {
-    InitProducerIdResponse {
-        producer_id: producer.id.0,
-        producer_epoch: producer.epoch.0,
-        ..InitProducerIdResponse::default()
-    }
-}
-
-fn failed(error_code: i16) -> InitProducerIdResponse {
-    InitProducerIdResponse {
-        error_code,
-        producer_epoch: -1,
-        ..InitProducerIdResponse::default()
-    }
 }

@@ -8,20 +8,21 @@ use protocol::messages::list_transactions::{
 };
 use regex::{Regex, RegexBuilder};
 use replicas::runtime::context::Context;
+use replicas::runtime::shared::Shared;
 use transaction_core::{State, Transaction, TransactionalId};
 use types::Timestamp;
 
+use super::TransactionCoordinator;
 use super::hanging::unfiltered;
 use crate::api::access::{Operation, Resource};
-use crate::api::error_map;
 use crate::api::request::Request;
-use crate::broker::Broker;
 
 /// The most memory that a pattern may take.
 const PATTERN_BYTES_MAX: usize = 1 << 20;
 
 pub(crate) fn list_transactions(
-    broker: &Broker,
+    shared: &Shared,
+    txn_coordinator: &TransactionCoordinator,
     cx: &mut Context<'_>,
     request: &Request<'_>,
     body: ListTransactionsRequest,
@@ -39,7 +40,7 @@ pub(crate) fn list_transactions(
                 .as_ref()
                 .is_none_or(|pattern| pattern.is_match(id.as_str()))
     };
-    let image = broker.shared.image.load();
+    let image = shared.image.load();
     let access = request.access(&image);
     let is_unfiltered = unfiltered::is_granted(access, &body.state_filters);
     let may_see = |id: &TransactionalId| {
@@ -48,8 +49,7 @@ pub(crate) fn list_transactions(
     };
     let mut transaction_states = Vec::new();
     let mut coverage = Vec::new();
-    let coordinators = &broker.coordinators.transactions;
-    let seen = coordinators.see_each(|leadership, transactions| {
+    let seen = txn_coordinator.see_each(|leadership, transactions| {
         coverage.extend(is_unfiltered.then(|| unfiltered::coverage(leadership)));
         let wanted = transactions.iter();
         let wanted = wanted.filter(|(id, it)| passes(id, it) && may_see(id));
@@ -67,7 +67,7 @@ pub(crate) fn list_transactions(
             transaction_states,
             ..ListTransactionsResponse::default()
         },
-        Err(error) => failed(error_map::unavailable(error)),
+        Err(error) => failed(error.error_code()),
     })
 }
 

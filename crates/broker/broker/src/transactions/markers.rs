@@ -2,6 +2,7 @@
 //! hear of it when it is; who leads is looked up again for each attempt.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use codec::Text;
 use environment::CallError;
@@ -10,59 +11,146 @@ use protocol::ErrorCode;
 use protocol::messages::write_txn_markers::{
     WritableTxnMarker, WritableTxnMarkerTopic, WriteTxnMarkersRequest, WriteTxnMarkersResponse,
 };
-use replicas::runtime::calls::LANE_MARKERS;
+use replicas::runtime::calls::{CallNumbers, Calls, LANE_MARKERS};
 use replicas::runtime::context::Context;
+use replicas::runtime::shared::Shared;
 use transaction_core::{Marker, MarkerOutcome, MarkerResult};
 use types::{BrokerId, TopicPartition};
 
-use crate::broker::Broker;
+use super::TransactionCoordinator;
 use crate::coordinator::Leadership;
 
 /// A marker for the partitions that one broker leads, and the coordinator that waits for it.
 type Sent = (Leadership, Marker);
 
-/// Sends the markers that coordinators have ready.
-pub(crate) fn send(broker: &Broker, cx: &mut Context<'_>) {
-    let mut markers: Vec<Sent> = Vec::new();
-    broker
-        .coordinators
-        .transactions
-        .work(cx, |leadership, transactions| {
+/// Sends WriteTxnMarkers requests for the transaction coordinators on this broker.
+pub(crate) struct MarkerSender {
+    shared: Arc<Shared>,
+    txn_coordinator: Arc<TransactionCoordinator>,
+    pub(crate) calls: Calls<Self>,
+}
+
+impl MarkerSender {
+    pub(crate) fn new(
+        shared: &Arc<Shared>,
+        txn_coordinator: &Arc<TransactionCoordinator>,
+        calls: &CallNumbers,
+    ) -> Self {
+        Self {
+            shared: Arc::clone(shared),
+            txn_coordinator: Arc::clone(txn_coordinator),
+            calls: Calls::new(calls.clone(), Arc::clone(shared)),
+        }
+    }
+
+    /// Sends the markers that coordinators have ready.
+    pub(crate) fn send(&self, cx: &mut Context<'_>) {
+        let mut markers: Vec<Sent> = Vec::new();
+        self.txn_coordinator.work(cx, |leadership, transactions| {
             let ready = transactions.take_markers().into_iter();
             markers.extend(ready.map(|marker| (leadership, marker)));
         });
-    let image = broker.shared.image.load_full();
-    let mut by_leader: BTreeMap<BrokerId, Vec<Sent>> = BTreeMap::new();
-    let mut known: Vec<(Leadership, MarkerResult)> = Vec::new();
-    for (leadership, marker) in markers {
-        let mut partitions: BTreeMap<BrokerId, Vec<TopicPartition>> = BTreeMap::new();
-        let mut outcomes = Vec::new();
-        for partition in &marker.partitions {
-            match leader(&image, partition) {
-                Ok(leader) => partitions
+        let image = self.shared.image.load_full();
+        let mut by_leader: BTreeMap<BrokerId, Vec<Sent>> = BTreeMap::new();
+        let mut known: Vec<(Leadership, MarkerResult)> = Vec::new();
+        for (leadership, marker) in markers {
+            let mut partitions: BTreeMap<BrokerId, Vec<TopicPartition>> = BTreeMap::new();
+            let mut outcomes = Vec::new();
+            for partition in &marker.partitions {
+                match leader(&image, partition) {
+                    Ok(leader) => partitions
+                        .entry(leader)
+                        .or_default()
+                        .push(partition.clone()),
+                    Err(outcome) => outcomes.push((partition.clone(), outcome)),
+                }
+            }
+            if !outcomes.is_empty() {
+                known.push((leadership, result(&marker, outcomes)));
+            }
+            for (leader, partitions) in partitions {
+                let marker = Marker {
+                    partitions,
+                    ..marker.clone()
+                };
+                by_leader
                     .entry(leader)
                     .or_default()
-                    .push(partition.clone()),
-                Err(outcome) => outcomes.push((partition.clone(), outcome)),
+                    .push((leadership, marker));
             }
         }
-        if !outcomes.is_empty() {
-            known.push((leadership, result(&marker, outcomes)));
-        }
-        for (leader, partitions) in partitions {
-            let marker = Marker {
-                partitions,
-                ..marker.clone()
-            };
-            by_leader
-                .entry(leader)
-                .or_default()
-                .push((leadership, marker));
+        self.tell(cx, known);
+        for (leader, markers) in by_leader {
+            self.ask_leader(cx, &image, leader, markers);
         }
     }
-    tell(broker, cx, known);
-    for (leader, markers) in by_leader {
-        ask_leader(broker, cx, &image, leader, markers);
+
+    fn ask_leader(
+        &self,
+        cx: &mut Context<'_>,
+        image: &Image,
+        leader: BrokerId,
+        markers: Vec<Sent>,
+    ) {
+        let patience = self.shared.config.request_timeout;
+        let target = self
+            .shared
+            .broker_target(image, leader, LANE_MARKERS, patience);
+        let Some(target) = target else {
+            return self.on_answer(cx, markers, Err(CallError::Refused));
+        };
+        let request = WriteTxnMarkersRequest {
+            markers: markers.iter().map(wire_marker).collect(),
+        };
+        self.calls
+            .ask(cx, target, request, move |this, cx, answer| {
+                this.on_answer(cx, markers, answer);
+            });
+    }
+
+    fn on_answer(
+        &self,
+        cx: &mut Context<'_>,
+        markers: Vec<Sent>,
+        answer: Result<WriteTxnMarkersResponse, CallError>,
+    ) {
+        let errors = answer.map(errors).unwrap_or_default();
+        let results = markers.into_iter().map(|(leadership, marker)| {
+            let partitions = marker.partitions.iter();
+            let outcomes = partitions.map(|partition| {
+                let key = (
+                    marker.producer.id.0,
+                    partition.partition.0,
+                    partition.topic.as_str(),
+                );
+                let error = errors.get(&key.0).and_then(|errors| {
+                    let mut errors = errors.iter();
+                    errors.find(|(topic, index, _)| **topic == *key.2 && *index == key.1)
+                });
+                let outcome = match error {
+                    Some((.., error)) => outcome(&marker, partition, *error),
+                    None => MarkerOutcome::Repeat,
+                };
+                (partition.clone(), outcome)
+            });
+            let outcomes = outcomes.collect();
+            (leadership, result(&marker, outcomes))
+        });
+        self.tell(cx, results.collect());
+    }
+
+    /// Tells coordinators what became of their markers.
+    fn tell(&self, cx: &mut Context<'_>, results: Vec<(Leadership, MarkerResult)>) {
+        let mut by_leadership: BTreeMap<Leadership, Vec<MarkerResult>> = BTreeMap::new();
+        for (leadership, result) in results {
+            by_leadership.entry(leadership).or_default().push(result);
+        }
+        for (leadership, results) in by_leadership {
+            self.txn_coordinator
+                .act_under(cx, leadership, |transactions, step| {
+                    transactions.markers_written(&results, step);
+                });
+        }
     }
 }
 
@@ -75,30 +163,6 @@ fn leader(image: &Image, partition: &TopicPartition) -> Result<BrokerId, MarkerO
         true => Ok(found.leader),
         false => Err(MarkerOutcome::Repeat),
     }
-}
-
-fn ask_leader(
-    broker: &Broker,
-    cx: &mut Context<'_>,
-    image: &Image,
-    leader: BrokerId,
-    markers: Vec<Sent>,
-) {
-    let patience = broker.shared.config.request_timeout;
-    let target = broker
-        .shared
-        .broker_target(image, leader, LANE_MARKERS, patience);
-    let Some(target) = target else {
-        return on_answer(broker, cx, markers, Err(CallError::Refused));
-    };
-    let request = WriteTxnMarkersRequest {
-        markers: markers.iter().map(wire_marker).collect(),
-    };
-    broker
-        .calls
-        .ask(cx, target, request, move |broker, cx, answer| {
-            on_answer(broker, cx, markers, answer);
-        });
 }
 
 fn wire_marker((leadership, marker): &Sent) -> WritableTxnMarker {
@@ -122,37 +186,6 @@ fn wire_marker((leadership, marker): &Sent) -> WritableTxnMarker {
         coordinator_epoch: leadership.epoch.0,
         transaction_version: i8::try_from(marker.version.0).unwrap_or(i8::MAX),
     }
-}
-
-fn on_answer(
-    broker: &Broker,
-    cx: &mut Context<'_>,
-    markers: Vec<Sent>,
-    answer: Result<WriteTxnMarkersResponse, CallError>,
-) {
-    let errors = answer.map(errors).unwrap_or_default();
-    let results = markers.into_iter().map(|(leadership, marker)| {
-        let partitions = marker.partitions.iter();
-        let outcomes = partitions.map(|partition| {
-            let key = (
-                marker.producer.id.0,
-                partition.partition.0,
-                partition.topic.as_str(),
-            );
-            let error = errors.get(&key.0).and_then(|errors| {
-                let mut errors = errors.iter();
-                errors.find(|(topic, index, _)| **topic == *key.2 && *index == key.1)
-            });
-            let outcome = match error {
-                Some((.., error)) => outcome(&marker, partition, *error),
-                None => MarkerOutcome::Repeat,
-            };
-            (partition.clone(), outcome)
-        });
-        let outcomes = outcomes.collect();
-        (leadership, result(&marker, outcomes))
-    });
-    tell(broker, cx, results.collect());
 }
 
 /// For each producer id: topic, partition and error.
@@ -196,19 +229,5 @@ fn result(marker: &Marker, outcomes: Vec<(TopicPartition, MarkerOutcome)>) -> Ma
         id: marker.id.clone(),
         producer: marker.producer,
         outcomes,
-    }
-}
-
-/// Tells coordinators what became of their markers.
-fn tell(broker: &Broker, cx: &mut Context<'_>, results: Vec<(Leadership, MarkerResult)>) {
-    let mut by_leadership: BTreeMap<Leadership, Vec<MarkerResult>> = BTreeMap::new();
-    for (leadership, result) in results {
-        by_leadership.entry(leadership).or_default().push(result);
-    }
-    for (leadership, results) in by_leadership {
-        let transactions = &broker.coordinators.transactions;
-        transactions.act_under(cx, leadership, |transactions, step| {
-            transactions.markers_written(&results, step);
-        });
     }
 }

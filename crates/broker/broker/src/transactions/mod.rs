@@ -18,3 +18,10 @@ pub(crate) mod storage;
 pub(crate) mod txn_offset_commit;
 pub(crate) mod verification;
 pub(crate) mod write_txn_markers;
+
+use transaction_core::Transactions;
+
+use crate::coordinator::Kind;
+
+/// The transaction coordinators of all `__transaction_state` partitions that this broker leads.
+pub(crate) type TransactionCoordinator = Kind<Transactions>;

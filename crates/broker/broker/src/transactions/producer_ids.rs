@@ -5,24 +5,31 @@ use std::collections::VecDeque;
 use std::ops::Range;
 use std::sync::Arc;
 
-use super::availability::RefusedTransactions;
 use environment::{CallError, ConnectionId, Output, Reply};
+use protocol::ErrorCode;
 use protocol::messages::allocate_producer_ids::{
     AllocateProducerIdsRequest, AllocateProducerIdsResponse,
 };
+use protocol::messages::init_producer_id::InitProducerIdResponse;
 use replicas::locked;
+use replicas::runtime::calls::{CallNumbers, Calls};
 use replicas::runtime::context::Context;
+use replicas::runtime::return_address::ReturnAddress;
+use replicas::runtime::shared::Shared;
 use replicas::runtime::sync::Mutex;
-use types::{BrokerEpoch, BrokerId, ProducerId};
+use transaction_core::{InitProducer, Producer};
+use types::{BrokerEpoch, BrokerId, ProducerEpoch, ProducerId};
 
-use super::init_producer_id::{InitProducerId, init_with_ids};
-use crate::broker::Broker;
+use super::TransactionCoordinator;
+use super::convert::{known_to, outcome_of};
 
-/// The block in use and who waits for the next, under a leaf lock; the transactional ids that got none.
+/// From here on clients know the code for a fenced producer.
+const FENCED_VERSION: i16 = 4;
+
+/// The block in use and who waits for the next. A leaf lock.
 #[derive(Debug, Default)]
 pub(crate) struct ProducerIds {
     state: Mutex<State>,
-    pub(super) refused: RefusedTransactions,
 }
 
 #[derive(Debug, Default)]
@@ -35,14 +42,6 @@ struct State {
 }
 
 impl ProducerIds {
-    /// A client hung up.
-    pub(crate) fn forget(&self, connection: ConnectionId) {
-        let mut state = locked(&self.state);
-        state
-            .waiting
-            .retain(|request| request.to.id.connection != connection);
-    }
-
     pub(crate) fn next(&self) -> Option<ProducerId> {
         locked(&self.state).block.next().map(ProducerId)
     }
@@ -72,78 +71,170 @@ impl transaction_core::ProducerIds for Source {
     }
 }
 
-/// Has a request go on when there are producer ids.
-pub(crate) fn wait(broker: &Broker, cx: &mut Context<'_>, request: InitProducerId) -> Reply {
-    locked(&broker.clients.producer_ids.state)
-        .waiting
-        .push_back(request);
-    ask_for_block(broker, cx);
-    Reply::Later
+/// A request that may have to wait for producer ids.
+#[derive(Debug)]
+pub(crate) struct InitProducerId {
+    pub(crate) to: ReturnAddress,
+    /// What a transactional producer asks of its coordinator.
+    pub(super) transactional: Option<InitProducer>,
 }
 
-/// Asks for a block if a coordinator has needed an id in vain.
-pub(crate) fn refill(broker: &Broker, cx: &mut Context<'_>) {
-    let missed = std::mem::take(&mut locked(&broker.clients.producer_ids.state).missed);
-    if missed && !broker.clients.producer_ids.has_next() {
-        ask_for_block(broker, cx);
+impl InitProducerId {
+    /// There are no producer ids.
+    pub(crate) fn fail(&self) -> Reply {
+        self.to
+            .reply(&failed(ErrorCode::CoordinatorNotAvailable.code()))
     }
 }
 
-fn ask_for_block(broker: &Broker, cx: &mut Context<'_>) {
-    if std::mem::replace(&mut locked(&broker.clients.producer_ids.state).asking, true) {
-        return;
-    }
-    let broker_epoch = broker
-        .shared
-        .controllers
-        .broker_epoch()
-        .unwrap_or(BrokerEpoch::NONE)
-        .0;
-    let request = AllocateProducerIdsRequest {
-        broker_id: broker.shared.id.0,
-        broker_epoch,
-    };
-    let to = broker.shared.controllers.update_request();
-    let controller = to.node;
-    broker
-        .calls
-        .ask(cx, to, request, move |broker, cx, answer| {
-            on_block(broker, cx, controller, answer);
-        });
+/// Serves InitProducerId requests, and fetches blocks of producer IDs from the controller.
+pub(crate) struct ProducerIdAllocator {
+    shared: Arc<Shared>,
+    ids: Arc<ProducerIds>,
+    txn_coordinator: Arc<TransactionCoordinator>,
+    pub(crate) calls: Calls<Self>,
 }
 
-fn on_block(
-    broker: &Broker,
-    cx: &mut Context<'_>,
-    controller: BrokerId,
-    answer: Result<AllocateProducerIdsResponse, CallError>,
-) {
-    let block = match answer {
-        Ok(response) if response.error_code == 0 => {
-            let len = i64::from(response.producer_id_len);
-            response.producer_id_start..response.producer_id_start.saturating_add(len)
+impl ProducerIdAllocator {
+    pub(crate) fn new(
+        shared: &Arc<Shared>,
+        ids: &Arc<ProducerIds>,
+        txn_coordinator: &Arc<TransactionCoordinator>,
+        calls: &CallNumbers,
+    ) -> Self {
+        Self {
+            shared: Arc::clone(shared),
+            ids: Arc::clone(ids),
+            txn_coordinator: Arc::clone(txn_coordinator),
+            calls: Calls::new(calls.clone(), Arc::clone(shared)),
         }
-        _ => {
-            broker.shared.controllers.not_active(controller, None);
-            0..0
+    }
+
+    /// A client hung up.
+    pub(crate) fn forget(&self, connection: ConnectionId) {
+        let mut state = locked(&self.ids.state);
+        state
+            .waiting
+            .retain(|request| request.to.id.connection != connection);
+    }
+
+    /// Serves a validated request, which may first have to wait for a block of IDs.
+    pub(super) fn init_producer(&self, cx: &mut Context<'_>, request: InitProducerId) -> Reply {
+        if self.ids.has_next() {
+            self.init_with_ids(cx, request)
+        } else {
+            self.wait(cx, request)
         }
-    };
-    // Clients ask again by themselves; they must not wait for a controller that is not there.
-    let is_failed = block.is_empty();
-    let waiting = {
-        let mut state = locked(&broker.clients.producer_ids.state);
-        state.asking = false;
-        state.block = block;
-        std::mem::take(&mut state.waiting)
-    };
-    for request in waiting {
-        let to = request.to;
-        let reply = match is_failed {
-            true => request.fail(),
-            false => init_with_ids(broker, cx, request),
+    }
+
+    /// Goes on where there are producer ids.
+    fn init_with_ids(&self, cx: &mut Context<'_>, request: InitProducerId) -> Reply {
+        let InitProducerId { to, transactional } = request;
+        let Some(init) = transactional else {
+            let epoch = ProducerEpoch(0);
+            return match self.ids.next() {
+                Some(id) => to.reply(&given(Producer { id, epoch })),
+                None => self.wait(cx, InitProducerId { to, transactional }),
+            };
         };
-        if !matches!(reply, Reply::Later) {
-            cx.out.push(Output::Reply(to.id, reply));
+        let key = init.id.clone();
+        self.txn_coordinator.ask(
+            cx,
+            to,
+            key.as_str(),
+            |transactions, ticket, step| transactions.init_producer(ticket, init, step),
+            move |answer| match outcome_of(answer) {
+                Ok(granted) => given(granted.producer),
+                Err(error) => failed(known_to(to.version, FENCED_VERSION, error)),
+            },
+        )
+    }
+
+    /// Has a request go on when there are producer ids.
+    fn wait(&self, cx: &mut Context<'_>, request: InitProducerId) -> Reply {
+        locked(&self.ids.state).waiting.push_back(request);
+        self.ask_for_block(cx);
+        Reply::Later
+    }
+
+    /// Asks for a block if a coordinator has needed an id in vain.
+    pub(crate) fn refill(&self, cx: &mut Context<'_>) {
+        let missed = std::mem::take(&mut locked(&self.ids.state).missed);
+        if missed && !self.ids.has_next() {
+            self.ask_for_block(cx);
         }
+    }
+
+    fn ask_for_block(&self, cx: &mut Context<'_>) {
+        if std::mem::replace(&mut locked(&self.ids.state).asking, true) {
+            return;
+        }
+        let broker_epoch = self
+            .shared
+            .controllers
+            .broker_epoch()
+            .unwrap_or(BrokerEpoch::NONE)
+            .0;
+        let request = AllocateProducerIdsRequest {
+            broker_id: self.shared.id.0,
+            broker_epoch,
+        };
+        let to = self.shared.controllers.update_request();
+        let controller = to.node;
+        self.calls.ask(cx, to, request, move |this, cx, answer| {
+            this.on_block(cx, controller, answer);
+        });
+    }
+
+    fn on_block(
+        &self,
+        cx: &mut Context<'_>,
+        controller: BrokerId,
+        answer: Result<AllocateProducerIdsResponse, CallError>,
+    ) {
+        let block = match answer {
+            Ok(response) if response.error_code == 0 => {
+                let len = i64::from(response.producer_id_len);
+                response.producer_id_start..response.producer_id_start.saturating_add(len)
+            }
+            _ => {
+                self.shared.controllers.not_active(controller, None);
+                0..0
+            }
+        };
+        // Clients ask again by themselves; they must not wait for a controller that is not there.
+        let is_failed = block.is_empty();
+        let waiting = {
+            let mut state = locked(&self.ids.state);
+            state.asking = false;
+            state.block = block;
+            std::mem::take(&mut state.waiting)
+        };
+        for request in waiting {
+            let to = request.to;
+            let reply = match is_failed {
+                true => request.fail(),
+                false => self.init_with_ids(cx, request),
+            };
+            if !matches!(reply, Reply::Later) {
+                cx.out.push(Output::Reply(to.id, reply));
+            }
+        }
+    }
+}
+
+fn given(producer: Producer) -> InitProducerIdResponse {
+    InitProducerIdResponse {
+        producer_id: producer.id.0,
+        producer_epoch: producer.epoch.0,
+        ..InitProducerIdResponse::default()
+    }
+}
+
+pub(super) fn failed(error_code: i16) -> InitProducerIdResponse {
+    InitProducerIdResponse {
+        error_code,
+        producer_epoch: -1,
+        ..InitProducerIdResponse::default()
     }
 }

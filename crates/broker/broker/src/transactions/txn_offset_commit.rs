@@ -1,5 +1,7 @@
 //! TxnOffsetCommit: a producer commits how far its transaction has read. The offsets count when the transaction does (KIP-447).
 
+use std::sync::Arc;
+
 use codec::Text;
 use coordinator_core::Producer;
 use environment::Reply;
@@ -14,15 +16,16 @@ use protocol::messages::txn_offset_commit::{
 };
 use replicas::runtime::context::Context;
 use replicas::runtime::return_address::ReturnAddress;
+use replicas::runtime::shared::Shared;
 use types::{PartitionIndex, ProducerEpoch, ProducerId, TopicName};
 
 use super::convert::may_commit_offsets;
-use super::verification::{self, ClientSupport, Question, Turn};
+use super::verification::{ClientSupport, Question, Turn, Verifications};
 use crate::api::access::{Operation, Topics};
 use crate::api::error_map;
 use crate::api::request::Request;
-use crate::broker::Broker;
 use crate::coordinator::{Unavailable, partition_of};
+use crate::groups::GroupCoordinator;
 use crate::groups::convert::{instance, outcome_of};
 use crate::groups::offset_commit::offset_to_commit;
 
@@ -38,7 +41,9 @@ const KNOWS_LOADING_VERSION: i16 = 2;
 const NO_SEQUENCE: i32 = -1;
 
 pub(crate) fn txn_offset_commit(
-    broker: &Broker,
+    shared: &Shared,
+    group_coordinator: &Arc<GroupCoordinator>,
+    verifications: &Verifications,
     cx: &mut Context<'_>,
     request: &Request<'_>,
     body: TxnOffsetCommitRequest,
@@ -46,13 +51,13 @@ pub(crate) fn txn_offset_commit(
     let version = request.version();
     let mut response = places(&body);
     let names = (&*body.transactional_id, &*body.group_id);
-    if let Err(error) = may_commit_offsets(broker, request, names) {
+    if let Err(error) = may_commit_offsets(request, names) {
         return request.reply(&all_refused(response, error));
     }
     let mut offsets = Vec::new();
     // Of each offset, its place in the response.
     let mut asked = Vec::new();
-    let image = broker.shared.image.load();
+    let image = shared.image.load();
     for (at, topic) in body.topics.iter().enumerate() {
         let known = known_topic(request.topics(&image), version, topic);
         for (partition_at, partition) in topic.partitions.iter().enumerate() {
@@ -85,6 +90,7 @@ pub(crate) fn txn_offset_commit(
         offsets,
     };
     let committing = Committing {
+        group_coordinator: Arc::clone(group_coordinator),
         to: request.to,
         transactional_id: body.transactional_id.clone(),
         group_id: body.group_id.detached(),
@@ -100,13 +106,14 @@ pub(crate) fn txn_offset_commit(
         return request.reply(&committing.refused(ErrorCode::InvalidGroupId));
     }
     let (id, request) = (&body.transactional_id, request.to.id);
-    verification::take_turn(broker, cx, id, request, move |broker, cx| {
-        committing.verify(broker, cx)
+    verifications.take_turn(cx, id, request, move |verifications, cx| {
+        committing.verify(verifications, cx)
     })
 }
 
 /// A request that may have to wait for the coordinator of its transaction.
 struct Committing {
+    group_coordinator: Arc<GroupCoordinator>,
     to: ReturnAddress,
     transactional_id: Text,
     group_id: Text,
@@ -118,16 +125,16 @@ struct Committing {
 
 impl Committing {
     /// The offsets are records in a partition like any other: it has to be in the transaction.
-    fn verify(self, broker: &Broker, cx: &mut Context<'_>) -> Turn {
+    fn verify(self, verifications: &Verifications, cx: &mut Context<'_>) -> Turn {
         let support = match self.to.version {
             LEADER_ADDS_VERSION.. => ClientSupport::LeaderAdds,
             KNOWS_ABORTABLE_VERSION => ClientSupport::KnowsAbortable,
             _ => ClientSupport::AddsPartitions,
         };
         let has_epoch_for_each = support == ClientSupport::LeaderAdds;
-        let image = broker.shared.image.load();
-        if !has_epoch_for_each && !verification::is_enabled(broker, &image) {
-            return Turn::Done(self.commit(broker, cx, Verification::Off));
+        let image = verifications.shared.image.load();
+        if !has_epoch_for_each && !verifications.is_enabled(&image) {
+            return Turn::Done(self.commit(cx, Verification::Off));
         }
         let batch = FirstBatch {
             producer_id: self.producer.id,
@@ -137,14 +144,14 @@ impl Committing {
         let topic = Topics::new(&image).internal(CONSUMER_OFFSETS);
         let hosted = topic.and_then(|topic| {
             let index = partition_of(&self.group_id, topic.partition_count());
-            broker.replicas.partitions.get(topic.id, index)
+            verifications.replicas.partitions.get(topic.id, index)
         });
         let Some(hosted) = hosted else {
             return Turn::Done(self.to.reply(&self.refused(ErrorCode::NotCoordinator)));
         };
         let guard = match hosted.begin_verification(cx.now, &batch, has_epoch_for_each) {
             Ok(Some(guard)) => guard,
-            Ok(None) => return Turn::Done(self.commit(broker, cx, Verification::NotAsked)),
+            Ok(None) => return Turn::Done(self.commit(cx, Verification::NotAsked)),
             Err(_) => {
                 return Turn::Done(self.to.reply(&self.refused(ErrorCode::NotCoordinator)));
             }
@@ -158,20 +165,17 @@ impl Committing {
             support,
         };
         let request = self.to.id;
-        verification::ask(
-            broker,
-            cx,
-            question,
-            request,
-            move |broker, cx, refused| match refused.into_values().next() {
+        verifications.ask(cx, question, request, move |_, cx, refused| {
+            match refused.into_values().next() {
                 Some(error) => self.to.reply(&self.refused(for_producer(error))),
-                None => self.commit(broker, cx, Verification::Verified(guard)),
-            },
-        )
+                None => self.commit(cx, Verification::Verified(guard)),
+            }
+        })
     }
 
-    fn commit(self, broker: &Broker, cx: &mut Context<'_>, verification: Verification) -> Reply {
+    fn commit(self, cx: &mut Context<'_>, verification: Verification) -> Reply {
         let Self {
+            group_coordinator,
             to,
             group_id,
             producer,
@@ -180,7 +184,7 @@ impl Committing {
             asked,
             ..
         } = self;
-        broker.coordinators.groups.ask_in_transaction(
+        group_coordinator.ask_in_transaction(
             cx,
             to,
             (&group_id, verification),

@@ -4,6 +4,7 @@
 //! way, further requests of the same id wait behind it, so that batches stay in the order in which the producer sent them.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::sync::Arc;
 
 use codec::Text;
 use environment::{CallError, Connections, Output, Reply, RequestId, Role};
@@ -14,15 +15,15 @@ use protocol::messages::add_partitions_to_txn::{
     AddPartitionsToTxnRequest, AddPartitionsToTxnResponse, AddPartitionsToTxnTopic,
     AddPartitionsToTxnTransaction,
 };
-use replicas::locked;
-use replicas::runtime::calls::{LANE_TRANSACTIONS, Target};
+use replicas::runtime::calls::{CallNumbers, Calls, LANE_TRANSACTIONS, Target};
 use replicas::runtime::context::Context;
 use replicas::runtime::deadlines::Due;
+use replicas::runtime::shared::Shared;
 use replicas::runtime::sync::Mutex;
+use replicas::{Replicas, locked};
 use types::{Instant, PartitionIndex, ProducerEpoch, ProducerId, TopicName};
 
 use crate::api::access::Topics;
-use crate::broker::Broker;
 use crate::coordinator::partition_of;
 
 /// Whether producers that add partitions by themselves are checked.
@@ -62,12 +63,18 @@ pub(crate) enum Turn {
 pub(crate) type Refused = BTreeMap<(TopicName, PartitionIndex), ErrorCode>;
 
 /// A request that takes its turn.
-type Job = Box<dyn FnOnce(&Broker, &mut Context<'_>) -> Turn + Send>;
-type Then = Box<dyn FnOnce(&Broker, &mut Context<'_>, Refused) -> Reply + Send>;
+type Job = Box<dyn FnOnce(&Verifications, &mut Context<'_>) -> Turn + Send>;
+type Then = Box<dyn FnOnce(&Verifications, &mut Context<'_>, Refused) -> Reply + Send>;
 
-/// Who waits. A leaf lock.
-#[derive(Default)]
-pub(crate) struct Verifications(Mutex<Waiting>);
+/// Verifications in flight, and the requests that wait for them. A waiting request resumes with a
+/// reference to this struct, through which it reaches the replicas.
+pub(crate) struct Verifications {
+    pub(crate) shared: Arc<Shared>,
+    pub(crate) replicas: Arc<Replicas>,
+    pub(crate) calls: Calls<Self>,
+    /// A leaf lock.
+    waiting: Mutex<Waiting>,
+}
 
 #[derive(Default)]
 struct Waiting {
@@ -87,65 +94,147 @@ struct Asked {
     then: Then,
 }
 
-/// Does `job` when nothing is asked about the transactional id: at once, or after those that came before.
-pub(crate) fn take_turn(
-    broker: &Broker,
-    cx: &mut Context<'_>,
-    transactional_id: &Text,
-    request: RequestId,
-    job: impl FnOnce(&Broker, &mut Context<'_>) -> Turn + Send + 'static,
-) -> Reply {
-    if let Some(waiting) = locked(&broker.waits.verifications.0)
-        .turns
-        .get_mut(transactional_id)
-    {
-        waiting.push_back((request, Box::new(job)));
-        return Reply::Later;
+impl Verifications {
+    pub(crate) fn new(shared: &Arc<Shared>, replicas: &Arc<Replicas>, calls: &CallNumbers) -> Self {
+        Self {
+            shared: Arc::clone(shared),
+            replicas: Arc::clone(replicas),
+            calls: Calls::new(calls.clone(), Arc::clone(shared)),
+            waiting: Mutex::default(),
+        }
     }
-    match job(broker, cx) {
-        Turn::Done(reply) => reply,
-        Turn::Asking => Reply::Later,
-    }
-}
 
-/// Asks, and makes the reply to `request` of the answer.
-pub(crate) fn ask(
-    broker: &Broker,
-    cx: &mut Context<'_>,
-    question: Question,
-    request: RequestId,
-    then: impl FnOnce(&Broker, &mut Context<'_>, Refused) -> Reply + Send + 'static,
-) -> Turn {
-    let Some(coordinator) = coordinator_of(broker, &question.transactional_id) else {
-        let refused = all(&question, ErrorCode::CoordinatorNotAvailable);
-        return Turn::Done(then(broker, cx, refused));
-    };
-    let id = question.transactional_id.detached();
-    let waiting = &broker.waits.verifications.0;
-    locked(waiting).turns.entry(id).or_default();
-    let config = &broker.shared.config;
-    let longest = config.transactions.add_partitions_retry_backoff_max;
-    let patience = longest.min(config.request_timeout);
-    let asked = Asked {
-        question,
-        request,
-        until: cx.now.instant + patience,
-        then: Box::new(then),
-    };
-    send(broker, cx, coordinator, asked);
-    Turn::Asking
+    /// Does `job` when nothing is asked about the transactional id: at once, or after those that came before.
+    pub(crate) fn take_turn(
+        &self,
+        cx: &mut Context<'_>,
+        transactional_id: &Text,
+        request: RequestId,
+        job: impl FnOnce(&Verifications, &mut Context<'_>) -> Turn + Send + 'static,
+    ) -> Reply {
+        if let Some(waiting) = locked(&self.waiting).turns.get_mut(transactional_id) {
+            waiting.push_back((request, Box::new(job)));
+            return Reply::Later;
+        }
+        match job(self, cx) {
+            Turn::Done(reply) => reply,
+            Turn::Asking => Reply::Later,
+        }
+    }
+
+    /// Asks, and makes the reply to `request` of the answer.
+    pub(crate) fn ask(
+        &self,
+        cx: &mut Context<'_>,
+        question: Question,
+        request: RequestId,
+        then: impl FnOnce(&Verifications, &mut Context<'_>, Refused) -> Reply + Send + 'static,
+    ) -> Turn {
+        let Some(coordinator) = coordinator_of(&self.shared, &question.transactional_id) else {
+            let refused = all(&question, ErrorCode::CoordinatorNotAvailable);
+            return Turn::Done(then(self, cx, refused));
+        };
+        let id = question.transactional_id.detached();
+        locked(&self.waiting).turns.entry(id).or_default();
+        let config = &self.shared.config;
+        let longest = config.transactions.add_partitions_retry_backoff_max;
+        let patience = longest.min(config.request_timeout);
+        let asked = Asked {
+            question,
+            request,
+            until: cx.now.instant + patience,
+            then: Box::new(then),
+        };
+        self.send(cx, coordinator, asked);
+        Turn::Asking
+    }
+
+    fn send(&self, cx: &mut Context<'_>, coordinator: Target, asked: Asked) {
+        let body = request(&asked.question);
+        self.calls
+            .ask(cx, coordinator, body, move |this, cx, answer| {
+                let refused = refused(&asked.question, answer);
+                let is_ending = refused
+                    .values()
+                    .any(|error| *error == ErrorCode::ConcurrentTransactions);
+                let may_wait = asked.question.support == ClientSupport::LeaderAdds;
+                if is_ending && may_wait && cx.now.instant < asked.until {
+                    this.ask_later(cx, asked);
+                } else {
+                    this.finish(cx, asked, refused);
+                }
+            });
+    }
+
+    fn ask_later(&self, cx: &mut Context<'_>, asked: Asked) {
+        let number = {
+            let mut waiting = locked(&self.waiting);
+            waiting.last_number += 1;
+            let number = waiting.last_number;
+            waiting.again.insert(number, asked);
+            number
+        };
+        let due = Due::Verification(number);
+        let transactions = &self.shared.config.transactions;
+        let at = cx.now.instant + transactions.add_partitions_retry_backoff;
+        self.shared.deadlines.enter(at, due, cx.out);
+    }
+
+    /// Asks again after a pause.
+    pub(crate) fn resume(&self, cx: &mut Context<'_>, number: u64) {
+        let asked = locked(&self.waiting).again.remove(&number);
+        let Some(asked) = asked else {
+            return;
+        };
+        match coordinator_of(&self.shared, &asked.question.transactional_id) {
+            Some(coordinator) => self.send(cx, coordinator, asked),
+            None => {
+                let refused = all(&asked.question, ErrorCode::CoordinatorNotAvailable);
+                self.finish(cx, asked, refused);
+            }
+        }
+    }
+
+    /// Answers the request that had to wait for the answer, and those that came after it.
+    fn finish(&self, cx: &mut Context<'_>, asked: Asked, refused: Refused) {
+        let id = asked.question.transactional_id.clone();
+        let reply = (asked.then)(self, cx, refused);
+        answer(cx, asked.request, reply);
+        while let Some((request, job)) = self.next_turn(&id) {
+            match job(self, cx) {
+                Turn::Done(reply) => answer(cx, request, reply),
+                Turn::Asking => return,
+            }
+        }
+    }
+
+    fn next_turn(&self, id: &Text) -> Option<(RequestId, Job)> {
+        let mut waiting = locked(&self.waiting);
+        let next = waiting.turns.get_mut(id)?.pop_front();
+        if next.is_none() {
+            waiting.turns.remove(id);
+        }
+        next
+    }
+
+    /// Whether the coordinator is asked about producers that add partitions by themselves.
+    pub(crate) fn is_enabled(&self, image: &Image) -> bool {
+        let shared = &self.shared;
+        match shared.dynamic_settings(image)(IS_ENABLED) {
+            Some(value) => value.eq_ignore_ascii_case("true"),
+            None => shared.config.transactions.partition_verification_enable,
+        }
+    }
 }
 
 /// The leader of the partition that a transactional id belongs to.
-fn coordinator_of(broker: &Broker, transactional_id: &str) -> Option<Target> {
-    let image = broker.shared.image.load();
+fn coordinator_of(shared: &Shared, transactional_id: &str) -> Option<Target> {
+    let image = shared.image.load();
     let topic = Topics::new(&image).internal(TRANSACTION_STATE)?;
     let index = partition_of(transactional_id, topic.partition_count());
     let leader = topic.partition(index)?.leader;
-    let patience = broker.shared.config.request_timeout;
-    broker
-        .shared
-        .broker_target(&image, leader, LANE_TRANSACTIONS, patience)
+    let patience = shared.config.request_timeout;
+    shared.broker_target(&image, leader, LANE_TRANSACTIONS, patience)
 }
 
 /// Ends the requests to brokers that no longer coordinate their transactions. They may wait on a
@@ -164,75 +253,6 @@ pub(crate) fn disconnect_former_coordinators(delta: &Delta, out: &mut Vec<Output
         let (role, lane) = (Role::Broker, Some(LANE_TRANSACTIONS));
         out.push(Output::Disconnect(Connections { peer, role, lane }));
     }
-}
-
-fn send(broker: &Broker, cx: &mut Context<'_>, coordinator: Target, asked: Asked) {
-    let body = request(&asked.question);
-    broker
-        .calls
-        .ask(cx, coordinator, body, move |broker, cx, answer| {
-            let refused = refused(&asked.question, answer);
-            let is_ending = refused
-                .values()
-                .any(|error| *error == ErrorCode::ConcurrentTransactions);
-            let may_wait = asked.question.support == ClientSupport::LeaderAdds;
-            if is_ending && may_wait && cx.now.instant < asked.until {
-                ask_later(broker, cx, asked);
-            } else {
-                finish(broker, cx, asked, refused);
-            }
-        });
-}
-
-fn ask_later(broker: &Broker, cx: &mut Context<'_>, asked: Asked) {
-    let number = {
-        let mut waiting = locked(&broker.waits.verifications.0);
-        waiting.last_number += 1;
-        let number = waiting.last_number;
-        waiting.again.insert(number, asked);
-        number
-    };
-    let due = Due::Verification(number);
-    let transactions = &broker.shared.config.transactions;
-    let at = cx.now.instant + transactions.add_partitions_retry_backoff;
-    broker.shared.deadlines.enter(at, due, cx.out);
-}
-
-/// Asks again after a pause.
-pub(crate) fn resume(broker: &Broker, cx: &mut Context<'_>, number: u64) {
-    let asked = locked(&broker.waits.verifications.0).again.remove(&number);
-    let Some(asked) = asked else {
-        return;
-    };
-    match coordinator_of(broker, &asked.question.transactional_id) {
-        Some(coordinator) => send(broker, cx, coordinator, asked),
-        None => {
-            let refused = all(&asked.question, ErrorCode::CoordinatorNotAvailable);
-            finish(broker, cx, asked, refused);
-        }
-    }
-}
-
-/// Answers the request that had to wait for the answer, and those that came after it.
-fn finish(broker: &Broker, cx: &mut Context<'_>, asked: Asked, refused: Refused) {
-    let id = asked.question.transactional_id.clone();
-    let reply = (asked.then)(broker, cx, refused);
-    answer(cx, asked.request, reply);
-    while let Some((request, job)) = next_turn(broker, &id) {
-        match job(broker, cx) {
-            Turn::Done(reply) => answer(cx, request, reply),
-            Turn::Asking => return,
-        }
-    }
-}
-
-fn next_turn(broker: &Broker, id: &Text) -> Option<(RequestId, Job)> {
-    let mut waiting = locked(&broker.waits.verifications.0);
-    let next = waiting.turns.get_mut(id)?.pop_front();
-    if next.is_none() {
-        waiting.turns.remove(id);
-    }
-    next
 }
 
 fn answer(cx: &mut Context<'_>, request: RequestId, reply: Reply) {
@@ -306,14 +326,5 @@ fn for_producer(error: ErrorCode, support: ClientSupport) -> ErrorCode {
             ErrorCode::InvalidTxnState
         }
         other => other,
-    }
-}
-
-/// Whether the coordinator is asked about producers that add partitions by themselves.
-pub(crate) fn is_enabled(broker: &Broker, image: &Image) -> bool {
-    let shared = &broker.shared;
-    match shared.dynamic_settings(image)(IS_ENABLED) {
-        Some(value) => value.eq_ignore_ascii_case("true"),
-        None => shared.config.transactions.partition_verification_enable,
     }
 }

@@ -10,29 +10,32 @@ use metadata::internal_topics::CONSUMER_OFFSETS;
 use protocol::ErrorCode;
 use protocol::messages::write_txn_markers::{WritableTxnMarker, WriteTxnMarkersRequest};
 use replica_core::AckOutcome;
+use replicas::Replicas;
 use replicas::partitions::{HostedPartition, Marker};
 use replicas::runtime::context::Context;
 use replicas::runtime::deadlines::Due;
-use replicas::runtime::shared::ImageView;
+use replicas::runtime::shared::{ImageView, Shared};
 use replicas::waiting::{Markers, PendingMarkers, Slot, Waiter};
 use types::{PartitionIndex, ProducerEpoch, ProducerId};
 
 use crate::api::access::{Operation, Resource, own_topic};
 use crate::api::error_map;
 use crate::api::request::Request;
-use crate::broker::Broker;
+use crate::groups::GroupCoordinator;
 use crate::groups::convert::outcome_of;
 
 /// From this level of `transaction.version` on, the epoch of a marker is new.
 const NEW_EPOCH_VERSION: i8 = 2;
 
 pub(crate) fn write_txn_markers(
-    broker: &Broker,
+    shared: &Shared,
+    replicas: &Replicas,
+    group_coordinator: &GroupCoordinator,
     cx: &mut Context<'_>,
     request: &Request<'_>,
     body: WriteTxnMarkersRequest,
 ) -> Reply {
-    let image = broker.shared.image.load();
+    let image = shared.image.load();
     let access = request.access(&image);
     // As in Kafka, an operator may end a transaction that nobody else ends.
     if !access.may(Operation::Alter, Resource::CLUSTER)
@@ -59,7 +62,8 @@ pub(crate) fn write_txn_markers(
                     image: &image,
                     pending: &pending,
                 };
-                let (outcome, waits) = writing.write(broker, cx, &marker, place, slot);
+                let (outcome, waits) =
+                    writing.write(replicas, group_coordinator, cx, &marker, place, slot);
                 pending.note(slot, outcome, waits);
             }
         }
@@ -68,8 +72,8 @@ pub(crate) fn write_txn_markers(
         Some(markers) => request.reply(&markers.into_response()),
         None => {
             let due = Due::Markers(Arc::downgrade(&pending));
-            let at = cx.now.instant + broker.shared.config.request_timeout;
-            broker.shared.deadlines.enter(at, due, cx.out);
+            let at = cx.now.instant + shared.config.request_timeout;
+            shared.deadlines.enter(at, due, cx.out);
             Reply::Later
         }
     }
@@ -96,7 +100,8 @@ impl Writing<'_> {
     /// Writes one marker; what became of it so far, and whether it still has to be committed.
     fn write(
         &self,
-        broker: &Broker,
+        replicas: &Replicas,
+        group_coordinator: &GroupCoordinator,
         cx: &mut Context<'_>,
         marker: &Marker,
         (topic, index): (&str, PartitionIndex),
@@ -106,12 +111,12 @@ impl Writing<'_> {
             return (ErrorCode::InvalidRequest, false);
         }
         let known = own_topic(self.image, topic);
-        let hosted = known.and_then(|known| broker.replicas.partitions.get(known.id, index));
+        let hosted = known.and_then(|known| replicas.partitions.get(known.id, index));
         let hosted = hosted.ok_or(ErrorCode::UnknownTopicOrPartition);
         match hosted {
             Err(error) => (error, false),
             Ok(_) if topic == CONSUMER_OFFSETS => {
-                self.end_for_groups(broker, cx, marker, index, slot);
+                self.end_for_groups(group_coordinator, cx, marker, index, slot);
                 (ErrorCode::None, true)
             }
             Ok(hosted) => self.append(cx, marker, &hosted, slot),
@@ -151,7 +156,7 @@ impl Writing<'_> {
     /// The offsets of a transaction count with its end, so that the groups' coordinator writes it.
     fn end_for_groups(
         &self,
-        broker: &Broker,
+        group_coordinator: &GroupCoordinator,
         cx: &mut Context<'_>,
         marker: &Marker,
         index: PartitionIndex,
@@ -169,7 +174,7 @@ impl Writing<'_> {
         self.pending.open(slot);
         let pending = Arc::clone(self.pending);
         let to = self.request.to;
-        let reply = broker.coordinators.groups.ask_partition(
+        let reply = group_coordinator.ask_partition(
             cx,
             to,
             index,

@@ -7,79 +7,85 @@ use std::time::Duration;
 use environment::{CallError, Output};
 use protocol::ErrorCode;
 use protocol::messages::describe_cluster::{DescribeClusterRequest, DescribeClusterResponse};
+use replicas::Replicas;
 use replicas::runtime::context::Context;
 use replicas::runtime::deadlines::{Due, Task};
+use replicas::runtime::shared::Shared;
 use types::BrokerId;
 
-use super::{Obstacle, note_obstacle};
-use crate::broker::Broker;
-use crate::cluster::lifecycle;
+use super::obstacle::Obstacle;
+use super::{Lifecycle, LifecycleListener};
 
 /// The endpoint type of controllers (KIP-919).
 const CONTROLLERS: i8 = 2;
 /// Pause before a controller is asked again that does not know the cluster's id yet: the quorum is about to form.
 const NOT_KNOWN_YET: Duration = Duration::from_millis(10);
 
-/// Asks a controller for the cluster's id.
-pub(crate) fn ask_cluster_id(broker: &Broker, cx: &mut Context<'_>) {
-    let request = DescribeClusterRequest {
-        endpoint_type: CONTROLLERS,
-        ..DescribeClusterRequest::default()
-    };
-    let to = broker.shared.controllers.short_request();
-    let controller = to.node;
-    broker
-        .calls
-        .ask(cx, to, request, move |broker, cx, answer| {
-            on_cluster_described(broker, cx, controller, answer);
-        });
-}
-
-fn on_cluster_described(
-    broker: &Broker,
-    cx: &mut Context<'_>,
-    controller: BrokerId,
-    answer: Result<DescribeClusterResponse, CallError>,
-) {
-    let none = ErrorCode::None.code();
-    let answer = answer
-        .ok()
-        .filter(|response| response.error_code == none)
-        .map(|response| response.cluster_id.as_str().to_owned());
-    let retry_after = match answer {
-        Some(cluster_id) if !cluster_id.is_empty() => match join_cluster(broker, &cluster_id) {
-            Ok(()) => Duration::ZERO,
-            Err(why) => return cx.out.push(Output::Exit(why)),
-        },
-        Some(_) => {
-            broker.shared.controllers.not_active(controller, None);
-            note_obstacle(broker, cx.now, Obstacle::NoController);
-            NOT_KNOWN_YET
-        }
-        None => {
-            broker.shared.controllers.not_active(controller, None);
-            note_obstacle(broker, cx.now, Obstacle::NoController);
-            broker.shared.controllers.pause()
-        }
-    };
-    let at = cx.now.instant + retry_after;
-    broker.lifecycle.register_no_earlier(at);
-    if retry_after.is_zero() {
-        return lifecycle::advance(broker, cx);
+impl Lifecycle {
+    /// Asks a controller for the cluster's id.
+    pub(crate) fn ask_cluster_id(&self, cx: &mut Context<'_>) {
+        let request = DescribeClusterRequest {
+            endpoint_type: CONTROLLERS,
+            ..DescribeClusterRequest::default()
+        };
+        let to = self.shared.controllers.short_request();
+        let controller = to.node;
+        self.calls
+            .ask(cx, to, request, move |listener, cx, answer| {
+                listener
+                    .lifecycle()
+                    .on_cluster_described(listener, cx, controller, answer);
+            });
     }
-    broker
-        .shared
-        .deadlines
-        .enter(at, Due::Task(Task::Lifecycle), cx.out);
+
+    fn on_cluster_described(
+        &self,
+        listener: &dyn LifecycleListener,
+        cx: &mut Context<'_>,
+        controller: BrokerId,
+        answer: Result<DescribeClusterResponse, CallError>,
+    ) {
+        let none = ErrorCode::None.code();
+        let answer = answer
+            .ok()
+            .filter(|response| response.error_code == none)
+            .map(|response| response.cluster_id.as_str().to_owned());
+        let retry_after = match answer {
+            Some(cluster_id) if !cluster_id.is_empty() => {
+                match join_cluster(&self.shared, &self.replicas, &cluster_id) {
+                    Ok(()) => Duration::ZERO,
+                    Err(why) => return cx.out.push(Output::Exit(why)),
+                }
+            }
+            Some(_) => {
+                self.shared.controllers.not_active(controller, None);
+                self.note_obstacle(cx.now, Obstacle::NoController);
+                NOT_KNOWN_YET
+            }
+            None => {
+                self.shared.controllers.not_active(controller, None);
+                self.note_obstacle(cx.now, Obstacle::NoController);
+                self.shared.controllers.pause()
+            }
+        };
+        let at = cx.now.instant + retry_after;
+        self.register_no_earlier(at);
+        if retry_after.is_zero() {
+            return self.advance(listener, cx);
+        }
+        self.shared
+            .deadlines
+            .enter(at, Due::Task(Task::Lifecycle), cx.out);
+    }
 }
 
 /// Takes the id for good: every directory that is not another cluster's has it before anything is written there.
-fn join_cluster(broker: &Broker, cluster_id: &str) -> Result<(), String> {
-    for directory in broker.replicas.directories.lock().iter().flatten() {
+fn join_cluster(shared: &Shared, replicas: &Replicas, cluster_id: &str) -> Result<(), String> {
+    for directory in replicas.directories.lock().iter().flatten() {
         let written = directory.set_cluster_id(cluster_id);
         written.map_err(|error| error.to_string())?;
     }
     tracing::info!(cluster_id, "the log directories now belong to this cluster");
-    let _ = broker.shared.cluster_id.set(cluster_id.to_owned());
+    let _ = shared.cluster_id.set(cluster_id.to_owned());
     Ok(())
 }

@@ -7,44 +7,53 @@
 mod identity;
 mod obstacle;
 mod registration;
-pub(crate) mod startup_deadline;
+mod startup_deadline;
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use environment::{CallError, Output};
-use metadata::Endpoint;
-use partition_log::{LogDirectory, Restart};
 use protocol::ErrorCode;
 use protocol::messages::broker_heartbeat::{BrokerHeartbeatRequest, BrokerHeartbeatResponse};
-use replicas::locked;
+use replicas::runtime::calls::{CallNumbers, Calls};
 use replicas::runtime::context::Context;
 use replicas::runtime::controllers::Voter;
 use replicas::runtime::deadlines::{Due, Task};
+use replicas::runtime::shared::Shared;
 use replicas::runtime::sync::Mutex;
-use settings::BrokerConfig;
-use types::{BrokerEpoch, BrokerId, ControllerEpoch, DirectoryId, IncarnationId, Instant, Now};
+use replicas::{Replicas, locked};
+use types::{BrokerEpoch, BrokerId, DirectoryId, IncarnationId, Instant, Now};
 
-use self::obstacle::Obstacles;
-use self::registration::Run;
-use super::metadata_log::{self, MetadataFetcher};
-use crate::background;
-use crate::broker::Broker;
-use crate::startup_gate::{self, StartupGate};
+use self::obstacle::{Obstacle, Obstacles};
+use super::metadata_log::MetadataFetcher;
 
-pub(crate) use self::obstacle::{Obstacle, note_obstacle};
+pub(crate) use self::registration::Run;
 
 /// Heartbeats while the broker waits to be let in.
 const HEARTBEAT_WHILE_STARTING: Duration = Duration::from_millis(10);
 
+/// Receives the transitions of a [`Lifecycle`]. No lock is held during these calls.
+pub(crate) trait LifecycleListener {
+    /// Returns the lifecycle, so that a response handler can reach it.
+    fn lifecycle(&self) -> &Lifecycle;
+
+    /// The controller has accepted the registration under `epoch`.
+    fn on_registered(&self, cx: &mut Context<'_>, epoch: BrokerEpoch);
+
+    /// The metadata shows this broker as unfenced for the first time. Called once.
+    fn on_started(&self, cx: &mut Context<'_>);
+
+    /// The controlled shutdown has finished or was skipped. Called once.
+    fn on_stopped(&self, cx: &mut Context<'_>);
+}
+
 /// Where the broker stands with its controller. Its lock comes before that of [`replicas::runtime::controllers::Controllers`].
-#[derive(Debug)]
 pub(crate) struct Lifecycle {
-    pub(crate) gate: StartupGate,
-    pub(crate) metadata_log: MetadataFetcher,
+    shared: Arc<Shared>,
+    replicas: Arc<Replicas>,
+    metadata_log: Arc<MetadataFetcher>,
+    pub(crate) calls: Calls<dyn LifecycleListener>,
     run: Run,
-    endpoints: Vec<Endpoint>,
-    directories: Vec<DirectoryId>,
-    previous_epoch: BrokerEpoch,
     heartbeat_interval: Duration,
     session_timeout: Duration,
     /// How long the first registration may take before the process gives up.
@@ -84,21 +93,13 @@ struct State {
 
 impl Lifecycle {
     pub(crate) fn new(
-        config: &BrokerConfig,
-        fresh: IncarnationId,
-        endpoints: Vec<Endpoint>,
-        directories: &[LogDirectory],
+        shared: &Arc<Shared>,
+        replicas: &Arc<Replicas>,
+        metadata_log: &Arc<MetadataFetcher>,
+        calls: &CallNumbers,
+        run: Run,
     ) -> Self {
-        // One directory that was not left in order makes the whole broker's word about its past worthless.
-        let epochs = directories
-            .iter()
-            .map(|directory| match directory.restart() {
-                Restart::Clean { broker_epoch } | Restart::Warm { broker_epoch } => broker_epoch,
-                Restart::New | Restart::Unclean => BrokerEpoch::NONE,
-            });
-        let previous_epoch = epochs.min().unwrap_or(BrokerEpoch::NONE);
-        let written = directories.iter().map(LogDirectory::controller_epoch);
-        let controller_epoch = written.max().unwrap_or(ControllerEpoch::NONE);
+        let config = &shared.config;
         let state = State {
             begun: false,
             asked: false,
@@ -119,12 +120,11 @@ impl Lifecycle {
             stopped: false,
         };
         Self {
-            gate: StartupGate::default(),
-            metadata_log: MetadataFetcher::of(controller_epoch),
-            run: Run::of(fresh, config, &endpoints, directories),
-            endpoints,
-            directories: directories.iter().map(LogDirectory::id).collect(),
-            previous_epoch,
+            shared: Arc::clone(shared),
+            replicas: Arc::clone(replicas),
+            metadata_log: Arc::clone(metadata_log),
+            calls: Calls::new(calls.clone(), Arc::clone(shared)),
+            run,
             heartbeat_interval: config.heartbeat_interval,
             session_timeout: config.session_timeout,
             first_registration_within: config.initial_registration_timeout,
@@ -155,285 +155,279 @@ impl Lifecycle {
     pub(crate) fn incarnation(&self) -> IncarnationId {
         self.run.incarnation
     }
-}
 
-/// Begins the broker's life with its first tick.
-pub(crate) fn begin_once(broker: &Broker, cx: &mut Context<'_>) {
-    let give_up_at = cx.now.instant + broker.lifecycle.first_registration_within;
-    {
-        let mut state = locked(&broker.lifecycle.state);
-        if std::mem::replace(&mut state.begun, true) {
+    /// Begins the broker's life with its first tick.
+    pub(crate) fn begin_once(&self, listener: &dyn LifecycleListener, cx: &mut Context<'_>) {
+        let give_up_at = cx.now.instant + self.first_registration_within;
+        {
+            let mut state = locked(&self.state);
+            if std::mem::replace(&mut state.begun, true) {
+                return;
+            }
+            state.give_up_at = give_up_at;
+        }
+        self.shared
+            .deadlines
+            .enter(give_up_at, Due::Task(Task::Lifecycle), cx.out);
+        self.replicas.enter_regular_tasks(cx);
+        self.advance(listener, cx);
+    }
+
+    /// Sends what is due: a registration, a heartbeat, the next fetch of metadata.
+    pub(crate) fn advance(&self, listener: &dyn LifecycleListener, cx: &mut Context<'_>) {
+        if locked(&self.state).stopped {
             return;
         }
-        state.give_up_at = give_up_at;
-    }
-    broker
-        .shared
-        .deadlines
-        .enter(give_up_at, Due::Task(Task::Lifecycle), cx.out);
-    broker.replicas.enter_regular_tasks(cx);
-    advance(broker, cx);
-}
-
-/// Sends what is due: a registration, a heartbeat, the next fetch of metadata.
-pub(crate) fn advance(broker: &Broker, cx: &mut Context<'_>) {
-    if locked(&broker.lifecycle.state).stopped {
-        return;
-    }
-    if is_forgotten_while_stopping(broker, cx.now) {
-        tracing::warn!(
-            "no controller has answered within broker.session.timeout.ms: stopping without transferring leadership"
-        );
-        return finish_stop(broker, cx);
-    }
-    if let Some(why) = startup_deadline::fatal_timeout(broker, cx.now) {
-        return cx.out.push(Output::Exit(why));
-    }
-    let known = broker.shared.cluster_id().is_some();
-    if known {
-        metadata_log::fetch_if_idle(broker, cx);
-    }
-    let (register, heartbeat) = {
-        let mut state = locked(&broker.lifecycle.state);
-        let is_registered = broker.shared.controllers.broker_epoch().is_some();
-        let register = !is_registered && !state.registering && cx.now.instant >= state.register_at;
-        let is_due = cx.now.instant >= state.heartbeat_at;
-        let heartbeat = is_registered && !state.heartbeat_under_way && is_due;
-        state.registering |= register;
-        state.heartbeat_under_way |= heartbeat;
-        (register, heartbeat)
-    };
-    if register && known {
-        registration::register(broker, cx);
-    } else if register {
-        identity::ask_cluster_id(broker, cx);
-    }
-    if heartbeat {
-        send_heartbeat(broker, cx);
-    }
-}
-
-fn send_heartbeat(broker: &Broker, cx: &mut Context<'_>) {
-    let life = &broker.lifecycle;
-    let offline_log_dirs = broker.replicas.offline.ids();
-    let image = broker.shared.image.load();
-    // Only an active broker can be elected, and the others send heartbeats in quick succession.
-    let (log_ends, has_more_reports) = match image.is_active(broker.shared.id) {
-        true => broker.replicas.log_reports.next_batch(&image),
-        false => (Vec::new(), false),
-    };
-    let unreachable = broker.replicas.leader_probes.unreachable();
-    let metadata_stalled = life.metadata_log.is_stalled();
-    let yields_to_elr =
-        !metadata_stalled && broker.replicas.elr_ages.are_all_recent(cx.now.instant);
-    let request = {
-        let mut state = locked(&life.state);
-        state.heartbeat_again |= has_more_reports;
-        state.directories_named = offline_log_dirs.len();
-        let epoch = broker.shared.controllers.broker_epoch();
-        BrokerHeartbeatRequest {
-            broker_id: broker.shared.id.0,
-            broker_epoch: epoch.unwrap_or(BrokerEpoch::NONE).0,
-            current_metadata_offset: broker.shared.image.load().position().offset.0,
-            want_fence: !state.applied_own_registration || broker.replicas.hung_disks.is_hung(),
-            want_shut_down: state.stopping,
-            offline_log_dirs,
-            log_ends,
-            unreachable_brokers: unreachable.iter().map(|id| id.0).collect(),
-            heartbeat_interval_ms: i32::try_from(life.heartbeat_interval.as_millis())
-                .unwrap_or(i32::MAX),
-            metadata_stalled,
-            yields_to_elr,
-            ..BrokerHeartbeatRequest::default()
+        if self.is_forgotten_while_stopping(cx.now) {
+            tracing::warn!(
+                "no controller has answered within broker.session.timeout.ms: stopping without transferring leadership"
+            );
+            return self.finish_stop(listener, cx);
         }
-    };
-    let to = broker.shared.controllers.short_request();
-    let controller = to.node;
-    broker
-        .calls
-        .ask(cx, to, request, move |broker, cx, answer| {
-            on_heartbeat_answered(broker, cx, controller, answer);
-        });
-}
+        if let Some(why) = self.fatal_timeout(cx.now) {
+            return cx.out.push(Output::Exit(why));
+        }
+        let known = self.shared.cluster_id().is_some();
+        if known {
+            self.metadata_log.fetch_if_idle(cx);
+        }
+        let (register, heartbeat) = {
+            let mut state = locked(&self.state);
+            let is_registered = self.shared.controllers.broker_epoch().is_some();
+            let register =
+                !is_registered && !state.registering && cx.now.instant >= state.register_at;
+            let is_due = cx.now.instant >= state.heartbeat_at;
+            let heartbeat = is_registered && !state.heartbeat_under_way && is_due;
+            state.registering |= register;
+            state.heartbeat_under_way |= heartbeat;
+            (register, heartbeat)
+        };
+        if register && known {
+            self.register(cx);
+        } else if register {
+            self.ask_cluster_id(cx);
+        }
+        if heartbeat {
+            self.send_heartbeat(cx);
+        }
+    }
 
-fn on_heartbeat_answered(
-    broker: &Broker,
-    cx: &mut Context<'_>,
-    controller: BrokerId,
-    answer: Result<BrokerHeartbeatResponse, CallError>,
-) {
-    let error = match &answer {
-        Ok(response) => ErrorCode::from_code(response.error_code),
-        Err(_) => Some(ErrorCode::NetworkException),
-    };
-    let mut next = Duration::ZERO;
-    let mut shut_down = false;
-    let lacks_metadata = broker.lifecycle.metadata_log.is_stalled();
-    {
-        let mut state = locked(&broker.lifecycle.state);
-        state.heartbeat_under_way = false;
-        if let (Some(ErrorCode::None), Ok(response)) = (error, &answer) {
-            state.answered_at = cx.now.instant;
-            broker.shared.controllers.note_active();
-            if !response.is_fenced {
-                let isolation = &broker.replicas.leader_isolation;
-                isolation.note_heartbeat(cx.now.instant);
+    fn send_heartbeat(&self, cx: &mut Context<'_>) {
+        let offline_log_dirs = self.replicas.offline.ids();
+        let image = self.shared.image.load();
+        // Only an active broker can be elected, and the others send heartbeats in quick succession.
+        let (log_ends, has_more_reports) = match image.is_active(self.shared.id) {
+            true => self.replicas.log_reports.next_batch(&image),
+            false => (Vec::new(), false),
+        };
+        let unreachable = self.replicas.leader_probes.unreachable();
+        let metadata_stalled = self.metadata_log.is_stalled();
+        let yields_to_elr =
+            !metadata_stalled && self.replicas.elr_ages.are_all_recent(cx.now.instant);
+        let request = {
+            let mut state = locked(&self.state);
+            state.heartbeat_again |= has_more_reports;
+            state.directories_named = offline_log_dirs.len();
+            let epoch = self.shared.controllers.broker_epoch();
+            BrokerHeartbeatRequest {
+                broker_id: self.shared.id.0,
+                broker_epoch: epoch.unwrap_or(BrokerEpoch::NONE).0,
+                current_metadata_offset: self.shared.image.load().position().offset.0,
+                want_fence: !state.applied_own_registration || self.replicas.hung_disks.is_hung(),
+                want_shut_down: state.stopping,
+                offline_log_dirs,
+                log_ends,
+                unreachable_brokers: unreachable.iter().map(|id| id.0).collect(),
+                heartbeat_interval_ms: i32::try_from(self.heartbeat_interval.as_millis())
+                    .unwrap_or(i32::MAX),
+                metadata_stalled,
+                yields_to_elr,
+                ..BrokerHeartbeatRequest::default()
             }
-            state.obstacles.end();
-            state.directories_reported = state.directories_named;
-            if state.running == response.is_fenced {
-                log_fencing(response.is_fenced, lacks_metadata);
-            }
-            state.running = !response.is_fenced;
-            shut_down = state.stopping && response.should_shut_down;
-            let is_impaired =
-                state.let_in && (lacks_metadata || broker.replicas.hung_disks.is_hung());
-            let waits = (!state.running && !is_impaired) || state.stopping;
-            next = if waits {
-                HEARTBEAT_WHILE_STARTING
-            } else {
-                broker.lifecycle.heartbeat_interval
-            };
-            if std::mem::take(&mut state.heartbeat_again) {
-                next = Duration::ZERO;
+        };
+        let to = self.shared.controllers.short_request();
+        let controller = to.node;
+        self.calls
+            .ask(cx, to, request, move |listener, cx, answer| {
+                listener
+                    .lifecycle()
+                    .on_heartbeat_answered(listener, cx, controller, answer);
+            });
+    }
+
+    fn on_heartbeat_answered(
+        &self,
+        listener: &dyn LifecycleListener,
+        cx: &mut Context<'_>,
+        controller: BrokerId,
+        answer: Result<BrokerHeartbeatResponse, CallError>,
+    ) {
+        let error = match &answer {
+            Ok(response) => ErrorCode::from_code(response.error_code),
+            Err(_) => Some(ErrorCode::NetworkException),
+        };
+        let mut next = Duration::ZERO;
+        let mut shut_down = false;
+        let lacks_metadata = self.metadata_log.is_stalled();
+        {
+            let mut state = locked(&self.state);
+            state.heartbeat_under_way = false;
+            if let (Some(ErrorCode::None), Ok(response)) = (error, &answer) {
+                state.answered_at = cx.now.instant;
+                self.shared.controllers.note_active();
+                if !response.is_fenced {
+                    let isolation = &self.replicas.leader_isolation;
+                    isolation.note_heartbeat(cx.now.instant);
+                }
+                state.obstacles.end();
+                state.directories_reported = state.directories_named;
+                if state.running == response.is_fenced {
+                    log_fencing(response.is_fenced, lacks_metadata);
+                }
+                state.running = !response.is_fenced;
+                shut_down = state.stopping && response.should_shut_down;
+                let is_impaired =
+                    state.let_in && (lacks_metadata || self.replicas.hung_disks.is_hung());
+                let waits = (!state.running && !is_impaired) || state.stopping;
+                next = if waits {
+                    HEARTBEAT_WHILE_STARTING
+                } else {
+                    self.heartbeat_interval
+                };
+                if std::mem::take(&mut state.heartbeat_again) {
+                    next = Duration::ZERO;
+                }
             }
         }
-    }
-    match error {
-        Some(ErrorCode::None) if shut_down => return finish_stop(broker, cx),
-        Some(ErrorCode::None) => {}
-        Some(ErrorCode::StaleBrokerEpoch | ErrorCode::BrokerIdNotRegistered) => {
-            locked(&broker.lifecycle.state).applied_own_registration = false;
-            return registration::retry_registration(broker, cx, broker.shared.controllers.pause());
+        match error {
+            Some(ErrorCode::None) if shut_down => return self.finish_stop(listener, cx),
+            Some(ErrorCode::None) => {}
+            Some(ErrorCode::StaleBrokerEpoch | ErrorCode::BrokerIdNotRegistered) => {
+                locked(&self.state).applied_own_registration = false;
+                return self.retry_registration(cx, self.shared.controllers.pause());
+            }
+            _ => {
+                self.shared.controllers.not_active(controller, None);
+                self.note_obstacle(cx.now, Obstacle::NoController);
+                next = self.shared.controllers.pause();
+            }
         }
-        _ => {
-            broker.shared.controllers.not_active(controller, None);
-            obstacle::note_obstacle(broker, cx.now, Obstacle::NoController);
-            next = broker.shared.controllers.pause();
+        let at = cx.now.instant + next;
+        locked(&self.state).heartbeat_at = at;
+        if next.is_zero() {
+            return self.advance(listener, cx);
         }
+        self.shared
+            .deadlines
+            .enter(at, Due::Task(Task::Lifecycle), cx.out);
     }
-    let at = cx.now.instant + next;
-    locked(&broker.lifecycle.state).heartbeat_at = at;
-    if next.is_zero() {
-        return advance(broker, cx);
-    }
-    broker
-        .shared
-        .deadlines
-        .enter(at, Due::Task(Task::Lifecycle), cx.out);
-}
 
-/// Looks whether the applied metadata contains this registration; when it does for the first time, a heartbeat says so
-/// at once.
-pub(crate) fn note_applied(broker: &Broker, cx: &mut Context<'_>) {
-    let image = broker.shared.image.load();
-    let registered = image.broker(broker.shared.id).map(|known| known.epoch);
-    let (caught_up, let_in) = {
-        let mut state = locked(&broker.lifecycle.state);
-        let epoch = broker.shared.controllers.broker_epoch();
-        let own = epoch.is_some() && registered == epoch;
-        let first = own && !state.applied_own_registration;
-        state.applied_own_registration |= own;
-        let fenced = image
-            .broker(broker.shared.id)
-            .is_some_and(|known| known.fenced);
-        if own && !fenced && !state.running {
-            state.running = true;
-            log_fencing(false, false);
+    /// Looks whether the applied metadata contains this registration; when it does for the first time, a heartbeat says so
+    /// at once.
+    pub(crate) fn note_applied(&self, listener: &dyn LifecycleListener, cx: &mut Context<'_>) {
+        let image = self.shared.image.load();
+        let registered = image.broker(self.shared.id).map(|known| known.epoch);
+        let (caught_up, let_in) = {
+            let mut state = locked(&self.state);
+            let epoch = self.shared.controllers.broker_epoch();
+            let own = epoch.is_some() && registered == epoch;
+            let first = own && !state.applied_own_registration;
+            state.applied_own_registration |= own;
+            let fenced = image
+                .broker(self.shared.id)
+                .is_some_and(|known| known.fenced);
+            if own && !fenced && !state.running {
+                state.running = true;
+                log_fencing(false, false);
+            }
+            if first {
+                state.heartbeat_at = cx.now.instant;
+                state.heartbeat_again = state.heartbeat_under_way;
+            }
+            let serves = own && !fenced;
+            let let_in = serves && !state.let_in;
+            state.let_in |= serves;
+            (first, let_in)
+        };
+        if caught_up {
+            self.replicas.mark_reassigned_logs_stray(cx.now);
+            if let Some(registered) = registered {
+                self.replicas.write_broker_epoch(registered);
+            }
+            self.advance(listener, cx);
         }
-        if first {
+        if let_in {
+            listener.on_started(cx);
+        }
+    }
+
+    fn online_directories(&self) -> Vec<DirectoryId> {
+        let offline = self.replicas.offline.ids();
+        let all = self.run.directories.iter().copied();
+        all.filter(|id| !offline.contains(id)).collect()
+    }
+
+    /// The controller must know something at once.
+    pub(crate) fn heartbeat_now(&self, listener: &dyn LifecycleListener, cx: &mut Context<'_>) {
+        {
+            let mut state = locked(&self.state);
             state.heartbeat_at = cx.now.instant;
             state.heartbeat_again = state.heartbeat_under_way;
         }
-        let serves = own && !fenced;
-        let let_in = serves && !state.let_in;
-        state.let_in |= serves;
-        (first, let_in)
-    };
-    if caught_up {
-        broker.replicas.mark_reassigned_logs_stray(cx.now);
-        if let Some(registered) = registered {
-            broker.replicas.write_broker_epoch(registered);
+        self.advance(listener, cx);
+    }
+
+    /// Asks the controller to take the leaderships away, unless `controlled.shutdown.enable` is off; ends the process when it
+    /// has.
+    pub(crate) fn begin_stop(&self, listener: &dyn LifecycleListener, cx: &mut Context<'_>) {
+        let registered = {
+            let mut state = locked(&self.state);
+            state.stopping = true;
+            state.answered_at = cx.now.instant;
+            state.heartbeat_at = cx.now.instant;
+            state.heartbeat_again = state.heartbeat_under_way;
+            self.shared.controllers.broker_epoch().is_some()
+        };
+        if registered && self.shared.config.controlled_shutdown_enable {
+            let forgotten_at = cx.now.instant + self.session_timeout;
+            self.shared
+                .deadlines
+                .enter(forgotten_at, Due::Task(Task::Lifecycle), cx.out);
+            return self.advance(listener, cx);
         }
-        advance(broker, cx);
+        self.finish_stop(listener, cx);
     }
-    if let_in {
-        startup_gate::admit(broker, cx);
+
+    /// Whether the broker is to stop and no controller has answered for a whole session: whichever there is takes it for gone.
+    /// The last of several that stop together finds no majority of controllers.
+    fn is_forgotten_while_stopping(&self, now: Now) -> bool {
+        let state = locked(&self.state);
+        state.stopping && now.instant.since(state.answered_at) >= self.session_timeout
     }
-}
 
-fn online_directories(broker: &Broker) -> Vec<DirectoryId> {
-    let offline = broker.replicas.offline.ids();
-    let all = broker.lifecycle.directories.iter().copied();
-    all.filter(|id| !offline.contains(id)).collect()
-}
-
-/// The controller must know something at once.
-pub(crate) fn heartbeat_now(broker: &Broker, cx: &mut Context<'_>) {
-    {
-        let mut state = locked(&broker.lifecycle.state);
-        state.heartbeat_at = cx.now.instant;
-        state.heartbeat_again = state.heartbeat_under_way;
+    fn finish_stop(&self, listener: &dyn LifecycleListener, cx: &mut Context<'_>) {
+        let first = {
+            let mut state = locked(&self.state);
+            state.running = false;
+            !std::mem::replace(&mut state.stopped, true)
+        };
+        if first {
+            listener.on_stopped(cx);
+        }
     }
-    advance(broker, cx);
-}
 
-/// Asks the controller to take the leaderships away, unless `controlled.shutdown.enable` is off; ends the process when it
-/// has.
-pub(crate) fn begin_stop(broker: &Broker, cx: &mut Context<'_>) {
-    let registered = {
-        let mut state = locked(&broker.lifecycle.state);
-        state.stopping = true;
-        state.answered_at = cx.now.instant;
-        state.heartbeat_at = cx.now.instant;
-        state.heartbeat_again = state.heartbeat_under_way;
-        broker.shared.controllers.broker_epoch().is_some()
-    };
-    if registered && broker.shared.config.controlled_shutdown_enable {
-        let forgotten_at = cx.now.instant + broker.lifecycle.session_timeout;
-        broker
-            .shared
-            .deadlines
-            .enter(forgotten_at, Due::Task(Task::Lifecycle), cx.out);
-        return advance(broker, cx);
-    }
-    finish_stop(broker, cx);
-}
-
-/// Whether the broker is to stop and no controller has answered for a whole session: whichever there is takes it for gone.
-/// The last of several that stop together finds no majority of controllers.
-fn is_forgotten_while_stopping(broker: &Broker, now: Now) -> bool {
-    let state = locked(&broker.lifecycle.state);
-    state.stopping && now.instant.since(state.answered_at) >= broker.lifecycle.session_timeout
-}
-
-fn finish_stop(broker: &Broker, cx: &mut Context<'_>) {
-    let first = {
-        let mut state = locked(&broker.lifecycle.state);
-        state.running = false;
-        !std::mem::replace(&mut state.stopped, true)
-    };
-    if first {
-        // A metadata update that is in progress may still open logs and start fetches.
-        background::run(broker, cx, |broker, cx| {
-            broker.replicas.fetcher.stop();
-            broker.replicas.close_logs(cx);
-            cx.out.push(Output::Stopped);
-        });
-    }
-}
-
-impl Broker {
-    /// This node's own controller has found out which one is active. This broker sends its requests there at once.
-    pub fn note_active_controller(&self, now: Now, active: Voter, out: &mut Vec<Output>) {
+    /// Directs all further requests to `active`, and sends those that are due.
+    pub(crate) fn note_active_controller(
+        &self,
+        listener: &dyn LifecycleListener,
+        cx: &mut Context<'_>,
+        active: Voter,
+    ) {
         self.shared.controllers.turn_to(active);
-        self.lifecycle
-            .metadata_log
+        self.metadata_log
             .turn_to(self.shared.controllers.active().0);
-        if locked(&self.lifecycle.state).begun {
-            let mut cx = Context::new(now, out);
-            advance(self, &mut cx);
-            self.carry_out(&mut cx);
+        if locked(&self.state).begun {
+            self.advance(listener, cx);
         }
     }
 }

@@ -6,9 +6,10 @@ use metadata::UnsupportedLevels;
 use protocol::ErrorCode;
 use replicas::locked;
 use replicas::runtime::controllers::RETRY;
+use replicas::runtime::shared::Shared;
 use types::{BrokerId, Instant, Now};
 
-use crate::broker::Broker;
+use super::Lifecycle;
 
 /// Controllers that are elected or restarted are not worth a line within this time.
 const ELECTION_TAKES: Duration = Duration::from_secs(3);
@@ -77,55 +78,56 @@ impl Obstacles {
     }
 }
 
-/// The broker met an obstacle. Returns how long it waits before it asks the same controller again.
-pub(crate) fn note_obstacle(broker: &Broker, now: Now, obstacle: Obstacle) -> Duration {
-    let longest = broker.lifecycle.heartbeat_interval;
-    let is_about_features = matches!(
-        obstacle,
-        Obstacle::Rejected {
-            error: ErrorCode::UnsupportedVersion,
-            ..
+impl Lifecycle {
+    /// The broker met an obstacle. Returns how long it waits before it asks the same controller again.
+    pub(crate) fn note_obstacle(&self, now: Now, obstacle: Obstacle) -> Duration {
+        let longest = self.heartbeat_interval;
+        let is_about_features = matches!(
+            obstacle,
+            Obstacle::Rejected {
+                error: ErrorCode::UnsupportedVersion,
+                ..
+            }
+        );
+        // The first metadata says which levels the cluster uses. It arrives after the first attempt.
+        let has_reason = !is_about_features || !self.shared.image.load().features().is_empty();
+        let (is_due, pause) = {
+            let mut state = locked(&self.state);
+            state
+                .obstacles
+                .note(obstacle, has_reason, now.instant, longest)
+        };
+        if is_due {
+            tracing::warn!("{}", describe_obstacle(&self.shared, obstacle));
         }
-    );
-    // The first metadata says which levels the cluster uses. It arrives after the first attempt.
-    let has_reason = !is_about_features || !broker.shared.image.load().features().is_empty();
-    let (is_due, pause) = {
-        let mut state = locked(&broker.lifecycle.state);
-        state
-            .obstacles
-            .note(obstacle, has_reason, now.instant, longest)
-    };
-    if is_due {
-        tracing::warn!("{}", describe_obstacle(broker, obstacle));
+        pause
     }
-    pause
 }
 
 /// The obstacle, and what removes it.
-pub(super) fn describe_obstacle(broker: &Broker, obstacle: Obstacle) -> String {
+pub(super) fn describe_obstacle(shared: &Shared, obstacle: Obstacle) -> String {
     match obstacle {
-        Obstacle::NoController => describe_missing_controller(broker),
+        Obstacle::NoController => describe_missing_controller(shared),
         Obstacle::Rejected { controller, error } => {
-            let why = describe_rejection(broker, error);
+            let why = describe_rejection(shared, error);
             format!(
                 "controller {controller} rejects the registration of broker {} with {}: {why}",
-                broker.shared.id,
+                shared.id,
                 error.name()
             )
         }
     }
 }
 
-fn describe_missing_controller(broker: &Broker) -> String {
-    let asked: Vec<_> = broker
-        .shared
+fn describe_missing_controller(shared: &Shared) -> String {
+    let asked: Vec<_> = shared
         .controllers
         .voters()
         .iter()
         .map(|voter| format!("{} at {}", voter.id, voter.endpoint))
         .collect();
     let asked = asked.join(", ");
-    let needed = match (&broker.shared.config.zookeeper, broker.shared.cluster_id()) {
+    let needed = match (&shared.config.zookeeper, shared.cluster_id()) {
         (Some(_), _) => {
             "Check that ZooKeeper (zookeeper.connect) is running, and that this broker can connect to the controller"
         }
@@ -141,11 +143,11 @@ fn describe_missing_controller(broker: &Broker) -> String {
     format!("no active controller found (tried: {asked}). {needed}")
 }
 
-fn describe_rejection(broker: &Broker, error: ErrorCode) -> String {
+fn describe_rejection(shared: &Shared, error: ErrorCode) -> String {
     match error {
             ErrorCode::DuplicateBrokerRegistration => {
-                let image = broker.shared.image.load();
-                let registered = image.broker(broker.shared.id);
+                let image = shared.image.load();
+                let registered = image.broker(shared.id);
                 let endpoint = registered.and_then(|registered| registered.endpoints.first());
                 let place = endpoint.map_or_else(String::new, |endpoint| {
                     format!(" at {}", settings::format_address(&endpoint.host, endpoint.port))
@@ -153,10 +155,10 @@ fn describe_rejection(broker: &Broker, error: ErrorCode) -> String {
                 format!(
                     "another process is registered with node.id={}{place}. If it was an earlier process of this broker, its session \
                      ends within broker.session.timeout.ms. If it is another broker, give this one another node.id",
-                    broker.shared.id
+                    shared.id
                 )
             }
-            ErrorCode::UnsupportedVersion => describe_unsupported_features(broker),
+            ErrorCode::UnsupportedVersion => describe_unsupported_features(shared),
             ErrorCode::BrokerNotAvailable => {
                 "the controller does not see this broker's ZooKeeper session yet. Check that both have the same zookeeper.connect"
                     .to_owned()
@@ -166,10 +168,10 @@ fn describe_rejection(broker: &Broker, error: ErrorCode) -> String {
 }
 
 /// The finalized levels that this broker does not support, as the applied metadata names them.
-fn describe_unsupported_features(broker: &Broker) -> String {
+fn describe_unsupported_features(shared: &Shared) -> String {
     let supported = metadata::supported_features();
     let supported = supported.map(|(name, range)| (name.into(), range));
-    match UnsupportedLevels::between(&broker.shared.image.load(), &supported.collect()) {
+    match UnsupportedLevels::between(&shared.image.load(), &supported.collect()) {
         Some(levels) => levels.to_string(),
         None => {
             "the cluster uses features that this broker does not support; the log of that controller names them"

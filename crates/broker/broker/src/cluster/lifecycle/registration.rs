@@ -10,7 +10,7 @@ use std::time::Duration;
 use codec::Text;
 use environment::{CallError, Output};
 use metadata::Endpoint;
-use partition_log::LogDirectory;
+use partition_log::{LogDirectory, Restart};
 use protocol::ErrorCode;
 use protocol::messages::broker_registration::{
     BrokerRegistrationRequest, BrokerRegistrationResponse, Feature, Listener,
@@ -20,28 +20,31 @@ use replicas::runtime::calls::LANE_CONTROL;
 use replicas::runtime::context::Context;
 use replicas::runtime::deadlines::{Due, Task};
 use settings::BrokerConfig;
-use types::{BrokerEpoch, BrokerId, IncarnationId, Instant};
+use types::{BrokerEpoch, BrokerId, DirectoryId, IncarnationId, Instant};
 
-use super::{Obstacle, controller_features, obstacle, startup_deadline};
-use crate::background;
-use crate::broker::Broker;
-use crate::cluster::lifecycle;
+use super::obstacle::Obstacle;
+use super::{Lifecycle, LifecycleListener, controller_features};
+use crate::cluster::finds_controllers_by;
 
 /// Who registers.
 #[derive(Debug)]
-pub(super) struct Run {
+pub(crate) struct Run {
     pub(super) incarnation: IncarnationId,
     /// All that its registration says, on one line. The request of a run before may arrive after that of the next: under one
     /// incarnation id both say the same.
     asks: String,
+    endpoints: Vec<Endpoint>,
+    pub(super) directories: Vec<DirectoryId>,
+    /// The broker epoch at the last clean shutdown, or `NONE` after an unclean one.
+    previous_epoch: BrokerEpoch,
 }
 
 impl Run {
     /// The run that every directory knows to have asked for the same in vain; or else a fresh one.
-    pub(super) fn of(
+    pub(crate) fn of(
         fresh: IncarnationId,
         config: &BrokerConfig,
-        endpoints: &[Endpoint],
+        endpoints: Vec<Endpoint>,
         directories: &[LogDirectory],
     ) -> Self {
         let ids: Vec<_> = directories.iter().map(LogDirectory::id).collect();
@@ -64,134 +67,144 @@ impl Run {
             );
         }
         let incarnation = asked.unwrap_or(fresh);
+        // One directory that was not left in order makes the whole broker's word about its past worthless.
+        let epochs = directories
+            .iter()
+            .map(|directory| match directory.restart() {
+                Restart::Clean { broker_epoch } | Restart::Warm { broker_epoch } => broker_epoch,
+                Restart::New | Restart::Unclean => BrokerEpoch::NONE,
+            });
+        let previous_epoch = epochs.min().unwrap_or(BrokerEpoch::NONE);
+
         Self {
             incarnation,
             asks: format!("{incarnation} {says}"),
+            endpoints,
+            directories: ids,
+            previous_epoch,
         }
     }
 }
 
-/// Writes down, once and before it leaves, what is asked for.
-fn note_asked(broker: &Broker) {
-    let life = &broker.lifecycle;
-    if std::mem::replace(&mut locked(&life.state).asked, true) {
-        return;
-    }
-    for directory in broker.replicas.directories.lock().iter().flatten() {
-        if let Err(error) = directory.note_asked(&life.run.asks) {
-            tracing::warn!(
-                %error,
-                "cannot save a registration: if this broker restarts before the controller responds, the restart counts as unclean"
-            );
+impl Lifecycle {
+    /// Writes down, once and before it leaves, what is asked for.
+    fn note_asked(&self) {
+        if std::mem::replace(&mut locked(&self.state).asked, true) {
+            return;
         }
-    }
-}
-
-pub(super) fn register(broker: &Broker, cx: &mut Context<'_>) {
-    note_asked(broker);
-    let life = &broker.lifecycle;
-    let listeners = life.endpoints.iter().map(|endpoint| Listener {
-        name: Text::from(&*endpoint.name),
-        host: Text::from(&*endpoint.host),
-        port: endpoint.port,
-        security_protocol: endpoint.security_protocol.0,
-    });
-    let features = controller_features()
-        .into_iter()
-        .map(|(name, min, max)| Feature {
-            name: Text::from(name),
-            min_supported_version: min,
-            max_supported_version: max,
-        });
-    let request = BrokerRegistrationRequest {
-        broker_id: broker.shared.id.0,
-        cluster_id: Text::from(broker.shared.cluster_id().unwrap_or_default()),
-        incarnation_id: life.run.incarnation,
-        listeners: listeners.collect(),
-        features: features.collect(),
-        rack: life.rack.as_deref().map(Text::from),
-        is_migrating_zk_broker: false,
-        log_dirs: lifecycle::online_directories(broker),
-        previous_broker_epoch: life.previous_epoch.0,
-    };
-    let to = broker
-        .shared
-        .controllers
-        .target(LANE_CONTROL, life.session_timeout);
-    let controller = to.node;
-    broker
-        .calls
-        .ask(cx, to, request, move |broker, cx, answer| {
-            on_registered(broker, cx, controller, answer);
-        });
-}
-
-fn on_registered(
-    broker: &Broker,
-    cx: &mut Context<'_>,
-    controller: BrokerId,
-    answer: Result<BrokerRegistrationResponse, CallError>,
-) {
-    let error = answer
-        .as_ref()
-        .map(|response| ErrorCode::from_code(response.error_code))
-        .map_err(Clone::clone);
-    match (error, answer) {
-        (Ok(Some(ErrorCode::None)), Ok(response)) => {
-            let epoch = BrokerEpoch(response.broker_epoch);
-            {
-                let mut state = locked(&broker.lifecycle.state);
-                state.registering = false;
-                broker.shared.controllers.set_broker_epoch(Some(epoch));
-                state.give_up_at = Instant::NEVER;
-                state.heartbeat_at = cx.now.instant;
-                state.obstacles.end();
+        for directory in self.replicas.directories.lock().iter().flatten() {
+            if let Err(error) = directory.note_asked(&self.run.asks) {
+                tracing::warn!(
+                    %error,
+                    "cannot save a registration: if this broker restarts before the controller responds, the restart counts as unclean"
+                );
             }
-            broker.replicas.fetcher.start_again();
-            tracing::info!(
-                broker_epoch = epoch.0,
-                "registered with controller {controller}"
-            );
-            background::defer(broker, cx, move |broker, cx| {
-                broker.replicas.write_broker_epoch(epoch);
-                lifecycle::note_applied(broker, cx);
-            });
-            lifecycle::advance(broker, cx);
-            // What leaders proposed while the broker had no epoch has waited for one.
-            broker.replicas.send_proposals(cx);
-        }
-        (Ok(Some(ErrorCode::InconsistentClusterId)), _) => {
-            let why = format!(
-                "controller {controller} belongs to another cluster than the log directories, which belong to \
-                     cluster {}: check {} and log.dirs",
-                broker.shared.cluster_id().unwrap_or_default(),
-                startup_deadline::finds_controllers_by(broker)
-            );
-            cx.out.push(Output::Exit(why));
-        }
-        (Ok(Some(error)), _) if error != ErrorCode::NotController => {
-            let obstacle = Obstacle::Rejected { controller, error };
-            let after = obstacle::note_obstacle(broker, cx.now, obstacle);
-            retry_registration(broker, cx, after);
-        }
-        _ => {
-            broker.shared.controllers.not_active(controller, None);
-            obstacle::note_obstacle(broker, cx.now, Obstacle::NoController);
-            retry_registration(broker, cx, broker.shared.controllers.pause());
         }
     }
-}
 
-pub(super) fn retry_registration(broker: &Broker, cx: &mut Context<'_>, after: Duration) {
-    let at = cx.now.instant + after;
-    {
-        let mut state = locked(&broker.lifecycle.state);
-        state.registering = false;
-        broker.shared.controllers.set_broker_epoch(None);
-        state.register_at = at;
+    pub(super) fn register(&self, cx: &mut Context<'_>) {
+        self.note_asked();
+        let listeners = self.run.endpoints.iter().map(|endpoint| Listener {
+            name: Text::from(&*endpoint.name),
+            host: Text::from(&*endpoint.host),
+            port: endpoint.port,
+            security_protocol: endpoint.security_protocol.0,
+        });
+        let features = controller_features()
+            .into_iter()
+            .map(|(name, min, max)| Feature {
+                name: Text::from(name),
+                min_supported_version: min,
+                max_supported_version: max,
+            });
+        let request = BrokerRegistrationRequest {
+            broker_id: self.shared.id.0,
+            cluster_id: Text::from(self.shared.cluster_id().unwrap_or_default()),
+            incarnation_id: self.run.incarnation,
+            listeners: listeners.collect(),
+            features: features.collect(),
+            rack: self.rack.as_deref().map(Text::from),
+            is_migrating_zk_broker: false,
+            log_dirs: self.online_directories(),
+            previous_broker_epoch: self.run.previous_epoch.0,
+        };
+        let to = self
+            .shared
+            .controllers
+            .target(LANE_CONTROL, self.session_timeout);
+        let controller = to.node;
+        self.calls
+            .ask(cx, to, request, move |listener, cx, answer| {
+                listener
+                    .lifecycle()
+                    .on_registered(listener, cx, controller, answer);
+            });
     }
-    broker
-        .shared
-        .deadlines
-        .enter(at, Due::Task(Task::Lifecycle), cx.out);
+
+    fn on_registered(
+        &self,
+        listener: &dyn LifecycleListener,
+        cx: &mut Context<'_>,
+        controller: BrokerId,
+        answer: Result<BrokerRegistrationResponse, CallError>,
+    ) {
+        let error = answer
+            .as_ref()
+            .map(|response| ErrorCode::from_code(response.error_code))
+            .map_err(Clone::clone);
+        match (error, answer) {
+            (Ok(Some(ErrorCode::None)), Ok(response)) => {
+                let epoch = BrokerEpoch(response.broker_epoch);
+                {
+                    let mut state = locked(&self.state);
+                    state.registering = false;
+                    self.shared.controllers.set_broker_epoch(Some(epoch));
+                    state.give_up_at = Instant::NEVER;
+                    state.heartbeat_at = cx.now.instant;
+                    state.obstacles.end();
+                }
+                self.replicas.fetcher.start_again();
+                tracing::info!(
+                    broker_epoch = epoch.0,
+                    "registered with controller {controller}"
+                );
+                listener.on_registered(cx, epoch);
+                self.advance(listener, cx);
+                // What leaders proposed while the broker had no epoch has waited for one.
+                self.replicas.send_proposals(cx);
+            }
+            (Ok(Some(ErrorCode::InconsistentClusterId)), _) => {
+                let why = format!(
+                    "controller {controller} belongs to another cluster than the log directories, which belong to \
+                     cluster {}: check {} and log.dirs",
+                    self.shared.cluster_id().unwrap_or_default(),
+                    finds_controllers_by(&self.shared.config)
+                );
+                cx.out.push(Output::Exit(why));
+            }
+            (Ok(Some(error)), _) if error != ErrorCode::NotController => {
+                let obstacle = Obstacle::Rejected { controller, error };
+                let after = self.note_obstacle(cx.now, obstacle);
+                self.retry_registration(cx, after);
+            }
+            _ => {
+                self.shared.controllers.not_active(controller, None);
+                self.note_obstacle(cx.now, Obstacle::NoController);
+                self.retry_registration(cx, self.shared.controllers.pause());
+            }
+        }
+    }
+
+    pub(super) fn retry_registration(&self, cx: &mut Context<'_>, after: Duration) {
+        let at = cx.now.instant + after;
+        {
+            let mut state = locked(&self.state);
+            state.registering = false;
+            self.shared.controllers.set_broker_epoch(None);
+            state.register_at = at;
+        }
+        self.shared
+            .deadlines
+            .enter(at, Due::Task(Task::Lifecycle), cx.out);
+    }
 }

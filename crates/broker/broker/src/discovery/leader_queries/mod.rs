@@ -17,13 +17,14 @@ use replicas::locked;
 use replicas::runtime::context::Context;
 use replicas::runtime::deadlines::{Due, Task};
 use replicas::runtime::return_address::ReturnAddress;
+use replicas::runtime::shared::Shared;
 use replicas::runtime::sync::Mutex;
 use types::{BrokerId, Instant, Now};
 
+use super::Discovery;
 use super::find_coordinator::{coordinator_response, topic_of};
 use super::metadata::metadata_response;
 use crate::api::request::Request;
-use crate::broker::Broker;
 
 pub(crate) use fenced::FencedLately;
 
@@ -62,21 +63,21 @@ impl WaitingRequest {
     }
 
     /// The answer from the present image.
-    fn reply(&self, broker: &Broker, now: Now) -> Reply {
+    fn reply(&self, discovery: &Discovery, now: Now) -> Reply {
         let (to, from) = (self.to, (&self.requester, &*self.listener));
         match &self.query {
             LeaderQuery::Metadata(body) => {
-                to.reply(&metadata_response(broker, now, to, from, body))
+                to.reply(&metadata_response(discovery, now, to, from, body))
             }
             LeaderQuery::FindCoordinator(body) => {
-                to.reply(&coordinator_response(broker, to, from, body))
+                to.reply(&coordinator_response(&discovery.shared, to, from, body))
             }
         }
     }
 
     /// Answers after the wait.
-    pub(crate) fn answer(&self, broker: &Broker, cx: &mut Context<'_>) {
-        let reply = self.reply(broker, cx.now);
+    pub(crate) fn answer(&self, discovery: &Discovery, cx: &mut Context<'_>) {
+        let reply = self.reply(discovery, cx.now);
         cx.out.push(Output::Reply(self.to.id, reply));
     }
 
@@ -103,15 +104,15 @@ impl WaitingRequest {
     }
 
     /// Whether a client asks for topics of which this broker follows a leader.
-    fn names_followed_leader(&self, broker: &Broker) -> bool {
+    fn names_followed_leader(&self, shared: &Shared) -> bool {
         let LeaderQuery::Metadata(body) = &self.query else {
             return false;
         };
-        let image = broker.shared.image.load();
+        let image = shared.image.load();
         let asked = body.topics.iter().flatten();
         let topics = asked.filter_map(|asked| asked_topic(&image, asked));
         let mut partitions = topics.flat_map(|topic| topic.partitions.values());
-        let own = broker.shared.id;
+        let own = shared.id;
         partitions.any(|partition| partition.leader != own && partition.replicas.contains(&own))
     }
 }
@@ -147,21 +148,21 @@ impl LeaderQueries {
 
 /// Answers a request, unless the answer would name a leader that cannot be reached: then it waits.
 pub(crate) fn answer_or_park(
-    broker: &Broker,
+    discovery: &Discovery,
     cx: &mut Context<'_>,
     request: WaitingRequest,
 ) -> Reply {
-    let names_followed = request.names_followed_leader(broker);
-    let unreachable = &broker.replicas.unreachable;
+    let names_followed = request.names_followed_leader(&discovery.shared);
+    let unreachable = &discovery.replicas.unreachable;
     if !names_followed && !unreachable.has_recent() {
-        return request.reply(broker, cx.now);
+        return request.reply(discovery, cx.now);
     }
-    let mut parked = locked(&broker.waits.leader_queries.parked);
+    let mut parked = locked(&discovery.leader_queries.parked);
     if !names_followed {
         let recent = unreachable.recent(cx.now.instant);
-        if !request.names(&|id| recent.contains(&id), &broker.shared.image.load()) {
+        if !request.names(&|id| recent.contains(&id), &discovery.shared.image.load()) {
             drop(parked);
-            return request.reply(broker, cx.now);
+            return request.reply(discovery, cx.now);
         }
     }
     let until = match names_followed {
@@ -177,32 +178,32 @@ pub(crate) fn answer_or_park(
     drop(parked);
     if names_followed {
         let due = Due::Task(Task::LeaderQueries);
-        broker.shared.deadlines.enter(until, due, cx.out);
+        discovery.shared.deadlines.enter(until, due, cx.out);
     }
     if let Some(earlier) = earlier {
-        earlier.request.answer(broker, cx);
+        earlier.request.answer(discovery, cx);
     }
     // The decision may have come between the look and the wait.
-    answer_ready(broker, cx);
+    answer_ready(discovery, cx);
     Reply::Later
 }
 
 /// Time has passed, or a leader answers again.
-pub(crate) fn review(broker: &Broker, cx: &mut Context<'_>) {
-    broker.replicas.unreachable.review(cx.now.instant);
-    answer_ready(broker, cx);
+pub(crate) fn review(discovery: &Discovery, cx: &mut Context<'_>) {
+    discovery.replicas.unreachable.review(cx.now.instant);
+    answer_ready(discovery, cx);
 }
 
 /// Answers the requests whose answers name no unreachable leader any more.
-pub(crate) fn answer_ready(broker: &Broker, cx: &mut Context<'_>) {
-    let waiting = &broker.waits.leader_queries.parked;
+pub(crate) fn answer_ready(discovery: &Discovery, cx: &mut Context<'_>) {
+    let waiting = &discovery.leader_queries.parked;
     if locked(waiting).is_empty() {
         return;
     }
     let ready = {
-        let image = broker.shared.image.load();
+        let image = discovery.shared.image.load();
         let mut parked = locked(waiting);
-        let recent = broker.replicas.unreachable.recent(cx.now.instant);
+        let recent = discovery.replicas.unreachable.recent(cx.now.instant);
         let is_unreachable = |id| recent.contains(&id);
         let (rest, ready): (Vec<_>, Vec<_>) = std::mem::take(&mut *parked)
             .into_iter()
@@ -211,7 +212,7 @@ pub(crate) fn answer_ready(broker: &Broker, cx: &mut Context<'_>) {
         ready
     };
     for parked in ready {
-        parked.request.answer(broker, cx);
+        parked.request.answer(discovery, cx);
     }
 }
 

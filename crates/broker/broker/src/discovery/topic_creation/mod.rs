@@ -20,10 +20,10 @@ use replicas::runtime::deadlines::{Due, Task};
 use replicas::runtime::sync::Mutex;
 use types::{BrokerId, TopicName};
 
+use super::Discovery;
 use super::leader_queries::{LeaderQuery, WaitingRequest};
-use crate::admin::forwarding;
+use crate::admin::topics::add_own_minimum;
 use crate::api::request::Request;
-use crate::broker::Broker;
 
 /// How long a request waits for its topic before it is answered with what there is.
 const PATIENCE: Duration = Duration::from_secs(2);
@@ -64,7 +64,7 @@ impl TopicCreation {
 
 /// Has the controller make the topics that a request waits for, and answers it when they are there.
 pub(crate) fn create_and_park(
-    broker: &Broker,
+    discovery: &Discovery,
     cx: &mut Context<'_>,
     request: &Request<'_>,
     query: LeaderQuery,
@@ -76,7 +76,7 @@ pub(crate) fn create_and_park(
         waits_for,
     };
     let (number, wanted) = {
-        let mut state = locked(&broker.waits.topic_creation.state);
+        let mut state = locked(&discovery.topic_creation.state);
         let wanted: Vec<TopicName> = parked
             .waits_for
             .iter()
@@ -92,44 +92,44 @@ pub(crate) fn create_and_park(
         state.parked.insert(number, parked);
         (number, wanted)
     };
-    broker
+    discovery
         .shared
         .deadlines
         .enter(cx.now.instant + PATIENCE, Due::Metadata(number), cx.out);
     if wanted.is_empty() {
         // They may have appeared between the look and the wait.
-        return answer_parked(broker, cx);
+        return answer_parked(discovery, cx);
     }
-    ask_for_topics(broker, cx, &wanted);
+    ask_for_topics(discovery, cx, &wanted);
 }
 
-fn ask_for_topics(broker: &Broker, cx: &mut Context<'_>, wanted: &[TopicName]) {
-    let image = broker.shared.image.load();
+fn ask_for_topics(discovery: &Discovery, cx: &mut Context<'_>, wanted: &[TopicName]) {
+    let image = discovery.shared.image.load();
     // Fenced brokers count: the controller assigns replicas to them, and a replication factor that
     // was reduced during an outage would stay reduced.
     let registered = image.brokers().len();
     let mut topics: Vec<_> = wanted
         .iter()
-        .map(|name| wanted::wanted(&broker.shared.config, name.as_str(), registered))
+        .map(|name| wanted::wanted(&discovery.shared.config, name.as_str(), registered))
         .collect();
-    forwarding::add_own_minimum(broker, &mut topics);
+    add_own_minimum(&discovery.shared, &mut topics);
     let timeout_ms = i32::try_from(PATIENCE.as_millis()).unwrap_or(i32::MAX);
     let request = CreateTopicsRequest {
         topics,
         timeout_ms,
         validate_only: false,
     };
-    let to = broker.shared.controllers.target(LANE_FORWARD, PATIENCE);
+    let to = discovery.shared.controllers.target(LANE_FORWARD, PATIENCE);
     let controller = to.node;
-    broker
+    discovery
         .calls
-        .ask(cx, to, request, move |broker, cx, answer| {
-            on_topics_created(broker, cx, controller, answer);
+        .ask(cx, to, request, move |discovery, cx, answer| {
+            on_topics_created(discovery, cx, controller, answer);
         });
 }
 
 fn on_topics_created(
-    broker: &Broker,
+    discovery: &Discovery,
     cx: &mut Context<'_>,
     controller: BrokerId,
     answer: Result<CreateTopicsResponse, CallError>,
@@ -141,16 +141,16 @@ fn on_topics_created(
     });
     let Some(response) = answer else {
         // Nobody knows whether they are made: the controller that is there is asked again, for what is waited for.
-        broker.shared.controllers.not_active(controller, None);
-        locked(&broker.waits.topic_creation.state).under_way.clear();
-        let at = cx.now.instant + broker.shared.controllers.pause();
-        broker
+        discovery.shared.controllers.not_active(controller, None);
+        locked(&discovery.topic_creation.state).under_way.clear();
+        let at = cx.now.instant + discovery.shared.controllers.pause();
+        discovery
             .shared
             .deadlines
             .enter(at, Due::Task(Task::Creation), cx.out);
         return;
     };
-    let mut state = locked(&broker.waits.topic_creation.state);
+    let mut state = locked(&discovery.topic_creation.state);
     for topic in response.topics {
         let name = TopicName::trusted(&topic.name);
         let origin = state.under_way.remove(&name);
@@ -176,14 +176,14 @@ fn on_topics_created(
         }
     }
     drop(state);
-    answer_parked(broker, cx);
+    answer_parked(discovery, cx);
 }
 
 /// Asks again for the topics that are waited for and not under way.
-pub(crate) fn resume(broker: &Broker, cx: &mut Context<'_>) {
-    let image = broker.shared.image.load();
+pub(crate) fn resume(discovery: &Discovery, cx: &mut Context<'_>) {
+    let image = discovery.shared.image.load();
     let wanted: Vec<TopicName> = {
-        let mut state = locked(&broker.waits.topic_creation.state);
+        let mut state = locked(&discovery.topic_creation.state);
         let State {
             parked, under_way, ..
         } = &mut *state;
@@ -201,13 +201,13 @@ pub(crate) fn resume(broker: &Broker, cx: &mut Context<'_>) {
     };
     drop(image);
     if !wanted.is_empty() {
-        ask_for_topics(broker, cx, &wanted);
+        ask_for_topics(discovery, cx, &wanted);
     }
 }
 
 /// Why a topic could not be made when it was last asked for; or that it is being made.
-pub(crate) fn error_of(broker: &Broker, name: &str) -> Option<ErrorCode> {
-    let state = locked(&broker.waits.topic_creation.state);
+pub(crate) fn error_of(discovery: &Discovery, name: &str) -> Option<ErrorCode> {
+    let state = locked(&discovery.topic_creation.state);
     let name = TopicName::trusted(name);
     if state.under_way.contains_key(&name) {
         return Some(ErrorCode::LeaderNotAvailable);
@@ -216,18 +216,18 @@ pub(crate) fn error_of(broker: &Broker, name: &str) -> Option<ErrorCode> {
 }
 
 /// New metadata may contain what is waited for.
-pub(crate) fn apply(broker: &Broker, cx: &mut Context<'_>, delta: &Delta) {
-    if delta.topics.is_empty() || locked(&broker.waits.topic_creation.state).parked.is_empty() {
+pub(crate) fn apply(discovery: &Discovery, cx: &mut Context<'_>, delta: &Delta) {
+    if delta.topics.is_empty() || locked(&discovery.topic_creation.state).parked.is_empty() {
         return;
     }
-    answer_parked(broker, cx);
+    answer_parked(discovery, cx);
 }
 
 /// Answers every parked request whose topics are there, with leaders, or cannot be had.
-fn answer_parked(broker: &Broker, cx: &mut Context<'_>) {
-    let image = broker.shared.image.load();
+fn answer_parked(discovery: &Discovery, cx: &mut Context<'_>) {
+    let image = discovery.shared.image.load();
     let ready: Vec<Parked> = {
-        let mut state = locked(&broker.waits.topic_creation.state);
+        let mut state = locked(&discovery.topic_creation.state);
         let State { parked, failed, .. } = &mut *state;
         let done = |name: &TopicName| failed.contains_key(name) || has_leaders(&image, name);
         let ready: Vec<u64> = parked
@@ -241,17 +241,17 @@ fn answer_parked(broker: &Broker, cx: &mut Context<'_>) {
             .collect()
     };
     for parked in ready {
-        parked.request.answer(broker, cx);
+        parked.request.answer(discovery, cx);
     }
 }
 
 /// The time of a parked request is over.
-pub(crate) fn expire(broker: &Broker, cx: &mut Context<'_>, number: u64) {
-    let parked = locked(&broker.waits.topic_creation.state)
+pub(crate) fn expire(discovery: &Discovery, cx: &mut Context<'_>, number: u64) {
+    let parked = locked(&discovery.topic_creation.state)
         .parked
         .remove(&number);
     if let Some(parked) = parked {
-        parked.request.answer(broker, cx);
+        parked.request.answer(discovery, cx);
     }
 }
 

@@ -1,8 +1,8 @@
 //! An answer keeps the files of its records open until it is sent. With many partitions it could use up all file descriptors.
 
 use codec::{Piece, Records};
-
-use crate::broker::Broker;
+use replicas::Replicas;
+use replicas::runtime::shared::Shared;
 
 /// One answer keeps at most this part of `highwater.open.files.max` open, less the evicted files that other answers keep open.
 const SHARE: u32 = 8;
@@ -16,9 +16,9 @@ pub(super) struct FileBudget {
 }
 
 impl FileBudget {
-    pub(super) fn new(broker: &Broker) -> Self {
-        let share = (broker.shared.config.log.open_files_max / SHARE).max(1);
-        let evicted = u32::try_from(broker.replicas.evicted_files_in_use()).unwrap_or(u32::MAX);
+    pub(super) fn new(shared: &Shared, replicas: &Replicas) -> Self {
+        let share = (shared.config.log.open_files_max / SHARE).max(1);
+        let evicted = u32::try_from(replicas.evicted_files_in_use()).unwrap_or(u32::MAX);
         Self {
             files: share.saturating_sub(evicted),
             copied_bytes: COPIED_BYTES_MAX,

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use environment::ConnectionId;
+use protocol::ErrorCode;
 use replicas::locked;
 use replicas::runtime::sync::Mutex;
 use replicas::waiting::{FetchSession, NotNext};
@@ -22,6 +23,16 @@ pub(crate) enum SessionError {
     InvalidEpoch,
     /// It follows topics by name where the request has ids, or the other way round.
     NamesTopicsOtherwise,
+}
+
+impl SessionError {
+    pub(crate) fn error_code(self) -> ErrorCode {
+        match self {
+            Self::NotFound => ErrorCode::FetchSessionIdNotFound,
+            Self::InvalidEpoch => ErrorCode::InvalidFetchSessionEpoch,
+            Self::NamesTopicsOtherwise => ErrorCode::FetchSessionTopicIdError,
+        }
+    }
 }
 
 impl From<NotNext> for SessionError {

@@ -5,60 +5,62 @@ use std::sync::Arc;
 use codec::Records;
 use metadata::{Image, Topic};
 use protocol::messages::fetch::FetchResponse;
+use replicas::Replicas;
 use replicas::fetcher::throttles::is_in_sync;
 use replicas::waiting::{Consumer, FetchSession, ParkedFetch, SessionKey};
 use types::Instant;
 
-use super::{Found, Look};
-use crate::api::quotas;
+use super::{FetchHandler, Found, Look};
+use crate::api::quotas::{self, ClientQuotas};
 use crate::api::request::Request;
-use crate::broker::Broker;
 
 /// Whose quota a fetch uses, and the most that it may get. Nobody's for a follower, and where nobody has a quota.
 pub(super) fn consumer(
-    broker: &Broker,
+    quotas: &ClientQuotas,
     request: &Request<'_>,
     bytes_max: u64,
 ) -> (Option<Consumer>, u64) {
-    if !request.takes_time.get() || !broker.clients.quotas.limits_fetches() {
+    if !request.takes_time.get() || !quotas.limits_fetches() {
         return (None, bytes_max);
     }
-    let quota = broker.clients.quotas.fetch_bytes_max(request.client());
+    let quota = quotas.fetch_bytes_max(request.client());
     let consumer = (Arc::clone(request.principal()), request.client_id.clone());
     (Some(consumer), quota.unwrap_or(u64::MAX).min(bytes_max))
 }
 
-/// The answer to a consumer that is above its quota: nothing, and for how long it is throttled. As in Kafka, the request that would
-/// begin a session begins none.
-pub(super) fn refusal(
-    broker: &Broker,
-    session: &Arc<FetchSession>,
-    fetch: &ParkedFetch,
-    look: &Look,
-) -> Option<FetchResponse> {
-    let (principal, client_id) = fetch.consumer.as_ref()?;
-    let client = quotas::name(principal, client_id.as_ref());
-    let time = broker.clients.quotas.fetched(client, look.bytes);
-    if time.is_zero() {
-        return None;
+impl FetchHandler {
+    /// The answer to a consumer that is above its quota: nothing, and for how long it is throttled. As in Kafka, the request that would
+    /// begin a session begins none.
+    pub(super) fn throttled_response(
+        &self,
+        session: &Arc<FetchSession>,
+        fetch: &ParkedFetch,
+        look: &Look,
+    ) -> Option<FetchResponse> {
+        let (principal, client_id) = fetch.consumer.as_ref()?;
+        let client = quotas::name(principal, client_id.as_ref());
+        let time = self.quotas.fetched(client, look.bytes);
+        if time.is_zero() {
+            return None;
+        }
+        for found in &look.found {
+            session.keep_dirty(&found.key);
+        }
+        if fetch.full {
+            self.sessions.end(session);
+            self.forget_session(session);
+        }
+        Some(FetchResponse {
+            throttle_time_ms: quotas::milliseconds(time),
+            session_id: if fetch.full { 0 } else { session.id },
+            ..FetchResponse::default()
+        })
     }
-    for found in &look.found {
-        session.keep_dirty(&found.key);
-    }
-    if fetch.full {
-        broker.waits.fetch_sessions.end(session);
-        super::forget_session(broker, session);
-    }
-    Some(FetchResponse {
-        throttle_time_ms: quotas::milliseconds(time),
-        session_id: if fetch.full { 0 } else { session.id },
-        ..FetchResponse::default()
-    })
 }
 
 /// Whether a follower that has to catch up gets no records of a partition now.
 pub(super) fn holds_back(
-    broker: &Broker,
+    replicas: &Replicas,
     image: &Image,
     topic: &Topic,
     key: &SessionKey,
@@ -68,14 +70,14 @@ pub(super) fn holds_back(
     let Some((follower, _)) = fetch.replica else {
         return false;
     };
-    let throttle = &broker.replicas.throttles.leaders;
+    let throttle = &replicas.throttles.leaders;
     throttle.holds_back(topic.id, key.partition, now)
         && !is_in_sync(image, topic.id, key.partition, follower)
 }
 
 /// Notes what a follower gets of a partition.
 pub(super) fn note_replicated(
-    broker: &Broker,
+    replicas: &Replicas,
     topic: &Topic,
     found: &Found,
     fetch: &ParkedFetch,
@@ -83,7 +85,7 @@ pub(super) fn note_replicated(
 ) {
     if fetch.replica.is_some() {
         let bytes = found.data.records.as_ref().map_or(0, Records::len);
-        let throttle = &broker.replicas.throttles.leaders;
+        let throttle = &replicas.throttles.leaders;
         throttle.record(topic.id, found.key.partition, bytes, now);
     }
 }

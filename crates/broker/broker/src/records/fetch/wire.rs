@@ -6,14 +6,13 @@ use protocol::messages::fetch::{
 };
 use replica_core::FollowerFetch;
 use replicas::partitions::{Consumer, ReadRequest, Reader};
+use replicas::runtime::shared::Shared;
 use replicas::waiting::{FetchSession, ParkedFetch, SessionKey, SessionPartition, TopicRef};
 use types::{BrokerEpoch, BrokerId, LeaderEpoch, Offset, PartitionIndex, TopicName};
 
 use super::sessions::SessionError;
 use crate::api::access::{Operation, Resource};
-use crate::api::error_map;
 use crate::api::request::Request;
-use crate::broker::Broker;
 
 /// From here on requests name topics by their ids (KIP-516).
 pub(super) const TOPIC_ID_VERSION: i16 = 13;
@@ -36,12 +35,11 @@ pub(super) fn replica(version: i16, body: &FetchRequest) -> Option<(BrokerId, Br
 /// Returns whether a broker fetches to repair its log. It reads like a consumer, but needs only
 /// `ClusterAction`, like a follower. It does not wait, so the permission cannot be revoked before
 /// the response.
-pub(super) fn is_repair(broker: &Broker, request: &Request<'_>, body: &FetchRequest) -> bool {
+pub(super) fn is_repair(shared: &Shared, request: &Request<'_>, body: &FetchRequest) -> bool {
     let ids = [body.replica_id, body.replica_state.replica_id];
     ids.contains(&BrokerId::DEBUGGING.0)
         && body.max_wait_ms == 0
-        && (request.access(&broker.shared.image.load()))
-            .may(Operation::ClusterAction, Resource::CLUSTER)
+        && (request.access(&shared.image.load())).may(Operation::ClusterAction, Resource::CLUSTER)
 }
 
 /// What is read of one partition, of which `left` bytes fit into the answer. The `first` one may give a batch that does not fit.
@@ -150,7 +148,7 @@ pub(super) fn topic_response(topic: &TopicRef) -> FetchableTopicResponse {
 
 pub(super) fn session_failure(error: SessionError) -> FetchResponse {
     FetchResponse {
-        error_code: error_map::session_error(error).code(),
+        error_code: error.error_code().code(),
         ..FetchResponse::default()
     }
 }

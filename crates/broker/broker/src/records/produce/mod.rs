@@ -20,19 +20,21 @@ use protocol::messages::produce::{
 };
 use records::{Batch, BatchError, Compression};
 use replica_core::{AckOutcome, Acks};
+use replicas::Replicas;
 use replicas::partitions::{AppendFailure, Appended, HostedPartition, NewBatch};
 use replicas::runtime::context::Context;
 use replicas::runtime::deadlines::Due;
-use replicas::runtime::shared::ImageView;
+use replicas::runtime::shared::{ImageView, Shared};
 use replicas::waiting::{PendingProduce, Slot, Waiter};
 use transactional::Verified;
 use types::{Offset, PartitionIndex, TopicId, TopicName, TopicPartition};
 
 use crate::api::access::{Operation, Resource, Topics, own_topic};
+use crate::api::endpoints::client_endpoint;
+use crate::api::error_map;
+use crate::api::quotas::{self, ClientQuotas};
 use crate::api::request::Request;
-use crate::api::{error_map, quotas};
-use crate::broker::Broker;
-use crate::discovery::metadata::client_endpoint;
+use crate::transactions::verification::Verifications;
 
 /// The client that may write into internal topics.
 const ADMIN_CLIENT_ID: &str = "__admin_client";
@@ -51,12 +53,15 @@ struct Producing<'a> {
 }
 
 pub(crate) fn produce(
-    broker: &Broker,
+    shared: &Shared,
+    replicas: &Replicas,
+    quotas: &ClientQuotas,
+    verifications: &Verifications,
     cx: &mut Context<'_>,
     request: &Request<'_>,
     body: ProduceRequest,
 ) -> Reply {
-    let throttled = throttled(broker, cx, request, &body);
+    let throttled = throttled(quotas, cx, request, &body);
     let request = throttled.as_ref().unwrap_or(request);
     let acks = match body.acks {
         0 => Some(Acks::None),
@@ -67,7 +72,7 @@ pub(crate) fn produce(
     let transaction = transactional::find(&body, request.version()).and_then(|found| {
         if let Some(transaction) = &found {
             let id = Resource::transactional_id(transaction.id());
-            request.check(broker, Operation::Write, id)?;
+            request.check(Operation::Write, id)?;
         }
         Ok(found)
     });
@@ -78,30 +83,40 @@ pub(crate) fn produce(
         Err(error) => return request.reply(&refused(&body, error)),
     };
     let Some(acks) = acks else {
-        return request.reply(&refuse_acks(broker, request, &body));
+        return request.reply(&refuse_acks(shared, request, &body));
     };
     match transaction {
-        Some(transaction) => transactional::produce(broker, cx, request, acks, body, transaction),
-        None => append_all(broker, cx, request, acks, &body, &Verified::default()),
+        Some(transaction) => {
+            transactional::produce(verifications, cx, request, acks, body, transaction)
+        }
+        None => append_all(
+            shared,
+            replicas,
+            cx,
+            request,
+            acks,
+            &body,
+            &Verified::default(),
+        ),
     }
 }
 
 /// The same request, of a client that is above its quota. As in Kafka, who wants no answer is not throttled for the time that its
 /// requests take.
 fn throttled<'a>(
-    broker: &Broker,
+    quotas: &ClientQuotas,
     cx: &Context<'_>,
     request: &Request<'a>,
     body: &ProduceRequest,
 ) -> Option<Request<'a>> {
     let (client, now) = (request.client(), cx.now.instant);
-    let by_bytes = broker.clients.quotas.produced(client, request.bytes, now);
+    let by_bytes = quotas.produced(client, request.bytes, now);
     if body.acks == 0 {
         request.takes_time.set(false);
     }
     let by_time = match body.acks {
         0 => Duration::ZERO,
-        _ => broker.clients.quotas.throttle_by_time(client, now),
+        _ => quotas.throttle_by_time(client, now),
     };
     let time = by_bytes.max(by_time);
     (!time.is_zero()).then(|| request.throttled(quotas::milliseconds(time)))
@@ -109,14 +124,15 @@ fn throttled<'a>(
 
 /// Appends the batches of a request, as far as the coordinators of their transactions allow it.
 fn append_all(
-    broker: &Broker,
+    shared: &Shared,
+    replicas: &Replicas,
     cx: &mut Context<'_>,
     request: &Request<'_>,
     acks: Acks,
     body: &ProduceRequest,
     verified: &Verified,
 ) -> Reply {
-    let image = broker.shared.image.load();
+    let image = shared.image.load();
     let pending = Arc::new(PendingProduce::new(
         request.to,
         &request.from.listener,
@@ -139,26 +155,26 @@ fn append_all(
             {
                 let next = topic.partition_data.iter().skip(partition_at);
                 let next = next.map(|data| (*topic_id, PartitionIndex(data.index)));
-                broker.replicas.name_new_logs(next);
+                replicas.name_new_logs(next);
             }
             let slot = Slot {
                 topic: topic_at,
                 partition: partition_at,
             };
             let result = match &known {
-                Ok(found) => produce_partition(broker, cx, &producing, found, data, slot),
+                Ok(found) => produce_partition(shared, replicas, cx, &producing, found, data, slot),
                 Err(error) => (failed(data.index, *error, None), false),
             };
-            count_produced(broker, result.0.error_code);
+            count_produced(shared, result.0.error_code);
             pending.note(slot, result.0, result.1);
         }
     }
-    answer_produce(broker, cx, request, acks, body, &pending)
+    answer_produce(shared, cx, request, acks, body, &pending)
 }
 
 /// Refuses `acks` that do not exist. As in Kafka, partitions that do not exist come first.
-fn refuse_acks(broker: &Broker, request: &Request<'_>, body: &ProduceRequest) -> ProduceResponse {
-    let image = broker.shared.image.load();
+fn refuse_acks(shared: &Shared, request: &Request<'_>, body: &ProduceRequest) -> ProduceResponse {
+    let image = shared.image.load();
     let mut response = refused(body, ErrorCode::InvalidRequiredAcks);
     for (topic, asked) in response.responses.iter_mut().zip(&body.topic_data) {
         let known = find_topic(request.topics(&image), request.version(), asked);
@@ -176,7 +192,8 @@ fn refuse_acks(broker: &Broker, request: &Request<'_>, body: &ProduceRequest) ->
 }
 
 fn produce_partition(
-    broker: &Broker,
+    shared: &Shared,
+    replicas: &Replicas,
     cx: &mut Context<'_>,
     producing: &Producing<'_>,
     topic: &(TopicId, TopicName),
@@ -190,25 +207,25 @@ fn produce_partition(
         let error = ErrorCode::InvalidTopicException;
         return (failed(data.index, error, Some(why)), false);
     }
-    let Some(hosted) = broker.replicas.partitions.get(topic.0, index) else {
+    let Some(hosted) = replicas.partitions.get(topic.0, index) else {
         let (error, why) = match image.partition(topic.0, index) {
             // As in Kafka, a batch that no broker takes is refused by any.
             Some(_) => match single_batch(data, request.version()) {
-                Ok(_) => (broker.replicas.not_hosted(topic.0, index), None),
+                Ok(_) => (replicas.not_hosted(topic.0, index), None),
                 Err((error, why)) => (error, Some(why)),
             },
             None => (ErrorCode::UnknownTopicOrPartition, None),
         };
         return (failed(data.index, error, why), false);
     };
-    let produced = append_produced(broker, cx, producing, &hosted, data, slot);
+    let produced = append_produced(shared, cx, producing, &hosted, data, slot);
     let failed = produced.0.error_code != ErrorCode::None.code();
     hosted.counters().produced(failed);
     produced
 }
 
 fn append_produced(
-    broker: &Broker,
+    shared: &Shared,
     cx: &mut Context<'_>,
     producing: &Producing<'_>,
     hosted: &Arc<HostedPartition>,
@@ -245,11 +262,11 @@ fn append_produced(
         Ok(appended) => {
             let bytes = batch.bytes().len() as u64;
             let records = u64::try_from(batch.header().record_count).unwrap_or(0);
-            broker.shared.counters.bytes_in.add(bytes);
-            broker.shared.counters.messages_in.add(records);
+            shared.counters.bytes_in.add(bytes);
+            shared.counters.messages_in.add(records);
             hosted.counters().bytes_in.add(bytes);
             hosted.counters().messages_in.add(records);
-            appended_response(broker, &hosted.name, data.index, &appended)
+            appended_response(&hosted.name, data.index, &appended)
         }
         Err(failure) => {
             if let AppendFailure::Log(error) = &failure {
@@ -265,15 +282,14 @@ fn append_produced(
 }
 
 /// One more partition of a produce request, which may have failed at once.
-fn count_produced(broker: &Broker, error_code: i16) {
-    broker.shared.counters.produce_requests.one();
+fn count_produced(shared: &Shared, error_code: i16) {
+    shared.counters.produce_requests.one();
     if error_code != ErrorCode::None.code() {
-        broker.shared.counters.failed_produce_requests.one();
+        shared.counters.failed_produce_requests.one();
     }
 }
 
 fn appended_response(
-    _: &Broker,
     name: &TopicPartition,
     index: i32,
     appended: &Appended,
@@ -299,7 +315,7 @@ fn appended_response(
 }
 
 fn answer_produce(
-    broker: &Broker,
+    shared: &Shared,
     cx: &mut Context<'_>,
     request: &Request<'_>,
     acks: Acks,
@@ -317,12 +333,12 @@ fn answer_produce(
         };
     }
     match answer {
-        Some(response) => request.reply(&with_leaders(broker, pending, response)),
+        Some(response) => request.reply(&with_leaders(shared, pending, response)),
         None => {
             let timeout = Duration::from_millis(u64::try_from(body.timeout_ms).unwrap_or(0));
             let due = Due::Produce(Arc::downgrade(pending));
             let at = cx.now.instant + timeout;
-            broker.shared.deadlines.enter(at, due, cx.out);
+            shared.deadlines.enter(at, due, cx.out);
             park(body, pending)
         }
     }
@@ -341,7 +357,7 @@ fn park(body: &ProduceRequest, pending: &PendingProduce) -> Reply {
 
 /// Settles one partition of a produce request that waited.
 pub(crate) fn settle(
-    broker: &Broker,
+    shared: &Shared,
     pending: &Arc<PendingProduce>,
     slot: Slot,
     partition: &HostedPartition,
@@ -350,35 +366,35 @@ pub(crate) fn settle(
 ) {
     let (error, why) = error_map::ack_outcome(&partition.name, outcome);
     if !error.is_none() {
-        broker.shared.counters.failed_produce_requests.one();
+        shared.counters.failed_produce_requests.one();
         partition.counters().failed_produce_requests.one();
     }
     let answer = pending.settle(slot, |result| mark_failed(result, error, why));
     if let Some(response) = answer {
-        let response = with_leaders(broker, pending, response);
+        let response = with_leaders(shared, pending, response);
         pending.to.send(&response, out);
     }
 }
 
 /// Answers a produce request whose time is over.
-pub(crate) fn expire(broker: &Broker, pending: &Weak<PendingProduce>, out: &mut Vec<Output>) {
+pub(crate) fn expire(shared: &Shared, pending: &Weak<PendingProduce>, out: &mut Vec<Output>) {
     let Some(pending) = pending.upgrade() else {
         return;
     };
     let answer = pending.expire(|result| {
             let why = "the in-sync replicas did not replicate the record within the request's timeout; it may still be committed";
-            broker.shared.counters.failed_produce_requests.one();
+            shared.counters.failed_produce_requests.one();
             mark_failed(result, ErrorCode::RequestTimedOut, Some(why.to_owned()));
         });
     if let Some(response) = answer {
-        let response = with_leaders(broker, &pending, response);
+        let response = with_leaders(shared, &pending, response);
         pending.to.send(&response, out);
     }
 }
 
 /// Adds to errors of partitions that another broker leads who that is, and its address on the client's listener (KIP-951).
 fn with_leaders(
-    broker: &Broker,
+    shared: &Shared,
     pending: &PendingProduce,
     mut response: ProduceResponse,
 ) -> ProduceResponse {
@@ -387,7 +403,7 @@ fn with_leaders(
     if version < 10 {
         return response;
     }
-    let image = broker.shared.image.load();
+    let image = shared.image.load();
     let mut named = BTreeSet::new();
     for topic in &mut response.responses {
         let id = if version >= 13 {

@@ -17,10 +17,10 @@ use replicas::waiting::Slot;
 use types::{PartitionIndex, ProducerEpoch, ProducerId, TopicName};
 
 use super::{append_all, find_topic, record_bytes};
+use crate::api::access::{Access, authorizer};
 use crate::api::error_map;
 use crate::api::request::Request;
-use crate::broker::Broker;
-use crate::transactions::verification::{self, ClientSupport, Question, Refused, Turn};
+use crate::transactions::verification::{ClientSupport, Question, Refused, Turn, Verifications};
 
 /// From here on the leader adds the partitions to the transaction.
 const LEADER_ADDS_VERSION: i16 = 12;
@@ -103,7 +103,7 @@ struct Held {
 
 /// Appends the batches of a request as soon as their transaction's coordinator has the partitions.
 pub(super) fn produce(
-    broker: &Broker,
+    verifications: &Verifications,
     cx: &mut Context<'_>,
     request: &Request<'_>,
     acks: Acks,
@@ -120,18 +120,18 @@ pub(super) fn produce(
         body,
         transaction,
     };
-    verification::take_turn(broker, cx, &id, request.to.id, move |broker, cx| {
-        held.verify(broker, cx)
+    verifications.take_turn(cx, &id, request.to.id, move |verifications, cx| {
+        held.verify(verifications, cx)
     })
 }
 
 impl Held {
-    fn verify(self, broker: &Broker, cx: &mut Context<'_>) -> Turn {
+    fn verify(self, verifications: &Verifications, cx: &mut Context<'_>) -> Turn {
         let mut verified = Verified::default();
         let mut asked = BTreeMap::new();
-        self.begin(broker, cx, &mut verified, &mut asked);
+        self.begin(verifications, cx, &mut verified, &mut asked);
         if asked.is_empty() {
-            return Turn::Done(self.append(broker, cx, &verified));
+            return Turn::Done(self.append(verifications, cx, &verified));
         }
         let question = Question {
             transactional_id: self.transaction.id.clone(),
@@ -141,24 +141,24 @@ impl Held {
             support: self.transaction.support,
         };
         let request = self.to.id;
-        verification::ask(broker, cx, question, request, move |broker, cx, refused| {
+        verifications.ask(cx, question, request, move |verifications, cx, refused| {
             note_refused(&mut verified, &asked, &refused, self.transaction.support);
-            self.append(broker, cx, &verified)
+            self.append(verifications, cx, &verified)
         })
     }
 
     /// Notes what needs no question, and the partitions that the coordinator has to be asked about.
     fn begin(
         &self,
-        broker: &Broker,
+        verifications: &Verifications,
         cx: &Context<'_>,
         verified: &mut Verified,
         asked: &mut BTreeMap<(usize, usize), (TopicName, PartitionIndex)>,
     ) {
-        let image = broker.shared.image.load();
-        let topics = broker.access(&self.requester, &image).topics();
+        let image = verifications.shared.image.load();
+        let topics = Access::of(&verifications.shared.config, &self.requester, &image).topics();
         let has_epoch_for_each = self.transaction.support == ClientSupport::LeaderAdds;
-        let is_off = !has_epoch_for_each && !verification::is_enabled(broker, &image);
+        let is_off = !has_epoch_for_each && !verifications.is_enabled(&image);
         for (topic_at, topic) in self.body.topic_data.iter().enumerate() {
             let Ok((topic_id, name)) = find_topic(topics, self.to.version, topic) else {
                 continue;
@@ -169,7 +169,7 @@ impl Held {
                 let Some(header) = header.filter(BatchHeader::has_producer) else {
                     continue;
                 };
-                let Some(hosted) = broker.replicas.partitions.get(topic_id, index) else {
+                let Some(hosted) = verifications.replicas.partitions.get(topic_id, index) else {
                     continue;
                 };
                 let place = (topic_at, partition_at);
@@ -197,7 +197,12 @@ impl Held {
         }
     }
 
-    fn append(&self, broker: &Broker, cx: &mut Context<'_>, verified: &Verified) -> Reply {
+    fn append(
+        &self,
+        verifications: &Verifications,
+        cx: &mut Context<'_>,
+        verified: &Verified,
+    ) -> Reply {
         let request = Request {
             from: &self.from,
             to: self.to,
@@ -205,10 +210,19 @@ impl Held {
             bytes: 0,
             takes_time: Cell::new(false),
             client_id: self.client_id.clone(),
-            authorizer: broker.authorizer(),
+            metadata: &verifications.shared.image,
+            authorizer: authorizer(&verifications.shared.config),
             requester: self.requester.clone(),
         };
-        append_all(broker, cx, &request, self.acks, &self.body, verified)
+        append_all(
+            &verifications.shared,
+            &verifications.replicas,
+            cx,
+            &request,
+            self.acks,
+            &self.body,
+            verified,
+        )
     }
 }
 

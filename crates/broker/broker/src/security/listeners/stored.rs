@@ -1,5 +1,7 @@
 //! Follows the dynamic security settings in the metadata.
 
+use std::sync::Arc;
+
 use codec::Text;
 use environment::CallError;
 use metadata::{Config, ConfigResource, ConfigResourceType, Delta, Image};
@@ -8,12 +10,12 @@ use protocol::messages::incremental_alter_configs::{
     AlterConfigsResource, AlterableConfig, IncrementalAlterConfigsRequest,
 };
 use protocol::{ErrorCode, decode_response, encode_request};
-use replicas::runtime::calls::LANE_FORWARD;
+use replicas::runtime::calls::{CallNumbers, Calls, LANE_FORWARD};
 use replicas::runtime::context::Context;
+use replicas::runtime::shared::Shared;
 use settings::{SecurityValues, is_security_password, security_setting};
 
-use super::password_encoder;
-use crate::broker::Broker;
+use super::{ListenerSecurity, password_encoder};
 
 const ALTER_CONFIGS_VERSION: i16 = 1;
 
@@ -30,90 +32,109 @@ pub(crate) fn security_values(image: &Image, own: Option<&Config>) -> SecurityVa
         .collect()
 }
 
-/// Applies the settings of the first image that contains this process's registration. Earlier images may be outdated.
-pub(crate) fn initialize(broker: &Broker, cx: &mut Context<'_>, image: &Image) {
-    let own = image.config(&ConfigResource::broker(broker.shared.id));
-    let stored = security_values(image, own);
-    if broker.shared.config.zookeeper.is_some() {
-        for (key, value) in &stored {
-            if is_security_password(key) && !password_encoder::is_encrypted(value) {
-                tracing::warn!(
-                    "{key} is stored unencrypted in ZooKeeper: configure password.encoder.secret and set it again for this broker"
-                );
+/// Applies the listener settings in the metadata to a [`ListenerSecurity`].
+pub(crate) struct ListenerSettingsUpdater {
+    shared: Arc<Shared>,
+    security: Arc<ListenerSecurity>,
+    pub(crate) calls: Calls<Self>,
+}
+
+impl ListenerSettingsUpdater {
+    pub(crate) fn new(
+        shared: &Arc<Shared>,
+        security: &Arc<ListenerSecurity>,
+        calls: &CallNumbers,
+    ) -> Self {
+        Self {
+            shared: Arc::clone(shared),
+            security: Arc::clone(security),
+            calls: Calls::new(calls.clone(), Arc::clone(shared)),
+        }
+    }
+
+    /// Applies the settings of the first image that contains this process's registration. Earlier images may be outdated.
+    pub(crate) fn initialize(&self, cx: &mut Context<'_>, image: &Image) {
+        let own = image.config(&ConfigResource::broker(self.shared.id));
+        let stored = security_values(image, own);
+        if self.shared.config.zookeeper.is_some() {
+            for (key, value) in &stored {
+                if is_security_password(key) && !password_encoder::is_encrypted(value) {
+                    tracing::warn!(
+                        "{key} is stored unencrypted in ZooKeeper: configure password.encoder.secret and set it again for this broker"
+                    );
+                }
             }
         }
-    }
-    broker.clients.security.apply(stored, &[]);
-    if let Some(own) = own {
-        reencrypt(broker, cx, own);
-    }
-}
-
-/// Applies the settings of a later image if `delta` sets or deletes any.
-pub(crate) fn update(broker: &Broker, image: &Image, delta: &Delta) {
-    if delta.configs.is_empty() {
-        return;
-    }
-    let own = ConfigResource::broker(broker.shared.id);
-    let changed: Vec<&str> = [&own, &ConfigResource::all_brokers()]
-        .into_iter()
-        .filter_map(|resource| delta.configs.get(resource))
-        .flatten()
-        .map(|key| &**key)
-        .filter(|key| security_setting(key).is_some())
-        .collect();
-    if !changed.is_empty() {
-        let stored = security_values(image, image.config(&own));
-        broker.clients.security.apply(stored, &changed);
-    }
-}
-
-/// Stores the passwords that were encrypted with `password.encoder.old.secret` again, encrypted with the current secret.
-fn reencrypt(broker: &Broker, cx: &mut Context<'_>, own: &Config) {
-    let shared = &broker.shared;
-    let Some(encoder) = shared.config.password_encoder() else {
-        return;
-    };
-    let mut configs = Vec::new();
-    for (key, value) in own.iter().filter(|(key, _)| is_security_password(key)) {
-        match password_encoder::reencode(&encoder, value, &*shared.entropy) {
-            Ok(None) => {}
-            Ok(Some(value)) => configs.push(AlterableConfig {
-                name: (&**key).into(),
-                value: Some(value.into()),
-                ..AlterableConfig::default()
-            }),
-            Err(reason) => return log_reencryption(Err(reason)),
+        self.security.apply(stored, &[]);
+        if let Some(own) = own {
+            self.reencrypt(cx, own);
         }
     }
-    if configs.is_empty() {
-        return;
+
+    /// Applies the settings of a later image if `delta` sets or deletes any.
+    pub(crate) fn update(&self, image: &Image, delta: &Delta) {
+        if delta.configs.is_empty() {
+            return;
+        }
+        let own = ConfigResource::broker(self.shared.id);
+        let changed: Vec<&str> = [&own, &ConfigResource::all_brokers()]
+            .into_iter()
+            .filter_map(|resource| delta.configs.get(resource))
+            .flatten()
+            .map(|key| &**key)
+            .filter(|key| security_setting(key).is_some())
+            .collect();
+        if !changed.is_empty() {
+            let stored = security_values(image, image.config(&own));
+            self.security.apply(stored, &changed);
+        }
     }
-    let request = IncrementalAlterConfigsRequest {
-        resources: vec![AlterConfigsResource {
-            resource_type: ConfigResourceType::BROKER.0,
-            resource_name: shared.id.0.to_string().into(),
-            configs,
-        }],
-        validate_only: false,
-    };
-    let frame = encode_request(ALTER_CONFIGS_VERSION, 0, None, &request);
-    let Some(request_data) = frame.ok().and_then(|frame| frame.into_bytes().ok()) else {
-        return log_reencryption(Err("an encrypted value is too long".to_owned()));
-    };
-    // Without a client's principal and address, the controller authorizes the request as the broker's own.
-    let envelope = EnvelopeRequest {
-        request_data,
-        request_principal: None,
-        ..EnvelopeRequest::default()
-    };
-    let timeout = shared.config.request_timeout;
-    let controller = shared.controllers.target(LANE_FORWARD, timeout);
-    broker
-        .calls
-        .ask(cx, controller, envelope, |_, _, response| {
+
+    /// Stores the passwords that were encrypted with `password.encoder.old.secret` again, encrypted with the current secret.
+    fn reencrypt(&self, cx: &mut Context<'_>, own: &Config) {
+        let shared = &self.shared;
+        let Some(encoder) = shared.config.password_encoder() else {
+            return;
+        };
+        let mut configs = Vec::new();
+        for (key, value) in own.iter().filter(|(key, _)| is_security_password(key)) {
+            match password_encoder::reencode(&encoder, value, &*shared.entropy) {
+                Ok(None) => {}
+                Ok(Some(value)) => configs.push(AlterableConfig {
+                    name: (&**key).into(),
+                    value: Some(value.into()),
+                    ..AlterableConfig::default()
+                }),
+                Err(reason) => return log_reencryption(Err(reason)),
+            }
+        }
+        if configs.is_empty() {
+            return;
+        }
+        let request = IncrementalAlterConfigsRequest {
+            resources: vec![AlterConfigsResource {
+                resource_type: ConfigResourceType::BROKER.0,
+                resource_name: shared.id.0.to_string().into(),
+                configs,
+            }],
+            validate_only: false,
+        };
+        let frame = encode_request(ALTER_CONFIGS_VERSION, 0, None, &request);
+        let Some(request_data) = frame.ok().and_then(|frame| frame.into_bytes().ok()) else {
+            return log_reencryption(Err("an encrypted value is too long".to_owned()));
+        };
+        // Without a client's principal and address, the controller authorizes the request as the broker's own.
+        let envelope = EnvelopeRequest {
+            request_data,
+            request_principal: None,
+            ..EnvelopeRequest::default()
+        };
+        let timeout = shared.config.request_timeout;
+        let controller = shared.controllers.target(LANE_FORWARD, timeout);
+        self.calls.ask(cx, controller, envelope, |_, _, response| {
             log_reencryption(outcome(response));
         });
+    }
 }
 
 fn outcome(response: Result<EnvelopeResponse, CallError>) -> Result<(), String> {

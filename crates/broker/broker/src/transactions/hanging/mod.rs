@@ -22,13 +22,13 @@ use protocol::messages::describe_transactions::{
     DescribeTransactionsRequest, DescribeTransactionsResponse,
 };
 use protocol::messages::list_transactions::{ListTransactionsRequest, ListTransactionsResponse};
-use replicas::locked;
 use replicas::partitions::{HostedPartition, OpenTransaction};
-use replicas::runtime::calls::LANE_TRANSACTIONS;
+use replicas::runtime::calls::{CallNumbers, Calls, LANE_TRANSACTIONS};
 use replicas::runtime::context::Context;
 use replicas::runtime::deadlines::{Due, Task};
-use replicas::runtime::shared::ImageView;
+use replicas::runtime::shared::{ImageView, Shared};
 use replicas::runtime::sync::Mutex;
+use replicas::{Replicas, locked};
 use types::{
     BrokerId, Instant, LeaderEpoch, Offset, PartitionIndex, ProducerId, Timestamp, TopicId,
 };
@@ -36,8 +36,8 @@ use types::{
 use self::unfiltered::UNFILTERED;
 use self::verdict::{Description, Evidence, Verdict};
 use crate::api::access::Topics;
-use crate::broker::Broker;
 use crate::coordinator::{Leadership, partition_of};
+use crate::groups::GroupCoordinator;
 
 /// How often open transactions are looked at.
 const LOOK_EVERY: Duration = Duration::from_secs(10);
@@ -58,9 +58,15 @@ struct Place {
 /// Who coordinates each partition of the topic of transactions.
 type Coordinators = BTreeMap<PartitionIndex, (BrokerId, LeaderEpoch)>;
 
-/// What was found so far. A leaf lock.
-#[derive(Default)]
-pub(crate) struct HangingTransactions(Mutex<State>);
+/// Finds and ends hanging transactions in the partitions that this broker leads.
+pub(crate) struct HangingTransactions {
+    shared: Arc<Shared>,
+    replicas: Arc<Replicas>,
+    group_coordinator: Arc<GroupCoordinator>,
+    pub(crate) calls: Calls<Self>,
+    /// A leaf lock.
+    state: Mutex<State>,
+}
 
 #[derive(Default)]
 struct State {
@@ -77,8 +83,8 @@ struct State {
 
 impl State {
     /// Logs once that an earlier release has come back too early.
-    fn log_release_without(&mut self, broker: &Broker, is_any_open: bool) {
-        let without = broker.shared.image.load().transaction_version().err();
+    fn log_release_without(&mut self, shared: &Shared, is_any_open: bool) {
+        let without = shared.image.load().transaction_version().err();
         let without = without.filter(|_| is_any_open);
         if let Some(without) = without
             && self.logged_without != Some(without)
@@ -90,13 +96,6 @@ impl State {
             );
         }
         self.logged_without = without;
-    }
-}
-
-impl HangingTransactions {
-    /// Partitions that were led here at the last look, and whose oldest transaction was late.
-    pub(crate) fn late_partitions(&self) -> usize {
-        locked(&self.0).late_partitions
     }
 }
 
@@ -123,20 +122,20 @@ impl Query {
     /// Sends a request to the coordinator. If it fails, the lookup never completes.
     fn send<R: Request + Debug + Send + Sync + 'static>(
         self,
-        broker: &Broker,
+        hanging_transactions: &HangingTransactions,
         cx: &mut Context<'_>,
         request: R,
-        on_response: impl FnOnce(&Broker, &mut Context<'_>, R::Response) + Send + 'static,
+        on_response: impl FnOnce(&HangingTransactions, &mut Context<'_>, R::Response) + Send + 'static,
     ) {
-        let (shared, timeout) = (&broker.shared, LOOK_EVERY / 2);
+        let (shared, timeout) = (&hanging_transactions.shared, LOOK_EVERY / 2);
         let image = shared.image.load();
         let target = shared.broker_target(&image, self.coordinator, LANE_TRANSACTIONS, timeout);
         let Some(target) = target else { return };
-        broker
+        hanging_transactions
             .calls
-            .ask(cx, target, request, move |broker, cx, response| {
+            .ask(cx, target, request, move |this, cx, response| {
                 if let Ok(response) = response {
-                    on_response(broker, cx, response);
+                    on_response(this, cx, response);
                 }
             });
     }
@@ -148,68 +147,226 @@ impl Query {
     }
 }
 
-/// Looks at all open transactions, and asks about those that are open for long.
-pub(crate) fn look(broker: &Broker, cx: &mut Context<'_>) {
-    let due = Due::Task(Task::Transactions);
-    let at = cx.now.instant + LOOK_EVERY;
-    broker.shared.deadlines.enter(at, due, cx.out);
-    let (open, late_partitions) = open_here(broker, cx.now.wall);
-    let mut state = locked(&broker.clients.hanging_transactions.0);
-    state.late_partitions = late_partitions;
-    state.log_release_without(broker, !open.is_empty());
-    let mut known = std::mem::take(&mut state.open);
-    let mut since = |place: &Place| known.remove(place).unwrap_or(cx.now.instant);
-    state.open = open.keys().map(|place| (*place, since(place))).collect();
-    state.denied.retain(|place, _| open.contains_key(place));
-    let is_suspect = |place: &Place| {
-        let since = state.open.get(place).copied();
-        since.is_some_and(|since| cx.now.instant.since(since) >= OPEN_FOR)
-    };
-    let suspects: Vec<_> = open.into_iter().filter(|it| is_suspect(&it.0)).collect();
-    if suspects.is_empty() {
-        state.lookup = None;
-        return;
+impl HangingTransactions {
+    pub(crate) fn new(
+        shared: &Arc<Shared>,
+        replicas: &Arc<Replicas>,
+        group_coordinator: &Arc<GroupCoordinator>,
+        calls: &CallNumbers,
+    ) -> Self {
+        Self {
+            shared: Arc::clone(shared),
+            replicas: Arc::clone(replicas),
+            group_coordinator: Arc::clone(group_coordinator),
+            calls: Calls::new(calls.clone(), Arc::clone(shared)),
+            state: Mutex::default(),
+        }
     }
-    let Some(coordinators) = coordinators(broker) else {
-        return;
-    };
-    let waiting: BTreeSet<_> = coordinators.values().map(|(leader, _)| *leader).collect();
-    let producers: BTreeSet<_> = suspects.iter().map(|it| it.0.producer_id.0).collect();
-    let started = cx.now.instant;
-    state.lookup = Some(Lookup {
-        started,
-        suspects,
-        coordinators,
-        waiting: waiting.clone(),
-        evidence: Evidence::default(),
-    });
-    drop(state);
-    if waiting.is_empty() {
-        return judge(broker, cx);
+
+    /// Partitions that were led here at the last look, and whose oldest transaction was late.
+    pub(crate) fn late_partitions(&self) -> usize {
+        locked(&self.state).late_partitions
     }
-    for coordinator in waiting {
-        // Kafka would match nothing if the only state filter were one that it does not know.
-        let states = transaction_core::State::names().chain([UNFILTERED]);
-        let request = ListTransactionsRequest {
-            state_filters: states.map(Text::from).collect(),
-            producer_id_filters: producers.iter().copied().collect(),
-            ..ListTransactionsRequest::default()
+
+    /// Looks at all open transactions, and asks about those that are open for long.
+    pub(crate) fn look(&self, cx: &mut Context<'_>) {
+        let due = Due::Task(Task::Transactions);
+        let at = cx.now.instant + LOOK_EVERY;
+        self.shared.deadlines.enter(at, due, cx.out);
+        let (open, late_partitions) = open_here(&self.shared, &self.replicas, cx.now.wall);
+        let mut state = locked(&self.state);
+        state.late_partitions = late_partitions;
+        state.log_release_without(&self.shared, !open.is_empty());
+        let mut known = std::mem::take(&mut state.open);
+        let mut since = |place: &Place| known.remove(place).unwrap_or(cx.now.instant);
+        state.open = open.keys().map(|place| (*place, since(place))).collect();
+        state.denied.retain(|place, _| open.contains_key(place));
+        let is_suspect = |place: &Place| {
+            let since = state.open.get(place).copied();
+            since.is_some_and(|since| cx.now.instant.since(since) >= OPEN_FOR)
         };
-        let query = Query {
+        let suspects: Vec<_> = open.into_iter().filter(|it| is_suspect(&it.0)).collect();
+        if suspects.is_empty() {
+            state.lookup = None;
+            return;
+        }
+        let Some(coordinators) = coordinators(&self.shared) else {
+            return;
+        };
+        let waiting: BTreeSet<_> = coordinators.values().map(|(leader, _)| *leader).collect();
+        let producers: BTreeSet<_> = suspects.iter().map(|it| it.0.producer_id.0).collect();
+        let started = cx.now.instant;
+        state.lookup = Some(Lookup {
             started,
-            coordinator,
-        };
-        query.send(broker, cx, request, move |broker, cx, response| {
-            on_listed(broker, cx, query, &response);
+            suspects,
+            coordinators,
+            waiting: waiting.clone(),
+            evidence: Evidence::default(),
         });
+        drop(state);
+        if waiting.is_empty() {
+            return self.judge(cx);
+        }
+        for coordinator in waiting {
+            // Kafka would match nothing if the only state filter were one that it does not know.
+            let states = transaction_core::State::names().chain([UNFILTERED]);
+            let request = ListTransactionsRequest {
+                state_filters: states.map(Text::from).collect(),
+                producer_id_filters: producers.iter().copied().collect(),
+                ..ListTransactionsRequest::default()
+            };
+            let query = Query {
+                started,
+                coordinator,
+            };
+            query.send(self, cx, request, move |this, cx, response| {
+                this.on_listed(cx, query, &response);
+            });
+        }
+    }
+
+    fn on_listed(&self, cx: &mut Context<'_>, query: Query, listed: &ListTransactionsResponse) {
+        if listed.error_code != 0 {
+            return;
+        }
+        let mut state = locked(&self.state);
+        let Some(lookup) = query.lookup(&mut state) else {
+            return;
+        };
+        let coordinators = lookup.coordinators.iter();
+        let led: BTreeMap<_, _> = coordinators
+            .filter(|(_, (leader, _))| *leader == query.coordinator)
+            .map(|(&partition, &(_, epoch))| (partition, Leadership { partition, epoch }))
+            .collect();
+        let is_covered = |it: &Leadership| {
+            listed
+                .unknown_state_filters
+                .contains(&unfiltered::coverage(*it))
+        };
+        lookup.evidence.may_omit_ids |= !led.values().all(is_covered);
+        // A broker may still list ids from a partition that it no longer leads.
+        let partition_count = lookup.coordinators.len();
+        let mut transactional_ids: Vec<Text> = listed
+            .transaction_states
+            .iter()
+            .map(|state| state.transactional_id.detached())
+            .filter(|id| led.contains_key(&partition_of(id, partition_count)))
+            .collect();
+        drop(state);
+        if transactional_ids.is_empty() {
+            return self.complete_query(cx, query, Vec::new());
+        }
+        let ids = transactional_ids.clone();
+        transactional_ids.push(Text::from(UNFILTERED));
+        let request = DescribeTransactionsRequest { transactional_ids };
+        query.send(self, cx, request, move |this, cx, response| {
+            if let Some(descriptions) = descriptions(&ids, &response) {
+                this.complete_query(cx, query, descriptions);
+            }
+        });
+    }
+
+    /// Records one coordinator's descriptions, and evaluates the lookup if they were the last.
+    fn complete_query(&self, cx: &mut Context<'_>, query: Query, descriptions: Vec<Description>) {
+        let is_last = {
+            let mut state = locked(&self.state);
+            let Some(lookup) = query.lookup(&mut state) else {
+                return;
+            };
+            lookup.evidence.descriptions.extend(descriptions);
+            lookup.waiting.remove(&query.coordinator) && lookup.waiting.is_empty()
+        };
+        if is_last {
+            self.judge(cx);
+        }
+    }
+
+    /// Evaluates a completed lookup and ends the transactions that it confirms as hanging.
+    fn judge(&self, cx: &mut Context<'_>) {
+        let current = coordinators(&self.shared);
+        let image = self.shared.image.load();
+        let mut state = locked(&self.state);
+        let Some(lookup) = state.lookup.take_if(|lookup| lookup.waiting.is_empty()) else {
+            return;
+        };
+        if current.as_ref() != Some(&lookup.coordinators) {
+            return;
+        }
+        let mut hanging = Vec::new();
+        for (place, transaction) in lookup.suspects {
+            let Some(topic) = image.topics().by_id(place.topic) else {
+                continue;
+            };
+            let partition = (topic.name.as_str(), place.partition);
+            let epoch = transaction.producer_epoch;
+            let verdict = lookup.evidence.verdict(partition, place.producer_id, epoch);
+            let Verdict::Hanging { committed } = verdict else {
+                state.denied.remove(&place);
+                continue;
+            };
+            let before = state.denied.insert(place, lookup.coordinators.clone());
+            if before.as_ref() == Some(&lookup.coordinators) {
+                hanging.push((place, transaction, committed));
+            }
+        }
+        drop((state, image));
+        for (place, transaction, committed) in hanging {
+            if let Some(hosted) = self.replicas.partitions.get(place.topic, place.partition) {
+                self.end(cx, &hosted, &transaction, committed);
+            }
+        }
+    }
+
+    /// Writes the marker, unless the transaction has changed since the lookup began.
+    fn end(
+        &self,
+        cx: &mut Context<'_>,
+        hosted: &Arc<HostedPartition>,
+        transaction: &OpenTransaction,
+        committed: bool,
+    ) {
+        let mut ended = false;
+        if hosted.name.topic.as_str() == CONSUMER_OFFSETS {
+            let end = TransactionEnd {
+                producer: Producer {
+                    id: transaction.producer_id,
+                    epoch: transaction.producer_epoch,
+                },
+                new_epoch: false,
+                coordinator_epoch: transaction.coordinator_epoch,
+                committed,
+            };
+            let groups = &self.group_coordinator;
+            // The group coordinator is the only writer, so its lock makes the check and the marker atomic.
+            groups.act_on(cx, hosted.name.partition, |_, step| {
+                ended = hosted.open_transactions_led().contains(transaction);
+                if ended {
+                    step.end_transaction(end);
+                }
+            });
+        } else {
+            let image = self.shared.image.load();
+            let view = ImageView(&image);
+            ended = hosted.end_hanging(cx.now, transaction, committed, &view, &mut cx.effects);
+        }
+        if ended {
+            tracing::warn!(
+                partition = %hosted.name, producer_id = %transaction.producer_id, first_offset = %transaction.first_offset, committed,
+                "ended a transaction that no coordinator knows to be open: an unclean election may have cost its end"
+            );
+        }
     }
 }
 
 /// The transactions that are open in partitions that are led here, and in how many of these the oldest one is late.
-fn open_here(broker: &Broker, now: Timestamp) -> (BTreeMap<Place, OpenTransaction>, usize) {
+fn open_here(
+    shared: &Shared,
+    replicas: &Replicas,
+    now: Timestamp,
+) -> (BTreeMap<Place, OpenTransaction>, usize) {
     let (mut open, mut late) = (BTreeMap::new(), 0);
-    let timeout_ms = i64::from(broker.shared.config.transactions.timeout_ms_max);
-    for hosted in broker.replicas.partitions.all() {
+    let timeout_ms = i64::from(shared.config.transactions.timeout_ms_max);
+    for hosted in replicas.partitions.all() {
         let transactions = hosted.open_transactions_led();
         let oldest = transactions.iter().min_by_key(|it| it.first_offset);
         late += usize::from(oldest.is_some_and(|it| is_late(it.last_timestamp, now, timeout_ms)));
@@ -233,8 +390,8 @@ fn is_late(last_written: Timestamp, now: Timestamp, timeout_ms: i64) -> bool {
 }
 
 /// None while one of them is missing. Where there never was a transaction here, nobody coordinates any.
-fn coordinators(broker: &Broker) -> Option<Coordinators> {
-    let image = broker.shared.image.load();
+fn coordinators(shared: &Shared) -> Option<Coordinators> {
+    let image = shared.image.load();
     let Some(topic) = Topics::new(&image).internal(TRANSACTION_STATE) else {
         return Some(Coordinators::new());
     };
@@ -245,52 +402,6 @@ fn coordinators(broker: &Broker) -> Option<Coordinators> {
             is_led.then_some((*index, (known.leader, known.leader_epoch)))
         })
         .collect()
-}
-
-fn on_listed(
-    broker: &Broker,
-    cx: &mut Context<'_>,
-    query: Query,
-    listed: &ListTransactionsResponse,
-) {
-    if listed.error_code != 0 {
-        return;
-    }
-    let mut state = locked(&broker.clients.hanging_transactions.0);
-    let Some(lookup) = query.lookup(&mut state) else {
-        return;
-    };
-    let coordinators = lookup.coordinators.iter();
-    let led: BTreeMap<_, _> = coordinators
-        .filter(|(_, (leader, _))| *leader == query.coordinator)
-        .map(|(&partition, &(_, epoch))| (partition, Leadership { partition, epoch }))
-        .collect();
-    let is_covered = |it: &Leadership| {
-        listed
-            .unknown_state_filters
-            .contains(&unfiltered::coverage(*it))
-    };
-    lookup.evidence.may_omit_ids |= !led.values().all(is_covered);
-    // A broker may still list ids from a partition that it no longer leads.
-    let partition_count = lookup.coordinators.len();
-    let mut transactional_ids: Vec<Text> = listed
-        .transaction_states
-        .iter()
-        .map(|state| state.transactional_id.detached())
-        .filter(|id| led.contains_key(&partition_of(id, partition_count)))
-        .collect();
-    drop(state);
-    if transactional_ids.is_empty() {
-        return complete_query(broker, cx, query, Vec::new());
-    }
-    let ids = transactional_ids.clone();
-    transactional_ids.push(Text::from(UNFILTERED));
-    let request = DescribeTransactionsRequest { transactional_ids };
-    query.send(broker, cx, request, move |broker, cx, response| {
-        if let Some(descriptions) = descriptions(&ids, &response) {
-            complete_query(broker, cx, query, descriptions);
-        }
-    });
 }
 
 /// Returns a description of each id, or `None` if one is missing or has an error.
@@ -308,100 +419,4 @@ fn descriptions(ids: &[Text], response: &DescribeTransactionsResponse) -> Option
         })
     };
     ids.iter().map(describe).collect()
-}
-
-/// Records one coordinator's descriptions, and evaluates the lookup if they were the last.
-fn complete_query(
-    broker: &Broker,
-    cx: &mut Context<'_>,
-    query: Query,
-    descriptions: Vec<Description>,
-) {
-    let is_last = {
-        let mut state = locked(&broker.clients.hanging_transactions.0);
-        let Some(lookup) = query.lookup(&mut state) else {
-            return;
-        };
-        lookup.evidence.descriptions.extend(descriptions);
-        lookup.waiting.remove(&query.coordinator) && lookup.waiting.is_empty()
-    };
-    if is_last {
-        judge(broker, cx);
-    }
-}
-
-/// Evaluates a completed lookup and ends the transactions that it confirms as hanging.
-fn judge(broker: &Broker, cx: &mut Context<'_>) {
-    let current = coordinators(broker);
-    let image = broker.shared.image.load();
-    let mut state = locked(&broker.clients.hanging_transactions.0);
-    let Some(lookup) = state.lookup.take_if(|lookup| lookup.waiting.is_empty()) else {
-        return;
-    };
-    if current.as_ref() != Some(&lookup.coordinators) {
-        return;
-    }
-    let mut hanging = Vec::new();
-    for (place, transaction) in lookup.suspects {
-        let Some(topic) = image.topics().by_id(place.topic) else {
-            continue;
-        };
-        let partition = (topic.name.as_str(), place.partition);
-        let epoch = transaction.producer_epoch;
-        let verdict = lookup.evidence.verdict(partition, place.producer_id, epoch);
-        let Verdict::Hanging { committed } = verdict else {
-            state.denied.remove(&place);
-            continue;
-        };
-        let before = state.denied.insert(place, lookup.coordinators.clone());
-        if before.as_ref() == Some(&lookup.coordinators) {
-            hanging.push((place, transaction, committed));
-        }
-    }
-    drop((state, image));
-    for (place, transaction, committed) in hanging {
-        if let Some(hosted) = broker.replicas.partitions.get(place.topic, place.partition) {
-            end(broker, cx, &hosted, &transaction, committed);
-        }
-    }
-}
-
-/// Writes the marker, unless the transaction has changed since the lookup began.
-fn end(
-    broker: &Broker,
-    cx: &mut Context<'_>,
-    hosted: &Arc<HostedPartition>,
-    transaction: &OpenTransaction,
-    committed: bool,
-) {
-    let mut ended = false;
-    if hosted.name.topic.as_str() == CONSUMER_OFFSETS {
-        let end = TransactionEnd {
-            producer: Producer {
-                id: transaction.producer_id,
-                epoch: transaction.producer_epoch,
-            },
-            new_epoch: false,
-            coordinator_epoch: transaction.coordinator_epoch,
-            committed,
-        };
-        let groups = &broker.coordinators.groups;
-        // The group coordinator is the only writer, so its lock makes the check and the marker atomic.
-        groups.act_on(cx, hosted.name.partition, |_, step| {
-            ended = hosted.open_transactions_led().contains(transaction);
-            if ended {
-                step.end_transaction(end);
-            }
-        });
-    } else {
-        let image = broker.shared.image.load();
-        let view = ImageView(&image);
-        ended = hosted.end_hanging(cx.now, transaction, committed, &view, &mut cx.effects);
-    }
-    if ended {
-        tracing::warn!(
-            partition = %hosted.name, producer_id = %transaction.producer_id, first_offset = %transaction.first_offset, committed,
-            "ended a transaction that no coordinator knows to be open: an unclean election may have cost its end"
-        );
-    }
 }

@@ -1,0 +1,122 @@
+//! Applies settings from this broker's properties file to CreateTopics and DeleteTopics requests
+//! before they are forwarded. A dedicated controller may not have these settings.
+
+use bytes::Bytes;
+use codec::Text;
+use environment::Reply;
+use metadata::ConfigResource;
+use protocol::messages::create_topics::CreateTopicsRequest;
+use protocol::messages::create_topics::request::{CreatableTopic, CreatableTopicConfig};
+use protocol::messages::delete_topics::response::DeletableTopicResult;
+use protocol::messages::delete_topics::{DeleteTopicsRequest, DeleteTopicsResponse};
+use protocol::{ErrorCode, decode_request, decode_request_header, encode_request};
+use replicas::runtime::shared::Shared;
+use types::Uuid;
+
+use crate::api::request::Request;
+
+const MIN_IN_SYNC_REPLICAS: &str = "min.insync.replicas";
+
+/// A request for new topics, which get `min.insync.replicas` of this broker's file unless they have their own.
+pub(crate) fn add_own_minimum_to_request(
+    shared: &Shared,
+    _: &Request<'_>,
+    frame: Bytes,
+) -> Result<Bytes, Reply> {
+    let changed = || {
+        own_minimum(shared)?;
+        let (header, reader) = decode_request_header(frame.clone()).ok()?;
+        let mut body = decode_request::<CreateTopicsRequest>(&header, reader).ok()?;
+        add_own_minimum(shared, &mut body.topics);
+        let client = header.client_id.as_ref().map(Text::as_str);
+        let (version, correlation) = (header.api_version, header.correlation_id);
+        let encoded = encode_request(version, correlation, client, &body).ok()?;
+        encoded.into_bytes().ok()
+    };
+    Ok(changed().unwrap_or(frame))
+}
+
+/// Adds `min.insync.replicas` of this broker's file to topics that do not name it.
+pub(crate) fn add_own_minimum(shared: &Shared, topics: &mut [CreatableTopic]) {
+    let Some(minimum) = own_minimum(shared) else {
+        return;
+    };
+    for topic in topics {
+        let mut configs = topic.configs.iter();
+        if !configs.any(|config| config.name.as_str() == MIN_IN_SYNC_REPLICAS) {
+            topic.configs.push(CreatableTopicConfig {
+                name: MIN_IN_SYNC_REPLICAS.into(),
+                value: Some(minimum.into()),
+            });
+        }
+    }
+}
+
+/// `min.insync.replicas` of this broker's file, where the controllers are other nodes, whose files may not have it, and
+/// nobody has set another value for all brokers. Leader and controller need the same value, so it becomes the topic's own.
+fn own_minimum(shared: &Shared) -> Option<&str> {
+    let minimum = shared.config.set_value(MIN_IN_SYNC_REPLICAS)?;
+    if shared.config.roles.controller || shared.config.zookeeper.is_some() {
+        return None;
+    }
+    let image = shared.image.load();
+    let all_brokers = image.config(&ConfigResource::all_brokers());
+    let at_run_time = all_brokers.and_then(|config| config.get(MIN_IN_SYNC_REPLICAS));
+    // A new cluster records the default.
+    let is_default = |value: &str| {
+        let setting = settings::broker_setting(MIN_IN_SYNC_REPLICAS);
+        setting.is_some_and(|setting| setting.is_default(value))
+    };
+    at_run_time
+        .is_none_or(|value| is_default(value))
+        .then_some(minimum)
+}
+
+/// Answers where `delete.topic.enable` is false in the file of this broker, which the controllers' files may not have. Clients of
+/// versions below 3 do not know the error code.
+pub(crate) fn refuse_deletion_if_disabled(
+    shared: &Shared,
+    request: &Request<'_>,
+    frame: Bytes,
+) -> Result<Bytes, Reply> {
+    match shared.config.replica.delete_topics {
+        true => Ok(frame),
+        false => Err(refuse_deletion(request, frame)),
+    }
+}
+
+fn refuse_deletion(request: &Request<'_>, frame: Bytes) -> Reply {
+    let body = decode_request_header(frame)
+        .ok()
+        .and_then(|(header, reader)| decode_request::<DeleteTopicsRequest>(&header, reader).ok());
+    let Some(body) = body else {
+        return Reply::Close("a DeleteTopics request cannot be decoded".to_owned());
+    };
+    let error = match request.version() {
+        ..3 => ErrorCode::InvalidRequest,
+        _ => ErrorCode::TopicDeletionDisabled,
+    };
+    let by_name = body
+        .topic_names
+        .into_iter()
+        .map(|name| (Some(name), Uuid::ZERO));
+    let topics = body
+        .topics
+        .into_iter()
+        .map(|topic| (topic.name, topic.topic_id));
+    let responses = by_name
+        .chain(topics)
+        .map(|(name, topic_id)| DeletableTopicResult {
+            name,
+            topic_id,
+            error_code: error.code(),
+            error_message: Some(
+                "Topic deletion is disabled: this broker runs with delete.topic.enable=false."
+                    .into(),
+            ),
+        });
+    request.reply(&DeleteTopicsResponse {
+        responses: responses.collect(),
+        ..DeleteTopicsResponse::default()
+    })
+}

@@ -1,0 +1,29 @@
+//! Responses whose parts complete at different times.
+
+use std::sync::Arc;
+
+use replicas::locked;
+use replicas::runtime::sync::Mutex;
+
+/// The parts of a response that come from several coordinators.
+pub(crate) struct Parts<T> {
+    /// With the number of those that are still to come. A leaf lock.
+    state: Mutex<(Vec<T>, usize)>,
+}
+
+impl<T> Parts<T> {
+    pub(crate) fn new(parts: Vec<T>) -> Arc<Self> {
+        let open = parts.len();
+        Arc::new(Self {
+            state: Mutex::new((parts, open)),
+        })
+    }
+
+    /// Completes one part. Returns all of them with the last.
+    pub(crate) fn complete(&self, place: usize, change: impl FnOnce(&mut T)) -> Option<Vec<T>> {
+        let (parts, open) = &mut *locked(&self.state);
+        parts.get_mut(place).map(change);
+        *open -= 1;
+        (*open == 0).then(|| std::mem::take(parts))
+    }
+}
