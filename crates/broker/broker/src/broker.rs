@@ -71,16 +71,9 @@ pub struct BrokerParts {
 }
 
 /// Why a broker cannot start.
-#[derive(Debug)]
+#[derive(Debug, thiserror::Error)]
+#[error("{0}")]
 pub struct StartError(pub String);
-
-impl fmt::Display for StartError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.0)
-    }
-}
-
-impl std::error::Error for StartError {}
 
 /// A Kafka broker. It owns all features and routes requests, responses, timers and metadata updates
 /// to them.

@@ -46,5 +46,5 @@ mod transactions;
 pub use broker::{Broker, BrokerParts, StartError};
 pub use replicas::{Loss, ReplicaView, Voter};
 pub use security::listeners::{
-    ListenerSecurity, NoSecurityPlatform, SecurityPlatform, stored_listener_settings,
+    ListenerSecurity, NoSecurityPlatform, SecurityPlatform, StoreReload, stored_listener_settings,
 };

@@ -17,9 +17,9 @@ impl Broker {
         text.value(&metric::BROKER_STATE, state_number(self, &image));
         text.value(&metric::BROKER_METADATA_OFFSET, image.position().offset.0);
         self.shared.counters.expose(text, &partitions);
-        let (sessions, evictions) = self.fetches.sessions.counts();
-        text.value(&metric::FETCH_SESSIONS, sessions);
-        text.value(&metric::FETCH_SESSION_EVICTIONS, evictions);
+        let sessions = &self.fetches.sessions;
+        text.value(&metric::FETCH_SESSIONS, sessions.count());
+        text.value(&metric::FETCH_SESSION_EVICTIONS, sessions.evictions());
         self.quotas.expose(text);
         expose_groups(self, text);
         expose_transactions(self, text);

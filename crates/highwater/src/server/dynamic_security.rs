@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
-use broker::{ListenerSecurity, SecurityPlatform, stored_listener_settings};
+use broker::{ListenerSecurity, SecurityPlatform, StoreReload, stored_listener_settings};
 use settings::{
     BrokerConfig, Elsewhere, KeySource, ListenerSettings, SecurityValues, SigningKeys, TlsConfig,
     TrustSource,
@@ -158,8 +158,14 @@ impl SecurityPlatform for OsSecurity {
         check_token_keys(tokens).map_or(Ok(()), Err)
     }
 
-    fn install_tls(&self, listener: &str, config: &TlsConfig, reload: bool) -> Result<(), String> {
-        self.certificates.install(listener, config, reload)
+    fn install_tls(
+        &self,
+        listener: &str,
+        config: &TlsConfig,
+        reload: StoreReload,
+    ) -> Result<(), String> {
+        self.certificates
+            .install(listener, config, reload == StoreReload::Always)
     }
 
     fn close_tls(&self, listener: &str) {

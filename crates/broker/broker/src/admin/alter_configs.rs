@@ -33,8 +33,13 @@ const BROKER: i8 = 4;
 /// The operation that gives a key a value.
 const SET: i8 = 0;
 
-/// A resource of a request: its type, its name, and the keys that get a value.
-type Resource = (i8, Text, Vec<(Text, Text)>);
+/// A resource that a request changes.
+pub(crate) struct Resource {
+    kind: i8,
+    name: Text,
+    /// The keys that are set, with their values.
+    values: Vec<(Text, Text)>,
+}
 /// Resources that are refused here, by their places in the request.
 pub(crate) type Refused = BTreeMap<usize, Rejection>;
 
@@ -75,7 +80,11 @@ macro_rules! alter {
                     let set = resource.configs.iter().filter($sets);
                     let set = set.filter_map(|it| Some((it.name.clone(), it.value.clone()?)));
                     let name = resource.resource_name.clone();
-                    (resource.resource_type, name, set.collect())
+                    Resource {
+                        kind: resource.resource_type,
+                        name,
+                        values: set.collect(),
+                    }
                 });
                 resources.collect()
             }
@@ -172,13 +181,13 @@ pub(crate) fn alter_configs<R: Alter, B>(
         .may(Operation::AlterConfigs, access::Resource::CLUSTER);
     // It also refuses a resource that is named twice, and has to see both.
     let mut times: BTreeMap<(i8, Text), u32> = BTreeMap::new();
-    for (kind, name, _) in &resources {
+    for Resource { kind, name, .. } in &resources {
         *times.entry((*kind, name.clone())).or_default() += 1;
     }
     let is_once = |kind: i8, name: &Text| times.get(&(kind, name.clone())) == Some(&1);
     let mut refused = Refused::new();
     let mut own_change = None;
-    for (index, (kind, name, values)) in resources.into_iter().enumerate() {
+    for (index, Resource { kind, name, values }) in resources.into_iter().enumerate() {
         if kind != BROKER || !is_once(kind, &name) {
             continue;
         }

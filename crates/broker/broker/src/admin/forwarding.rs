@@ -143,14 +143,15 @@ impl Forwarding {
         let controller = to.node;
         self.calls
             .ask(cx, to, envelope.clone(), move |this, cx, answer| {
-                this.on_forwarded(cx, (controller, number), answer);
+                this.on_forwarded(cx, controller, number, answer);
             });
     }
 
     fn on_forwarded(
         &self,
         cx: &mut Context<'_>,
-        (controller, number): (BrokerId, u64),
+        controller: BrokerId,
+        number: u64,
         answer: Result<EnvelopeResponse, CallError>,
     ) {
         let answered = match answer {

@@ -4,14 +4,23 @@ use codec::Text;
 use metadata::Image;
 use types::BrokerId;
 
+pub(crate) struct ClientEndpoint {
+    pub(crate) host: Text,
+    pub(crate) port: i32,
+    pub(crate) rack: Option<Text>,
+}
+
 /// Host, port and rack of a broker for clients of a listener; none where the broker is fenced or has no such listener.
 pub(crate) fn client_endpoint(
     image: &Image,
     broker: BrokerId,
     listener: &str,
-) -> Option<(Text, i32, Option<Text>)> {
+) -> Option<ClientEndpoint> {
     let broker = image.broker(broker).filter(|broker| !broker.fenced)?;
     let endpoint = broker.endpoint(listener)?;
-    let rack = broker.rack.as_deref().map(Text::from);
-    Some((Text::from(&*endpoint.host), i32::from(endpoint.port), rack))
+    Some(ClientEndpoint {
+        host: Text::from(&*endpoint.host),
+        port: i32::from(endpoint.port),
+        rack: broker.rack.as_deref().map(Text::from),
+    })
 }

@@ -27,3 +27,26 @@ impl<T> Parts<T> {
         (*open == 0).then(|| std::mem::take(parts))
     }
 }
+
+/// The result for one partition of a request that may wait for replication or a flush.
+pub(crate) struct PartitionResult<T> {
+    pub(crate) response: T,
+    /// Whether `response` is provisional until the partition settles the wait.
+    pub(crate) is_waiting: bool,
+}
+
+impl<T> PartitionResult<T> {
+    pub(crate) fn complete(response: T) -> Self {
+        Self {
+            response,
+            is_waiting: false,
+        }
+    }
+
+    pub(crate) fn waiting(response: T) -> Self {
+        Self {
+            response,
+            is_waiting: true,
+        }
+    }
+}

@@ -15,7 +15,7 @@ use replicas::runtime::return_address::ReturnAddress;
 use replicas::runtime::sync::Mutex;
 use types::{LeaderEpoch, Now, Offset, PartitionIndex, TopicName};
 
-use super::loading::{Loading, PAUSE};
+use super::loading::{Loading, PAUSE, Progress};
 use super::log::PartitionWriter;
 use super::{AnyKind, Schedule, Stored};
 
@@ -172,7 +172,7 @@ impl<S: Stored> Kind<S> {
         respond: impl FnOnce(Result<S::Answer, Unavailable>) -> Option<M> + Send + 'static,
     ) -> Reply {
         let led = self.coordinator_of(key);
-        self.ask_led(cx, to, (led, Verification::NotAsked), act, respond)
+        self.ask_led(cx, to, led, Verification::NotAsked, act, respond)
     }
 
     /// As [`Kind::ask_part`], for a request of a transaction about which its own coordinator was asked.
@@ -180,13 +180,14 @@ impl<S: Stored> Kind<S> {
         &self,
         cx: &mut Context<'_>,
         to: ReturnAddress,
-        (key, verification): (&str, Verification),
+        key: &str,
+        verification: Verification,
         act: impl FnOnce(&mut S, Ticket, &mut Step<'_, S>),
         respond: impl FnOnce(Result<S::Answer, Unavailable>) -> M + Send + 'static,
     ) -> Reply {
         let led = self.coordinator_of(key);
         let respond = |answer| Some(respond(answer));
-        self.ask_led(cx, to, (led, verification), act, respond)
+        self.ask_led(cx, to, led, verification, act, respond)
     }
 
     /// As [`Kind::ask_part`], for what concerns a whole partition.
@@ -199,14 +200,15 @@ impl<S: Stored> Kind<S> {
         respond: impl FnOnce(Result<S::Answer, Unavailable>) -> Option<M> + Send + 'static,
     ) -> Reply {
         let led = locked(&self.led).get(&index).cloned();
-        self.ask_led(cx, to, (led, Verification::NotAsked), act, respond)
+        self.ask_led(cx, to, led, Verification::NotAsked, act, respond)
     }
 
     fn ask_led<M: Message>(
         &self,
         cx: &mut Context<'_>,
         to: ReturnAddress,
-        (led, verification): (Option<Arc<Led<S>>>, Verification),
+        led: Option<Arc<Led<S>>>,
+        verification: Verification,
         act: impl FnOnce(&mut S, Ticket, &mut Step<'_, S>),
         respond: impl FnOnce(Result<S::Answer, Unavailable>) -> Option<M> + Send + 'static,
     ) -> Reply {
@@ -390,7 +392,7 @@ impl<S: Stored> Kind<S> {
         };
         let shared = &self.schedule.shared;
         match loading.advance(cx, shared, &led.partition) {
-            Ok(true) => {
+            Ok(Progress::Loaded) => {
                 let State::Loading(loading) = std::mem::replace(&mut *state, State::Resigned)
                 else {
                     return;
@@ -416,7 +418,7 @@ impl<S: Stored> Kind<S> {
                 drop(state);
                 self.note_loaded();
             }
-            Ok(false) => self.schedule.wake_at(cx.now.instant + PAUSE, cx.out),
+            Ok(Progress::Incomplete) => self.schedule.wake_at(cx.now.instant + PAUSE, cx.out),
             Err(why) => {
                 tracing::error!(
                     partition = %led.partition.name, %why,

@@ -21,6 +21,11 @@ pub(super) const PAUSE: Duration = Duration::from_millis(10);
 /// The most that a batch of a coordinator may inflate to.
 const INFLATED_BYTES_MAX: u64 = 256 << 20;
 
+pub(super) enum Progress {
+    Incomplete,
+    Loaded,
+}
+
 /// A log that is being read.
 pub(super) struct Loading<S> {
     shard: S,
@@ -43,13 +48,13 @@ impl<S: Stored> Loading<S> {
         self.shard
     }
 
-    /// One step; true at the end.
+    /// Replays the next chunk of the log.
     pub(super) fn advance(
         &mut self,
         cx: &mut Context<'_>,
         shared: &Shared,
         partition: &Arc<HostedPartition>,
-    ) -> Result<bool, String> {
+    ) -> Result<Progress, String> {
         if self.next.is_none() {
             let offsets = partition.lock().replica.offsets();
             self.next = Some(offsets.log_start);
@@ -57,7 +62,7 @@ impl<S: Stored> Loading<S> {
         }
         let offset = self.next.unwrap_or_default();
         if offset >= self.end {
-            return Ok(true);
+            return Ok(Progress::Loaded);
         }
         let request = ReadRequest {
             reader: Reader::Consumer(Consumer {
@@ -78,7 +83,7 @@ impl<S: Stored> Loading<S> {
             Ok(read) => read,
             Err(ReadFailure::OutOfRange { log_start }) if offset < log_start => {
                 self.next = Some(log_start);
-                return Ok(log_start >= self.end);
+                return Ok(self.progress());
             }
             Err(ReadFailure::Log(error)) => return Err(error.to_string()),
             Err(failure) => return Err(error_map::read_failure(&failure).name().to_owned()),
@@ -90,7 +95,15 @@ impl<S: Stored> Loading<S> {
         for batch in Batch::split_stored(bytes) {
             self.take(&batch.map_err(|error| error.to_string())?)?;
         }
-        Ok(self.next >= Some(self.end))
+        Ok(self.progress())
+    }
+
+    fn progress(&self) -> Progress {
+        if self.next >= Some(self.end) {
+            Progress::Loaded
+        } else {
+            Progress::Incomplete
+        }
     }
 
     fn take(&mut self, batch: &Batch) -> Result<(), String> {

@@ -57,13 +57,14 @@ pub(crate) fn find_coordinator(
     };
     // Nobody has a topic made for keys that it may not use.
     if !keys().any(may_find) || !keys().all(has_coordinator) {
-        let from = (&request.requester, &*request.from.listener);
-        return request.reply(&coordinator_response(
+        let response = coordinator_response(
             &discovery.shared,
             request.to,
-            from,
+            &request.requester,
+            &request.from.listener,
             &body,
-        ));
+        );
+        return request.reply(&response);
     }
     let missing = topic_of(body.key_type);
     let missing = missing.filter(|topic| request.topics(&image).internal(topic).is_none());
@@ -100,7 +101,8 @@ pub(crate) fn topic_of(key_type: i8) -> Option<&'static str> {
 pub(crate) fn coordinator_response(
     shared: &Shared,
     to: ReturnAddress,
-    (requester, listener): (&Requester, &str),
+    requester: &Requester,
+    listener: &str,
     body: &FindCoordinatorRequest,
 ) -> FindCoordinatorResponse {
     let image = shared.image.load();
@@ -110,7 +112,7 @@ pub(crate) fn coordinator_response(
             let allowed = access.check(Operation::Describe, resource);
             allowed.map_err(|error| (error, Text::from("DESCRIBE is not allowed.")))?;
         }
-        find_one(&image, (to.version, listener), body.key_type, key)
+        find_one(&image, to.version, listener, body.key_type, key)
     };
     if to.version < BATCHED_VERSION {
         return match find(&body.key) {
@@ -164,7 +166,8 @@ pub(crate) fn coordinator_response(
 
 fn find_one(
     image: &Image,
-    (version, listener): (i16, &str),
+    version: i16,
+    listener: &str,
     key_type: i8,
     key: &str,
 ) -> Result<Place, (ErrorCode, Text)> {

@@ -61,17 +61,16 @@ pub(crate) fn metadata_response(
     discovery: &Discovery,
     now: Now,
     to: ReturnAddress,
-    (requester, listener): (&Requester, &str),
+    requester: &Requester,
+    listener: &str,
     body: &MetadataRequest,
 ) -> MetadataResponse {
     let image = discovery.shared.image.load();
     let access = Access::of(&discovery.shared.config, requester, &image);
     // A client that asks for brokers alone, such as Kafka's tools, may send a request to each of them.
     let asks_for_topics = body.topics.as_ref().is_none_or(|it| !it.is_empty());
-    let (fenced, limit) = (
-        &discovery.leader_queries.fenced,
-        discovery.shared.config.session_timeout,
-    );
+    let fenced = &discovery.leader_queries.fenced;
+    let limit = discovery.shared.config.session_timeout;
     let is_listed = |broker: &BrokerRegistration| {
         !broker.fenced || asks_for_topics && fenced.has(broker, now.instant, limit)
     };
@@ -87,7 +86,7 @@ pub(crate) fn metadata_response(
     });
     let creates =
         discovery.shared.config.replica.auto_create_topics && body.allow_auto_topic_creation;
-    let topics = match &body.topics {
+    let mut topics = match &body.topics {
         None => all_topics(access, &image, listener),
         // Version 0 has no null: an empty list asks for all.
         Some(topics) if topics.is_empty() && to.version == 0 => {
@@ -99,11 +98,11 @@ pub(crate) fn metadata_response(
                 .iter()
                 .filter(|asked| once.insert((&asked.name, asked.topic_id)));
             topics
-                .map(|asked| asked_topic(discovery, (access, &image), listener, asked, creates))
+                .map(|asked| asked_topic(discovery, access, &image, listener, asked, creates))
                 .collect()
         }
     };
-    let mut topics = topics;
+
     if body.include_topic_authorized_operations {
         add_operations(access, &mut topics);
     }
@@ -192,7 +191,8 @@ fn all_topics(access: Access<'_>, image: &Image, listener: &str) -> Vec<Metadata
 
 fn asked_topic(
     discovery: &Discovery,
-    (access, image): (Access<'_>, &Image),
+    access: Access<'_>,
+    image: &Image,
     listener: &str,
     asked: &MetadataRequestTopic,
     creates: bool,

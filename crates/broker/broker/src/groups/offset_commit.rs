@@ -12,6 +12,7 @@ use protocol::messages::offset_commit::{
 };
 use replicas::runtime::context::Context;
 use replicas::runtime::shared::Shared;
+use replicas::waiting::Slot;
 use types::{LeaderEpoch, Offset, PartitionIndex};
 
 use super::GroupCoordinator;
@@ -49,6 +50,10 @@ pub(crate) fn offset_commit(
         let known = known_topic(request.topics(&image), version, topic);
         for (partition_at, partition) in topic.partitions.iter().enumerate() {
             let index = PartitionIndex(partition.partition_index);
+            let slot = Slot {
+                topic: at,
+                partition: partition_at,
+            };
             let found = known.and_then(|known| {
                 let exists = known.partition(index).is_some();
                 exists
@@ -57,15 +62,16 @@ pub(crate) fn offset_commit(
             });
             match found {
                 Ok(known) => {
-                    asked.push((at, partition_at));
+                    asked.push(slot);
                     offsets.push(offset_to_commit(
-                        (known, index),
+                        known,
+                        index,
                         partition.committed_offset,
                         partition.committed_leader_epoch,
                         partition.committed_metadata.as_deref(),
                     ));
                 }
-                Err(error) => put(&mut response, (at, partition_at), error),
+                Err(error) => put(&mut response, slot, error),
             }
         }
     }
@@ -91,7 +97,8 @@ pub(crate) fn offset_commit(
 
 /// An offset as a request names it, within a transaction or without one.
 pub(crate) fn offset_to_commit(
-    (topic, partition): (&Topic, PartitionIndex),
+    topic: &Topic,
+    partition: PartitionIndex,
     offset: i64,
     leader_epoch: i32,
     metadata: Option<&str>,
@@ -140,9 +147,9 @@ fn places(body: &OffsetCommitRequest) -> OffsetCommitResponse {
     }
 }
 
-fn put(response: &mut OffsetCommitResponse, (topic, partition): (usize, usize), error: ErrorCode) {
-    let topic = response.topics.get_mut(topic);
-    if let Some(place) = topic.and_then(|topic| topic.partitions.get_mut(partition)) {
+fn put(response: &mut OffsetCommitResponse, slot: Slot, error: ErrorCode) {
+    let topic = response.topics.get_mut(slot.topic);
+    if let Some(place) = topic.and_then(|topic| topic.partitions.get_mut(slot.partition)) {
         place.error_code = error.code();
     }
 }
@@ -150,7 +157,7 @@ fn put(response: &mut OffsetCommitResponse, (topic, partition): (usize, usize), 
 fn completed(
     version: i16,
     mut response: OffsetCommitResponse,
-    asked: &[(usize, usize)],
+    asked: &[Slot],
     answer: Result<Answer, Unavailable>,
 ) -> OffsetCommitResponse {
     let outcome = outcome_of(answer, |answer| match answer {

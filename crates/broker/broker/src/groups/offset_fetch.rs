@@ -49,6 +49,11 @@ pub(crate) fn offset_fetch(
     let parts = Parts::new(vec![OffsetFetchResponseGroup::default(); groups.len()]);
     let mut reply = Reply::Later;
     for (place, asked) in groups.iter().enumerate() {
+        let parts = Arc::clone(&parts);
+        let complete = move |group| {
+            let groups = parts.complete(place, |part| *part = group)?;
+            Some(fetched_response(version, groups))
+        };
         reply = fetch_group(
             shared,
             group_coordinator,
@@ -56,12 +61,13 @@ pub(crate) fn offset_fetch(
             request,
             asked,
             require_stable,
-            (place, parts.clone()),
+            complete,
         );
     }
     reply
 }
 
+/// Fetches the offsets of one group. `complete` returns the response once all groups are done.
 fn fetch_group(
     shared: &Shared,
     group_coordinator: &GroupCoordinator,
@@ -69,7 +75,7 @@ fn fetch_group(
     request: &Request<'_>,
     asked: &OffsetFetchRequestGroup,
     require_stable: bool,
-    (place, parts): (usize, Arc<Parts<OffsetFetchResponseGroup>>),
+    complete: impl FnOnce(OffsetFetchResponseGroup) -> Option<OffsetFetchResponse> + Send + 'static,
 ) -> Reply {
     let version = request.version();
     let group_id = asked.group_id.detached();
@@ -81,10 +87,7 @@ fn fetch_group(
     let group = Resource::group(&asked.group_id);
     if let Err(error) = request.check(Operation::Describe, group) {
         let group = failed_group(group_id, &requested, error);
-        let groups = parts.complete(place, |part| *part = group);
-        return groups.map_or(Reply::Later, |groups| {
-            request.reply(&fetched_response(version, groups))
-        });
+        return complete(group).map_or(Reply::Later, |response| request.reply(&response));
     }
     let image = shared.image.load_full();
     let access = request.access(&image);
@@ -119,8 +122,7 @@ fn fetch_group(
             }
             Err(error) => failed_group(group_id, &requested, error),
         };
-        let groups = parts.complete(place, |part| *part = group)?;
-        Some(fetched_response(version, groups))
+        complete(group)
     };
     group_coordinator.ask_part(
         cx,

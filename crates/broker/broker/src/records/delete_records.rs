@@ -23,6 +23,7 @@ use types::{Now, Offset, PartitionIndex, TopicId};
 
 use crate::api::access::{Operation, Resource};
 use crate::api::error_map;
+use crate::api::parts::PartitionResult;
 use crate::api::request::Request;
 
 /// Stands for the high watermark.
@@ -56,18 +57,18 @@ pub(crate) fn delete_records(
                 Ok(_) if WRITTEN_BY_BROKERS.contains(&&*topic.name) => {
                     Err(ErrorCode::InvalidTopicException)
                 }
-                Ok(known) => {
-                    let waiter = (&pending, slot);
-                    delete_in(replicas, cx, known.id, asked, waiter, &mut changes)
-                }
+                Ok(known) => delete_in(replicas, cx, known.id, asked, &pending, slot, &mut changes),
             };
-            let (low_watermark, waits) = result.unwrap_or((Offset::NONE, false));
+            let (deleted, error) = match result {
+                Ok(deleted) => (deleted, ErrorCode::None),
+                Err(error) => (PartitionResult::complete(Offset::NONE), error),
+            };
             let result = DeleteRecordsPartitionResult {
                 partition_index: asked.partition_index,
-                low_watermark: low_watermark.0,
-                error_code: result.err().unwrap_or(ErrorCode::None).code(),
+                low_watermark: deleted.response.0,
+                error_code: error.code(),
             };
-            pending.note(slot, result, waits);
+            pending.note(slot, result, deleted.is_waiting);
         }
     }
     request.origin().record_changes(changes);
@@ -89,9 +90,10 @@ fn delete_in(
     cx: &mut Context<'_>,
     topic: TopicId,
     asked: &DeleteRecordsPartition,
-    (pending, slot): (&Arc<PendingDelete>, Slot),
+    pending: &Arc<PendingDelete>,
+    slot: Slot,
     changes: &mut Vec<Change>,
-) -> Result<(Offset, bool), ErrorCode> {
+) -> Result<PartitionResult<Offset>, ErrorCode> {
     let index = PartitionIndex(asked.partition_index);
     let hosted = replicas
         .partitions
@@ -130,7 +132,10 @@ fn delete_in(
                 .with("before_offset", log_start.0),
         );
     }
-    Ok((log_start, waits))
+    Ok(PartitionResult {
+        response: log_start,
+        is_waiting: waits,
+    })
 }
 
 /// Settles one partition of a deletion that waited.

@@ -47,6 +47,14 @@ fn may_ask(version: i16, timestamp: i64) -> bool {
     version >= since
 }
 
+/// Which records and replicas a request may read.
+#[derive(Clone, Copy)]
+struct Visibility {
+    isolation: Isolation,
+    /// Whether a follower also responds, as it does for debugging tools.
+    any_replica: bool,
+}
+
 /// Why no offset is returned.
 enum Refusal {
     Read(ReadFailure),
@@ -106,14 +114,17 @@ pub(crate) fn list_offsets(
             if repeated.contains(&(&*topic.name, asked.partition_index)) {
                 return failed(asked.partition_index, ErrorCode::InvalidRequest);
             }
-            let reader = (isolation, any_replica);
+            let visibility = Visibility {
+                isolation,
+                any_replica,
+            };
             list_offset(
                 replicas,
                 visible,
                 request.version(),
                 &topic.name,
                 asked,
-                reader,
+                visibility,
             )
         });
         ListOffsetsTopicResponse {
@@ -134,7 +145,7 @@ fn list_offset(
     version: i16,
     topic: &Text,
     asked: &ListOffsetsPartition,
-    (isolation, any_replica): (Isolation, bool),
+    visibility: Visibility,
 ) -> ListOffsetsPartitionResponse {
     let index = PartitionIndex(asked.partition_index);
     let failed = |error: ErrorCode| failed(asked.partition_index, error);
@@ -155,7 +166,7 @@ fn list_offset(
         LeaderEpoch::NONE
     };
     let mut hosted = hosted.lock();
-    let found = find_offset(&mut hosted, epoch, asked.timestamp, isolation, any_replica);
+    let found = find_offset(&mut hosted, epoch, asked.timestamp, visibility);
     match found {
         Ok(Some(found)) => ListOffsetsPartitionResponse {
             timestamp: found.timestamp.0,
@@ -179,14 +190,14 @@ fn find_offset(
     hosted: &mut PartitionState,
     epoch: LeaderEpoch,
     timestamp: i64,
-    isolation: Isolation,
-    any_replica: bool,
+    visibility: Visibility,
 ) -> Result<Option<FoundTimestamp>, Refusal> {
     hosted.check_epoch(epoch).map_err(Refusal::Read)?;
-    if !any_replica && !matches!(hosted.replica.role(), Role::Leader(_)) {
+    if !visibility.any_replica && !matches!(hosted.replica.role(), Role::Leader(_)) {
         return Err(Refusal::Read(ReadFailure::NotLeader));
     }
     let log_failed = |error| Refusal::Read(ReadFailure::Log(error));
+    let isolation = visibility.isolation;
     let first_unstable = hosted.first_unstable();
     let end = hosted.replica.readable_end(isolation, first_unstable);
     let at = |offset: Offset, leader_epoch: LeaderEpoch| FoundTimestamp {

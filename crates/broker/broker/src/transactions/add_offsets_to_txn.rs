@@ -25,8 +25,8 @@ pub(crate) fn add_offsets_to_txn(
     body: AddOffsetsToTxnRequest,
 ) -> Reply {
     let version = request.version();
-    let names = (&*body.transactional_id, &*body.group_id);
-    if let Err(error) = may_commit_offsets(request, names) {
+
+    if let Err(error) = may_commit_offsets(request, &body.transactional_id, &body.group_id) {
         return request.reply(&failed(version, error));
     }
     let image = shared.image.load();

@@ -29,7 +29,8 @@ pub(super) fn partition(topic: &TopicName, index: i32) -> TopicPartition {
 /// Whether the client may commit offsets of a group in its transaction.
 pub(super) fn may_commit_offsets(
     request: &Request<'_>,
-    (transactional_id, group_id): (&str, &str),
+    transactional_id: &str,
+    group_id: &str,
 ) -> Result<(), ErrorCode> {
     let id = Resource::transactional_id(transactional_id);
     request.check(Operation::Write, id)?;

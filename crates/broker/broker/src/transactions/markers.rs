@@ -118,17 +118,12 @@ impl MarkerSender {
         let results = markers.into_iter().map(|(leadership, marker)| {
             let partitions = marker.partitions.iter();
             let outcomes = partitions.map(|partition| {
-                let key = (
-                    marker.producer.id.0,
-                    partition.partition.0,
-                    partition.topic.as_str(),
-                );
-                let error = errors.get(&key.0).and_then(|errors| {
-                    let mut errors = errors.iter();
-                    errors.find(|(topic, index, _)| **topic == *key.2 && *index == key.1)
+                let mut errors = errors.get(&marker.producer.id.0).into_iter().flatten();
+                let error = errors.find(|it| {
+                    *it.topic == *partition.topic.as_str() && it.partition == partition.partition.0
                 });
                 let outcome = match error {
-                    Some((.., error)) => outcome(&marker, partition, *error),
+                    Some(error) => outcome(&marker, partition, error.code),
                     None => MarkerOutcome::Repeat,
                 };
                 (partition.clone(), outcome)
@@ -188,8 +183,14 @@ fn wire_marker((leadership, marker): &Sent) -> WritableTxnMarker {
     }
 }
 
-/// For each producer id: topic, partition and error.
-type Errors = BTreeMap<i64, Vec<(Text, i32, i16)>>;
+/// The error codes of a response, by producer ID.
+type Errors = BTreeMap<i64, Vec<PartitionError>>;
+
+struct PartitionError {
+    topic: Text,
+    partition: i32,
+    code: i16,
+}
 
 fn errors(response: WriteTxnMarkersResponse) -> Errors {
     let mut errors = Errors::new();
@@ -197,12 +198,10 @@ fn errors(response: WriteTxnMarkersResponse) -> Errors {
         let of_producer = errors.entry(marker.producer_id).or_default();
         for topic in marker.topics {
             let partitions = topic.partitions.iter();
-            of_producer.extend(partitions.map(|partition| {
-                (
-                    topic.name.clone(),
-                    partition.partition_index,
-                    partition.error_code,
-                )
+            of_producer.extend(partitions.map(|partition| PartitionError {
+                topic: topic.name.clone(),
+                partition: partition.partition_index,
+                code: partition.error_code,
             }));
         }
     }

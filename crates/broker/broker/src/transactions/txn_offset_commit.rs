@@ -5,7 +5,7 @@ use std::sync::Arc;
 use codec::Text;
 use coordinator_core::Producer;
 use environment::Reply;
-use group_core::{Answer, Commit, Generation};
+use group_core::{Answer, Commit, Generation, OffsetToCommit};
 use log_state::{FirstBatch, Verification};
 use metadata::Topic;
 use metadata::internal_topics::CONSUMER_OFFSETS;
@@ -17,6 +17,7 @@ use protocol::messages::txn_offset_commit::{
 use replicas::runtime::context::Context;
 use replicas::runtime::return_address::ReturnAddress;
 use replicas::runtime::shared::Shared;
+use replicas::waiting::Slot;
 use types::{PartitionIndex, ProducerEpoch, ProducerId, TopicName};
 
 use super::convert::may_commit_offsets;
@@ -50,34 +51,12 @@ pub(crate) fn txn_offset_commit(
 ) -> Reply {
     let version = request.version();
     let mut response = places(&body);
-    let names = (&*body.transactional_id, &*body.group_id);
-    if let Err(error) = may_commit_offsets(request, names) {
+
+    if let Err(error) = may_commit_offsets(request, &body.transactional_id, &body.group_id) {
         return request.reply(&all_refused(response, error));
     }
-    let mut offsets = Vec::new();
-    // Of each offset, its place in the response.
-    let mut asked = Vec::new();
     let image = shared.image.load();
-    for (at, topic) in body.topics.iter().enumerate() {
-        let known = known_topic(request.topics(&image), version, topic);
-        for (partition_at, partition) in topic.partitions.iter().enumerate() {
-            let index = PartitionIndex(partition.partition_index);
-            let missing = ErrorCode::UnknownTopicOrPartition;
-            let found = known.and_then(|it| it.partition(index).map(|_| it).ok_or(missing));
-            match found {
-                Ok(known) => {
-                    asked.push((at, partition_at));
-                    offsets.push(offset_to_commit(
-                        (known, index),
-                        partition.committed_offset,
-                        partition.committed_leader_epoch,
-                        partition.committed_metadata.as_deref(),
-                    ));
-                }
-                Err(error) => put(&mut response, (at, partition_at), error),
-            }
-        }
-    }
+    let (offsets, asked) = offsets_to_commit(request.topics(&image), version, &body, &mut response);
     if offsets.is_empty() {
         return request.reply(&response);
     }
@@ -111,6 +90,44 @@ pub(crate) fn txn_offset_commit(
     })
 }
 
+/// Returns the offsets that may be committed, and the response slot of each. Writes the errors of
+/// the other partitions to `response`.
+fn offsets_to_commit(
+    topics: Topics<'_>,
+    version: i16,
+    body: &TxnOffsetCommitRequest,
+    response: &mut TxnOffsetCommitResponse,
+) -> (Vec<OffsetToCommit>, Vec<Slot>) {
+    let mut offsets = Vec::new();
+    let mut asked = Vec::new();
+    for (at, topic) in body.topics.iter().enumerate() {
+        let known = known_topic(topics, version, topic);
+        for (partition_at, partition) in topic.partitions.iter().enumerate() {
+            let index = PartitionIndex(partition.partition_index);
+            let slot = Slot {
+                topic: at,
+                partition: partition_at,
+            };
+            let missing = ErrorCode::UnknownTopicOrPartition;
+            let found = known.and_then(|it| it.partition(index).map(|_| it).ok_or(missing));
+            match found {
+                Ok(known) => {
+                    asked.push(slot);
+                    offsets.push(offset_to_commit(
+                        known,
+                        index,
+                        partition.committed_offset,
+                        partition.committed_leader_epoch,
+                        partition.committed_metadata.as_deref(),
+                    ));
+                }
+                Err(error) => put(response, slot, error),
+            }
+        }
+    }
+    (offsets, asked)
+}
+
 /// A request that may have to wait for the coordinator of its transaction.
 struct Committing {
     group_coordinator: Arc<GroupCoordinator>,
@@ -120,7 +137,7 @@ struct Committing {
     producer: Producer,
     commit: Commit,
     response: TxnOffsetCommitResponse,
-    asked: Vec<(usize, usize)>,
+    asked: Vec<Slot>,
 }
 
 impl Committing {
@@ -187,7 +204,8 @@ impl Committing {
         group_coordinator.ask_in_transaction(
             cx,
             to,
-            (&group_id, verification),
+            &group_id,
+            verification,
             |groups, ticket, step| groups.commit_in_transaction(ticket, producer, commit, step),
             move |answer| {
                 complete(to.version, &mut response, &asked, answer);
@@ -265,13 +283,9 @@ fn all_refused(mut response: TxnOffsetCommitResponse, error: ErrorCode) -> TxnOf
     response
 }
 
-fn put(
-    response: &mut TxnOffsetCommitResponse,
-    (topic, partition): (usize, usize),
-    error: ErrorCode,
-) {
-    let topic = response.topics.get_mut(topic);
-    if let Some(place) = topic.and_then(|topic| topic.partitions.get_mut(partition)) {
+fn put(response: &mut TxnOffsetCommitResponse, slot: Slot, error: ErrorCode) {
+    let topic = response.topics.get_mut(slot.topic);
+    if let Some(place) = topic.and_then(|topic| topic.partitions.get_mut(slot.partition)) {
         place.error_code = error.code();
     }
 }
@@ -279,7 +293,7 @@ fn put(
 fn complete(
     version: i16,
     response: &mut TxnOffsetCommitResponse,
-    asked: &[(usize, usize)],
+    asked: &[Slot],
     answer: Result<Answer, Unavailable>,
 ) {
     let outcome = outcome_of(answer, |answer| match answer {

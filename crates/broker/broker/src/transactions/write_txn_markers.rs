@@ -20,6 +20,7 @@ use types::{PartitionIndex, ProducerEpoch, ProducerId};
 
 use crate::api::access::{Operation, Resource, own_topic};
 use crate::api::error_map;
+use crate::api::parts::PartitionResult;
 use crate::api::request::Request;
 use crate::groups::GroupCoordinator;
 use crate::groups::convert::outcome_of;
@@ -46,6 +47,13 @@ pub(crate) fn write_txn_markers(
     let markers = Markers::new(body.clone());
     let pending = PendingMarkers::new(request.to, &request.from.listener, markers);
     let pending = Arc::new(pending);
+    let writing = Writing {
+        replicas,
+        group_coordinator,
+        request,
+        image: &image,
+        pending: &pending,
+    };
     let mut partition = 0;
     for asked in &body.markers {
         let marker = marker(asked);
@@ -56,15 +64,8 @@ pub(crate) fn write_txn_markers(
                     partition,
                 };
                 partition += 1;
-                let place = (topic.name.as_str(), PartitionIndex(index));
-                let writing = Writing {
-                    request,
-                    image: &image,
-                    pending: &pending,
-                };
-                let (outcome, waits) =
-                    writing.write(replicas, group_coordinator, cx, &marker, place, slot);
-                pending.note(slot, outcome, waits);
+                let result = writing.write(cx, &marker, &topic.name, PartitionIndex(index), slot);
+                pending.note(slot, result.response, result.is_waiting);
             }
         }
     }
@@ -91,6 +92,8 @@ fn marker(asked: &WritableTxnMarker) -> Marker {
 
 /// A request while its markers are written.
 struct Writing<'a> {
+    replicas: &'a Replicas,
+    group_coordinator: &'a GroupCoordinator,
     request: &'a Request<'a>,
     image: &'a Image,
     pending: &'a Arc<PendingMarkers>,
@@ -100,24 +103,23 @@ impl Writing<'_> {
     /// Writes one marker; what became of it so far, and whether it still has to be committed.
     fn write(
         &self,
-        replicas: &Replicas,
-        group_coordinator: &GroupCoordinator,
         cx: &mut Context<'_>,
         marker: &Marker,
-        (topic, index): (&str, PartitionIndex),
+        topic: &str,
+        index: PartitionIndex,
         slot: Slot,
-    ) -> (ErrorCode, bool) {
+    ) -> PartitionResult<ErrorCode> {
         if marker.producer_id < ProducerId(0) || marker.producer_epoch < ProducerEpoch(0) {
-            return (ErrorCode::InvalidRequest, false);
+            return PartitionResult::complete(ErrorCode::InvalidRequest);
         }
         let known = own_topic(self.image, topic);
-        let hosted = known.and_then(|known| replicas.partitions.get(known.id, index));
+        let hosted = known.and_then(|known| self.replicas.partitions.get(known.id, index));
         let hosted = hosted.ok_or(ErrorCode::UnknownTopicOrPartition);
         match hosted {
-            Err(error) => (error, false),
+            Err(error) => PartitionResult::complete(error),
             Ok(_) if topic == CONSUMER_OFFSETS => {
-                self.end_for_groups(group_coordinator, cx, marker, index, slot);
-                (ErrorCode::None, true)
+                self.end_for_groups(cx, marker, index, slot);
+                PartitionResult::waiting(ErrorCode::None)
             }
             Ok(hosted) => self.append(cx, marker, &hosted, slot),
         }
@@ -129,7 +131,7 @@ impl Writing<'_> {
         marker: &Marker,
         hosted: &Arc<HostedPartition>,
         slot: Slot,
-    ) -> (ErrorCode, bool) {
+    ) -> PartitionResult<ErrorCode> {
         let waiter = || {
             // Under the partition's lock: as soon as that is let go, a follower's fetch on another thread may settle it.
             self.pending.open(slot);
@@ -137,10 +139,12 @@ impl Writing<'_> {
         };
         let view = ImageView(self.image);
         match hosted.append_marker(cx.now, marker, waiter, &view, &mut cx.effects) {
-            Ok(appended) if appended.outcome == AckOutcome::Waiting => (ErrorCode::None, true),
+            Ok(appended) if appended.outcome == AckOutcome::Waiting => {
+                PartitionResult::waiting(ErrorCode::None)
+            }
             Ok(appended) => {
                 let (error, _) = error_map::ack_outcome(&hosted.name, appended.outcome);
-                (error, false)
+                PartitionResult::complete(error)
             }
             Err(failure) => {
                 if let replicas::partitions::AppendFailure::Log(error) = &failure {
@@ -148,7 +152,7 @@ impl Writing<'_> {
                 }
                 let (error, why) = error_map::append_failure(&hosted.name, &failure);
                 tracing::debug!(partition = %hosted.name, producer_id = %marker.producer_id, "cannot end a transaction: {why}");
-                (error, false)
+                PartitionResult::complete(error)
             }
         }
     }
@@ -156,7 +160,6 @@ impl Writing<'_> {
     /// The offsets of a transaction count with its end, so that the groups' coordinator writes it.
     fn end_for_groups(
         &self,
-        group_coordinator: &GroupCoordinator,
         cx: &mut Context<'_>,
         marker: &Marker,
         index: PartitionIndex,
@@ -174,7 +177,7 @@ impl Writing<'_> {
         self.pending.open(slot);
         let pending = Arc::clone(self.pending);
         let to = self.request.to;
-        let reply = group_coordinator.ask_partition(
+        let reply = self.group_coordinator.ask_partition(
             cx,
             to,
             index,

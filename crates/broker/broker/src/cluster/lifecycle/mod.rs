@@ -281,8 +281,10 @@ impl Lifecycle {
                 }
                 state.obstacles.end();
                 state.directories_reported = state.directories_named;
-                if state.running == response.is_fenced {
-                    log_fencing(response.is_fenced, lacks_metadata);
+                match (state.running, response.is_fenced) {
+                    (true, true) => log_fenced(lacks_metadata),
+                    (false, false) => log_unfenced(),
+                    _ => {}
                 }
                 state.running = !response.is_fenced;
                 shut_down = state.stopping && response.should_shut_down;
@@ -338,7 +340,7 @@ impl Lifecycle {
                 .is_some_and(|known| known.fenced);
             if own && !fenced && !state.running {
                 state.running = true;
-                log_fencing(false, false);
+                log_unfenced();
             }
             if first {
                 state.heartbeat_at = cx.now.instant;
@@ -432,24 +434,27 @@ impl Lifecycle {
     }
 }
 
-/// Logs that the controller has fenced this broker, or ended that.
-fn log_fencing(is_fenced: bool, lacks_metadata: bool) {
-    if is_fenced && lacks_metadata {
+fn log_fenced(lacks_metadata: bool) {
+    if lacks_metadata {
         tracing::warn!(
             name: "a broker without metadata is fenced",
             "the controller fenced this broker, whose metadata fetches fail. Check its link to the controller, also with \
              large packets (MTU)"
         );
-    } else if is_fenced {
+    } else {
         tracing::info!(
             "the controller fenced this broker: its partitions have other leaders until it is unfenced"
         );
-    } else {
-        tracing::info!("the controller unfenced this broker");
     }
 }
 
+fn log_unfenced() {
+    tracing::info!("the controller unfenced this broker");
+}
+
 /// The features that this build can serve, with their ranges: what it registers and tells clients.
+///
+/// Each entry is `(name, min, max)`. Keep the tuple: [`Run`] stores its `Debug` output on disk.
 pub(crate) fn controller_features() -> Vec<(&'static str, i16, i16)> {
     metadata::supported_features()
         .map(|(name, range)| (name, range.min, range.max))

@@ -40,6 +40,13 @@ pub(super) struct Obstacles {
     log_at: Instant,
 }
 
+/// How to react to an obstacle.
+struct Backoff {
+    should_log: bool,
+    /// The delay before the next attempt.
+    pause: Duration,
+}
+
 impl Obstacles {
     /// The broker was answered.
     pub(super) fn end(&mut self) {
@@ -58,7 +65,7 @@ impl Obstacles {
         has_reason: bool,
         now: Instant,
         longest: Duration,
-    ) -> (bool, Duration) {
+    ) -> Backoff {
         if self.times == 0 || self.last != obstacle {
             self.times = 0;
             self.last = obstacle;
@@ -74,7 +81,10 @@ impl Obstacles {
         if is_due {
             self.log_at = now + LOGGED_AGAIN_AFTER;
         }
-        (is_due, pause.min(longest.max(RETRY)))
+        Backoff {
+            should_log: is_due,
+            pause: pause.min(longest.max(RETRY)),
+        }
     }
 }
 
@@ -91,13 +101,13 @@ impl Lifecycle {
         );
         // The first metadata says which levels the cluster uses. It arrives after the first attempt.
         let has_reason = !is_about_features || !self.shared.image.load().features().is_empty();
-        let (is_due, pause) = {
+        let Backoff { should_log, pause } = {
             let mut state = locked(&self.state);
             state
                 .obstacles
                 .note(obstacle, has_reason, now.instant, longest)
         };
-        if is_due {
+        if should_log {
             tracing::warn!("{}", describe_obstacle(&self.shared, obstacle));
         }
         pause
@@ -196,8 +206,8 @@ mod tests {
         let mut now = Instant(0);
         let (mut logged, mut pauses) = (0, Vec::new());
         while now < Instant(0) + Duration::from_secs(60) {
-            let (is_due, pause) = obstacles.note(rejected, true, now, LONGEST);
-            logged += u32::from(is_due);
+            let Backoff { should_log, pause } = obstacles.note(rejected, true, now, LONGEST);
+            logged += u32::from(should_log);
             pauses.push(pause.as_millis());
             now = now + pause;
         }
@@ -211,7 +221,9 @@ mod tests {
         let begin = Instant(0);
         let mut is_due = |after| {
             let now = begin + Duration::from_secs(after);
-            obstacles.note(Obstacle::NoController, true, now, LONGEST).0
+            obstacles
+                .note(Obstacle::NoController, true, now, LONGEST)
+                .should_log
         };
         let logged: Vec<_> = (0..40).filter(|&after| is_due(after)).collect();
         assert_eq!(logged, [3, 33]);
@@ -219,7 +231,7 @@ mod tests {
         assert!(
             !obstacles
                 .note(Obstacle::NoController, true, begin, LONGEST)
-                .0
+                .should_log
         );
     }
 
@@ -231,14 +243,14 @@ mod tests {
         };
         let (begin, soon) = (Instant(0), Instant(0) + Duration::from_millis(20));
         let mut obstacles = Obstacles::default();
-        assert!(!obstacles.note(rejected, false, begin, LONGEST).0);
-        assert!(obstacles.note(rejected, true, soon, LONGEST).0);
+        assert!(!obstacles.note(rejected, false, begin, LONGEST).should_log);
+        assert!(obstacles.note(rejected, true, soon, LONGEST).should_log);
         let mut obstacles = Obstacles::default();
-        assert!(!obstacles.note(rejected, false, begin, LONGEST).0);
+        assert!(!obstacles.note(rejected, false, begin, LONGEST).should_log);
         assert!(
             obstacles
                 .note(rejected, false, begin + ELECTION_TAKES, LONGEST)
-                .0
+                .should_log
         );
     }
 }

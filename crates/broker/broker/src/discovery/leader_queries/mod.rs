@@ -64,14 +64,18 @@ impl WaitingRequest {
 
     /// The answer from the present image.
     fn reply(&self, discovery: &Discovery, now: Now) -> Reply {
-        let (to, from) = (self.to, (&self.requester, &*self.listener));
+        let (to, requester, listener) = (self.to, &self.requester, &self.listener);
         match &self.query {
-            LeaderQuery::Metadata(body) => {
-                to.reply(&metadata_response(discovery, now, to, from, body))
-            }
-            LeaderQuery::FindCoordinator(body) => {
-                to.reply(&coordinator_response(&discovery.shared, to, from, body))
-            }
+            LeaderQuery::Metadata(body) => to.reply(&metadata_response(
+                discovery, now, to, requester, listener, body,
+            )),
+            LeaderQuery::FindCoordinator(body) => to.reply(&coordinator_response(
+                &discovery.shared,
+                to,
+                requester,
+                listener,
+                body,
+            )),
         }
     }
 

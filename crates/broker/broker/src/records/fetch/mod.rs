@@ -2,6 +2,7 @@
 
 mod found;
 mod open_files;
+mod read;
 mod sessions;
 mod throttle;
 mod wire;
@@ -13,29 +14,24 @@ use std::time::Duration;
 use authorizer_core::Requester;
 use codec::{Records, Text};
 use environment::{ConnectionId, Entropy, Reply};
-use found::Found;
-use metadata::{Image, Topic};
-use partition_log::LogError;
 use protocol::ErrorCode;
 use protocol::messages::fetch::{
     FetchRequest, FetchResponse, FetchableTopicResponse, LeaderIdAndEpoch, NodeEndpoint,
 };
-use replica_core::{Isolation, ReplicaSelector};
+use replica_core::Isolation;
 use replicas::Replicas;
-use replicas::partitions::ReadFailure;
 use replicas::runtime::context::Context;
 use replicas::runtime::deadlines::Due;
-use replicas::runtime::shared::{ImageView, Shared};
-use replicas::waiting::{
-    FetchSession, ParkedFetch, SessionKey, SessionPartition, TopicRef, Unparked,
-};
+use replicas::runtime::shared::Shared;
+use replicas::waiting::{FetchSession, ParkedFetch, TopicRef, Unparked};
 use types::{BrokerEpoch, BrokerId};
-use wire::{fill, read_request, replica, session_failure, topic_response};
 
-use self::sessions::FetchSessions;
-use crate::api::access::{Access, Operation, Resource, authorizer, is_for_brokers, own_topic};
-use crate::api::endpoints::client_endpoint;
-use crate::api::error_map;
+use self::found::Found;
+use self::read::Look;
+use self::sessions::{FetchSessions, SessionRequest, SessionUse};
+use self::wire::{fill, replica, session_failure, topic_response};
+use crate::api::access::{authorizer, is_for_brokers, own_topic};
+use crate::api::endpoints::{ClientEndpoint, client_endpoint};
 use crate::api::quotas::ClientQuotas;
 use crate::api::request::Request;
 
@@ -46,39 +42,12 @@ const RACK_VERSION: i16 = 11;
 /// From here on an answer says where the leader is (KIP-951).
 const CURRENT_LEADER_VERSION: i16 = 12;
 
-/// What one look at a session's partitions gave.
-#[derive(Default)]
-struct Look {
-    found: Vec<Found>,
-    bytes: u64,
-    /// Something that the reader must learn at once.
-    urgent: bool,
-    /// A watermark or log start that a follower does not know.
-    has_update: bool,
-}
-
 /// A fetch that was parked.
 struct Parked {
     /// Numbers the wait.
     serial: u64,
     /// The follower has something to learn beside records.
     has_update: bool,
-}
-
-/// Which brokers are where a consumer is, and reached through the listener that it came by.
-struct ClientLocation<'a> {
-    image: &'a Image,
-    rack: &'a str,
-    listener: &'a str,
-}
-
-impl ReplicaSelector for ClientLocation<'_> {
-    fn contains(&self, broker: BrokerId) -> bool {
-        self.image.broker(broker).is_some_and(|broker| {
-            let same_rack = broker.rack.as_deref() == Some(self.rack);
-            same_rack && !broker.fenced && broker.endpoint(self.listener).is_some()
-        })
-    }
 }
 
 /// The consumer's rack, if readers are to be sent to the replicas next to them (KIP-392).
@@ -139,39 +108,40 @@ impl FetchHandler {
         } else {
             (0, -1)
         };
-        let by_id = request.version() >= wire::TOPIC_ID_VERSION;
-        let follower = replica.map(|_| request.from.id);
-        let used = match self
-            .sessions
-            .begin(cx.now.instant, (id, epoch), by_id, follower)
-        {
+        let named = SessionRequest {
+            id,
+            epoch,
+            uses_topic_ids: request.version() >= wire::TOPIC_ID_VERSION,
+            follower: replica.map(|_| request.from.id),
+        };
+        let used = match self.sessions.begin(cx.now.instant, named) {
             Ok(used) => used,
             Err(error) => return request.reply(&session_failure(error)),
         };
         self.answer_displaced(cx, &used.displaced);
-        let session = used.session;
-        fill(&session, request.version(), &body);
+        let session = &used.session;
+        fill(session, request.version(), &body);
         if session.is_empty() && !used.full {
             // As in Kafka, the answer names session 0.
-            self.sessions.end(&session);
+            self.sessions.end(session);
             return request.reply(&FetchResponse::default());
         }
         let wait = Duration::from_millis(u64::try_from(body.max_wait_ms).unwrap_or(0));
-        let fetch = self.asked(request, &body, replica, (used.full, used.sequence));
+        let fetch = self.asked(request, &body, replica, &used);
         if session.is_empty() || wait.is_zero() {
-            let look = self.look(cx, &session, &fetch);
-            let response = self.fetched(&session, &fetch, look);
+            let look = self.look(cx, session, &fetch);
+            let response = self.fetched(session, &fetch, look);
             return request.reply(&response);
         }
         let deadline = cx.now.instant + wait;
-        self.sessions.keep(&session);
-        match self.answer_or_park(cx, &session, fetch) {
+        self.sessions.keep(session);
+        match self.answer_or_park(cx, session, fetch) {
             Ok((_, response)) => request.reply(&response),
             Err(Parked { serial, has_update }) => {
                 if has_update {
-                    schedule_watermark_update(&self.shared, cx, &session);
+                    schedule_watermark_update(&self.shared, cx, session);
                 }
-                let due = Due::Fetch(Arc::downgrade(&session), serial);
+                let due = Due::Fetch(Arc::downgrade(session), serial);
                 self.shared.deadlines.enter(deadline, due, cx.out);
                 Reply::Later
             }
@@ -184,7 +154,7 @@ impl FetchHandler {
         request: &Request<'_>,
         body: &FetchRequest,
         replica: Option<(BrokerId, BrokerEpoch)>,
-        (full, sequence): (bool, u64),
+        used: &SessionUse,
     ) -> ParkedFetch {
         let limit = match replica {
             Some(_) => u64::MAX,
@@ -211,9 +181,9 @@ impl FetchHandler {
             min_bytes: u64::try_from(body.min_bytes).unwrap_or(0).min(max_bytes),
             rack: rack(&self.shared, request, body),
             max_bytes,
-            full,
+            full: used.full,
             wait: 0,
-            sequence,
+            sequence: used.sequence,
         }
     }
 
@@ -328,103 +298,6 @@ impl FetchHandler {
         self.fetched(session, fetch, look)
     }
 
-    /// Reads every partition that may have something, within the limits of the request.
-    fn look(&self, cx: &mut Context<'_>, session: &Arc<FetchSession>, fetch: &ParkedFetch) -> Look {
-        let image = self.shared.image.load();
-        let mut look = Look::default();
-        let mut files = open_files::FileBudget::new(&self.shared, &self.replicas);
-        for (key, asked) in session.take_dirty(fetch.full) {
-            let left = fetch.max_bytes.saturating_sub(look.bytes);
-            let mut found = self.look_at(
-                cx,
-                &image,
-                (session, fetch),
-                key,
-                &asked,
-                (left.min(files.bytes_max()), look.bytes == 0),
-            );
-            if let Some(records) = &mut found.data.records {
-                files.charge(records);
-                look.bytes += records.len();
-            }
-            look.urgent |= found.must_be_informed();
-            // Waiting would add nothing to what this partition gives.
-            look.urgent |= found.cut;
-            look.has_update |=
-                fetch.replica.is_some() && found.has_update && asked.last_sent.is_some();
-            look.found.push(found);
-        }
-        look
-    }
-
-    fn look_at(
-        &self,
-        cx: &mut Context<'_>,
-        image: &Image,
-        (session, fetch): (&Arc<FetchSession>, &ParkedFetch),
-        key: SessionKey,
-        asked: &SessionPartition,
-        (left, first): (u64, bool),
-    ) -> Found {
-        let topic = find_topic(&self.shared, image, fetch, &key.topic);
-        let topic = match topic {
-            Ok(topic) => topic,
-            Err(error) => return Found::failed(key, error),
-        };
-        let Some(hosted) = self.replicas.partitions.get(topic.id, key.partition) else {
-            let known = topic.partition(key.partition).is_some();
-            let error = if known {
-                self.replicas.not_hosted(topic.id, key.partition)
-            } else {
-                ErrorCode::UnknownTopicOrPartition
-            };
-            return with_leader(&self.shared, topic.id, Found::failed(key, error));
-        };
-        let watch = (asked.watched != hosted.serial).then_some((session, &key));
-        if watch.is_some() {
-            session.watch(&key, hosted.serial);
-        }
-        let held_back =
-            throttle::holds_back(&self.replicas, image, topic, &key, fetch, cx.now.instant);
-        let left = if held_back { 0 } else { left };
-        let request = read_request(fetch, asked, left, first && !held_back);
-        let near = fetch.rack.as_deref().map(|rack| ClientLocation {
-            image,
-            rack,
-            listener: &fetch.listener,
-        });
-        let near = near.as_ref().map(|near| near as &dyn ReplicaSelector);
-        let counters = Some(Arc::clone(hosted.counters()));
-        let found = match hosted.read(
-            cx.now,
-            &request,
-            near,
-            watch,
-            &ImageView(image),
-            &mut cx.effects,
-        ) {
-            Ok(outcome) => Found::read(key, asked, outcome, fetch.isolation),
-            Err(failure) => {
-                if let ReadFailure::Log(error) = &failure {
-                    cx.effects.note_disk_failure(&hosted, error);
-                }
-                if matches!(failure, ReadFailure::Log(LogError::Damaged { .. })) {
-                    cx.effects.damaged.push(hosted);
-                }
-                let mut found = Found::failed(key, error_map::read_failure(&failure));
-                found.data.aborted_transactions = None;
-                with_leader(&self.shared, topic.id, found)
-            }
-        };
-        throttle::note_replicated(&self.replicas, topic, &found, fetch, cx.now.instant);
-        Found {
-            counters,
-            held_back,
-            cut: found.cut && !held_back,
-            ..found
-        }
-    }
-
     /// Makes the response of a look, and notes in the session what the reader knows with it.
     fn fetched(
         &self,
@@ -474,7 +347,7 @@ impl FetchHandler {
             let image = self.shared.image.load();
             for leader in leaders {
                 let endpoint = client_endpoint(&image, BrokerId(leader), &fetch.listener);
-                if let Some((host, port, rack)) = endpoint {
+                if let Some(ClientEndpoint { host, port, rack }) = endpoint {
                     response.node_endpoints.push(NodeEndpoint {
                         node_id: leader,
                         host,
@@ -523,43 +396,6 @@ fn schedule_watermark_update(shared: &Shared, cx: &mut Context<'_>, session: &Ar
             .deadlines
             .enter(cx.now.instant + UPDATE_AFTER, due, cx.out);
     }
-}
-
-/// The topic that a reader means, if it may read that now. A broker may read every topic, and only brokers may read as one.
-fn find_topic<'a>(
-    shared: &'a Shared,
-    image: &'a Image,
-    fetch: &'a ParkedFetch,
-    named: &TopicRef,
-) -> Result<&'a Arc<Topic>, ErrorCode> {
-    let mut access = Access::of(&shared.config, &fetch.requester, image);
-    if fetch.replica.is_some() {
-        let checked = access.check(Operation::ClusterAction, Resource::CLUSTER);
-        checked.map_err(|_| ErrorCode::TopicAuthorizationFailed)?;
-        access = Access::of(&shared.config, &Requester::Trusted, image);
-    }
-    match named {
-        TopicRef::Id(id) => access.topics().by_id(*id, Operation::Read),
-        TopicRef::Name(name) => access.topics().by_name(name.as_str(), Operation::Read),
-    }
-}
-
-/// Names the leader to clients that ask the wrong broker (KIP-951). The image may have been swapped since the look
-/// began: the one before it would send the reader back here.
-fn with_leader(shared: &Shared, topic: types::TopicId, mut found: Found) -> Found {
-    let moved = [
-        ErrorCode::NotLeaderOrFollower.code(),
-        ErrorCode::FencedLeaderEpoch.code(),
-    ];
-    if moved.contains(&found.data.error_code)
-        && let Some(registered) = shared.image.load().partition(topic, found.key.partition)
-    {
-        found.data.current_leader = LeaderIdAndEpoch {
-            leader_id: registered.leader.0,
-            leader_epoch: registered.leader_epoch.0,
-        };
-    }
-    found
 }
 
 /// One more partition in the answer to a fetch.

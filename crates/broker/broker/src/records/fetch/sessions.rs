@@ -44,6 +44,16 @@ impl From<NotNext> for SessionError {
     }
 }
 
+/// The session that a Fetch request names.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct SessionRequest {
+    pub(crate) id: i32,
+    pub(crate) epoch: i32,
+    pub(crate) uses_topic_ids: bool,
+    /// The connection of a follower, or `None` for a consumer.
+    pub(crate) follower: Option<ConnectionId>,
+}
+
 /// How a request uses a session.
 #[derive(Debug)]
 pub(crate) struct SessionUse {
@@ -92,17 +102,20 @@ impl FetchSessions {
         }
     }
 
-    /// Finds or opens the session that a request names by `id` and `epoch`. The request names topics by id or by name, and a
-    /// follower says by which connection it came.
+    /// Finds or opens the session that a request names.
     pub(crate) fn begin(
         &self,
         now: Instant,
-        (id, epoch): (i32, i32),
-        by_id: bool,
-        follower: Option<ConnectionId>,
+        request: SessionRequest,
     ) -> Result<SessionUse, SessionError> {
         const FINAL: i32 = -1;
         const INITIAL: i32 = 0;
+        let SessionRequest {
+            id,
+            epoch,
+            uses_topic_ids,
+            follower,
+        } = request;
         let mut known = locked(&self.known);
         if epoch == FINAL || epoch == INITIAL {
             let mut displaced: Vec<_> = known.remove(id).into_iter().collect();
@@ -122,7 +135,7 @@ impl FetchSessions {
             });
         }
         let session = known.used(now, id).ok_or(SessionError::NotFound)?;
-        let (sequence, overtaken) = session.next(epoch, by_id)?;
+        let (sequence, overtaken) = session.next(epoch, uses_topic_ids)?;
         Ok(SessionUse {
             sequence,
             full: false,
@@ -131,10 +144,13 @@ impl FetchSessions {
         })
     }
 
-    /// How many sessions there are, and how many gave way to another so far.
-    pub(crate) fn counts(&self) -> (usize, u64) {
-        let known = locked(&self.known);
-        (known.sessions.len(), known.evictions)
+    pub(crate) fn count(&self) -> usize {
+        locked(&self.known).sessions.len()
+    }
+
+    /// Returns how many sessions have been evicted so far.
+    pub(crate) fn evictions(&self) -> u64 {
+        locked(&self.known).evictions
     }
 
     /// Ends a session in which nothing is followed any more. A reader that goes on opens a new one.
@@ -234,6 +250,22 @@ mod tests {
 
     const NOW: Instant = Instant(1_000_000_000);
 
+    fn consumer(id: i32, epoch: i32) -> SessionRequest {
+        SessionRequest {
+            id,
+            epoch,
+            uses_topic_ids: false,
+            follower: None,
+        }
+    }
+
+    fn replica(id: i32, epoch: i32, connection: ConnectionId) -> SessionRequest {
+        SessionRequest {
+            follower: Some(connection),
+            ..consumer(id, epoch)
+        }
+    }
+
     fn key(partition: i32) -> SessionKey {
         SessionKey {
             topic: TopicRef::Name(TopicName::trusted("t")),
@@ -256,29 +288,25 @@ mod tests {
     #[test]
     fn a_session_counts_its_requests_and_refuses_any_other_number() {
         let sessions = FetchSessions::new(2, 0);
-        let id = sessions.begin(NOW, (0, 0), false, None).unwrap().session.id;
+        let id = sessions.begin(NOW, consumer(0, 0)).unwrap().session.id;
         assert!(id > 0);
-        assert!(!sessions.begin(NOW, (id, 1), false, None).unwrap().full);
+        assert!(!sessions.begin(NOW, consumer(id, 1)).unwrap().full);
         assert_eq!(
-            sessions.begin(NOW, (id, 1), false, None).unwrap_err(),
+            sessions.begin(NOW, consumer(id, 1)).unwrap_err(),
             SessionError::InvalidEpoch
         );
-        assert!(sessions.begin(NOW, (id, 2), false, None).is_ok());
+        assert!(sessions.begin(NOW, consumer(id, 2)).is_ok());
         assert_eq!(
-            sessions.begin(NOW, (id + 7, 2), false, None).unwrap_err(),
+            sessions.begin(NOW, consumer(id + 7, 2)).unwrap_err(),
             SessionError::NotFound
         );
         assert_eq!(
-            sessions
-                .begin(NOW, (id, -1), false, None)
-                .unwrap()
-                .session
-                .id,
+            sessions.begin(NOW, consumer(id, -1)).unwrap().session.id,
             0,
             "closed by a final epoch"
         );
         assert_eq!(
-            sessions.begin(NOW, (id, 3), false, None).unwrap_err(),
+            sessions.begin(NOW, consumer(id, 3)).unwrap_err(),
             SessionError::NotFound
         );
     }
@@ -286,9 +314,15 @@ mod tests {
     #[test]
     fn a_request_that_names_topics_otherwise_is_refused_and_does_not_count() {
         let sessions = FetchSessions::new(1, 0);
-        let session = sessions.begin(NOW, (0, 0), false, None).unwrap().session;
+        let session = sessions.begin(NOW, consumer(0, 0)).unwrap().session;
         session.put(key(0), asked());
-        let begin = |epoch, by_id| sessions.begin(NOW, (session.id, epoch), by_id, None);
+        let begin = |epoch, uses_topic_ids| {
+            let request = SessionRequest {
+                uses_topic_ids,
+                ..consumer(session.id, epoch)
+            };
+            sessions.begin(NOW, request)
+        };
         assert_eq!(begin(2, true).unwrap_err(), SessionError::InvalidEpoch);
         let refused = begin(1, true).unwrap_err();
         assert_eq!(refused, SessionError::NamesTopicsOtherwise);
@@ -298,22 +332,22 @@ mod tests {
     #[test]
     fn a_consumer_takes_only_a_place_that_was_not_used_for_a_while() {
         let sessions = FetchSessions::new(2, 0);
-        let open = |now| sessions.begin(now, (0, 0), false, None).unwrap();
+        let open = |now| sessions.begin(now, consumer(0, 0)).unwrap();
         let (first, second) = (open(NOW).session.id, open(NOW).session.id);
         assert_eq!(open(NOW).session.id, 0, "all places are taken");
         let later = NOW + UNUSED_MAX;
-        sessions.begin(later, (first, 1), false, None).unwrap();
+        sessions.begin(later, consumer(first, 1)).unwrap();
         let newcomer = open(later);
         assert_eq!((newcomer.session.id, newcomer.displaced.len()), (0, 0));
         let later = later + Duration::from_millis(1);
         let newcomer = open(later);
         assert!(newcomer.session.id > second);
         assert_eq!(newcomer.displaced[0].id, second, "unused for longer");
-        assert_eq!(sessions.counts(), (2, 1));
-        let lost = sessions.begin(later, (second, 1), false, None).unwrap_err();
+        assert_eq!((sessions.count(), sessions.evictions()), (2, 1));
+        let lost = sessions.begin(later, consumer(second, 1)).unwrap_err();
         assert_eq!(lost, SessionError::NotFound);
-        assert!(sessions.begin(later, (first, 2), false, None).is_ok());
-        sessions.begin(later, (first, -1), false, None).unwrap();
+        assert!(sessions.begin(later, consumer(first, 2)).is_ok());
+        sessions.begin(later, consumer(first, -1)).unwrap();
         assert!(open(later).session.id > 0, "a place is free again");
     }
 
@@ -380,10 +414,10 @@ mod tests {
     #[test]
     fn a_fetch_whose_session_ends_or_goes_on_without_it_is_to_be_answered() {
         let sessions = FetchSessions::new(1, 0);
-        let first = sessions.begin(NOW, (0, 0), false, None).unwrap().session;
+        let first = sessions.begin(NOW, consumer(0, 0)).unwrap().session;
         assert!(first.park(fetch(0)).is_ok());
         let overtaken = sessions
-            .begin(NOW, (first.id, 1), false, None)
+            .begin(NOW, consumer(first.id, 1))
             .unwrap()
             .displaced;
         assert!(
@@ -392,7 +426,7 @@ mod tests {
         );
         assert!(first.park(fetch(1)).is_ok());
         let later = NOW + UNUSED_MAX * 2;
-        let opened = sessions.begin(later, (0, 0), false, None).unwrap();
+        let opened = sessions.begin(later, consumer(0, 0)).unwrap();
         assert!(
             opened.displaced[0].take_parked().is_some(),
             "its place was taken"
@@ -400,7 +434,7 @@ mod tests {
         let second = opened.session;
         assert!(second.park(fetch(0)).is_ok());
         let closed = sessions
-            .begin(NOW, (second.id, -1), false, None)
+            .begin(NOW, consumer(second.id, -1))
             .unwrap()
             .displaced;
         assert!(closed[0].take_parked().is_some(), "closed by its client");
@@ -425,16 +459,16 @@ mod tests {
     #[test]
     fn a_fetch_that_was_overtaken_while_it_was_looked_for_does_not_wait_again() {
         let sessions = FetchSessions::new(1, 0);
-        let session = sessions.begin(NOW, (0, 0), false, None).unwrap().session;
+        let session = sessions.begin(NOW, consumer(0, 0)).unwrap().session;
         session.park(fetch(0)).unwrap();
         let taken = session.take_parked().unwrap();
-        let next = sessions.begin(NOW, (session.id, 1), false, None).unwrap();
+        let next = sessions.begin(NOW, consumer(session.id, 1)).unwrap();
         assert!(next.displaced.is_empty(), "who has it answers it");
         session.park(fetch(next.sequence)).unwrap();
         assert!(matches!(session.park(taken), Err(Unparked::Overtaken(_))));
         let waiting = session.take_parked().unwrap();
         assert_eq!(waiting.sequence, next.sequence, "the later one still waits");
-        sessions.begin(NOW, (session.id, -1), false, None).unwrap();
+        sessions.begin(NOW, consumer(session.id, -1)).unwrap();
         let ended = session.park(waiting);
         assert!(matches!(ended, Err(Unparked::Overtaken(_))), "closed");
     }
@@ -444,21 +478,19 @@ mod tests {
         let sessions = FetchSessions::new(1, 40);
         let follower = ConnectionId(5);
         let id = sessions
-            .begin(NOW, (0, 0), false, Some(follower))
+            .begin(NOW, replica(0, 0, follower))
             .unwrap()
             .session
             .id;
         assert!(id > 40);
-        let consumers = sessions.begin(NOW, (0, 0), false, None).unwrap().session.id;
+        let consumers = sessions.begin(NOW, consumer(0, 0)).unwrap().session.id;
         assert!(consumers > 0);
-        let other = sessions
-            .begin(NOW, (0, 0), false, Some(ConnectionId(7)))
-            .unwrap();
+        let other = sessions.begin(NOW, replica(0, 0, ConnectionId(7))).unwrap();
         assert!(other.session.id > 0 && other.displaced.is_empty());
-        assert!(sessions.begin(NOW, (id, 1), false, Some(follower)).is_ok());
+        assert!(sessions.begin(NOW, replica(id, 1, follower)).is_ok());
         assert!(sessions.end_of(ConnectionId(6)).is_empty());
         assert_eq!(sessions.end_of(follower)[0].id, id);
-        assert!(sessions.begin(NOW, (id, 2), false, Some(follower)).is_err());
-        assert!(sessions.begin(NOW, (consumers, 1), false, None).is_ok());
+        assert!(sessions.begin(NOW, replica(id, 2, follower)).is_err());
+        assert!(sessions.begin(NOW, consumer(consumers, 1)).is_ok());
     }
 }

@@ -10,7 +10,9 @@ use replicas::fetcher::throttles::is_in_sync;
 use replicas::waiting::{Consumer, FetchSession, ParkedFetch, SessionKey};
 use types::Instant;
 
-use super::{FetchHandler, Found, Look};
+use super::FetchHandler;
+use super::found::Found;
+use super::read::Look;
 use crate::api::quotas::{self, ClientQuotas};
 use crate::api::request::Request;
 

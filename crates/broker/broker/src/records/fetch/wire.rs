@@ -42,19 +42,32 @@ pub(super) fn is_repair(shared: &Shared, request: &Request<'_>, body: &FetchRequ
         && (request.access(&shared.image.load())).may(Operation::ClusterAction, Resource::CLUSTER)
 }
 
-/// What is read of one partition, of which `left` bytes fit into the answer. The `first` one may give a batch that does not fit.
+/// The space that a response has left for one partition.
+#[derive(Clone, Copy)]
+pub(super) struct ReadLimit {
+    pub(super) max_bytes: u64,
+    /// Whether to return the first batch even if it exceeds `max_bytes`.
+    pub(super) at_least_one: bool,
+}
+
+impl ReadLimit {
+    pub(super) const NOTHING: Self = Self {
+        max_bytes: 0,
+        at_least_one: false,
+    };
+}
+
 pub(super) fn read_request(
     fetch: &ParkedFetch,
     asked: &SessionPartition,
-    left: u64,
-    first: bool,
+    limit: ReadLimit,
 ) -> ReadRequest {
-    let left = usize::try_from(left).unwrap_or(usize::MAX);
+    let left = usize::try_from(limit.max_bytes).unwrap_or(usize::MAX);
     ReadRequest {
         reader: reader(fetch, asked),
         offset: asked.fetch_offset,
         max_bytes: asked.max_bytes.min(left),
-        at_least_one: first,
+        at_least_one: limit.at_least_one,
         current_leader_epoch: asked.current_leader_epoch,
         last_fetched_epoch: asked.last_fetched_epoch,
     }

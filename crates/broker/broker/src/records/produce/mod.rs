@@ -1,24 +1,22 @@
 //! Produce: one batch for each partition, appended as received; the answer leaves when its acks are reached.
 
 mod transactional;
+mod wire;
 
 use std::collections::BTreeSet;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
-use bytes::Bytes;
-use codec::{Piece, Records, Text};
+use codec::Records;
 use environment::{Output, Reply};
 use log_state::AppendOrigin;
 use metadata::Image;
 use metadata::internal_topics::WRITTEN_BY_BROKERS;
 use protocol::ErrorCode;
 use protocol::messages::produce::{
-    BatchIndexAndErrorMessage, LeaderIdAndEpoch, NodeEndpoint, PartitionProduceData,
-    PartitionProduceResponse, ProduceRequest, ProduceResponse, TopicProduceData,
-    TopicProduceResponse,
+    LeaderIdAndEpoch, NodeEndpoint, PartitionProduceData, PartitionProduceResponse, ProduceRequest,
+    ProduceResponse, TopicProduceData,
 };
-use records::{Batch, BatchError, Compression};
 use replica_core::{AckOutcome, Acks};
 use replicas::Replicas;
 use replicas::partitions::{AppendFailure, Appended, HostedPartition, NewBatch};
@@ -27,19 +25,21 @@ use replicas::runtime::deadlines::Due;
 use replicas::runtime::shared::{ImageView, Shared};
 use replicas::waiting::{PendingProduce, Slot, Waiter};
 use transactional::Verified;
-use types::{Offset, PartitionIndex, TopicId, TopicName, TopicPartition};
+use types::{PartitionIndex, TopicId, TopicName, TopicPartition};
 
+use self::wire::{
+    append_failed, failed, has_errors, has_log_start, mark_failed, places, refused, single_batch,
+};
 use crate::api::access::{Operation, Resource, Topics, own_topic};
-use crate::api::endpoints::client_endpoint;
+use crate::api::endpoints::{ClientEndpoint, client_endpoint};
 use crate::api::error_map;
+use crate::api::parts::PartitionResult;
 use crate::api::quotas::{self, ClientQuotas};
 use crate::api::request::Request;
 use crate::transactions::verification::Verifications;
 
 /// The client that may write into internal topics.
 const ADMIN_CLIENT_ID: &str = "__admin_client";
-/// So many refused records of a batch have a message of their own.
-const EXPLAINED_MAX: usize = 100;
 /// Waiting requests with fewer bytes of records keep their buffer, which saves copying topic names.
 const RELEASE_BYTES_MIN: u64 = 4 << 10;
 
@@ -163,10 +163,10 @@ fn append_all(
             };
             let result = match &known {
                 Ok(found) => produce_partition(shared, replicas, cx, &producing, found, data, slot),
-                Err(error) => (failed(data.index, *error, None), false),
+                Err(error) => PartitionResult::complete(failed(data.index, *error, None)),
             };
-            count_produced(shared, result.0.error_code);
-            pending.note(slot, result.0, result.1);
+            count_produced(shared, result.response.error_code);
+            pending.note(slot, result.response, result.is_waiting);
         }
     }
     answer_produce(shared, cx, request, acks, body, &pending)
@@ -199,13 +199,13 @@ fn produce_partition(
     topic: &(TopicId, TopicName),
     data: &PartitionProduceData,
     slot: Slot,
-) -> (PartitionProduceResponse, bool) {
+) -> PartitionResult<PartitionProduceResponse> {
     let Producing { request, image, .. } = *producing;
     let index = PartitionIndex(data.index);
     if is_closed_to(request, &topic.1) {
         let why = format!("clients cannot write to the internal topic {}", topic.1);
         let error = ErrorCode::InvalidTopicException;
-        return (failed(data.index, error, Some(why)), false);
+        return PartitionResult::complete(failed(data.index, error, Some(why)));
     }
     let Some(hosted) = replicas.partitions.get(topic.0, index) else {
         let (error, why) = match image.partition(topic.0, index) {
@@ -216,10 +216,10 @@ fn produce_partition(
             },
             None => (ErrorCode::UnknownTopicOrPartition, None),
         };
-        return (failed(data.index, error, why), false);
+        return PartitionResult::complete(failed(data.index, error, why));
     };
     let produced = append_produced(shared, cx, producing, &hosted, data, slot);
-    let failed = produced.0.error_code != ErrorCode::None.code();
+    let failed = produced.response.error_code != ErrorCode::None.code();
     hosted.counters().produced(failed);
     produced
 }
@@ -231,7 +231,7 @@ fn append_produced(
     hosted: &Arc<HostedPartition>,
     data: &PartitionProduceData,
     slot: Slot,
-) -> (PartitionProduceResponse, bool) {
+) -> PartitionResult<PartitionProduceResponse> {
     let Producing {
         request,
         image,
@@ -241,11 +241,15 @@ fn append_produced(
     } = *producing;
     let verification = match verified.of(slot) {
         Ok(verification) => verification,
-        Err((error, why)) => return (failed(data.index, error, Some(why)), false),
+        Err((error, why)) => {
+            return PartitionResult::complete(failed(data.index, error, Some(why)));
+        }
     };
     let batch = match single_batch(data, request.version()) {
         Ok(batch) => batch,
-        Err((error, why)) => return (failed(data.index, error, Some(why)), false),
+        Err((error, why)) => {
+            return PartitionResult::complete(failed(data.index, error, Some(why)));
+        }
     };
     let waiter = || {
         // Under the partition's lock: as soon as that is let go, a follower's fetch on another thread may settle it.
@@ -276,7 +280,7 @@ fn append_produced(
             if has_log_start(result.error_code) {
                 result.log_start_offset = hosted.lock().replica.offsets().log_start.0;
             }
-            (result, false)
+            PartitionResult::complete(result)
         }
     }
 }
@@ -293,7 +297,7 @@ fn appended_response(
     name: &TopicPartition,
     index: i32,
     appended: &Appended,
-) -> (PartitionProduceResponse, bool) {
+) -> PartitionResult<PartitionProduceResponse> {
     let response = PartitionProduceResponse {
         index,
         base_offset: appended.base_offset.0,
@@ -302,13 +306,13 @@ fn appended_response(
         ..PartitionProduceResponse::default()
     };
     match appended.outcome {
-        AckOutcome::Waiting => (response, true),
+        AckOutcome::Waiting => PartitionResult::waiting(response),
         outcome => {
             let (error, why) = error_map::ack_outcome(name, outcome);
             if error.is_none() {
-                (response, false)
+                PartitionResult::complete(response)
             } else {
-                (failed(index, error, why), false)
+                PartitionResult::complete(failed(index, error, why))
             }
         }
     }
@@ -427,7 +431,9 @@ fn with_leaders(
         }
     }
     for leader in named {
-        if let Some((host, port, rack)) = client_endpoint(&image, leader, &pending.listener) {
+        if let Some(ClientEndpoint { host, port, rack }) =
+            client_endpoint(&image, leader, &pending.listener)
+        {
             response.node_endpoints.push(NodeEndpoint {
                 node_id: leader.0,
                 host,
@@ -437,94 +443,6 @@ fn with_leaders(
         }
     }
     response
-}
-
-/// A response with a place for every partition of the request.
-fn places(body: &ProduceRequest) -> ProduceResponse {
-    let topics = body.topic_data.iter().map(|topic| TopicProduceResponse {
-        name: topic.name.clone(),
-        topic_id: topic.topic_id,
-        partition_responses: vec![PartitionProduceResponse::default(); topic.partition_data.len()],
-    });
-    ProduceResponse {
-        responses: topics.collect(),
-        ..ProduceResponse::default()
-    }
-}
-
-/// The whole request refused for one reason.
-fn refused(body: &ProduceRequest, error: ErrorCode) -> ProduceResponse {
-    let mut response = places(body);
-    for (topic, asked) in response.responses.iter_mut().zip(&body.topic_data) {
-        for (place, data) in topic
-            .partition_responses
-            .iter_mut()
-            .zip(&asked.partition_data)
-        {
-            *place = failed(data.index, error, None);
-        }
-    }
-    response
-}
-
-fn has_errors(response: &ProduceResponse) -> bool {
-    response
-        .responses
-        .iter()
-        .flat_map(|topic| &topic.partition_responses)
-        .any(|place| place.error_code != 0)
-}
-
-fn failed(index: i32, error: ErrorCode, why: Option<String>) -> PartitionProduceResponse {
-    PartitionProduceResponse {
-        index,
-        error_code: error.code(),
-        base_offset: Offset::NONE.0,
-        log_append_time_ms: -1,
-        log_start_offset: -1,
-        error_message: why.map(Text::from),
-        ..PartitionProduceResponse::default()
-    }
-}
-
-fn mark_failed(result: &mut PartitionProduceResponse, error: ErrorCode, why: Option<String>) {
-    if !error.is_none() {
-        *result = failed(result.index, error, why);
-    }
-}
-
-fn append_failed(
-    name: &TopicPartition,
-    index: i32,
-    failure: &AppendFailure,
-) -> PartitionProduceResponse {
-    let (mut error, why) = error_map::append_failure(name, failure);
-    if let AppendFailure::Batch(BatchError::AboveSegment { .. }) = failure {
-        error = ErrorCode::RecordListTooLarge;
-    }
-    let mut result = failed(index, error, Some(why));
-    if let AppendFailure::Batch(batch) = failure {
-        let refused = batch.refused_records().iter().enumerate();
-        let errors = refused.map(|(at, record)| BatchIndexAndErrorMessage {
-            batch_index: record.index,
-            // Where a record has no message, clients take the partition's.
-            batch_index_error_message: (at < EXPLAINED_MAX).then(|| Text::from(record.to_string())),
-        });
-        result.record_errors = errors.collect();
-    }
-    result
-}
-
-/// Whether an error comes with the start of the log. As in Kafka, one that has nothing to do with what the log holds does not.
-fn has_log_start(error_code: i16) -> bool {
-    const WITHOUT: [ErrorCode; 5] = [
-        ErrorCode::CorruptMessage,
-        ErrorCode::NotLeaderOrFollower,
-        ErrorCode::MessageTooLarge,
-        ErrorCode::RecordListTooLarge,
-        ErrorCode::KafkaStorageError,
-    ];
-    !WITHOUT.iter().any(|error| error.code() == error_code)
 }
 
 /// Whether a client may not write into a topic: only the brokers know what has to be in an internal one. As in Kafka, one
@@ -545,46 +463,4 @@ fn find_topic(
         _ => topics.by_name(&asked.name, Operation::Write)?,
     };
     Ok((topic.id, topic.name.clone()))
-}
-
-/// The records of one partition. In a decoded request they are one slice of its buffer.
-fn record_bytes(data: &PartitionProduceData) -> Option<&Bytes> {
-    match data.records.as_ref()?.pieces.first()? {
-        Piece::Bytes(bytes) => Some(bytes),
-        Piece::File(_) => None,
-    }
-}
-
-/// From here on a producer may compress with zstd (KIP-110).
-const ZSTD_VERSION: i16 = 7;
-
-/// The batch of one partition. Since version 3 a producer sends exactly one.
-fn single_batch(data: &PartitionProduceData, version: i16) -> Result<Batch, (ErrorCode, String)> {
-    let invalid = |why: &str| (ErrorCode::InvalidRecord, why.to_owned());
-    let Some(bytes) = record_bytes(data).filter(|bytes| !bytes.is_empty()) else {
-        return Err(invalid(
-            "a produce request must contain exactly one record batch for each partition, this has none",
-        ));
-    };
-    // As in Kafka, what follows the batch and is no whole batch is cut off.
-    let mut batches = Batch::split_lenient(bytes.clone());
-    let to_code =
-        |error: records::BatchError| (error_map::batch_kind(error.kind()), error.to_string());
-    let first = batches
-        .next()
-        .ok_or_else(|| invalid("the record batch is missing"))?
-        .map_err(to_code)?;
-    match batches.next() {
-        None if version < ZSTD_VERSION && first.header().compression() == Ok(Compression::Zstd) => {
-            let why = format!(
-                "zstd needs version {ZSTD_VERSION} or later of Produce, but the request has version {version}"
-            );
-            Err((ErrorCode::UnsupportedCompressionType, why))
-        }
-        None => Ok(first),
-        Some(Err(error)) => Err(to_code(error)),
-        Some(Ok(_)) => Err(invalid(
-            "a produce request must contain exactly one record batch for each partition, this has more",
-        )),
-    }
 }

@@ -16,7 +16,8 @@ use replicas::runtime::return_address::ReturnAddress;
 use replicas::waiting::Slot;
 use types::{PartitionIndex, ProducerEpoch, ProducerId, TopicName};
 
-use super::{append_all, find_topic, record_bytes};
+use super::wire::record_bytes;
+use super::{append_all, find_topic};
 use crate::api::access::{Access, authorizer};
 use crate::api::error_map;
 use crate::api::request::Request;
@@ -38,7 +39,7 @@ pub(super) struct Transaction {
 
 /// What the coordinator has said of the partitions of a request.
 #[derive(Debug, Default)]
-pub(super) struct Verified(BTreeMap<(usize, usize), Result<Verification, (ErrorCode, String)>>);
+pub(super) struct Verified(BTreeMap<Slot, Result<Verification, (ErrorCode, String)>>);
 
 impl Transaction {
     pub(super) fn id(&self) -> &str {
@@ -48,7 +49,7 @@ impl Transaction {
 
 impl Verified {
     pub(super) fn of(&self, slot: Slot) -> Result<Verification, (ErrorCode, String)> {
-        let said = self.0.get(&(slot.topic, slot.partition)).cloned();
+        let said = self.0.get(&slot).cloned();
         said.unwrap_or(Ok(Verification::NotAsked))
     }
 }
@@ -153,7 +154,7 @@ impl Held {
         verifications: &Verifications,
         cx: &Context<'_>,
         verified: &mut Verified,
-        asked: &mut BTreeMap<(usize, usize), (TopicName, PartitionIndex)>,
+        asked: &mut BTreeMap<Slot, (TopicName, PartitionIndex)>,
     ) {
         let image = verifications.shared.image.load();
         let topics = Access::of(&verifications.shared.config, &self.requester, &image).topics();
@@ -172,7 +173,10 @@ impl Held {
                 let Some(hosted) = verifications.replicas.partitions.get(topic_id, index) else {
                     continue;
                 };
-                let place = (topic_at, partition_at);
+                let place = Slot {
+                    topic: topic_at,
+                    partition: partition_at,
+                };
                 if is_off {
                     verified.0.insert(place, Ok(Verification::Off));
                     continue;
@@ -228,7 +232,7 @@ impl Held {
 
 fn note_refused(
     verified: &mut Verified,
-    asked: &BTreeMap<(usize, usize), (TopicName, PartitionIndex)>,
+    asked: &BTreeMap<Slot, (TopicName, PartitionIndex)>,
     refused: &Refused,
     support: ClientSupport,
 ) {

@@ -25,7 +25,7 @@ use settings::{
     is_security_password,
 };
 
-pub use platform::{NoSecurityPlatform, SecurityPlatform};
+pub use platform::{NoSecurityPlatform, SecurityPlatform, StoreReload};
 
 /// Validates and applies dynamic TLS and SASL settings.
 pub struct ListenerSecurity {
@@ -149,7 +149,7 @@ impl ListenerSecurity {
         let mut state = locked(&self.state);
         let failed: Vec<String> = self.active.load().failed.keys().cloned().collect();
         for listener in failed {
-            self.apply_to(&mut state, &listener, true);
+            self.apply_to(&mut state, &listener, StoreReload::Always);
         }
     }
 
@@ -215,14 +215,15 @@ impl ListenerSecurity {
         let mut state = locked(&self.state);
         state.stored = stored;
         for listener in self.config.secured_listeners() {
-            let reload = is_affected(&listener, changed);
-            if reload || !state.initialized.contains(&listener) {
-                self.apply_to(&mut state, &listener, reload);
+            if is_affected(&listener, changed) {
+                self.apply_to(&mut state, &listener, StoreReload::Always);
+            } else if !state.initialized.contains(&listener) {
+                self.apply_to(&mut state, &listener, StoreReload::IfConfigChanged);
             }
         }
     }
 
-    fn apply_to(&self, state: &mut State, listener: &str, reload: bool) {
+    fn apply_to(&self, state: &mut State, listener: &str, reload: StoreReload) {
         let mut values = state.stored.clone();
         values.retain(|key, _| applies_to_listener(key, listener));
         let result = self.build(listener, &values).and_then(|settings| {
@@ -254,7 +255,11 @@ impl ListenerSecurity {
             return;
         }
         if !state.initialized.contains(listener) {
-            let open = |tls| self.platform.install_tls(listener, tls, false).is_ok();
+            let open = |tls| {
+                self.platform
+                    .install_tls(listener, tls, StoreReload::IfConfigChanged)
+                    .is_ok()
+            };
             if self.config.is_node_listener(listener)
                 && self.config.tls.get(listener).is_none_or(open)
             {

@@ -4,6 +4,15 @@ use std::path::Path;
 
 use settings::{Elsewhere, ListenerSettings, SecurityValues, TlsConfig};
 
+/// When [`SecurityPlatform::install_tls`] loads the key and trust stores.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum StoreReload {
+    /// Even if the configuration is already in use, because the files may have changed.
+    Always,
+    /// Only if the configuration differs from the one in use.
+    IfConfigChanged,
+}
+
 /// Loads key stores, and supplies the values of config providers. All methods may block on a disk.
 pub trait SecurityPlatform: Send + Sync {
     /// Returns the files and variables that config providers read.
@@ -15,12 +24,16 @@ pub trait SecurityPlatform: Send + Sync {
     /// If a file or the configuration is unusable.
     fn validate(&self, listener: &str, settings: &ListenerSettings) -> Result<(), String>;
 
-    /// Uses `config` for new connections, and lets the listener accept them. With `reload`, the stores are loaded even if `config`
-    /// is already in use.
+    /// Uses `config` for new connections, and lets the listener accept them.
     ///
     /// # Errors
     /// If a store or the configuration is unusable. Nothing changes in that case.
-    fn install_tls(&self, listener: &str, config: &TlsConfig, reload: bool) -> Result<(), String>;
+    fn install_tls(
+        &self,
+        listener: &str,
+        config: &TlsConfig,
+        reload: StoreReload,
+    ) -> Result<(), String>;
 
     /// Rejects TLS connections to the listener until [`SecurityPlatform::install_tls`] succeeds.
     fn close_tls(&self, listener: &str);
@@ -52,7 +65,7 @@ impl SecurityPlatform for NoSecurityPlatform {
         Ok(())
     }
 
-    fn install_tls(&self, _: &str, _: &TlsConfig, _: bool) -> Result<(), String> {
+    fn install_tls(&self, _: &str, _: &TlsConfig, _: StoreReload) -> Result<(), String> {
         Ok(())
     }
 

@@ -1,21 +1,18 @@
 //! Fetches the committed records of the metadata log, or a snapshot of them, and replays them.
 
+mod wire;
+
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::{Bytes, BytesMut};
-use codec::Text;
 use environment::{CallError, Output};
-use metadata::internal_topics::{CLUSTER_METADATA, CLUSTER_METADATA_ID};
-use metadata::{Delta, Image, Position, Record, Removal, replay};
+use metadata::{Delta, Image, Position, Removal, replay};
 use protocol::ErrorCode;
 use protocol::messages::fetch::response::PartitionData;
-use protocol::messages::fetch::{
-    FetchPartition, FetchRequest, FetchResponse, FetchTopic, ReplicaState,
-};
-use protocol::messages::fetch_snapshot::request::{PartitionSnapshot, SnapshotId, TopicSnapshot};
-use protocol::messages::fetch_snapshot::{FetchSnapshotRequest, FetchSnapshotResponse};
+use protocol::messages::fetch::{FetchRequest, FetchResponse};
+use protocol::messages::fetch_snapshot::FetchSnapshotResponse;
 use records::Batch;
 use replicas::runtime::calls::{CallNumbers, Calls, LANE_METADATA, Target};
 use replicas::runtime::context::Context;
@@ -25,14 +22,15 @@ use replicas::runtime::sync::Mutex;
 use replicas::{Replicas, locked};
 use types::{BrokerId, ControllerEpoch, IncarnationId, Instant, Offset, TopicId};
 
+use self::wire::{FetchPosition, decoded_records, metadata_fetch, snapshot_request};
 use super::finds_controllers_by;
+
+pub(crate) use self::wire::metadata_end;
 
 /// How long the controller may hold a fetch that has nothing to tell.
 const LONG_POLL: Duration = Duration::from_millis(500);
 /// How long a snapshot request may go without progress.
 const SNAPSHOT_PATIENCE: Duration = Duration::from_secs(4);
-/// What one record of metadata may inflate to; records are small and never compressed by our controllers.
-const INFLATED_BYTES_MAX: u64 = 64 << 20;
 
 /// Receives the metadata that a [`MetadataFetcher`] replays. All methods run on the background
 /// thread.
@@ -58,9 +56,7 @@ pub(crate) struct MetadataFetcher {
 
 #[derive(Debug)]
 struct State {
-    next: Offset,
-    last_epoch: ControllerEpoch,
-    leader_epoch: ControllerEpoch,
+    position: FetchPosition,
     under_way: Option<Question>,
     /// Questions so far.
     asked: u64,
@@ -109,9 +105,11 @@ impl MetadataFetcher {
         epoch: ControllerEpoch,
     ) -> Self {
         let state = State {
-            next: Offset::ZERO,
-            last_epoch: ControllerEpoch(0),
-            leader_epoch: epoch,
+            position: FetchPosition {
+                next: Offset::ZERO,
+                last_epoch: ControllerEpoch(0),
+                leader_epoch: epoch,
+            },
             under_way: None,
             asked: 0,
             not_before: Instant(0),
@@ -148,7 +146,7 @@ impl MetadataFetcher {
     fn caught_up_at(&self, high_watermark: Offset) -> Option<Instant> {
         let state = locked(&self.state);
         let request = state.under_way.as_ref()?;
-        (Offset::ZERO..=state.next)
+        (Offset::ZERO..=state.position.next)
             .contains(&high_watermark)
             .then_some(request.sent_at)
     }
@@ -194,8 +192,7 @@ impl MetadataFetcher {
                 .snapshot
                 .as_ref()
                 .map(|snapshot| (snapshot.end_offset, snapshot.epoch, snapshot.received.len()));
-            let position = (state.next, state.last_epoch, state.leader_epoch);
-            (state.asked, position, snapshot)
+            (state.asked, state.position, snapshot)
         };
         let to = |patience| Target {
             node: controller,
@@ -205,7 +202,7 @@ impl MetadataFetcher {
             patience,
         };
         if let Some((end_offset, epoch, received)) = snapshot {
-            let (.., leader_epoch) = position;
+            let leader_epoch = position.leader_epoch;
             let request = snapshot_request(&self.shared, end_offset, epoch, leader_epoch, received);
             let to = to(SNAPSHOT_PATIENCE);
             return self
@@ -221,21 +218,15 @@ impl MetadataFetcher {
         let to = to(LONG_POLL + self.shared.controllers.patience());
         self.calls
             .ask(cx, to, request, move |listener, cx, answer| {
-                listener.metadata_log().on_metadata_fetched(
-                    listener,
-                    cx,
-                    (controller, number),
-                    answer,
-                );
+                listener
+                    .metadata_log()
+                    .on_metadata_fetched(listener, cx, controller, number, answer);
             });
     }
 
     /// Builds a fetch whose response tells where the committed log ends. See [`metadata_end`].
     pub(crate) fn end_offset_request(&self) -> FetchRequest {
-        let position = {
-            let state = locked(&self.state);
-            (state.next, state.last_epoch, state.leader_epoch)
-        };
+        let position = locked(&self.state).position;
         // Only the high watermark is needed, and a large response would delay the heartbeats on this connection.
         metadata_fetch(&self.shared, position, Duration::ZERO, 1)
     }
@@ -245,7 +236,8 @@ impl MetadataFetcher {
         &self,
         listener: &dyn MetadataListener,
         cx: &mut Context<'_>,
-        (controller, number): (BrokerId, u64),
+        controller: BrokerId,
+        number: u64,
         answer: Result<FetchResponse, CallError>,
     ) {
         if !self.takes_answer(number) {
@@ -326,8 +318,11 @@ impl MetadataFetcher {
         let mut learned = false;
         if leader.leader_epoch >= 0 {
             let mut state = locked(&self.state);
-            learned = ControllerEpoch(leader.leader_epoch) > state.leader_epoch;
-            state.leader_epoch = state.leader_epoch.max(ControllerEpoch(leader.leader_epoch));
+            learned = ControllerEpoch(leader.leader_epoch) > state.position.leader_epoch;
+            state.position.leader_epoch = state
+                .position
+                .leader_epoch
+                .max(ControllerEpoch(leader.leader_epoch));
         }
         // A quorum keeps the epoch of its leader in its own logs.
         if learned && self.shared.config.zookeeper.is_some() {
@@ -417,7 +412,7 @@ impl MetadataFetcher {
         let delta = Delta::between(&self.shared.image.load(), &image);
         {
             let mut state = locked(&self.state);
-            (state.next, state.last_epoch) = (end_offset, epoch);
+            (state.position.next, state.position.last_epoch) = (end_offset, epoch);
         }
         listener.on_metadata(cx, image, &delta);
         self.shared.apply_connection_limits(&delta, cx.out);
@@ -452,7 +447,7 @@ impl MetadataFetcher {
                     .store(Arc::new(self.shared.image.load().passed(position)));
             }
             let mut state = locked(&self.state);
-            (state.next, state.last_epoch) = (header.next_offset(), epoch);
+            (state.position.next, state.position.last_epoch) = (header.next_offset(), epoch);
         }
         Ok(())
     }
@@ -488,113 +483,10 @@ impl MetadataFetcher {
     }
 }
 
-/// Where this node is a voter too, its controller fetches under the node's id, and only that position may count: the
-/// broker reads like a client.
-fn metadata_replica_id(shared: &Shared) -> i32 {
-    let mut voters = shared.config.quorum.voters.iter();
-    let votes = voters.any(|voter| voter.id == shared.id);
-    if votes && shared.config.zookeeper.is_none() {
-        BrokerId::NONE.0
-    } else {
-        shared.id.0
-    }
-}
-
-fn metadata_fetch(
-    shared: &Shared,
-    (next, last_epoch, leader_epoch): (Offset, ControllerEpoch, ControllerEpoch),
-    wait: Duration,
-    max_bytes: i32,
-) -> FetchRequest {
-    let partition = FetchPartition {
-        partition: 0,
-        current_leader_epoch: leader_epoch.0,
-        fetch_offset: next.0,
-        last_fetched_epoch: last_epoch.0.max(0),
-        log_start_offset: 0,
-        partition_max_bytes: max_bytes,
-        ..FetchPartition::default()
-    };
-    let topic = FetchTopic {
-        topic: Text::from(CLUSTER_METADATA),
-        topic_id: CLUSTER_METADATA_ID,
-        partitions: vec![partition],
-    };
-    FetchRequest {
-        cluster_id: shared.cluster_id().map(Text::from),
-        replica_state: ReplicaState {
-            replica_id: metadata_replica_id(shared),
-            replica_epoch: -1,
-        },
-        max_wait_ms: i32::try_from(wait.as_millis()).unwrap_or(i32::MAX),
-        min_bytes: i32::from(!wait.is_zero()),
-        max_bytes,
-        topics: vec![topic],
-        ..FetchRequest::default()
-    }
-}
-
-fn snapshot_request(
-    shared: &Shared,
-    end_offset: Offset,
-    epoch: ControllerEpoch,
-    leader_epoch: ControllerEpoch,
-    position: usize,
-) -> FetchSnapshotRequest {
-    let partition = PartitionSnapshot {
-        partition: 0,
-        current_leader_epoch: leader_epoch.0,
-        snapshot_id: SnapshotId {
-            end_offset: end_offset.0,
-            epoch: epoch.0,
-        },
-        position: i64::try_from(position).unwrap_or(i64::MAX),
-        ..PartitionSnapshot::default()
-    };
-    let name = Text::from(CLUSTER_METADATA);
-    FetchSnapshotRequest {
-        cluster_id: shared.cluster_id().map(Text::from),
-        replica_id: metadata_replica_id(shared),
-        max_bytes: shared.config.quorum.fetch_snapshot_bytes_max,
-        topics: vec![TopicSnapshot {
-            name,
-            partitions: vec![partition],
-        }],
-    }
-}
-
 fn refuse_metadata(shared: &Shared, why: &str, out: &mut Vec<Output>) {
     out.push(Output::Exit(format!(
             "broker {} cannot replicate the cluster's metadata: {why}. Check that {} names the controllers of this cluster",
             shared.id,
             finds_controllers_by(&shared.config)
         )));
-}
-
-/// Where the committed metadata log ends, if the answer says so.
-pub(crate) fn metadata_end(answer: Result<FetchResponse, CallError>) -> Option<Offset> {
-    let topic = answer.ok()?.responses.into_iter().next()?;
-    let partition = topic.partitions.into_iter().next()?;
-    (partition.error_code == 0 && partition.high_watermark >= 0)
-        .then_some(Offset(partition.high_watermark))
-}
-
-/// The metadata records of one batch.
-fn decoded_records(batch: &Batch) -> Result<Vec<Record>, String> {
-    if batch.header().is_control() {
-        return Ok(Vec::new());
-    }
-    batch.verify_crc().map_err(|error| error.to_string())?;
-    let records = batch
-        .records(INFLATED_BYTES_MAX)
-        .map_err(|error| error.to_string())?;
-    records
-        .map(|record| {
-            let value = record
-                .map_err(|error| error.to_string())?
-                .value
-                .unwrap_or_default();
-            Record::decode(value).map_err(|error| error.to_string())
-        })
-        .collect()
 }

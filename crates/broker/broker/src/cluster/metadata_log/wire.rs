@@ -1,0 +1,132 @@
+//! Builds Fetch and FetchSnapshot requests for the metadata log, and decodes their responses.
+
+use std::time::Duration;
+
+use codec::Text;
+use environment::CallError;
+use metadata::Record;
+use metadata::internal_topics::{CLUSTER_METADATA, CLUSTER_METADATA_ID};
+use protocol::messages::fetch::{
+    FetchPartition, FetchRequest, FetchResponse, FetchTopic, ReplicaState,
+};
+use protocol::messages::fetch_snapshot::FetchSnapshotRequest;
+use protocol::messages::fetch_snapshot::request::{PartitionSnapshot, SnapshotId, TopicSnapshot};
+use records::Batch;
+use replicas::runtime::shared::Shared;
+use types::{BrokerId, ControllerEpoch, Offset};
+
+/// What one record of metadata may inflate to; records are small and never compressed by our controllers.
+const INFLATED_BYTES_MAX: u64 = 64 << 20;
+
+/// Where the next fetch starts.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct FetchPosition {
+    pub(super) next: Offset,
+    /// The epoch of the last applied record.
+    pub(super) last_epoch: ControllerEpoch,
+    /// The highest known epoch of the active controller.
+    pub(super) leader_epoch: ControllerEpoch,
+}
+
+/// Where this node is a voter too, its controller fetches under the node's id, and only that position may count: the
+/// broker reads like a client.
+fn metadata_replica_id(shared: &Shared) -> i32 {
+    let mut voters = shared.config.quorum.voters.iter();
+    let votes = voters.any(|voter| voter.id == shared.id);
+    if votes && shared.config.zookeeper.is_none() {
+        BrokerId::NONE.0
+    } else {
+        shared.id.0
+    }
+}
+
+pub(super) fn metadata_fetch(
+    shared: &Shared,
+    position: FetchPosition,
+    wait: Duration,
+    max_bytes: i32,
+) -> FetchRequest {
+    let partition = FetchPartition {
+        partition: 0,
+        current_leader_epoch: position.leader_epoch.0,
+        fetch_offset: position.next.0,
+        last_fetched_epoch: position.last_epoch.0.max(0),
+        log_start_offset: 0,
+        partition_max_bytes: max_bytes,
+        ..FetchPartition::default()
+    };
+    let topic = FetchTopic {
+        topic: Text::from(CLUSTER_METADATA),
+        topic_id: CLUSTER_METADATA_ID,
+        partitions: vec![partition],
+    };
+    FetchRequest {
+        cluster_id: shared.cluster_id().map(Text::from),
+        replica_state: ReplicaState {
+            replica_id: metadata_replica_id(shared),
+            replica_epoch: -1,
+        },
+        max_wait_ms: i32::try_from(wait.as_millis()).unwrap_or(i32::MAX),
+        min_bytes: i32::from(!wait.is_zero()),
+        max_bytes,
+        topics: vec![topic],
+        ..FetchRequest::default()
+    }
+}
+
+pub(super) fn snapshot_request(
+    shared: &Shared,
+    end_offset: Offset,
+    epoch: ControllerEpoch,
+    leader_epoch: ControllerEpoch,
+    position: usize,
+) -> FetchSnapshotRequest {
+    let partition = PartitionSnapshot {
+        partition: 0,
+        current_leader_epoch: leader_epoch.0,
+        snapshot_id: SnapshotId {
+            end_offset: end_offset.0,
+            epoch: epoch.0,
+        },
+        position: i64::try_from(position).unwrap_or(i64::MAX),
+        ..PartitionSnapshot::default()
+    };
+    let name = Text::from(CLUSTER_METADATA);
+    FetchSnapshotRequest {
+        cluster_id: shared.cluster_id().map(Text::from),
+        replica_id: metadata_replica_id(shared),
+        max_bytes: shared.config.quorum.fetch_snapshot_bytes_max,
+        topics: vec![TopicSnapshot {
+            name,
+            partitions: vec![partition],
+        }],
+    }
+}
+
+/// Where the committed metadata log ends, if the answer says so.
+pub(crate) fn metadata_end(answer: Result<FetchResponse, CallError>) -> Option<Offset> {
+    let topic = answer.ok()?.responses.into_iter().next()?;
+    let partition = topic.partitions.into_iter().next()?;
+    (partition.error_code == 0 && partition.high_watermark >= 0)
+        .then_some(Offset(partition.high_watermark))
+}
+
+/// The metadata records of one batch.
+pub(super) fn decoded_records(batch: &Batch) -> Result<Vec<Record>, String> {
+    if batch.header().is_control() {
+        return Ok(Vec::new());
+    }
+    batch.verify_crc().map_err(|error| error.to_string())?;
+    let records = batch
+        .records(INFLATED_BYTES_MAX)
+        .map_err(|error| error.to_string())?;
+    records
+        .map(|record| {
+            let value = record
+                .map_err(|error| error.to_string())?
+                .value
+                .unwrap_or_default();
+            Record::decode(value).map_err(|error| error.to_string())
+        })
+        .collect()
+}

@@ -1,0 +1,201 @@
+//! Reads the partitions of a fetch session, within the limits of the request.
+
+use std::sync::Arc;
+
+use authorizer_core::Requester;
+use metadata::{Image, Topic};
+use partition_log::LogError;
+use protocol::ErrorCode;
+use protocol::messages::fetch::LeaderIdAndEpoch;
+use replica_core::ReplicaSelector;
+use replicas::partitions::ReadFailure;
+use replicas::runtime::context::Context;
+use replicas::runtime::shared::{ImageView, Shared};
+use replicas::waiting::{FetchSession, ParkedFetch, SessionKey, SessionPartition, TopicRef};
+use types::BrokerId;
+
+use super::found::Found;
+use super::wire::{ReadLimit, read_request};
+use super::{FetchHandler, open_files, throttle};
+use crate::api::access::{Access, Operation, Resource};
+use crate::api::error_map;
+
+/// What one look at a session's partitions gave.
+#[derive(Default)]
+pub(super) struct Look {
+    pub(super) found: Vec<Found>,
+    pub(super) bytes: u64,
+    /// Something that the reader must learn at once.
+    pub(super) urgent: bool,
+    /// A watermark or log start that a follower does not know.
+    pub(super) has_update: bool,
+}
+
+/// The inputs that are the same for all partitions of one read.
+struct ReadPass<'a> {
+    image: &'a Image,
+    session: &'a Arc<FetchSession>,
+    fetch: &'a ParkedFetch,
+}
+
+/// Which brokers are where a consumer is, and reached through the listener that it came by.
+struct ClientLocation<'a> {
+    image: &'a Image,
+    rack: &'a str,
+    listener: &'a str,
+}
+
+impl ReplicaSelector for ClientLocation<'_> {
+    fn contains(&self, broker: BrokerId) -> bool {
+        self.image.broker(broker).is_some_and(|broker| {
+            let same_rack = broker.rack.as_deref() == Some(self.rack);
+            same_rack && !broker.fenced && broker.endpoint(self.listener).is_some()
+        })
+    }
+}
+
+impl FetchHandler {
+    /// Reads every partition that may have something, within the limits of the request.
+    pub(super) fn look(
+        &self,
+        cx: &mut Context<'_>,
+        session: &Arc<FetchSession>,
+        fetch: &ParkedFetch,
+    ) -> Look {
+        let image = self.shared.image.load();
+        let pass = ReadPass {
+            image: &image,
+            session,
+            fetch,
+        };
+        let mut look = Look::default();
+        let mut files = open_files::FileBudget::new(&self.shared, &self.replicas);
+        for (key, asked) in session.take_dirty(fetch.full) {
+            let left = fetch.max_bytes.saturating_sub(look.bytes);
+            let limit = ReadLimit {
+                max_bytes: left.min(files.bytes_max()),
+                at_least_one: look.bytes == 0,
+            };
+            let mut found = self.look_at(cx, &pass, key, &asked, limit);
+            if let Some(records) = &mut found.data.records {
+                files.charge(records);
+                look.bytes += records.len();
+            }
+            look.urgent |= found.must_be_informed();
+            // Waiting would add nothing to what this partition gives.
+            look.urgent |= found.cut;
+            look.has_update |=
+                fetch.replica.is_some() && found.has_update && asked.last_sent.is_some();
+            look.found.push(found);
+        }
+        look
+    }
+
+    fn look_at(
+        &self,
+        cx: &mut Context<'_>,
+        pass: &ReadPass<'_>,
+        key: SessionKey,
+        asked: &SessionPartition,
+        limit: ReadLimit,
+    ) -> Found {
+        let ReadPass {
+            image,
+            session,
+            fetch,
+        } = *pass;
+        let topic = match find_topic(&self.shared, image, fetch, &key.topic) {
+            Ok(topic) => topic,
+            Err(error) => return Found::failed(key, error),
+        };
+        let Some(hosted) = self.replicas.partitions.get(topic.id, key.partition) else {
+            let known = topic.partition(key.partition).is_some();
+            let error = if known {
+                self.replicas.not_hosted(topic.id, key.partition)
+            } else {
+                ErrorCode::UnknownTopicOrPartition
+            };
+            return with_leader(&self.shared, topic.id, Found::failed(key, error));
+        };
+        let watch = (asked.watched != hosted.serial).then_some((session, &key));
+        if watch.is_some() {
+            session.watch(&key, hosted.serial);
+        }
+        let held_back =
+            throttle::holds_back(&self.replicas, image, topic, &key, fetch, cx.now.instant);
+        let limit = if held_back { ReadLimit::NOTHING } else { limit };
+        let request = read_request(fetch, asked, limit);
+        let near = fetch.rack.as_deref().map(|rack| ClientLocation {
+            image,
+            rack,
+            listener: &fetch.listener,
+        });
+        let near = near.as_ref().map(|near| near as &dyn ReplicaSelector);
+        let counters = Some(Arc::clone(hosted.counters()));
+        let found = match hosted.read(
+            cx.now,
+            &request,
+            near,
+            watch,
+            &ImageView(image),
+            &mut cx.effects,
+        ) {
+            Ok(outcome) => Found::read(key, asked, outcome, fetch.isolation),
+            Err(failure) => {
+                if let ReadFailure::Log(error) = &failure {
+                    cx.effects.note_disk_failure(&hosted, error);
+                }
+                if matches!(failure, ReadFailure::Log(LogError::Damaged { .. })) {
+                    cx.effects.damaged.push(hosted);
+                }
+                let mut found = Found::failed(key, error_map::read_failure(&failure));
+                found.data.aborted_transactions = None;
+                with_leader(&self.shared, topic.id, found)
+            }
+        };
+        throttle::note_replicated(&self.replicas, topic, &found, fetch, cx.now.instant);
+        Found {
+            counters,
+            held_back,
+            cut: found.cut && !held_back,
+            ..found
+        }
+    }
+}
+
+/// The topic that a reader means, if it may read that now. A broker may read every topic, and only brokers may read as one.
+fn find_topic<'a>(
+    shared: &'a Shared,
+    image: &'a Image,
+    fetch: &'a ParkedFetch,
+    named: &TopicRef,
+) -> Result<&'a Arc<Topic>, ErrorCode> {
+    let mut access = Access::of(&shared.config, &fetch.requester, image);
+    if fetch.replica.is_some() {
+        let checked = access.check(Operation::ClusterAction, Resource::CLUSTER);
+        checked.map_err(|_| ErrorCode::TopicAuthorizationFailed)?;
+        access = Access::of(&shared.config, &Requester::Trusted, image);
+    }
+    match named {
+        TopicRef::Id(id) => access.topics().by_id(*id, Operation::Read),
+        TopicRef::Name(name) => access.topics().by_name(name.as_str(), Operation::Read),
+    }
+}
+
+/// Names the leader to clients that ask the wrong broker (KIP-951). The image may have been swapped since the look
+/// began: the one before it would send the reader back here.
+fn with_leader(shared: &Shared, topic: types::TopicId, mut found: Found) -> Found {
+    let moved = [
+        ErrorCode::NotLeaderOrFollower.code(),
+        ErrorCode::FencedLeaderEpoch.code(),
+    ];
+    if moved.contains(&found.data.error_code)
+        && let Some(registered) = shared.image.load().partition(topic, found.key.partition)
+    {
+        found.data.current_leader = LeaderIdAndEpoch {
+            leader_id: registered.leader.0,
+            leader_epoch: registered.leader_epoch.0,
+        };
+    }
+    found
+}

@@ -1,0 +1,158 @@
+//! Extracts record batches from a Produce request, and builds the error parts of its response.
+
+use bytes::Bytes;
+use codec::{Piece, Text};
+use protocol::ErrorCode;
+use protocol::messages::produce::{
+    BatchIndexAndErrorMessage, PartitionProduceData, PartitionProduceResponse, ProduceRequest,
+    ProduceResponse, TopicProduceResponse,
+};
+use records::{Batch, BatchError, Compression};
+use replicas::partitions::AppendFailure;
+use types::{Offset, TopicPartition};
+
+use crate::api::error_map;
+
+/// So many refused records of a batch have a message of their own.
+const EXPLAINED_MAX: usize = 100;
+
+/// From here on a producer may compress with zstd (KIP-110).
+const ZSTD_VERSION: i16 = 7;
+
+/// The records of one partition. In a decoded request they are one slice of its buffer.
+pub(super) fn record_bytes(data: &PartitionProduceData) -> Option<&Bytes> {
+    match data.records.as_ref()?.pieces.first()? {
+        Piece::Bytes(bytes) => Some(bytes),
+        Piece::File(_) => None,
+    }
+}
+
+/// The batch of one partition. Since version 3 a producer sends exactly one.
+pub(super) fn single_batch(
+    data: &PartitionProduceData,
+    version: i16,
+) -> Result<Batch, (ErrorCode, String)> {
+    let invalid = |why: &str| (ErrorCode::InvalidRecord, why.to_owned());
+    let Some(bytes) = record_bytes(data).filter(|bytes| !bytes.is_empty()) else {
+        return Err(invalid(
+            "a produce request must contain exactly one record batch for each partition, this has none",
+        ));
+    };
+    // As in Kafka, what follows the batch and is no whole batch is cut off.
+    let mut batches = Batch::split_lenient(bytes.clone());
+    let to_code =
+        |error: records::BatchError| (error_map::batch_kind(error.kind()), error.to_string());
+    let first = batches
+        .next()
+        .ok_or_else(|| invalid("the record batch is missing"))?
+        .map_err(to_code)?;
+    match batches.next() {
+        None if version < ZSTD_VERSION && first.header().compression() == Ok(Compression::Zstd) => {
+            let why = format!(
+                "zstd needs version {ZSTD_VERSION} or later of Produce, but the request has version {version}"
+            );
+            Err((ErrorCode::UnsupportedCompressionType, why))
+        }
+        None => Ok(first),
+        Some(Err(error)) => Err(to_code(error)),
+        Some(Ok(_)) => Err(invalid(
+            "a produce request must contain exactly one record batch for each partition, this has more",
+        )),
+    }
+}
+
+/// A response with a place for every partition of the request.
+pub(super) fn places(body: &ProduceRequest) -> ProduceResponse {
+    let topics = body.topic_data.iter().map(|topic| TopicProduceResponse {
+        name: topic.name.clone(),
+        topic_id: topic.topic_id,
+        partition_responses: vec![PartitionProduceResponse::default(); topic.partition_data.len()],
+    });
+    ProduceResponse {
+        responses: topics.collect(),
+        ..ProduceResponse::default()
+    }
+}
+
+/// The whole request refused for one reason.
+pub(super) fn refused(body: &ProduceRequest, error: ErrorCode) -> ProduceResponse {
+    let mut response = places(body);
+    for (topic, asked) in response.responses.iter_mut().zip(&body.topic_data) {
+        for (place, data) in topic
+            .partition_responses
+            .iter_mut()
+            .zip(&asked.partition_data)
+        {
+            *place = failed(data.index, error, None);
+        }
+    }
+    response
+}
+
+pub(super) fn has_errors(response: &ProduceResponse) -> bool {
+    response
+        .responses
+        .iter()
+        .flat_map(|topic| &topic.partition_responses)
+        .any(|place| place.error_code != 0)
+}
+
+pub(super) fn failed(
+    index: i32,
+    error: ErrorCode,
+    why: Option<String>,
+) -> PartitionProduceResponse {
+    PartitionProduceResponse {
+        index,
+        error_code: error.code(),
+        base_offset: Offset::NONE.0,
+        log_append_time_ms: -1,
+        log_start_offset: -1,
+        error_message: why.map(Text::from),
+        ..PartitionProduceResponse::default()
+    }
+}
+
+pub(super) fn mark_failed(
+    result: &mut PartitionProduceResponse,
+    error: ErrorCode,
+    why: Option<String>,
+) {
+    if !error.is_none() {
+        *result = failed(result.index, error, why);
+    }
+}
+
+pub(super) fn append_failed(
+    name: &TopicPartition,
+    index: i32,
+    failure: &AppendFailure,
+) -> PartitionProduceResponse {
+    let (mut error, why) = error_map::append_failure(name, failure);
+    if let AppendFailure::Batch(BatchError::AboveSegment { .. }) = failure {
+        error = ErrorCode::RecordListTooLarge;
+    }
+    let mut result = failed(index, error, Some(why));
+    if let AppendFailure::Batch(batch) = failure {
+        let refused = batch.refused_records().iter().enumerate();
+        let errors = refused.map(|(at, record)| BatchIndexAndErrorMessage {
+            batch_index: record.index,
+            // Where a record has no message, clients take the partition's.
+            batch_index_error_message: (at < EXPLAINED_MAX).then(|| Text::from(record.to_string())),
+        });
+        result.record_errors = errors.collect();
+    }
+    result
+}
+
+/// Whether an error comes with the start of the log. As in Kafka, one that has nothing to do with what the log holds does not.
+pub(super) fn has_log_start(error_code: i16) -> bool {
+    const WITHOUT: [ErrorCode; 5] = [
+        ErrorCode::CorruptMessage,
+        ErrorCode::NotLeaderOrFollower,
+        ErrorCode::MessageTooLarge,
+        ErrorCode::RecordListTooLarge,
+        ErrorCode::KafkaStorageError,
+    ];
+    !WITHOUT.iter().any(|error| error.code() == error_code)
+}
