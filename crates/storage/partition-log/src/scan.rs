@@ -422,7 +422,7 @@ impl BatchScan {
         expected: Offset,
     ) -> Result<bool, LogError> {
         self.seek(position);
-        let found = matches!(self.next(base, expected), Ok(Some(Ok(_))));
+        let found = matches!(self.next(base, expected)?, Some(Ok(_)));
         self.seek(position);
         Ok(found)
     }

@@ -1,5 +1,7 @@
 //! Tests log recovery after crashes, torn writes, lost files and corruption.
 
+use std::sync::atomic::Ordering;
+
 use crate::support::*;
 use environment::Disk as _;
 use log_state::{AppendOrigin, ProducerAppend, SequenceOutcome};
@@ -232,6 +234,33 @@ fn warm_restart_treats_invalid_bytes_mid_log_as_corruption() {
     // Nothing was flushed before the machine crash, so the log ends at the first invalid byte.
     fixture.open();
     assert!(fixture.recovery.damaged.is_empty());
+}
+
+#[test]
+fn read_error_while_skipping_corruption_loses_no_intact_batch() {
+    for failing_read in 1.. {
+        let mut fixture = Fixture::new(small_config());
+        fill_with_pairs(&mut fixture, 3);
+        let batch_size = fixture.log().size_bytes() as usize / 3;
+        fixture.crash_process();
+        // The length of the second batch is corrupt, so recovery searches for the third.
+        damage(&fixture, 0, batch_size + 10);
+        let directory = fixture.open_directory();
+        let countdown = fixture.disk.reads_until_failure.clone();
+        countdown.store(failing_read, Ordering::Relaxed);
+        let result = fixture.try_open_log(directory);
+        let has_failed = countdown.swap(0, Ordering::Relaxed) == 0;
+        if let Err(error) = result {
+            assert!(error.is_disk_failure(), "{error}");
+            fixture.crash_process();
+            fixture.open();
+        }
+        let end = fixture.log().log_end_offset();
+        assert_eq!(end, Offset(6), "read {failing_read} failed");
+        if !has_failed {
+            break;
+        }
+    }
 }
 
 #[test]

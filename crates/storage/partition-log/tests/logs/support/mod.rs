@@ -52,6 +52,8 @@ pub struct MemoryDisk {
     syncs: Arc<AtomicU64>,
     /// Makes all files report that an earlier read has failed.
     pub has_read_failure: Arc<AtomicBool>,
+    /// If not zero, the read that counts this down to zero fails.
+    pub reads_until_failure: Arc<AtomicU64>,
     /// Can block the flush of a directory.
     pub gate: Arc<flush_gate::FlushGate>,
     opens: Arc<AtomicU64>,
@@ -429,6 +431,11 @@ impl fmt::Debug for MemoryFile {
 
 impl External for MemoryFile {
     fn read_exact_at(&self, buffer: &mut [u8], position: u64) -> io::Result<()> {
+        let countdown = &self.disk.reads_until_failure;
+        let count_down = |left: u64| left.checked_sub(1);
+        if countdown.fetch_update(Ordering::Relaxed, Ordering::Relaxed, count_down) == Ok(1) {
+            return Err(io::Error::other("injected read error"));
+        }
         let content = self.content.lock().unwrap();
         let start = usize::try_from(position).unwrap();
         let there = content.data.get(start..start + buffer.len());
@@ -574,14 +581,20 @@ impl Fixture {
     }
 
     pub fn open(&mut self) {
-        let directory = self.open_directory();
+        self.try_open_log(self.open_directory()).unwrap();
+    }
+
+    pub fn try_open_log(
+        &mut self,
+        directory: partition_log::LogDirectory,
+    ) -> Result<(), partition_log::LogError> {
         let id = Some(types::TopicId::from_u128(4711));
-        let (log, recovery) = directory
-            .open_log(&partition(), id, Arc::clone(&self.config), self.now)
-            .unwrap();
+        let (log, recovery) =
+            directory.open_log(&partition(), id, Arc::clone(&self.config), self.now)?;
         self.directory = Some(directory);
         self.log = Some(log);
         self.recovery = recovery;
+        Ok(())
     }
 
     pub fn log(&mut self) -> &mut partition_log::PartitionLog {
