@@ -19,6 +19,7 @@ use tracing_subscriber::fmt::MakeWriter;
 use tracing_subscriber::layer::SubscriberExt as _;
 use tracing_subscriber::util::SubscriberInitExt as _;
 
+use super::log_filter;
 use super::log_format::{MESSAGE_BYTES_MAX, RawAudit, escaped_fields};
 use crate::server::audit;
 
@@ -33,7 +34,7 @@ const FINISH_MAX: Duration = Duration::from_secs(1);
 /// dropped, all lines before are written, if they can be.
 pub(crate) fn start(level: &str) -> Finish {
     let named = std::env::var(VARIABLE).ok();
-    let named = named.and_then(|it| it.parse::<Targets>().ok());
+    let named = named.and_then(|filter| log_filter::parse(&filter));
     let wanted = named.or_else(|| level.parse().ok()).unwrap_or_default();
     let wanted: Targets = wanted.with_target(AUDIT, LevelFilter::INFO);
     let lines = Arc::new(Lines::default());

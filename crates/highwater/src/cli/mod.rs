@@ -18,6 +18,7 @@ mod group;
 mod humanize;
 mod import;
 mod log;
+mod log_filter;
 mod log_format;
 mod output;
 mod partition_names;

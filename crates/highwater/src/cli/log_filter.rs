@@ -1,0 +1,93 @@
+//! Parses log filters such as `warn,broker=debug`.
+//!
+//! The target of a log line is the path of the module that writes it. Filters that were written
+//! for an earlier release keep working after a module has moved.
+
+use tracing_subscriber::filter::Targets;
+
+/// Modules that log and have moved since a release: the former and the current path on each line.
+const MOVED_MODULES: &str = include_str!("moved_modules.txt");
+
+fn moved_modules() -> impl Iterator<Item = (&'static str, &'static str)> {
+    MOVED_MODULES
+        .lines()
+        .filter_map(|line| line.split_once(' '))
+}
+
+/// Returns `None` if the filter is invalid.
+pub(super) fn parse(filter: &str) -> Option<Targets> {
+    let written: Targets = filter.parse().ok()?;
+    let mut targets = written.clone();
+    for (former, current) in moved_modules() {
+        let most_specific = written
+            .iter()
+            .filter(|(prefix, _)| former.starts_with(prefix) || current.starts_with(prefix))
+            .max_by_key(|(prefix, _)| prefix.len());
+        if let Some((prefix, level)) = most_specific
+            && !current.starts_with(prefix)
+        {
+            targets = targets.with_target(current, level);
+        }
+    }
+    Some(targets)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::path::{Path, PathBuf};
+
+    use tracing::Level;
+
+    use super::*;
+
+    fn enables_debug(filter: &str, target: &str) -> bool {
+        parse(filter).unwrap().would_enable(target, &Level::DEBUG)
+    }
+
+    #[test]
+    fn former_path_selects_moved_module() {
+        for (former, current) in moved_modules() {
+            let former_crate = former.split("::").next().unwrap();
+            assert!(enables_debug(&format!("warn,{former}=debug"), current));
+            assert!(enables_debug(
+                &format!("warn,{former_crate}=debug"),
+                current
+            ));
+            assert!(!enables_debug(&format!("debug,{former}=warn"), current));
+            assert!(!enables_debug("warn", current));
+        }
+    }
+
+    #[test]
+    fn most_specific_directive_wins() {
+        let lifecycle = "broker::cluster::lifecycle";
+        assert!(enables_debug(
+            "broker=warn,broker::lifecycle=debug",
+            lifecycle
+        ));
+        assert!(enables_debug(
+            "broker=warn,broker::cluster=debug",
+            lifecycle
+        ));
+        assert!(!enables_debug("broker::lifecycle=debug", "broker::records"));
+    }
+
+    #[test]
+    fn moved_modules_exist() {
+        let crates = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
+        let groups = crates.read_dir().unwrap().map(|it| it.unwrap().path());
+        let parents: Vec<PathBuf> = groups.chain([crates.clone()]).collect();
+        for (_, current) in moved_modules() {
+            let (name, module) = current.split_once("::").unwrap_or((current, "lib"));
+            let path = format!(
+                "{}/src/{}",
+                name.replace('_', "-"),
+                module.replace("::", "/")
+            );
+            let exists = |parent: &PathBuf| {
+                parent.join(format!("{path}.rs")).exists() || parent.join(&path).exists()
+            };
+            assert!(parents.iter().any(exists), "{current} has moved again");
+        }
+    }
+}
