@@ -60,7 +60,8 @@ const LEFTOVERS: [&str; 6] = [
     concat!("XX", "X"),
     concat!("todo", "!("),
     concat!("unimplemented", "!("),
-    concat!("#[ig", "nore"),
+    // An ignored test must state what it needs, so that `verify` can run it.
+    concat!("#[ig", "nore]"),
 ];
 
 /// One broken rule.

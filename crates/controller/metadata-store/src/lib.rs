@@ -16,6 +16,9 @@ mod memory;
 mod port;
 mod zookeeper;
 
+// The contract tests name this crate, because another crate includes them too.
+#[cfg(test)]
+extern crate self as metadata_store;
 #[cfg(test)]
 mod tests;
 

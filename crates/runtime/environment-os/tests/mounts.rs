@@ -28,16 +28,12 @@ fn unshare() -> Command {
 }
 
 #[test]
+#[ignore = "needs unprivileged mount namespaces"]
 fn remounted_volume_has_a_new_id() {
     if env::var_os(IN_NAMESPACE).is_none() {
-        let probe = unshare().arg("true").status();
-        if !probe.is_ok_and(|status| status.success()) {
-            eprintln!("skipped: this system does not allow unprivileged mount namespaces");
-            return;
-        }
         run(unshare()
             .arg(env::current_exe().unwrap())
-            .args(["--exact", "remounted_volume_has_a_new_id"])
+            .args(["--ignored", "--exact", "remounted_volume_has_a_new_id"])
             .env(IN_NAMESPACE, "1"));
         return;
     }

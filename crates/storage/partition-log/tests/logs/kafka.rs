@@ -1,8 +1,7 @@
 //! Tests file compatibility with Kafka: its tools read Highwater's files, and each broker takes
 //! over the other's log directory.
 //!
-//! These tests need `java` and Kafka's jars in `HIGHWATER_KAFKA_JARS`. They do nothing if that
-//! variable is unset.
+//! These tests need `java` and Kafka's jars in `HIGHWATER_KAFKA_JARS`.
 
 use std::ffi::OsStr;
 use std::io::{BufRead, BufReader, Write};
@@ -29,12 +28,12 @@ struct Kafka {
 }
 
 impl Kafka {
-    fn new(home: &Path) -> Option<Self> {
-        let jars = std::env::var_os("HIGHWATER_KAFKA_JARS")?;
-        Some(Self {
+    fn new(home: &Path) -> Self {
+        let jars = std::env::var_os("HIGHWATER_KAFKA_JARS").expect("HIGHWATER_KAFKA_JARS is set");
+        Self {
             jars: jars.into(),
             home: home.to_owned(),
-        })
+        }
     }
 
     fn command<S: AsRef<OsStr>>(&self, class: &str, arguments: &[S]) -> Command {
@@ -182,11 +181,10 @@ fn with_suffix(files: &[PathBuf], suffix: &str) -> Vec<PathBuf> {
 }
 
 #[test]
+#[ignore = "needs Java and Kafka's jars"]
 fn kafka_dump_log_tool_reads_all_files() {
     let home = tempfile::tempdir().unwrap();
-    let Some(kafka) = Kafka::new(home.path()) else {
-        return;
-    };
+    let kafka = Kafka::new(home.path());
     let root = home.path().join("logs");
     let directory = open_directory(&root, 1);
     let mut log = open_log(&directory, "orders", Some(TopicId::from_u128(4711)));
@@ -365,11 +363,10 @@ impl Broker {
 }
 
 #[test]
+#[ignore = "needs Java and Kafka's jars"]
 fn kafka_and_highwater_take_over_each_others_log_directory() {
     let home = tempfile::tempdir().unwrap();
-    let Some(kafka) = Kafka::new(home.path()) else {
-        return;
-    };
+    let kafka = Kafka::new(home.path());
     let root = home.path().join("logs");
     let broker = Broker::start(&kafka, &root);
     broker.create_topic(&kafka, "orders");

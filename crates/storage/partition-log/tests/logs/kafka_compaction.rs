@@ -1,7 +1,6 @@
 //! Compares compaction with Kafka's own log cleaner: both must retain the same records.
 //!
-//! This test needs `java` and Kafka's jars in `HIGHWATER_KAFKA_JARS`. It does nothing if that
-//! variable is unset.
+//! This test needs `java` and Kafka's jars in `HIGHWATER_KAFKA_JARS`.
 
 use std::io::{BufRead, BufReader, Write};
 use std::path::{Path, PathBuf};
@@ -32,8 +31,10 @@ struct Cleaner {
 }
 
 impl Cleaner {
-    fn start(home: &Path) -> Option<Self> {
-        let jars = PathBuf::from(std::env::var_os("HIGHWATER_KAFKA_JARS")?);
+    fn start(home: &Path) -> Self {
+        let jars = PathBuf::from(
+            std::env::var_os("HIGHWATER_KAFKA_JARS").expect("HIGHWATER_KAFKA_JARS is set"),
+        );
         let program = Path::new(env!("CARGO_MANIFEST_DIR"))
             .join("../../../testing/conformance/java/Clean.java");
         let log_config = home.join("log4j2.properties");
@@ -50,11 +51,11 @@ impl Cleaner {
             .stdout(Stdio::piped())
             .spawn()
             .unwrap();
-        Some(Self {
+        Self {
             input: child.stdin.take().unwrap(),
             output: BufReader::new(child.stdout.take().unwrap()),
             child,
-        })
+        }
     }
 
     /// Cleans a log from the first dirty offset `from`, and returns the new first dirty offset.
@@ -213,11 +214,10 @@ fn copy(from: &Path, to: &Path) {
 }
 
 #[test]
+#[ignore = "needs Java and Kafka's jars"]
 fn compaction_retains_same_records_as_kafka() {
     let home = tempfile::tempdir().unwrap();
-    let Some(mut kafka) = Cleaner::start(home.path()) else {
-        return;
-    };
+    let mut kafka = Cleaner::start(home.path());
     let seeds = std::env::var("HIGHWATER_SEEDS")
         .ok()
         .and_then(|it| it.parse().ok());

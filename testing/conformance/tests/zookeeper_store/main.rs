@@ -1,4 +1,8 @@
-//! The contract, kept in a real ensemble of three servers; and the model beside it, answer by answer.
+//! Runs the metadata store's contract against three real ZooKeeper servers, and compares the
+//! simulated ZooKeeper with them response by response.
+
+#[path = "../../../../crates/controller/metadata-store/src/tests/contract.rs"]
+mod contract;
 
 use std::sync::{Arc, Condvar, Mutex, MutexGuard};
 use std::time::Duration;
@@ -15,22 +19,17 @@ use environment_sim::{Ensemble, EnsembleClient, EnsembleModel, Random};
 use metadata::Record;
 use types::{ControllerEpoch, Instant, Now};
 
-use super::{
+use contract::{
     Cluster, an_epoch_that_has_ended_commits_nothing,
     commits_are_reported_in_order_and_to_everybody, ends_agree_with_the_log, node, winner,
 };
-use crate::{BrokerAddress, Effects, Store, StoreEvent, Ticket, Zookeeper, ZookeeperSettings};
+use metadata_store::{
+    BrokerAddress, Effects, Store, StoreEvent, Ticket, Zookeeper, ZookeeperSettings,
+};
 
-/// The servers, or why not: without Java there is nothing to try, but a build server has to have it.
-fn servers(at: &std::path::Path) -> Option<ZookeeperServers> {
-    match zookeeper() {
-        Ok(tool) => Some(tool.start(at, 3).expect("servers")),
-        Err(missing) => {
-            assert!(std::env::var_os("CI").is_none(), "no ZooKeeper: {missing}");
-            eprintln!("skipped: {missing}");
-            None
-        }
-    }
+fn start_servers(directory: &std::path::Path) -> ZookeeperServers {
+    let tool = zookeeper().expect("Java and ZooKeeper are available");
+    tool.start(directory, 3).expect("the servers start")
 }
 
 fn ensemble_settings(servers: &ZookeeperServers) -> EnsembleSettings {
@@ -360,11 +359,10 @@ impl Cluster for Real {
 }
 
 #[test]
+#[ignore = "needs Java"]
 fn the_contract_is_kept_in_a_real_ensemble() {
     let folder = tempfile::tempdir().expect("a folder");
-    let Some(servers) = servers(folder.path()) else {
-        return;
-    };
+    let servers = start_servers(folder.path());
     let mut real = Real::new(3, servers, "/one");
     commits_are_reported_in_order_and_to_everybody(&mut real);
     assert!(
@@ -455,11 +453,10 @@ fn comparable(result: Result<Answer, EnsembleError>) -> Result<Answer, EnsembleE
 }
 
 #[test]
+#[ignore = "needs Java"]
 fn the_model_answers_as_a_real_ensemble_does() {
     let folder = tempfile::tempdir().expect("a folder");
-    let Some(servers) = servers(folder.path()) else {
-        return;
-    };
+    let servers = start_servers(folder.path());
     let operator = Arc::new(Operator::default());
     let driver = start(vec![hosted(operator.clone())]);
     let settings = ensemble_settings(&servers);
