@@ -1,41 +1,41 @@
-//! What the committed metadata says of a partition, as a replica needs it.
+//! The parts of the cluster metadata that a replica needs.
 
 use types::{BrokerEpoch, BrokerId, LeaderEpoch, PartitionEpoch};
 
-/// Whether the leader was elected from outside of the safe set and has not yet said that it is done (KIP-704).
+/// Whether the leader is still recovering from an unclean election (KIP-704).
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub enum LeaderRecovery {
-    /// The normal state.
     #[default]
     Recovered,
-    /// Elected uncleanly; records may be lost.
+    /// The leader was elected uncleanly and has not reported recovery yet. Records may be lost.
     Recovering,
 }
 
-/// One partition's committed state.
+/// The committed metadata of a partition.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Assignment {
-    /// All replicas, in the order of preference.
+    /// All replicas, in order of leader preference.
     pub replicas: Vec<BrokerId>,
-    /// Replicas that a reassignment adds.
+    /// Replicas that a reassignment is adding.
     pub adding: Vec<BrokerId>,
-    /// Replicas that may not lead for now, because they have reported a problem with their disk.
+    /// Replicas that temporarily must not lead because they have reported a disk problem.
     pub withdrawn: Vec<BrokerId>,
-    /// The in-sync set.
     pub in_sync: Vec<BrokerId>,
-    /// The leader; none while nobody may lead.
+    /// `None` while the partition has no leader.
     pub leader: Option<BrokerId>,
-    /// Rises with every leadership.
+    /// Incremented on every leader election.
     pub leader_epoch: LeaderEpoch,
-    /// Rises with every change.
+    /// Incremented on every change to the partition.
     pub partition_epoch: PartitionEpoch,
-    /// Set by an unclean election.
+    /// Set to `Recovering` by an unclean election.
     pub recovery: LeaderRecovery,
 }
 
-/// What a leader knows of the other brokers, from the metadata that it has applied.
+/// The leader's view of the other brokers, based on the metadata that it has applied.
 pub trait BrokerView {
-    /// The epoch of a broker that may be in an in-sync set: registered, not fenced, not shutting down (KIP-841).
+    /// Returns the broker's epoch if it is eligible for the ISR, which means registered, not fenced
+    /// and not shutting down (KIP-841).
+    // RENAME eligible eligible_epoch
     fn eligible(&self, broker: BrokerId) -> Option<BrokerEpoch>;
 }
 

@@ -1,18 +1,19 @@
-//! The in-sync set: what is committed, and what this leader has proposed and not yet heard of.
+//! The committed ISR and the leader's pending change to it.
 //!
-//! Invariant: while a proposal is open, the set that gates the high watermark contains both the committed set and every
-//! proposed member, so that a change in flight can only make a commit stricter (KIP-497).
+//! Only the controller changes the ISR, so a leader with a proposal in flight does not know which
+//! version is in effect. It therefore computes the high watermark from the *maximal* ISR: the
+//! committed members plus any proposed addition. A pending change can only make commits stricter
+//! (KIP-497).
 
 use types::{BrokerEpoch, BrokerId, LeaderEpoch, PartitionEpoch};
 
 use crate::LeaderRecovery;
 
-/// The in-sync set as the controller has recorded it, sorted.
+/// The ISR as committed by the controller, sorted by broker ID.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct CommittedIsr(Vec<BrokerId>);
 
 impl CommittedIsr {
-    /// From the committed record.
     #[must_use]
     pub fn new(mut members: Vec<BrokerId>) -> Self {
         members.sort_unstable();
@@ -20,65 +21,65 @@ impl CommittedIsr {
         Self(members)
     }
 
-    /// Whether `broker` is a member.
     #[must_use]
     pub fn contains(&self, broker: BrokerId) -> bool {
         self.0.binary_search(&broker).is_ok()
     }
 
-    /// The members, ascending.
+    /// Returns the members in ascending order.
     #[must_use]
     pub fn members(&self) -> &[BrokerId] {
         &self.0
     }
 }
 
-/// A change of the in-sync set that is not durable yet: for the controller to decide.
+/// An ISR change that the leader submits to the controller with AlterPartition.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct IsrProposal {
-    /// The leadership under which it is made.
+    /// Leader epoch in which the proposal was made.
     pub leader_epoch: LeaderEpoch,
-    /// The partition state on which it is based.
+    /// Partition epoch that the proposal is based on.
     pub partition_epoch: PartitionEpoch,
-    /// Every member of the new set with the epoch of its last fetch, or `NONE` where it never fetched (KIP-903).
+    /// Members of the new ISR, each with the broker epoch of its last fetch, or `NONE` if it has
+    /// not fetched (KIP-903).
     pub members: Vec<(BrokerId, BrokerEpoch)>,
-    /// Always `Recovered`: an uncleanly elected leader says with its first proposal that it is done.
+    /// Always `Recovered`: an uncleanly elected leader reports recovery with its first proposal.
     pub recovery: LeaderRecovery,
 }
 
-/// What came back for a proposal.
+/// The result of submitting an [`IsrProposal`].
 #[derive(Clone, PartialEq, Eq, Debug)]
+// RENAME ProposalAnswer ProposalOutcome
 pub enum ProposalAnswer {
-    /// Recorded; this is the partition now.
+    /// The controller committed the change. The fields are the new partition state.
     Committed {
-        /// The in-sync set as recorded.
         in_sync: Vec<BrokerId>,
-        /// The leader epoch as recorded.
         leader_epoch: LeaderEpoch,
-        /// The partition epoch as recorded.
         partition_epoch: PartitionEpoch,
     },
-    /// Not applied and never will be: a member is not eligible, or it was not attempted.
+    /// The change was not applied and never will be, because a member is ineligible or the
+    /// controller did not attempt it.
+    // RENAME Refused Rejected
     Refused,
-    /// The controller knows a newer state: wait for the metadata that tells it.
+    /// The controller has newer partition state, so the leader must wait for a metadata update.
     AwaitMetadata,
-    /// Nobody knows whether it was applied: ask again.
+    /// The change may or may not have been applied, so the leader must resend it.
     Unknown,
 }
 
-/// Committed set and open proposal.
+/// The committed ISR and the pending proposal, if any.
 #[derive(Clone, PartialEq, Eq, Debug)]
+// RENAME InSync IsrState
 pub enum InSync {
-    /// Nothing is open.
+    /// No proposal is pending.
     Committed(CommittedIsr),
-    /// One broker is proposed to join.
+    /// Adding the given broker has been proposed.
     PendingExpand(CommittedIsr, BrokerId, IsrProposal),
-    /// Some are proposed to leave.
+    /// Removing the given brokers has been proposed.
     PendingShrink(CommittedIsr, Vec<BrokerId>, IsrProposal),
 }
 
 impl InSync {
-    /// The recorded set.
     #[must_use]
     pub fn committed(&self) -> &CommittedIsr {
         match self {
@@ -88,7 +89,6 @@ impl InSync {
         }
     }
 
-    /// The open proposal.
     #[must_use]
     pub fn proposal(&self) -> Option<&IsrProposal> {
         match self {
@@ -99,14 +99,14 @@ impl InSync {
         }
     }
 
-    /// Whether `broker` gates the high watermark: a member of the committed set or a proposed addition.
+    /// Returns whether `broker` is in the maximal ISR, which limits the high watermark.
     #[must_use]
     pub fn maximal_contains(&self, broker: BrokerId) -> bool {
         let proposed = matches!(self, Self::PendingExpand(_, joining, _) if *joining == broker);
         proposed || self.committed().contains(broker)
     }
 
-    /// Size of the maximal set.
+    /// Returns the size of the maximal ISR.
     #[must_use]
     pub fn maximal_len(&self) -> usize {
         let joining = match self {

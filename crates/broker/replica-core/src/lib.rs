@@ -1,11 +1,18 @@
-//! Decides for one replica of one partition: what may be appended, what is committed, who is in sync, where to cut.
+//! The replication state machine for one replica of one partition.
 //!
-//! Who may enter: the broker, with events and the time. It never does IO, never reads a clock and knows no wire code;
-//! record bytes do not come here, only the headers of batches. Every method that can change what is committed or
-//! proposed returns its [`Consequences`], and the caller carries them out after it has let go of the partition.
+//! A [`Replica`] tracks its offsets and its [`Role`]. As the leader, it decides which appends to
+//! accept, advances the high watermark to the lowest log end offset in the ISR, and proposes ISR
+//! changes to the controller. As a follower, it decides whether a fetch response means appending,
+//! truncating or restarting the log.
 //!
-//! Rules come from KIP-101, KIP-279 and KIP-320 (truncation by epoch), KIP-497 (ISR changes through the controller),
-//! KIP-841 and KIP-903 (who may join), KIP-966 (no commit below the minimum in-sync set).
+//! The crate does no I/O, reads no clock, and knows neither wire formats nor record bytes. The
+//! broker passes in events and the current time while it holds the partition lock. Methods that can
+//! advance the high watermark or propose an ISR change return [`ReplicaEffects`], which the broker
+//! applies after releasing the lock.
+//!
+//! The rules follow KIP-101, KIP-279 and KIP-320 (truncation by leader epoch), KIP-497 (ISR changes
+//! through the controller), KIP-841 and KIP-903 (eligibility for the ISR), and KIP-966 (no commits
+//! while the ISR is below `min.insync.replicas`).
 
 mod assignment;
 mod follower;

@@ -1,36 +1,36 @@
-//! Where one replica stands in its log.
+//! The offsets that a replica tracks for its log.
 //!
-//! Invariant: `log_start <= high_watermark <= log_end`. Nothing orders `flushed_end` against `high_watermark`: records may
-//! be committed by the page caches of the in-sync replicas before any disk has them.
+//! Invariant: `log_start <= high_watermark <= log_end`. `flushed_end` may be on either side of
+//! `high_watermark`, because records can be committed while they are only in the page caches of the
+//! in-sync replicas.
 
 use types::Offset;
 
-/// What a replica's end offset stands for in every decision.
+/// When appended records start to count for replication and acknowledgement.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub enum Durability {
-    /// What is in the page cache counts, as in Kafka.
+    /// As soon as they are in the page cache, as in Kafka.
     #[default]
     PageCache,
-    /// Only what was flushed counts (`flush.messages=1`).
+    /// Only after they have been flushed (`flush.messages=1`).
     Flushed,
 }
 
-/// The offsets of one replica.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct ReplicaOffsets {
-    /// First record kept.
+    /// Offset of the oldest retained record.
     pub log_start: Offset,
-    /// First record not known to be committed.
+    /// First offset that is not known to be committed.
     pub high_watermark: Offset,
-    /// Next record to be written.
+    /// Offset of the next record to be appended.
     pub log_end: Offset,
-    /// Everything below was flushed here.
+    /// First offset that has not been flushed on this broker.
     pub flushed_end: Offset,
 }
 
 impl ReplicaOffsets {
-    /// Panics when the offsets contradict each other: the caller has lost track of the log, and serving reads from here
-    /// could return records that a later leader cuts off.
+    /// Checks the ordering invariant. A violation means that the caller has lost track of the log,
+    /// and reads could return records that a later leader truncates.
     ///
     /// # Panics
     /// Unless `log_start <= high_watermark <= log_end` and `flushed_end <= log_end`.
@@ -42,12 +42,14 @@ impl ReplicaOffsets {
         );
         assert!(
             self.flushed_end <= self.log_end,
-            "flushed beyond the end: {self:?}"
+            "flushed offset is beyond the log end offset: {self:?}"
         );
     }
 
-    /// The end that counts for decisions.
+    /// Returns the end offset used for replication: the log end offset or, with
+    /// [`Durability::Flushed`], the end of the flushed records.
     #[must_use]
+    // RENAME counted_end effective_end
     pub fn counted_end(&self, durability: Durability) -> Offset {
         match durability {
             Durability::PageCache => self.log_end,

@@ -1,4 +1,4 @@
-//! One replica: its offsets, its role, and the questions that do not depend on the role.
+//! The state of a replica, its role changes, and the operations common to all roles.
 
 use std::time::Duration;
 
@@ -6,63 +6,61 @@ use types::{BrokerId, Instant, LeaderEpoch, Offset, PartitionEpoch};
 
 use crate::{Assignment, BrokerView, Durability, Follower, IsrProposal, Leader, ReplicaOffsets};
 
-/// The settings that a replica's decisions depend on.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct ReplicaSettings {
-    /// `min.insync.replicas`, at least one.
+    /// `min.insync.replicas`; at least 1.
     pub min_in_sync: usize,
     /// `replica.lag.time.max.ms`.
     pub lag_max: Duration,
-    /// How long a follower may delay commits if the ISR has enough members without it. At most `lag_max`.
+    /// Maximum time that a follower may delay commits if the ISR is large enough without it. At
+    /// most `lag_max`.
     pub commit_delay_max: Duration,
-    /// What an end offset stands for.
     pub durability: Durability,
 }
 
-/// What this broker is for the partition.
+/// This broker's role in the partition.
 #[derive(Clone, Debug)]
 pub enum Role {
-    /// Assigned, but nobody leads.
+    /// The partition has no leader.
     Leaderless,
-    /// This broker leads.
     Leader(Leader),
-    /// Another broker leads.
     Follower(Follower),
 }
 
-/// What a change calls for, after the partition was let go.
+/// The results of a state change that the caller must act on after releasing the partition lock.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 #[must_use]
+// RENAME Consequences ReplicaEffects
 pub struct Consequences {
-    /// The high watermark rose to this.
+    /// The new high watermark, if it has changed.
     pub high_watermark: Option<Offset>,
-    /// To be sent to the controller.
+    /// An ISR change to send to the controller.
     pub proposal: Option<IsrProposal>,
 }
 
-/// Which records a reader may see.
+/// Determines which records a fetch may return.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Isolation {
-    /// A follower: everything that counts here.
+    /// All records up to the effective end offset. Used for followers.
     Replica,
-    /// Committed records.
+    /// Records below the high watermark.
     ReadUncommitted,
-    /// Committed records of finished transactions.
+    /// Records below the last stable offset.
     ReadCommitted,
 }
 
-/// How an epoch that a request carries compares with the replica's (KIP-320).
+/// The result of comparing a request's leader epoch with the replica's (KIP-320).
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum EpochCheck {
-    /// Equal, or the request carries none.
+    /// The epochs are equal, or the request has none.
     Current,
-    /// The requester is behind: fence it.
+    /// The request has an older epoch and must be fenced.
     RequesterBehind,
-    /// This replica is behind: the requester asks again.
+    /// The request has a newer epoch than this replica knows. The sender should retry.
     RequesterAhead,
 }
 
-/// One replica of one partition on this broker.
+/// The replication state of one partition on this broker.
 #[derive(Clone, Debug)]
 pub struct Replica {
     pub(crate) local: BrokerId,
@@ -73,13 +71,14 @@ pub struct Replica {
     pub(crate) role: Role,
     /// Whether the metadata lists this replica in the ISR.
     is_in_isr: bool,
-    /// See [`Replica::set_cut_off`].
+    /// See [`Replica::set_lost_contact`].
+    // RENAME is_cut_off has_lost_contact
     pub(crate) is_cut_off: bool,
 }
 
 impl Replica {
-    /// A replica as its log was opened; it has no role yet. The high watermark is a hint from a checkpoint and is kept
-    /// within the log.
+    /// Creates a leaderless replica for a log that has just been opened. The high watermark is only
+    /// a hint from a checkpoint, and is clamped to the log's range.
     #[must_use]
     pub fn new(local: BrokerId, offsets: ReplicaOffsets, settings: ReplicaSettings) -> Self {
         let high_watermark = offsets
@@ -104,37 +103,34 @@ impl Replica {
         }
     }
 
-    /// Where the replica stands.
     #[must_use]
     pub fn offsets(&self) -> ReplicaOffsets {
         self.offsets
     }
 
-    /// The end offset that counts for decisions.
+    /// See [`ReplicaOffsets::effective_end`].
     #[must_use]
+    // RENAME counted_end effective_end
     pub fn counted_end(&self) -> Offset {
         self.offsets.counted_end(self.settings.durability)
     }
 
-    /// The leadership that this replica knows of.
     #[must_use]
     pub fn leader_epoch(&self) -> LeaderEpoch {
         self.leader_epoch
     }
 
-    /// The partition state that this replica knows of.
     #[must_use]
     pub fn partition_epoch(&self) -> PartitionEpoch {
         self.partition_epoch
     }
 
-    /// What this broker is for the partition.
     #[must_use]
     pub fn role(&self) -> &Role {
         &self.role
     }
 
-    /// The leadership, if this broker leads.
+    /// Returns the leader state if this replica is the leader.
     #[must_use]
     pub fn leader(&self) -> Option<&Leader> {
         match &self.role {
@@ -143,7 +139,7 @@ impl Replica {
         }
     }
 
-    /// The following, if another broker leads.
+    /// Returns the follower state if this replica is a follower.
     #[must_use]
     pub fn follower(&self) -> Option<&Follower> {
         match &self.role {
@@ -154,23 +150,24 @@ impl Replica {
 
     /// Records whether a follower has lost contact with its leader, or a leader with both the
     /// controllers and its followers. A new leader epoch clears the flag.
+    // RENAME set_cut_off set_lost_contact
+    // RENAME is_cut_off has_lost_contact
     pub fn set_cut_off(&mut self, is_cut_off: bool) {
         self.is_cut_off = is_cut_off;
     }
 
-    /// Whether records may be committed without this replica learning of them.
+    /// Returns whether records could be committed without this replica learning of them.
     #[must_use]
     pub fn may_be_stale(&self) -> bool {
         self.is_cut_off || (self.follower().is_some() && !self.is_in_isr)
     }
 
-    /// The settings in force.
     #[must_use]
     pub fn settings(&self) -> ReplicaSettings {
         self.settings
     }
 
-    /// Takes changed settings; a lower minimum can commit what waited.
+    /// Applies new settings. Lowering `min.insync.replicas` can advance the high watermark.
     pub fn apply_settings(
         &mut self,
         now: Instant,
@@ -181,10 +178,12 @@ impl Replica {
         self.advance_high_watermark(now, brokers)
     }
 
-    /// Takes committed metadata. A state older than the one known is ignored; the same one again changes nothing.
+    /// Applies committed partition metadata. Outdated metadata is ignored, and applying the same
+    /// metadata twice is harmless.
     ///
-    /// The caller writes the new leader epoch into the log's epochs at [`Leader::epoch_start`] *before* it serves
-    /// anything (KAFKA-7415), and settles what waits.
+    /// A new leader's caller must add the epoch to the log's leader epoch cache at
+    /// [`Leader::epoch_start`] *before* serving any request (KAFKA-7415). It must also complete the
+    /// requests that were waiting for the partition.
     pub fn apply_assignment(
         &mut self,
         now: Instant,
@@ -216,10 +215,12 @@ impl Replica {
         }
     }
 
+    // RENAME lead become_leader
     fn lead(
         &mut self,
         now: Instant,
         assignment: &Assignment,
+        // RENAME new_leadership is_new_epoch
         new_leadership: bool,
         is_known: bool,
     ) {
@@ -238,6 +239,8 @@ impl Replica {
         }
     }
 
+    // RENAME follow become_follower
+    // RENAME new_leadership is_new_epoch
     fn follow(&mut self, leader: BrokerId, new_leadership: bool) {
         let same =
             matches!(&self.role, Role::Follower(f) if f.leader() == leader && !new_leadership);
@@ -246,7 +249,7 @@ impl Replica {
         }
     }
 
-    /// Compares the leader epoch that a request carries.
+    /// Compares the leader epoch in a request with this replica's.
     #[must_use]
     pub fn check_epoch(&self, requested: LeaderEpoch) -> EpochCheck {
         match requested {
@@ -257,7 +260,8 @@ impl Replica {
         }
     }
 
-    /// The first offset that a reader may not see; `first_unstable` is where the oldest open transaction starts.
+    /// Returns the exclusive upper bound for reads. `first_unstable` is the first offset of the
+    /// oldest open transaction.
     #[must_use]
     pub fn readable_end(&self, isolation: Isolation, first_unstable: Option<Offset>) -> Offset {
         match isolation {
@@ -267,7 +271,8 @@ impl Replica {
         }
     }
 
-    /// First offset of the oldest open transaction, or the high watermark; never below the start of the log.
+    /// Returns the first offset of the oldest open transaction or the high watermark, whichever is
+    /// lower, but at least the log start offset.
     #[must_use]
     pub fn last_stable_offset(&self, first_unstable: Option<Offset>) -> Offset {
         first_unstable.map_or(self.offsets.high_watermark, |first| {
@@ -276,15 +281,16 @@ impl Replica {
         })
     }
 
-    /// Whether a client may learn the end of the log: a new leader's own high watermark can be older than what its
-    /// predecessor has shown, until it reaches the start of its epoch.
+    /// Returns whether the latest offset may be reported to clients. Until a new leader's high
+    /// watermark reaches the start of its epoch, it can be lower than the one that the previous
+    /// leader reported.
     #[must_use]
     pub fn may_report_end(&self) -> bool {
         self.leader()
             .is_some_and(|leader| self.offsets.high_watermark >= leader.epoch_start())
     }
 
-    /// The log grew to `log_end`.
+    /// Records that an append has moved the log end offset to `log_end`.
     pub fn on_appended(
         &mut self,
         now: Instant,
@@ -299,8 +305,10 @@ impl Replica {
         self.advance_high_watermark(now, brokers)
     }
 
-    /// Moves an end, and notes who had everything until now: a follower that waits at the leader for more does not ask again
-    /// while there is none, and is behind only from here on.
+    /// Applies `change` to the offsets. If the effective end advances, followers at the previous
+    /// end are marked as caught up until now: their fetches were waiting at the leader, so they
+    /// only start to lag at this point.
+    // RENAME move_end advance_end
     fn move_end(&mut self, now: Instant, change: impl FnOnce(&mut ReplicaOffsets)) {
         let before = self.counted_end();
         change(&mut self.offsets);
@@ -311,7 +319,7 @@ impl Replica {
         }
     }
 
-    /// Everything below `flushed_end` was flushed.
+    /// Records that all offsets below `flushed_end` have been flushed.
     pub fn on_flushed(
         &mut self,
         now: Instant,
@@ -324,7 +332,8 @@ impl Replica {
         self.advance_high_watermark(now, brokers)
     }
 
-    /// Records below `log_start` were deleted. Returns the start that holds now.
+    /// Records the deletion of offsets below `log_start`, and returns the resulting log start
+    /// offset.
     pub fn on_log_start(&mut self, log_start: Offset) -> Offset {
         self.offsets.log_start = self
             .offsets
@@ -336,10 +345,10 @@ impl Replica {
         self.offsets.log_start
     }
 
-    /// The log was cut: it starts at `log_start` and ends at `log_end` now.
+    /// Records that the log was truncated and now spans `log_start..log_end`.
     ///
     /// # Panics
-    /// If this replica leads.
+    /// If this replica is the leader.
     pub fn on_truncated(&mut self, log_start: Offset, log_end: Offset) {
         assert!(self.leader().is_none(), "a leader never truncates its log");
         self.offsets.log_start = log_start;
@@ -349,7 +358,7 @@ impl Replica {
         self.offsets.assert_ordered();
     }
 
-    /// Runs the high-watermark rule, for every event that can move it.
+    /// Advances a leader's high watermark if possible. Called after every event that can move it.
     pub(crate) fn advance_high_watermark(
         &mut self,
         now: Instant,

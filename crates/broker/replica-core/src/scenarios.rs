@@ -1,4 +1,4 @@
-//! The rules of one replica, each as a short story.
+//! Scenario tests for a single replica. This file has the fixture and the leader's tests.
 
 mod follower;
 
@@ -19,14 +19,15 @@ fn second(at: u64) -> Instant {
     Instant(at * 1_000_000_000)
 }
 
-/// Leader 1 of replicas 1, 2 and 3, with broker epochs 11, 12 and 13.
-struct Story {
+/// Broker 1's replica of a partition on brokers 1, 2 and 3, whose epochs are 11, 12 and 13.
+struct Fixture {
     replica: Replica,
     alive: BTreeMap<BrokerId, BrokerEpoch>,
     now: Instant,
 }
 
-impl Story {
+impl Fixture {
+    // RENAME led leader
     fn led(in_sync: &[i32], log_end: i64, min_in_sync: usize) -> Self {
         let end = Offset(log_end);
         let offsets = ReplicaOffsets {
@@ -43,13 +44,13 @@ impl Story {
         let alive = (1..=3)
             .map(|id| (BrokerId(id), BrokerEpoch(10 + i64::from(id))))
             .collect();
-        let mut story = Self {
+        let mut fixture = Self {
             replica: Replica::new(BrokerId(1), offsets, settings),
             alive,
             now: second(1),
         };
-        story.assign(in_sync, 1, 5, 20);
-        story
+        fixture.assign(in_sync, 1, 5, 20);
+        fixture
     }
 
     fn assign(&mut self, in_sync: &[i32], leader: i32, leader_epoch: i32, partition_epoch: i32) {
@@ -86,7 +87,7 @@ impl Story {
         })
     }
 
-    /// A fetch of a follower that keeps what is above `log_start`.
+    /// Handles a fetch from a follower with the given log start offset.
     fn fetch_from(&mut self, broker: i32, offset: i64, log_start: i64) -> Option<Consequences> {
         self.take(&FollowerFetch {
             broker: BrokerId(broker),
@@ -96,18 +97,21 @@ impl Story {
         })
     }
 
+    // RENAME take handle_fetch
     fn take(&mut self, fetch: &FollowerFetch) -> Option<Consequences> {
         let alive = self.alive.clone();
         self.replica
             .on_follower_fetch(self.now, fetch, &|id| alive.get(&id).copied())
     }
 
+    // RENAME answer resolve_proposal
     fn answer(&mut self, proposal: &IsrProposal, answer: ProposalAnswer) -> Consequences {
         let alive = self.alive.clone();
         self.replica
             .on_proposal_answer(self.now, proposal, answer, &|id| alive.get(&id).copied())
     }
 
+    // RENAME committed commit_proposal
     fn committed(&mut self, proposal: &IsrProposal) -> Consequences {
         let answer = ProposalAnswer::Committed {
             in_sync: proposal.members.iter().map(|(id, _)| *id).collect(),
@@ -117,6 +121,7 @@ impl Story {
         self.answer(proposal, answer)
     }
 
+    // RENAME set change_settings
     fn set(&mut self, change: impl FnOnce(&mut ReplicaSettings)) {
         let mut settings = self.replica.settings();
         change(&mut settings);
@@ -131,53 +136,53 @@ impl Story {
 }
 
 #[test]
-fn a_record_is_committed_when_every_in_sync_replica_has_it() {
-    let mut story = Story::led(&[1, 2, 3], 0, 2);
-    let _ = story.append(10);
-    assert_eq!(story.watermark(), 0);
-    let _ = story.fetch(2, 10);
-    assert_eq!(story.watermark(), 0, "broker 3 has not shown anything");
-    let _ = story.fetch(3, 7);
-    assert_eq!(story.watermark(), 7);
-    let _ = story.fetch(3, 10);
-    assert_eq!(story.watermark(), 10);
+fn record_commits_when_all_isr_members_have_it() {
+    let mut fixture = Fixture::led(&[1, 2, 3], 0, 2);
+    let _ = fixture.append(10);
+    assert_eq!(fixture.watermark(), 0);
+    let _ = fixture.fetch(2, 10);
+    assert_eq!(fixture.watermark(), 0, "broker 3 has not fetched yet");
+    let _ = fixture.fetch(3, 7);
+    assert_eq!(fixture.watermark(), 7);
+    let _ = fixture.fetch(3, 10);
+    assert_eq!(fixture.watermark(), 10);
 }
 
 #[test]
-fn below_the_minimum_nothing_is_committed_and_acks_all_is_refused() {
-    let mut story = Story::led(&[1], 0, 2);
-    let _ = story.append(10);
-    assert_eq!(story.watermark(), 0, "not even for acks=1");
+fn under_min_isr_commits_nothing_and_rejects_acks_all() {
+    let mut fixture = Fixture::led(&[1], 0, 2);
+    let _ = fixture.append(10);
+    assert_eq!(fixture.watermark(), 0, "not even for acks=1");
     let refusal = AppendRefusal::NotEnoughInSync {
         in_sync: 1,
         required: 2,
     };
-    assert_eq!(story.replica.decide_append(Acks::AllInSync), Err(refusal));
+    assert_eq!(fixture.replica.decide_append(Acks::AllInSync), Err(refusal));
     assert_eq!(
-        story.replica.decide_append(Acks::Leader),
+        fixture.replica.decide_append(Acks::Leader),
         Ok(AppendTerms::Written)
     );
 }
 
 #[test]
-fn the_minimum_is_never_more_than_there_are_replicas() {
-    let story = Story::led(&[1, 2, 3], 0, 9);
+fn min_isr_is_capped_at_replica_count() {
+    let fixture = Fixture::led(&[1, 2, 3], 0, 9);
     assert_eq!(
-        story.replica.decide_append(Acks::AllInSync),
+        fixture.replica.decide_append(Acks::AllInSync),
         Ok(AppendTerms::Committed)
     );
 }
 
 #[test]
-fn a_follower_joins_only_with_all_that_is_older_than_the_leadership() {
-    let mut story = Story::led(&[1], 10, 1);
-    let _ = story.append(20);
-    let joined = story.fetch(2, 9).expect("a replica");
+fn follower_joins_isr_only_after_reaching_epoch_start() {
+    let mut fixture = Fixture::led(&[1], 10, 1);
+    let _ = fixture.append(20);
+    let joined = fixture.fetch(2, 9).expect("a replica");
     assert_eq!(
         joined.proposal, None,
         "KAFKA-7128: below the start of the epoch"
     );
-    let joined = story.fetch(2, 20).expect("a replica");
+    let joined = fixture.fetch(2, 20).expect("a replica");
     let proposal = joined.proposal.expect("it has everything");
     let members = vec![
         (BrokerId(1), BrokerEpoch::NONE),
@@ -187,320 +192,362 @@ fn a_follower_joins_only_with_all_that_is_older_than_the_leadership() {
 }
 
 #[test]
-fn a_proposed_member_gates_the_watermark_before_it_is_recorded() {
-    let mut story = Story::led(&[1], 0, 1);
-    let _ = story.append(10);
-    assert_eq!(story.watermark(), 10);
-    let proposal = story
+fn pending_isr_member_limits_high_watermark() {
+    let mut fixture = Fixture::led(&[1], 0, 1);
+    let _ = fixture.append(10);
+    assert_eq!(fixture.watermark(), 10);
+    let proposal = fixture
         .fetch(2, 10)
         .and_then(|c| c.proposal)
         .expect("caught up");
-    let _ = story.append(20);
-    assert_eq!(story.watermark(), 10, "broker 2 may already be recorded");
-    let _ = story.answer(&proposal, ProposalAnswer::Refused);
+    let _ = fixture.append(20);
+    assert_eq!(
+        fixture.watermark(),
+        10,
+        "broker 2 may already be in the ISR"
+    );
+    let _ = fixture.answer(&proposal, ProposalAnswer::Refused);
     assert!(matches!(
-        story.replica.leader().unwrap().in_sync(),
+        fixture.replica.leader().unwrap().in_sync(),
         InSync::Committed(_)
     ));
 }
 
 #[test]
-fn a_shrink_moves_the_watermark_only_when_the_metadata_tells_it() {
-    let mut story = Story::led(&[1, 2], 0, 1);
-    let _ = story.append(10);
-    story.now = second(12);
-    let proposal = story
+fn isr_shrink_advances_high_watermark_only_after_metadata_update() {
+    let mut fixture = Fixture::led(&[1, 2], 0, 1);
+    let _ = fixture.append(10);
+    fixture.now = second(12);
+    let proposal = fixture
         .replica
-        .decide_shrink(story.now)
+        .decide_shrink(fixture.now)
         .proposal
         .expect("broker 2 lags");
     assert_eq!(proposal.members, vec![(BrokerId(1), BrokerEpoch::NONE)]);
-    assert_eq!(story.watermark(), 0);
-    assert_eq!(story.committed(&proposal).high_watermark, None);
-    let reported = story.replica.partition_epoch().0;
-    story.assign(&[1], 1, 5, reported);
-    assert_eq!(story.watermark(), 10);
+    assert_eq!(fixture.watermark(), 0);
+    assert_eq!(fixture.committed(&proposal).high_watermark, None);
+    let reported = fixture.replica.partition_epoch().0;
+    fixture.assign(&[1], 1, 5, reported);
+    assert_eq!(fixture.watermark(), 10);
 }
 
-/// The controller has raised the minimum before it took the proposal, and keeps broker 2 eligible by it.
+/// The controller raised `min.insync.replicas` before it committed the shrink, so it keeps broker 2
+/// in the ELR.
 #[test]
-fn a_minimum_that_is_raised_below_a_shrink_holds_before_the_shrink_counts() {
-    let mut story = Story::led(&[1, 2], 0, 1);
-    let _ = story.append(10);
-    story.now = second(12);
-    let proposal = story.replica.decide_shrink(story.now).proposal;
-    let _ = story.committed(&proposal.expect("broker 2 lags"));
-    let reported = story.replica.partition_epoch().0;
-    story.set(|settings| settings.min_in_sync = 2);
-    story.assign(&[1], 1, 5, reported);
-    assert_eq!(story.watermark(), 0);
-}
-
-#[test]
-fn a_member_with_the_leaders_own_end_never_leaves() {
-    let mut story = Story::led(&[1, 2], 0, 1);
-    let _ = story.fetch(2, 0);
-    story.now = second(100);
-    assert_eq!(story.replica.decide_shrink(story.now).proposal, None);
+fn min_isr_raised_during_shrink_blocks_high_watermark() {
+    let mut fixture = Fixture::led(&[1, 2], 0, 1);
+    let _ = fixture.append(10);
+    fixture.now = second(12);
+    let proposal = fixture.replica.decide_shrink(fixture.now).proposal;
+    let _ = fixture.committed(&proposal.expect("broker 2 lags"));
+    let reported = fixture.replica.partition_epoch().0;
+    fixture.set(|settings| settings.min_in_sync = 2);
+    fixture.assign(&[1], 1, 5, reported);
+    assert_eq!(fixture.watermark(), 0);
 }
 
 #[test]
-fn a_member_that_had_everything_while_nothing_came_is_behind_only_from_then_on() {
-    let mut story = Story::led(&[1, 2], 0, 1);
-    let _ = story.fetch(2, 0);
-    story.now = second(1000);
-    let _ = story.append(10);
-    assert_eq!(story.replica.decide_shrink(story.now).proposal, None);
-    story.now = second(1011);
-    assert!(story.replica.decide_shrink(story.now).proposal.is_some());
+fn idle_follower_at_log_end_stays_in_isr() {
+    let mut fixture = Fixture::led(&[1, 2], 0, 1);
+    let _ = fixture.fetch(2, 0);
+    fixture.now = second(100);
+    assert_eq!(fixture.replica.decide_shrink(fixture.now).proposal, None);
 }
 
 #[test]
-fn a_reader_is_sent_to_an_in_sync_follower_next_to_it_that_has_what_it_asks_for() {
-    let mut story = Story::led(&[1, 2], 10, 1);
-    let preferred = |story: &Story, offset, near: &[i32]| {
+fn lag_of_idle_follower_is_measured_from_next_append() {
+    let mut fixture = Fixture::led(&[1, 2], 0, 1);
+    let _ = fixture.fetch(2, 0);
+    fixture.now = second(1000);
+    let _ = fixture.append(10);
+    assert_eq!(fixture.replica.decide_shrink(fixture.now).proposal, None);
+    fixture.now = second(1011);
+    assert!(
+        fixture
+            .replica
+            .decide_shrink(fixture.now)
+            .proposal
+            .is_some()
+    );
+}
+
+#[test]
+fn preferred_read_replica_is_nearby_in_sync_and_has_offset() {
+    let mut fixture = Fixture::led(&[1, 2], 10, 1);
+    let preferred = |fixture: &Fixture, offset, near: &[i32]| {
         let near = ids(near);
-        let reader = story
+        let reader = fixture
             .replica
             .preferred_reader(Offset(offset), &|id| near.contains(&id));
         reader.map(|id| id.0)
     };
-    assert_eq!(preferred(&story, 5, &[2]), None, "it has not fetched yet");
-    let _ = story.fetch(2, 10);
-    let _ = story.append(20);
-    assert_eq!(preferred(&story, 5, &[2]), Some(2));
-    assert_eq!(preferred(&story, 11, &[2]), None, "it is not that far");
-    assert_eq!(preferred(&story, 5, &[1, 2]), None, "the leader is as near");
-    let _ = story.fetch(3, 5);
-    assert_eq!(preferred(&story, 5, &[3]), None, "not in sync");
-    story.assign(&[1, 2, 3], 1, 5, 21);
-    assert_eq!(preferred(&story, 5, &[3]), Some(3));
+    assert_eq!(preferred(&fixture, 5, &[2]), None, "it has not fetched yet");
+    let _ = fixture.fetch(2, 10);
+    let _ = fixture.append(20);
+    assert_eq!(preferred(&fixture, 5, &[2]), Some(2));
     assert_eq!(
-        preferred(&story, 5, &[2, 3]),
-        Some(2),
-        "the one that is further"
+        preferred(&fixture, 11, &[2]),
+        None,
+        "broker 2 does not have the offset"
     );
-    story.assign(&[1, 2, 3], 2, 6, 22);
-    assert_eq!(preferred(&story, 5, &[2]), None, "only a leader knows");
+    assert_eq!(
+        preferred(&fixture, 5, &[1, 2]),
+        None,
+        "the leader is nearby too"
+    );
+    let _ = fixture.fetch(3, 5);
+    assert_eq!(preferred(&fixture, 5, &[3]), None, "not in sync");
+    fixture.assign(&[1, 2, 3], 1, 5, 21);
+    assert_eq!(preferred(&fixture, 5, &[3]), Some(3));
+    assert_eq!(
+        preferred(&fixture, 5, &[2, 3]),
+        Some(2),
+        "broker 2 has the higher log end offset"
+    );
+    fixture.assign(&[1, 2, 3], 2, 6, 22);
+    assert_eq!(
+        preferred(&fixture, 5, &[2]),
+        None,
+        "only the leader selects a replica"
+    );
 }
 
 #[test]
-fn only_one_change_is_open_at_a_time() {
-    let mut story = Story::led(&[1], 0, 1);
-    let first = story.fetch(2, 0).and_then(|c| c.proposal).expect("joins");
-    assert_eq!(story.fetch(3, 0).and_then(|c| c.proposal), None);
-    let next = story.committed(&first).proposal.expect("the other joins");
+fn only_one_isr_change_is_pending_at_a_time() {
+    let mut fixture = Fixture::led(&[1], 0, 1);
+    let first = fixture.fetch(2, 0).and_then(|c| c.proposal).expect("joins");
+    assert_eq!(fixture.fetch(3, 0).and_then(|c| c.proposal), None);
+    let next = fixture.committed(&first).proposal.expect("the other joins");
     let members: Vec<_> = next.members.iter().map(|(id, _)| *id).collect();
     assert_eq!(members, ids(&[1, 2, 3]));
 }
 
 #[test]
-fn who_could_not_join_when_it_fetched_joins_when_it_can() {
-    let mut story = Story::led(&[1], 0, 2);
-    let epoch = story.alive.remove(&BrokerId(2)).expect("alive");
-    assert_eq!(story.fetch(2, 0).and_then(|c| c.proposal), None);
-    let join = |story: &mut Story| {
-        let alive = story.alive.clone();
+fn fenced_follower_joins_after_unfencing_without_new_fetch() {
+    let mut fixture = Fixture::led(&[1], 0, 2);
+    let epoch = fixture.alive.remove(&BrokerId(2)).expect("alive");
+    assert_eq!(fixture.fetch(2, 0).and_then(|c| c.proposal), None);
+    let join = |fixture: &mut Fixture| {
+        let alive = fixture.alive.clone();
         let eligible = |id| alive.get(&id).copied();
-        story.replica.decide_join(story.now, &eligible).proposal
+        fixture.replica.decide_join(fixture.now, &eligible).proposal
     };
-    assert_eq!(join(&mut story), None, "still fenced");
-    story.alive.insert(BrokerId(2), epoch);
-    let proposal = join(&mut story).expect("nothing has to be fetched again for it");
-    let refused = story.answer(&proposal, ProposalAnswer::Refused);
+    assert_eq!(join(&mut fixture), None, "still fenced");
+    fixture.alive.insert(BrokerId(2), epoch);
+    let proposal = join(&mut fixture).expect("joins without another fetch");
+    let refused = fixture.answer(&proposal, ProposalAnswer::Refused);
     assert_eq!(refused.proposal, None);
-    assert!(join(&mut story).is_some(), "a refusal is not for ever");
+    assert!(join(&mut fixture).is_some(), "a rejected change is retried");
 
-    let _ = story.answer(&proposal, ProposalAnswer::Refused);
-    let _ = story.append(10);
-    story.now = second(12);
-    assert_eq!(join(&mut story), None, "it has fallen silent since");
+    let _ = fixture.answer(&proposal, ProposalAnswer::Refused);
+    let _ = fixture.append(10);
+    fixture.now = second(12);
+    assert_eq!(join(&mut fixture), None, "broker 2 has stopped fetching");
 }
 
-/// The answer to a proposal tells of a partition state before the metadata does.
+/// An AlterPartition response can deliver a partition state before the metadata log does.
 #[test]
-fn metadata_that_is_known_already_leaves_the_open_proposal_alone() {
-    let mut story = Story::led(&[1], 0, 2);
-    let _ = story.append(10);
-    let first = story.fetch(2, 4).and_then(|c| c.proposal).expect("joins");
-    let _ = story.committed(&first);
-    assert_eq!(story.watermark(), 4);
-    let open = story.fetch(3, 4).and_then(|c| c.proposal).expect("joins");
-    story.assign(&[1, 2], 1, 5, 21);
-    let in_sync = story.replica.leader().unwrap().in_sync();
+fn already_known_metadata_keeps_pending_proposal() {
+    let mut fixture = Fixture::led(&[1], 0, 2);
+    let _ = fixture.append(10);
+    let first = fixture.fetch(2, 4).and_then(|c| c.proposal).expect("joins");
+    let _ = fixture.committed(&first);
+    assert_eq!(fixture.watermark(), 4);
+    let open = fixture.fetch(3, 4).and_then(|c| c.proposal).expect("joins");
+    fixture.assign(&[1, 2], 1, 5, 21);
+    let in_sync = fixture.replica.leader().unwrap().in_sync();
     assert_eq!(in_sync.proposal(), Some(&open));
-    let _ = story.fetch(2, 10);
-    assert_eq!(story.watermark(), 4, "broker 3 may be in sync by now");
-    let _ = story.fetch(3, 10);
-    assert_eq!(story.watermark(), 10);
-    story.assign(&[1, 2, 3], 1, 5, 22);
-    let in_sync = story.replica.leader().unwrap().in_sync();
+    let _ = fixture.fetch(2, 10);
+    assert_eq!(fixture.watermark(), 4, "broker 3 may be in sync by now");
+    let _ = fixture.fetch(3, 10);
+    assert_eq!(fixture.watermark(), 10);
+    fixture.assign(&[1, 2, 3], 1, 5, 22);
+    let in_sync = fixture.replica.leader().unwrap().in_sync();
     assert_eq!(in_sync.proposal(), None);
 }
 
-/// What it has below was compared with nobody's records, and a leader shows all that it has.
+/// The follower's records below the leader's log start offset were never validated, and it would
+/// serve them if it became the leader.
 #[test]
-fn who_has_records_that_were_deleted_joins_without_them() {
-    let mut story = Story::led(&[1], 10, 1);
-    let _ = story.append(12);
-    let _ = story.replica.on_log_start(Offset(11));
-    let refused = story.fetch_from(2, 12, 3).expect("counts");
+fn follower_joins_isr_only_after_adopting_log_start_offset() {
+    let mut fixture = Fixture::led(&[1], 10, 1);
+    let _ = fixture.append(12);
+    let _ = fixture.replica.on_log_start(Offset(11));
+    let refused = fixture.fetch_from(2, 12, 3).expect("counts");
     assert_eq!(refused.proposal, None);
-    let joins = story.fetch_from(2, 12, 11).expect("counts");
+    let joins = fixture.fetch_from(2, 12, 11).expect("counts");
     assert!(joins.proposal.is_some());
 }
 
 #[test]
-fn an_open_transaction_hides_nothing_below_the_start_of_the_log() {
-    let mut story = Story::led(&[1], 10, 1);
-    let _ = story.append(12);
-    let stable = |story: &Story, first| story.replica.last_stable_offset(Some(Offset(first)));
-    assert_eq!(stable(&story, 5), Offset(5));
-    let _ = story.replica.on_log_start(Offset(7));
-    assert_eq!(stable(&story, 5), Offset(7));
-    assert_eq!(stable(&story, 8), Offset(8));
-    assert_eq!(stable(&story, 20), story.replica.offsets().high_watermark);
-}
-
-#[test]
-fn a_deletion_is_answered_when_nobody_in_sync_has_records_below() {
-    let mut story = Story::led(&[1, 2], 0, 1);
-    let _ = story.append(10);
-    let _ = story.fetch(2, 10);
-    let _ = story.replica.on_log_start(Offset(7));
-    let ask = |story: &Story| {
-        let terms = AppendTerms::Deleted;
-        story.replica.ack_outcome(terms, Offset(7), LeaderEpoch(5))
-    };
-    assert_eq!(ask(&story), AckOutcome::Waiting);
-    let _ = story.fetch_from(2, 10, 6);
-    assert_eq!(ask(&story), AckOutcome::Waiting);
-    let _ = story.fetch_from(2, 10, 7);
-    assert_eq!(ask(&story), AckOutcome::Done, "broker 3 is not in sync");
-    story.assign(&[1, 2], 3, 6, 30);
-    assert_eq!(ask(&story), AckOutcome::LeadershipEnded);
-}
-
-#[test]
-fn an_append_waits_on_while_the_same_broker_leads_under_a_new_epoch() {
-    let mut story = Story::led(&[1, 2, 3], 0, 1);
-    let _ = story.append(10);
-    let ask = |story: &Story, terms| {
-        let written_under = LeaderEpoch(5);
-        story.replica.ack_outcome(terms, Offset(10), written_under)
-    };
-    story.assign(&[1, 2], 1, 6, 30);
-    assert_eq!(ask(&story, AppendTerms::Committed), AckOutcome::Waiting);
-    assert_eq!(ask(&story, AppendTerms::Written), AckOutcome::Done);
-    let _ = story.fetch(2, 10);
-    assert_eq!(ask(&story, AppendTerms::Committed), AckOutcome::Done);
-    story.assign(&[1, 2], 2, 7, 31);
-    story.assign(&[1, 2], 1, 8, 32);
-    let ended = AckOutcome::LeadershipEnded;
+fn last_stable_offset_is_never_below_log_start_offset() {
+    let mut fixture = Fixture::led(&[1], 10, 1);
+    let _ = fixture.append(12);
+    let stable = |fixture: &Fixture, first| fixture.replica.last_stable_offset(Some(Offset(first)));
+    assert_eq!(stable(&fixture, 5), Offset(5));
+    let _ = fixture.replica.on_log_start(Offset(7));
+    assert_eq!(stable(&fixture, 5), Offset(7));
+    assert_eq!(stable(&fixture, 8), Offset(8));
     assert_eq!(
-        ask(&story, AppendTerms::Committed),
-        ended,
-        "2 led meanwhile"
+        stable(&fixture, 20),
+        fixture.replica.offsets().high_watermark
     );
 }
 
 #[test]
-fn an_answer_that_was_lost_is_asked_for_again_and_a_late_one_changes_nothing() {
-    let mut story = Story::led(&[1], 0, 1);
-    let proposal = story.fetch(2, 0).and_then(|c| c.proposal).expect("joins");
-    let again = story.answer(&proposal, ProposalAnswer::Unknown).proposal;
-    assert_eq!(again.as_ref(), Some(&proposal));
-    story.assign(&[1, 2], 1, 6, 30);
-    let before = story.replica.leader().unwrap().in_sync().clone();
-    let _ = story.committed(&proposal);
-    assert_eq!(story.replica.leader().unwrap().in_sync(), &before);
-}
-
-#[test]
-fn a_fetch_of_an_earlier_life_of_the_broker_does_not_count() {
-    let mut story = Story::led(&[1, 2], 0, 1);
-    let _ = story.append(10);
-    assert_eq!(story.fetch_with_epoch(2, 10, 3), None, "KIP-903");
-    assert_eq!(story.watermark(), 0);
-}
-
-#[test]
-fn a_fenced_or_restarted_broker_is_not_proposed() {
-    let mut story = Story::led(&[1], 0, 1);
-    story.alive.remove(&BrokerId(2));
-    assert_eq!(story.fetch(2, 0).and_then(|c| c.proposal), None, "KIP-841");
+fn delete_records_completes_when_all_isr_members_have_deleted() {
+    let mut fixture = Fixture::led(&[1, 2], 0, 1);
+    let _ = fixture.append(10);
+    let _ = fixture.fetch(2, 10);
+    let _ = fixture.replica.on_log_start(Offset(7));
+    let outcome = |fixture: &Fixture| {
+        let terms = AppendTerms::Deleted;
+        fixture
+            .replica
+            .ack_outcome(terms, Offset(7), LeaderEpoch(5))
+    };
+    assert_eq!(outcome(&fixture), AckOutcome::Waiting);
+    let _ = fixture.fetch_from(2, 10, 6);
+    assert_eq!(outcome(&fixture), AckOutcome::Waiting);
+    let _ = fixture.fetch_from(2, 10, 7);
     assert_eq!(
-        story.fetch_with_epoch(3, 0, 99).and_then(|c| c.proposal),
+        outcome(&fixture),
+        AckOutcome::Done,
+        "broker 3 is not in sync"
+    );
+    fixture.assign(&[1, 2], 3, 6, 30);
+    assert_eq!(outcome(&fixture), AckOutcome::LeadershipEnded);
+}
+
+#[test]
+fn pending_append_survives_epoch_bump_of_same_leader() {
+    let mut fixture = Fixture::led(&[1, 2, 3], 0, 1);
+    let _ = fixture.append(10);
+    let outcome = |fixture: &Fixture, terms| {
+        let written_under = LeaderEpoch(5);
+        fixture
+            .replica
+            .ack_outcome(terms, Offset(10), written_under)
+    };
+    fixture.assign(&[1, 2], 1, 6, 30);
+    assert_eq!(
+        outcome(&fixture, AppendTerms::Committed),
+        AckOutcome::Waiting
+    );
+    assert_eq!(outcome(&fixture, AppendTerms::Written), AckOutcome::Done);
+    let _ = fixture.fetch(2, 10);
+    assert_eq!(outcome(&fixture, AppendTerms::Committed), AckOutcome::Done);
+    fixture.assign(&[1, 2], 2, 7, 31);
+    fixture.assign(&[1, 2], 1, 8, 32);
+    let ended = AckOutcome::LeadershipEnded;
+    assert_eq!(
+        outcome(&fixture, AppendTerms::Committed),
+        ended,
+        "broker 2 was the leader in between"
+    );
+}
+
+#[test]
+fn unknown_outcome_resends_proposal_and_stale_outcome_is_ignored() {
+    let mut fixture = Fixture::led(&[1], 0, 1);
+    let proposal = fixture.fetch(2, 0).and_then(|c| c.proposal).expect("joins");
+    let again = fixture.answer(&proposal, ProposalAnswer::Unknown).proposal;
+    assert_eq!(again.as_ref(), Some(&proposal));
+    fixture.assign(&[1, 2], 1, 6, 30);
+    let before = fixture.replica.leader().unwrap().in_sync().clone();
+    let _ = fixture.committed(&proposal);
+    assert_eq!(fixture.replica.leader().unwrap().in_sync(), &before);
+}
+
+#[test]
+fn fetch_with_stale_broker_epoch_is_ignored() {
+    let mut fixture = Fixture::led(&[1, 2], 0, 1);
+    let _ = fixture.append(10);
+    assert_eq!(fixture.fetch_with_epoch(2, 10, 3), None, "KIP-903");
+    assert_eq!(fixture.watermark(), 0);
+}
+
+#[test]
+fn fenced_or_restarted_broker_is_not_proposed_for_isr() {
+    let mut fixture = Fixture::led(&[1], 0, 1);
+    fixture.alive.remove(&BrokerId(2));
+    assert_eq!(
+        fixture.fetch(2, 0).and_then(|c| c.proposal),
+        None,
+        "KIP-841"
+    );
+    assert_eq!(
+        fixture.fetch_with_epoch(3, 0, 99).and_then(|c| c.proposal),
         None,
         "metadata is behind"
     );
 }
 
 #[test]
-fn an_append_is_answered_by_the_leader_that_wrote_it_or_not_at_all() {
-    let mut story = Story::led(&[1, 2], 0, 1);
-    let _ = story.append(10);
-    let ask = |story: &Story| {
-        story
+fn append_is_acknowledged_only_by_leader_that_wrote_it() {
+    let mut fixture = Fixture::led(&[1, 2], 0, 1);
+    let _ = fixture.append(10);
+    let outcome = |fixture: &Fixture| {
+        fixture
             .replica
             .ack_outcome(AppendTerms::Committed, Offset(10), LeaderEpoch(5))
     };
-    assert_eq!(ask(&story), AckOutcome::Waiting);
-    let _ = story.fetch(2, 10);
-    assert_eq!(ask(&story), AckOutcome::Done);
-    story.assign(&[1, 2], 2, 6, 30);
-    assert_eq!(ask(&story), AckOutcome::LeadershipEnded);
+    assert_eq!(outcome(&fixture), AckOutcome::Waiting);
+    let _ = fixture.fetch(2, 10);
+    assert_eq!(outcome(&fixture), AckOutcome::Done);
+    fixture.assign(&[1, 2], 2, 6, 30);
+    assert_eq!(outcome(&fixture), AckOutcome::LeadershipEnded);
 }
 
 #[test]
-fn with_flushed_durability_only_flushed_records_count() {
-    let mut story = Story::led(&[1], 0, 1);
-    story.set(|settings| settings.durability = Durability::Flushed);
-    let _ = story.append(10);
-    assert_eq!(story.watermark(), 0);
+fn flushed_durability_commits_only_flushed_records() {
+    let mut fixture = Fixture::led(&[1], 0, 1);
+    fixture.set(|settings| settings.durability = Durability::Flushed);
+    let _ = fixture.append(10);
+    assert_eq!(fixture.watermark(), 0);
     assert_eq!(
-        story.replica.decide_append(Acks::Leader),
+        fixture.replica.decide_append(Acks::Leader),
         Ok(AppendTerms::Flushed)
     );
     let none = |_: BrokerId| None;
-    let flushed = story.replica.on_flushed(story.now, Offset(10), &none);
+    let flushed = fixture.replica.on_flushed(fixture.now, Offset(10), &none);
     assert_eq!(flushed.high_watermark, Some(Offset(10)));
 }
 
 #[test]
-fn a_new_leader_does_not_tell_an_end_below_the_start_of_its_epoch() {
-    let mut story = Story::led(&[1, 2], 10, 1);
-    assert!(!story.replica.may_report_end());
-    let _ = story.fetch(2, 10);
-    assert!(story.replica.may_report_end());
+fn new_leader_hides_latest_offset_until_epoch_start_commits() {
+    let mut fixture = Fixture::led(&[1, 2], 10, 1);
+    assert!(!fixture.replica.may_report_end());
+    let _ = fixture.fetch(2, 10);
+    assert!(fixture.replica.may_report_end());
 }
 
 #[test]
 fn older_metadata_is_ignored() {
-    let mut story = Story::led(&[1, 2], 0, 1);
-    story.assign(&[1], 2, 4, 19);
-    assert!(story.replica.leader().is_some());
-    assert_eq!(story.replica.leader_epoch(), LeaderEpoch(5));
+    let mut fixture = Fixture::led(&[1, 2], 0, 1);
+    fixture.assign(&[1], 2, 4, 19);
+    assert!(fixture.replica.leader().is_some());
+    assert_eq!(fixture.replica.leader_epoch(), LeaderEpoch(5));
 }
 
 #[test]
-fn follower_leaves_early_only_if_enough_members_remain() {
+fn follower_leaves_isr_early_only_if_enough_members_remain() {
     for (min_in_sync, leaves) in [(2, true), (3, false)] {
-        let mut story = Story::led(&[1, 2, 3], 0, min_in_sync);
-        story.set(|settings| settings.commit_delay_max = LAG / 2);
-        story.fetch(3, 0);
-        let _ = story.append(10);
-        story.now = story.now + LAG * 3 / 4;
-        story.fetch(2, 10);
-        let proposal = story.replica.decide_shrink(story.now).proposal;
+        let mut fixture = Fixture::led(&[1, 2, 3], 0, min_in_sync);
+        fixture.set(|settings| settings.commit_delay_max = LAG / 2);
+        fixture.fetch(3, 0);
+        let _ = fixture.append(10);
+        fixture.now = fixture.now + LAG * 3 / 4;
+        fixture.fetch(2, 10);
+        let proposal = fixture.replica.decide_shrink(fixture.now).proposal;
         assert_eq!(proposal.is_some(), leaves);
         if let Some(proposal) = proposal {
-            let answered = story.committed(&proposal);
-            let fetched = story.fetch(3, 0).expect("a follower");
+            let answered = fixture.committed(&proposal);
+            let fetched = fixture.fetch(3, 0).expect("a follower");
             assert_eq!((answered.proposal, fetched.proposal), (None, None));
-            story.assign(&[1, 2], 1, 5, 21);
-            story.fetch(3, 0);
-            assert_eq!(story.watermark(), 10);
+            fixture.assign(&[1, 2], 1, 5, 21);
+            fixture.fetch(3, 0);
+            assert_eq!(fixture.watermark(), 10);
         }
     }
 }

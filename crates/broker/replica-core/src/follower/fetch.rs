@@ -1,4 +1,4 @@
-//! What a follower does with the answer to its fetch.
+//! Decides how a follower reacts to a fetch response.
 
 use log_state::LeaderEpochs;
 use types::{LeaderEpoch, Offset};
@@ -6,50 +6,55 @@ use types::{LeaderEpoch, Offset};
 use super::DivergingEpoch;
 use crate::{EpochCheck, Replica, Role};
 
-/// Why a leader gave no records.
+/// The reason why the leader rejected a fetch.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+// RENAME FetchRefusal FetchRejection
 pub enum FetchRefusal {
     /// The follower's leader epoch is older than the leader's.
     FencedLeaderEpoch,
-    /// The offset is outside of the leader's log, which spans these.
+    /// The fetch offset is outside the leader's log.
     OffsetOutOfRange {
-        /// The leader's first record.
         leader_log_start: Offset,
-        /// The leader's end.
         leader_log_end: Offset,
     },
-    /// Anything that passes by itself: the leader does not lead yet, does not know the replica yet, has a failing disk.
+    /// A temporary error, for example because the leader has not applied the latest metadata yet or
+    /// its disk is failing.
     Transient,
 }
 
-/// What to do next.
+/// The action that a follower takes after a fetch response.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+// RENAME NextStep FollowerAction
 pub enum NextStep {
-    /// The answer belongs to an earlier fetch or leadership.
+    /// Discard the response, which belongs to an earlier fetch offset or leader epoch.
     Ignore,
-    /// Cut to this offset, then fetch again.
+    /// Truncate to this offset, then fetch again.
     Truncate(Offset),
-    /// Drop everything and start at this offset.
+    /// Delete all records and restart the log at this offset.
     Restart(Offset),
     /// Append the records, then call [`Replica::on_leader_watermark`].
     Append,
-    /// Fetch again after a pause.
+    /// Fetch again after a backoff.
     Retry,
-    /// Fetch nothing until newer metadata comes.
+    /// Stop fetching until newer metadata arrives.
     Park,
 }
 
 impl Replica {
-    /// Decides on an answer to a fetch at `fetched_at` under `fetched_under`. `first_offset` is the base offset of its first
-    /// batch.
+    /// Decides how to handle a successful response to a fetch at `fetch_offset` in `fetch_epoch`.
+    /// `first_offset` is the base offset of the response's first batch.
     ///
-    /// Of records below its log start a leader does not know where its own epochs began: nobody can tell whether this replica's
-    /// are the ones that were deleted. A log that reaches no further is dropped, for a crash may bring its start back, but where the
-    /// leader was seen to have its last record before.
+    /// A leader has no epoch history below its log start offset, so it cannot validate a follower's
+    /// records there. A log that has only such records is emptied, because a crash could restore
+    /// its old log start offset and expose them. It is kept only if an earlier fetch has confirmed
+    /// that it matches the leader's.
     #[must_use]
+    // RENAME decide_fetched decide_on_fetch_response
     pub fn decide_fetched(
         &self,
+        // RENAME fetched_under fetch_epoch
         fetched_under: LeaderEpoch,
+        // RENAME fetched_at fetch_offset
         fetched_at: Offset,
         diverging: Option<DivergingEpoch>,
         first_offset: Option<Offset>,
@@ -63,6 +68,7 @@ impl Replica {
         if !current || fetched_at != self.offsets.log_end {
             return NextStep::Ignore;
         }
+        // RENAME is_beyond_me leader_starts_later
         let is_beyond_me = self.offsets.log_start < leader_log_start;
         if let Some(diverging) = diverging {
             let offset = diverging.truncation_offset(own_epochs, self.offsets.log_end);
@@ -71,27 +77,34 @@ impl Replica {
             }
             return NextStep::Truncate(offset);
         }
+        // RENAME keeps_nothing must_discard_log
         let keeps_nothing = is_beyond_me && fetched_at <= leader_log_start && !follower.agrees;
         match first_offset {
-            // The leader's first kept record may lie inside a batch, which then starts below what was asked for.
+            // The leader's log start offset can be inside a batch, which then begins below the
+            // fetch offset.
             Some(first)
                 if first < fetched_at
                     && (keeps_nothing || self.offsets.log_end == self.offsets.log_start) =>
             {
                 NextStep::Restart(first)
             }
-            // Above it is a gap that compaction left.
+            // A batch must not overlap the log. A gap before it is fine, since compaction leaves
+            // gaps.
             Some(first) if first < fetched_at => NextStep::Retry,
             _ if keeps_nothing => NextStep::Restart(fetched_at),
             Some(_) | None => NextStep::Append,
         }
     }
 
-    /// Decides on a refusal of a fetch at `fetched_at` under `fetched_under`.
+    /// Decides how to handle the rejection of a fetch at `fetch_offset` in `fetch_epoch`.
+    // RENAME decide_refused decide_on_fetch_rejection
     pub fn decide_refused(
         &mut self,
+        // RENAME fetched_under fetch_epoch
         fetched_under: LeaderEpoch,
+        // RENAME fetched_at fetch_offset
         fetched_at: Offset,
+        // RENAME refusal rejection
         refusal: FetchRefusal,
     ) -> NextStep {
         let current = self.check_epoch(fetched_under) == EpochCheck::Current
@@ -123,8 +136,9 @@ impl Replica {
         }
     }
 
-    /// Takes the leader's high watermark and log start after its records were appended. Returns the high watermark if it
-    /// moved; it may fall after an election, but never for a reader.
+    /// Adopts the leader's high watermark and log start offset after the fetched records have been
+    /// appended. Returns the high watermark if it changed. It can decrease after an election,
+    /// although never from a consumer's point of view.
     pub fn on_leader_watermark(
         &mut self,
         high_watermark: Offset,

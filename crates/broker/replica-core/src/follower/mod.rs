@@ -1,4 +1,4 @@
-//! The follower's side: what to do with a leader's answer.
+//! Follower state, and the handling of fetch responses.
 
 mod fetch;
 mod truncate;
@@ -8,12 +8,14 @@ use types::BrokerId;
 pub use fetch::{FetchRefusal, NextStep};
 pub use truncate::DivergingEpoch;
 
-/// One following of another broker.
+/// The state of a follower during one leader epoch.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Follower {
     leader: BrokerId,
     parked: bool,
-    /// Whether an answer under this leadership has continued this log: the leader had its last record, and with it all before.
+    /// Whether a fetch in this leader epoch has confirmed that the leader had this log's last
+    /// record, and therefore all earlier ones.
+    // RENAME agrees log_matches_leader
     agrees: bool,
 }
 
@@ -26,13 +28,13 @@ impl Follower {
         }
     }
 
-    /// Whom it follows.
     #[must_use]
     pub fn leader(&self) -> BrokerId {
         self.leader
     }
 
-    /// Whether it waits for newer metadata and fetches nothing: the leader fenced it at its own epoch.
+    /// Returns whether fetching is suspended until newer metadata arrives, because the leader has
+    /// fenced this follower's leader epoch.
     #[must_use]
     pub fn is_parked(&self) -> bool {
         self.parked

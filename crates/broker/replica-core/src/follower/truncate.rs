@@ -1,20 +1,21 @@
-//! Where a follower cuts its log to agree with its leader (KIP-101, KIP-279).
+//! Finds the offset at which a follower's log diverges from the leader's (KIP-101, KIP-279).
 
 use log_state::LeaderEpochs;
 use types::{LeaderEpoch, Offset};
 
-/// A leader's word that the follower's last epoch ends elsewhere in its own log.
+/// The leader's notice that the follower's log has diverged from its own.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct DivergingEpoch {
-    /// The largest epoch of the leader that is not above the follower's.
+    /// The leader's largest epoch that is not greater than the follower's last fetched epoch.
     pub epoch: LeaderEpoch,
-    /// Where that epoch ends in the leader's log.
+    /// End offset of that epoch in the leader's log.
     pub end_offset: Offset,
 }
 
 impl DivergingEpoch {
-    /// The offset from which the follower's records go. It may have to ask again afterwards: where the follower does not
-    /// know the leader's epoch, it first cuts back to the largest epoch below it.
+    /// Returns the offset that the follower must truncate to. This can take several rounds: a
+    /// follower that lacks the leader's epoch truncates to the end of its largest earlier epoch and
+    /// fetches again.
     #[must_use]
     pub fn truncation_offset(&self, own: &LeaderEpochs, own_end: Offset) -> Offset {
         let Some(own) = own.end_offset_for(self.epoch, own_end) else {

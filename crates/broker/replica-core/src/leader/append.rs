@@ -1,72 +1,71 @@
-//! What a producer asked for, and whether it may be appended and answered.
+//! Decides whether the leader accepts an append, and when it acknowledges it.
 
 use types::Offset;
 
 use crate::{Replica, Role};
 
-/// How much a producer waits for.
+/// The `acks` setting of a produce request.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Acks {
-    /// Nothing: no answer is sent.
+    /// `acks=0`: no response is sent.
     None,
-    /// The leader's own log.
+    /// `acks=1`: wait for the leader's log.
     Leader,
-    /// Every replica of the in-sync set.
+    /// `acks=all`: wait for all ISR members.
     AllInSync,
 }
 
-/// Why nothing was appended.
+/// The reason why an append was rejected.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+// RENAME AppendRefusal AppendRejection
 pub enum AppendRefusal {
-    /// Another broker leads, or none.
     NotLeader,
-    /// This broker hears neither a controller nor its followers, so another may lead by now.
+    /// This broker has lost contact with the controllers and its followers, so the partition may
+    /// have a new leader.
     Isolated,
-    /// The in-sync set is smaller than `min.insync.replicas`.
+    /// The ISR is smaller than `min.insync.replicas`.
+    // RENAME NotEnoughInSync NotEnoughReplicas
     NotEnoughInSync {
-        /// Members now.
         in_sync: usize,
-        /// Members needed.
         required: usize,
     },
 }
 
-/// What an append or a deletion that was accepted has to wait for.
+/// The condition for acknowledging an accepted append or record deletion.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+// RENAME AppendTerms AckCondition
 pub enum AppendTerms {
-    /// Answer as soon as the log has it.
+    /// The records are in the leader's log.
     Written,
-    /// Answer when it was flushed here.
+    /// The leader has flushed the records.
     Flushed,
-    /// Answer when the high watermark has passed it.
+    /// The high watermark has passed the records.
     Committed,
-    /// Answer when no member of the in-sync set has records below (KIP-107): the broker that leads next has none either.
+    /// No ISR member has records below the offset (KIP-107), so the next leader will not have them
+    /// either.
     Deleted,
 }
 
-/// Where a waiting append stands.
+/// The status of an append or record deletion that awaits acknowledgement.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum AckOutcome {
-    /// Not yet.
     Waiting,
-    /// Done as asked.
     Done,
-    /// Committed, but the in-sync set shrank below the minimum meanwhile.
+    /// The records are committed, but the ISR has shrunk below `min.insync.replicas` in the
+    /// meantime.
     DoneBelowMinimum {
-        /// Members now.
         in_sync: usize,
-        /// Members needed.
         required: usize,
     },
-    /// Another broker has led since, or nobody: it may survive or not.
+    /// This broker has lost leadership since the append, so the records may or may not survive.
     LeadershipEnded,
 }
 
 impl Replica {
-    /// Decides whether a producer may append, and what it then waits for.
+    /// Decides whether to accept an append, and returns the condition for acknowledging it.
     ///
-    /// # Errors
-    /// Not the leader, an isolated leader, or too few in-sync replicas for [`Acks::AllInSync`]. Nothing may be appended.
+    /// Fails if this replica is not the leader, is isolated, or has too small an ISR for
+    /// [`Acks::AllInSync`].
     pub fn decide_append(&self, acks: Acks) -> Result<AppendTerms, AppendRefusal> {
         let Role::Leader(leader) = &self.role else {
             return Err(AppendRefusal::NotLeader);
@@ -90,11 +89,15 @@ impl Replica {
         }
     }
 
-    /// Whether an append that ended at `until` (exclusive), or a deletion below it, done under `written_under`, may be answered.
-    /// A new epoch of the same leader, as at the end of a reassignment, changes nothing in its log: the wait goes on.
+    /// Returns the status of an append or record deletion that was made in epoch `written_under`
+    /// and ends at `until` (exclusive).
+    ///
+    /// An epoch bump that keeps the leader, such as at the end of a reassignment, does not change
+    /// the log, so the request continues to wait.
     #[must_use]
     pub fn ack_outcome(
         &self,
+        // RENAME terms condition
         terms: AppendTerms,
         until: Offset,
         written_under: types::LeaderEpoch,

@@ -1,4 +1,15 @@
-//! What is committed: the lowest end among all whose loss must not lose a record.
+//! Computes the leader's high watermark.
+//!
+//! A record is committed once every replica that could be cleanly elected has it. The high
+//! watermark is therefore the lowest log end offset among the leader and these followers:
+//!
+//! - members of the maximal ISR;
+//! - followers whose removal from the ISR is not in the metadata yet;
+//! - caught-up followers that are about to join, which could otherwise chase the high watermark
+//!   forever.
+//!
+//! While the ISR is smaller than `min.insync.replicas`, nothing is committed, regardless of `acks`.
+//! This guarantees that the ELR has all committed records (KIP-966).
 
 use types::{Instant, Offset};
 
@@ -6,10 +17,8 @@ use super::Leader;
 use crate::{BrokerView, ReplicaSettings};
 
 impl Leader {
-    /// The first offset that is not committed, or none while nothing may be committed.
-    ///
-    /// Every member of the maximal in-sync set counts, who leaves it until the metadata says so, and a replica that is about to
-    /// join: else it could chase the watermark for ever. Below the minimum in-sync set nothing is committed, for any acks (KIP-966).
+    /// Returns the offset that the high watermark may advance to, or `None` if the ISR is too small
+    /// or a member has not fetched yet.
     pub(crate) fn committed_end(
         &self,
         now: Instant,

@@ -1,4 +1,12 @@
-//! Who is in sync: proposals to the controller, and what becomes of them.
+//! Expands and shrinks the ISR.
+//!
+//! The leader proposes a change and the controller commits it (KIP-497). At most one proposal per
+//! partition is pending. A follower is proposed for the ISR once it has reached both the high
+//! watermark and the start of the leader's epoch. It is proposed for removal once it has lagged for
+//! `replica.lag.time.max.ms`, or for the shorter `commit_delay_max` if enough members remain.
+//!
+//! Both directions err on the side of safety. A joining follower limits the high watermark as soon
+//! as it is proposed, and a leaving follower does so until the metadata shows its removal.
 
 use types::{BrokerEpoch, BrokerId, Instant, Offset, PartitionEpoch};
 
@@ -9,8 +17,9 @@ use crate::{
 };
 
 impl Leader {
-    /// Whether the metadata lets `broker` join: alive, and the one that has fetched is the one that is registered.
-    /// A follower that the controller has removed must fetch again first, because it may be unable to reach this leader.
+    /// Returns whether `broker` is eligible for the ISR, and its last fetch came from its current
+    /// registration. A follower that the controller has removed must fetch again first, because it
+    /// may be unable to reach this leader.
     pub(crate) fn may_join(&self, broker: BrokerId, brokers: &dyn BrokerView) -> bool {
         let (Some(progress), Some(epoch)) = (self.followers.get(&broker), brokers.eligible(broker))
         else {
@@ -20,20 +29,26 @@ impl Leader {
             && (progress.broker_epoch() == BrokerEpoch::NONE || progress.broker_epoch() == epoch)
     }
 
-    /// Whether `broker` stays out of the ISR because its disk would delay writes again. It may join
-    /// a partition that has had no write in this epoch, or that has too few copies without it.
+    /// Returns whether `broker` is kept out of the ISR because its disk would delay writes again.
+    /// It may still join if the partition has had no writes in this epoch, or has too few copies
+    /// without it.
+    // RENAME keeps_out is_excluded_from_isr
     pub(crate) fn keeps_out(&self, broker: BrokerId, own_end: Offset, min_in_sync: usize) -> bool {
         self.withdrawn.contains(&broker)
             && own_end > self.epoch_start
             && self.in_sync.committed().members().len() >= min_in_sync.max(2)
     }
 
-    /// A follower joins when it has everything committed and everything older than this leadership, and nothing that was
-    /// deleted: below the leader's start nobody has compared its records with others, and it must not show them if it leads.
+    /// Proposes adding `broker` to the ISR if it has reached the high watermark and the epoch start
+    /// offset.
+    ///
+    /// The follower must also have adopted the leader's log start offset. Records below that offset
+    /// cannot be validated, and the follower must not serve them if it becomes the leader.
     pub(crate) fn decide_expand(
         &mut self,
         broker: BrokerId,
-        (offsets, min_in_sync): (ReplicaOffsets, usize),
+        offsets: ReplicaOffsets,
+        min_in_sync: usize,
         partition_epoch: PartitionEpoch,
         brokers: &dyn BrokerView,
     ) -> Option<IsrProposal> {
@@ -51,7 +66,7 @@ impl Leader {
         if committed.contains(broker) || !has_all || !has_only || !self.may_join(broker, brokers) {
             return None;
         }
-        // A follower that is leaving still holds the high watermark back, so reaching it proves nothing.
+        // A leaving follower still limits the high watermark, so reaching it proves nothing.
         if self.leaving.contains(&broker) {
             return None;
         }
@@ -62,8 +77,13 @@ impl Leader {
         Some(proposal)
     }
 
-    /// Takes the set that an answer tells. It can be ahead of the metadata, and of a minimum that was raised below it: by that
-    /// the controller may keep who leaves eligible to lead. So a shrink counts when the metadata tells it, settings included.
+    /// Applies the ISR from an AlterPartition response.
+    ///
+    /// The response can arrive before earlier metadata, such as an increase of
+    /// `min.insync.replicas` that made the controller keep the removed followers in the ELR. A
+    /// shrink therefore affects the high watermark only once the metadata, including such settings,
+    /// has caught up.
+    // RENAME take_answer apply_committed_isr
     fn take_answer(&mut self, in_sync: CommittedIsr) {
         let before = self.in_sync.committed().members().iter().copied();
         self.leaving
@@ -92,7 +112,9 @@ impl Leader {
         }
     }
 
-    /// Members that have been behind for longer than `lag_max`. One with the leader's own end never leaves.
+    /// Returns the ISR members that have lagged for longer than `lag_max`. A follower at the
+    /// leader's end offset never lags.
+    // RENAME laggards lagging_members
     fn laggards(
         &self,
         now: Instant,
@@ -112,9 +134,10 @@ impl Leader {
 }
 
 impl Replica {
-    /// Whether a follower lacks anything or is not in sync: while none does, nothing about the in-sync set can change by
-    /// itself.
+    /// Returns whether any follower is behind or outside the ISR. If none is, the periodic ISR
+    /// check can skip this partition.
     #[must_use]
+    // RENAME has_laggards has_lagging_followers
     pub fn has_laggards(&self) -> bool {
         let end = self.counted_end();
         self.leader().is_some_and(|leader| {
@@ -126,14 +149,13 @@ impl Replica {
         })
     }
 
-    /// Looks for a follower that could join the in-sync set since it fetched last: it was not eligible then, or another
-    /// change was open. To be called when either may have changed, and regularly, for a refusal is no event.
+    /// Proposes adding a caught-up follower that could not join at its last fetch, because it was
+    /// ineligible or another change was pending. Call this when either may have changed, and
+    /// periodically to retry rejected proposals.
     pub fn decide_join(&mut self, now: Instant, brokers: &dyn BrokerView) -> Consequences {
         let (own_end, lag_max) = (self.counted_end(), self.settings.lag_max);
-        let (own, partition_epoch) = (
-            (self.offsets, self.settings.min_in_sync),
-            self.partition_epoch,
-        );
+        let (offsets, min_in_sync) = (self.offsets, self.settings.min_in_sync);
+        let epoch = self.partition_epoch;
         let Role::Leader(leader) = &mut self.role else {
             return Consequences::default();
         };
@@ -143,15 +165,16 @@ impl Replica {
         let candidates: Vec<BrokerId> = leader.followers.iter().filter_map(near).collect();
         let proposal = candidates
             .into_iter()
-            .find_map(|broker| leader.decide_expand(broker, own, partition_epoch, brokers));
-        // A follower that was about to join may have stopped holding the high watermark back.
+            .find_map(|broker| leader.decide_expand(broker, offsets, min_in_sync, epoch, brokers));
+        // A follower that was about to join may no longer limit the high watermark.
         Consequences {
             proposal,
             ..self.advance_high_watermark(now, brokers)
         }
     }
 
-    /// Looks for members of the in-sync set that lag; to be called regularly while anyone does.
+    /// Proposes removing lagging followers from the ISR. Call this periodically while any follower
+    /// is behind.
     pub fn decide_shrink(&mut self, now: Instant) -> Consequences {
         let (own_end, settings) = (self.counted_end(), self.settings);
         let Role::Leader(leader) = &mut self.role else {
@@ -183,11 +206,14 @@ impl Replica {
         }
     }
 
-    /// Takes the answer to `proposal`. One that is no longer open is ignored; `Unknown` and a stale answer propose again.
+    /// Applies the outcome of `proposal`, unless it is no longer pending. If the outcome is
+    /// unknown, the proposal is returned to be sent again.
+    // RENAME on_proposal_answer on_proposal_outcome
     pub fn on_proposal_answer(
         &mut self,
         now: Instant,
         proposal: &IsrProposal,
+        // RENAME answer outcome
         answer: ProposalAnswer,
         brokers: &dyn BrokerView,
     ) -> Consequences {
@@ -203,7 +229,7 @@ impl Replica {
                 leader_epoch,
                 partition_epoch,
             } => {
-                // An answer of another leadership, or of an older state, says nothing about this one.
+                // Ignore a response for another leader epoch or an older partition epoch.
                 if leader_epoch != self.leader_epoch || partition_epoch < self.partition_epoch {
                     return Consequences::default();
                 }
@@ -228,7 +254,8 @@ impl Replica {
         }
     }
 
-    /// What an uncleanly elected leader tells first: that it is done, with the set as it is (KIP-704).
+    /// Proposes the unchanged ISR to report that an uncleanly elected leader has recovered
+    /// (KIP-704).
     pub fn decide_recovered(&mut self) -> Consequences {
         let Role::Leader(leader) = &mut self.role else {
             return Consequences::default();

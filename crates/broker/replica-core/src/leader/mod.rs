@@ -1,4 +1,4 @@
-//! The leader's side: whom it waits for, what it accepts, what is committed.
+//! Leader state: the progress of the followers, the ISR, and the rules for appends and commits.
 
 mod append;
 mod high_watermark;
@@ -16,19 +16,21 @@ pub use readers::ReplicaSelector;
 
 use crate::{Assignment, CommittedIsr, InSync, LeaderRecovery};
 
-/// The leadership of this broker, over all epochs in which it has led without a break.
+/// The state of a leader. It is kept across consecutive epochs in which this broker leads.
 #[derive(Clone, Debug)]
 pub struct Leader {
     local: BrokerId,
     leader_epoch: LeaderEpoch,
-    /// The first of its epochs.
+    /// First epoch of this uninterrupted leadership.
+    // RENAME since first_epoch
     since: LeaderEpoch,
     epoch_start: Offset,
     replicas: Vec<BrokerId>,
     withdrawn: Vec<BrokerId>,
     followers: BTreeMap<BrokerId, FollowerProgress>,
     in_sync: InSync,
-    /// Who has left by the answer to a proposal, and not yet by metadata: holds the watermark back until it comes.
+    /// Followers that an AlterPartition response has removed from the ISR. They limit the high
+    /// watermark until the metadata confirms the removal.
     leaving: Vec<BrokerId>,
     recovery: LeaderRecovery,
 }
@@ -57,14 +59,19 @@ impl Leader {
         leader
     }
 
-    /// Takes metadata while leading. A new epoch of the same leader keeps what followers have shown. Of a partition state that
-    /// is known already, as from the answer to a proposal, the open proposal is kept: it was made on top of that state, may be
-    /// recorded at any time, and who is proposed has to hold the watermark back until then (KIP-497).
+    /// Applies metadata to an existing leader. A new leader epoch resets the followers' progress,
+    /// but keeps the epoch start offset.
+    ///
+    /// `is_known` means that the leader already has this partition state, typically from an
+    /// AlterPartition response. A pending proposal is then kept: it is based on that state and can
+    /// be committed at any time, so a proposed member must keep limiting the high watermark
+    /// (KIP-497).
     pub(crate) fn apply(
         &mut self,
         now: Instant,
         local: BrokerId,
         assignment: &Assignment,
+        // RENAME new_leadership is_new_epoch
         new_leadership: bool,
         is_known: bool,
     ) {
@@ -79,6 +86,7 @@ impl Leader {
         }
     }
 
+    // RENAME take load_assignment
     fn take(&mut self, local: BrokerId, assignment: &Assignment) {
         self.replicas.clone_from(&assignment.replicas);
         self.withdrawn.clone_from(&assignment.withdrawn);
@@ -97,7 +105,8 @@ impl Leader {
         }
     }
 
-    /// Members of the in-sync set count as caught up at the start of a leadership, the others as never.
+    /// Resets the progress of all followers. ISR members count as caught up at `now`, and the
+    /// others as never having caught up.
     fn reset_followers(&mut self, now: Instant) {
         let committed = self.in_sync.committed();
         for (id, progress) in &mut self.followers {
@@ -105,31 +114,31 @@ impl Leader {
         }
     }
 
-    /// The end of the log when this leadership began. A follower below it may lack committed records (KAFKA-7128).
+    /// Returns the log end offset at the time this broker became the leader. A follower below it
+    /// may lack committed records (KAFKA-7128).
     #[must_use]
     pub fn epoch_start(&self) -> Offset {
         self.epoch_start
     }
 
-    /// Committed set and open proposal.
     #[must_use]
     pub fn in_sync(&self) -> &InSync {
         &self.in_sync
     }
 
-    /// All replicas in the order of preference.
+    /// Returns all replicas in order of leader preference.
     #[must_use]
     pub fn replicas(&self) -> &[BrokerId] {
         &self.replicas
     }
 
-    /// What the followers have shown, by id.
+    /// Returns the progress of each follower, ordered by broker ID.
     pub fn followers(&self) -> impl Iterator<Item = (BrokerId, &FollowerProgress)> {
         self.followers.iter().map(|(id, progress)| (*id, progress))
     }
 
-    /// The lowest start of a log in the in-sync set, those who are proposed to join included; none is known before a member's
-    /// first fetch.
+    /// Returns the lowest log start offset in the maximal ISR. It is [`Offset::NONE`] until every
+    /// member has fetched.
     pub(crate) fn low_watermark(&self, own_start: Offset) -> Offset {
         let members = self.followers.iter();
         let members = members.filter(|(id, _)| self.in_sync.maximal_contains(**id));
@@ -137,7 +146,7 @@ impl Leader {
         starts.fold(own_start, Offset::min)
     }
 
-    /// `min.insync.replicas`, but never more than there are replicas.
+    /// Returns `min.insync.replicas`, capped at the number of replicas.
     #[must_use]
     pub fn effective_min_in_sync(&self, min_in_sync: usize) -> usize {
         min_in_sync.min(self.replicas.len()).max(1)

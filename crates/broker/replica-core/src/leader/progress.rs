@@ -1,4 +1,9 @@
-//! How far each follower has shown itself to be.
+//! Tracks the replication progress of each follower.
+//!
+//! A fetch offset tells the leader that the follower has all earlier records. Under constant load a
+//! healthy follower may never reach the leader's current end offset. As in Kafka, it therefore also
+//! counts as caught up at the time of its previous fetch if it has reached the end offset that the
+//! leader had then.
 
 use std::time::Duration;
 
@@ -7,7 +12,7 @@ use types::{BrokerEpoch, BrokerId, Instant, Offset};
 use super::Leader;
 use crate::{BrokerView, Consequences, Replica, Role};
 
-/// What a leader knows of one follower.
+/// The leader's record of one follower's progress.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct FollowerProgress {
     log_end: Option<Offset>,
@@ -15,7 +20,7 @@ pub struct FollowerProgress {
     broker_epoch: BrokerEpoch,
     last_fetch: Option<(Instant, Offset)>,
     caught_up_at: Option<Instant>,
-    /// The controller has removed the follower from the ISR since its last fetch.
+    /// Whether the controller has removed the follower from the ISR since its last fetch.
     pub(super) was_removed: bool,
 }
 
@@ -32,16 +37,16 @@ impl Default for FollowerProgress {
     }
 }
 
-/// One fetch of a follower, as its position matters here.
+/// The position that a follower reports in a fetch request.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct FollowerFetch {
-    /// The follower.
     pub broker: BrokerId,
-    /// The epoch that it says it has; `NONE` from one that does not say.
+    /// `NONE` if the request has no broker epoch.
     pub broker_epoch: BrokerEpoch,
-    /// Where it fetches: everything below is in its log (and flushed, where that is asked for).
+    /// The fetch offset. The follower has all earlier records, and has flushed them if the topic
+    /// requires it.
     pub offset: Offset,
-    /// The first record that it keeps.
+    /// The follower's log start offset.
     pub log_start: Offset,
 }
 
@@ -61,38 +66,38 @@ impl FollowerProgress {
         self.was_removed = true;
     }
 
-    /// The follower's end offset; none before its first fetch under this leadership.
+    /// Returns the follower's log end offset, or `None` before its first fetch in this leader
+    /// epoch.
     #[must_use]
     pub fn log_end(&self) -> Option<Offset> {
         self.log_end
     }
 
-    /// The first record that the follower keeps.
     #[must_use]
     pub fn log_start(&self) -> Offset {
         self.log_start
     }
 
-    /// The epoch of the broker's last fetch.
+    /// Returns the broker epoch in the follower's last fetch.
     #[must_use]
     pub fn broker_epoch(&self) -> BrokerEpoch {
         self.broker_epoch
     }
 
-    /// When the follower last had everything that the leader had.
+    /// Returns the last time at which the follower had all of the leader's records.
     #[must_use]
     pub fn caught_up_at(&self) -> Option<Instant> {
         self.caught_up_at
     }
 
-    /// Whether it is within `lag_max` of the leader.
+    /// Returns whether the follower is at `leader_end`, or was caught up within the last `lag_max`.
     #[must_use]
     pub fn is_caught_up(&self, now: Instant, leader_end: Offset, lag_max: Duration) -> bool {
         self.log_end == Some(leader_end)
             || self.caught_up_at.is_some_and(|at| now.since(at) <= lag_max)
     }
 
-    /// `leader_end` is the leader's end *before* it reads for this fetch.
+    /// Records a fetch. `leader_end` is the leader's end offset *before* it reads for this fetch.
     fn record(&mut self, now: Instant, fetch: &FollowerFetch, leader_end: Offset) {
         if fetch.offset >= leader_end {
             self.caught_up_at = self.caught_up_at.max(Some(now));
@@ -110,7 +115,8 @@ impl FollowerProgress {
 }
 
 impl Leader {
-    /// The leader's end moves on from `end`: a follower that has reached it was caught up until now.
+    /// Marks the followers that have reached `end` as caught up at `now`. Called when the leader's
+    /// end offset advances past `end`.
     pub(crate) fn note_caught_up(&mut self, now: Instant, end: Offset) {
         for progress in self.followers.values_mut() {
             if progress.log_end.is_some_and(|reached| reached >= end) {
@@ -121,10 +127,11 @@ impl Leader {
 }
 
 impl Replica {
-    /// Takes a follower's fetch position. Returns none when the fetch may not count: this broker does not lead, the fetcher
-    /// is no replica, or it comes from an earlier life of that broker (KIP-903).
+    /// Records a follower's fetch position, which may advance the high watermark or expand the ISR.
+    /// Must not be called for a fetch that gets a diverging epoch in response.
     ///
-    /// Not to be called for a fetch that is answered with a diverging epoch.
+    /// Returns `None` if this broker is not the leader, the sender is not a replica, or its broker
+    /// epoch is stale (KIP-903).
     pub fn on_follower_fetch(
         &mut self,
         now: Instant,
@@ -141,8 +148,9 @@ impl Replica {
             return None;
         }
         progress.record(now, fetch, leader_end);
-        let own = (self.offsets, self.settings.min_in_sync);
-        let proposal = leader.decide_expand(fetch.broker, own, self.partition_epoch, brokers);
+        let (min_in_sync, epoch) = (self.settings.min_in_sync, self.partition_epoch);
+        let proposal =
+            leader.decide_expand(fetch.broker, self.offsets, min_in_sync, epoch, brokers);
         let consequences = self.advance_high_watermark(now, brokers);
         Some(Consequences {
             proposal,

@@ -1,12 +1,11 @@
-//! Which replica a consumer had best read from (KIP-392).
+//! Selects the preferred read replica for a consumer (KIP-392).
 
 use types::{BrokerId, Offset};
 
 use crate::Replica;
 
-/// Which brokers are where a consumer is, and can be reached by it.
+/// The set of brokers that are near a consumer and reachable by it.
 pub trait ReplicaSelector {
-    /// Whether this one is.
     fn contains(&self, broker: BrokerId) -> bool;
 }
 
@@ -17,10 +16,12 @@ impl<F: Fn(BrokerId) -> bool> ReplicaSelector for F {
 }
 
 impl Replica {
-    /// The follower that a consumer had best read `offset` from: in sync, next to it, and with a log that has that offset;
-    /// of several the one that is furthest. None when this broker had best serve it: it does not lead, is next to the
-    /// consumer itself, or nobody else is.
+    /// Returns the follower that a consumer should fetch `offset` from. Among the nearby ISR
+    /// members that have the offset, this is the one with the highest log end offset.
+    ///
+    /// Returns `None` if this broker is not the leader, is itself nearby, or no follower qualifies.
     #[must_use]
+    // RENAME preferred_reader preferred_read_replica
     pub fn preferred_reader(&self, offset: Offset, near: &dyn ReplicaSelector) -> Option<BrokerId> {
         let leader = self.leader()?;
         if near.contains(self.local) {
