@@ -1,10 +1,19 @@
-//! The replicas on one broker, and what all parts of a broker share.
+//! The broker's replica manager, and the runtime shared by all parts of a broker.
 //!
-//! [`Replicas`] opens and closes logs as the metadata say, appends and reads for leaders, fetches for followers, and looks after
-//! disks. It knows nothing of requests beside where their answers go: [`runtime::context::Effects`] answer those who wait for a partition.
+//! [`Replicas`] opens and closes logs as the metadata changes, serves appends and reads
+//! ([`partitions`]), replicates from leaders ([`fetcher`]), maintains the log directories
+//! ([`disks`]) and reports their state to the controller ([`reports`]). The replication rules are
+//! in `replica-core` and the file handling is in `partition-log`; this crate connects the two.
 //!
-//! Locks: a thread holds at most one partition's lock and inside of it only leaf locks (sessions, deadlines, tables); nothing
-//! outside of `partitions` is called under it. The metadata image is swapped atomically and never locked.
+//! The crate does not decode client requests and cannot call the rest of the broker. Requests that
+//! must wait are registered with their partitions ([`waiting`]). When a partition changes, the
+//! follow-up work is collected in [`runtime::context::Effects`] for the broker to run.
+//!
+//! # Locking
+//!
+//! A thread holds at most one partition lock. While it does, it calls nothing outside
+//! [`partitions`] and acquires only *leaf locks*, under which no other lock is acquired (sessions,
+//! deadlines, tables). The metadata image is swapped atomically and never locked.
 
 pub mod disks;
 pub mod fetcher;
@@ -24,8 +33,8 @@ pub use monitoring::replica_views::ReplicaView;
 pub use replicas::Replicas;
 pub use runtime::controllers::Voter;
 
-/// Takes a lock. A thread that panicked under it has asserted an invariant away; the process reports that by itself, and the
-/// others go on with what is there.
+/// Acquires a mutex, ignoring poisoning. A panic under a lock is a failed assertion, which the
+/// process reports separately, so other threads continue with the existing state.
 pub fn locked<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

@@ -1,4 +1,4 @@
-//! The replicas on this broker: their logs and directories, whom they follow, and what is done about their disks.
+//! The root type that owns all replica state on a broker.
 
 use std::sync::Arc;
 
@@ -29,12 +29,11 @@ use crate::runtime::shared::Shared;
 use crate::runtime::sync::Mutex;
 use crate::runtime::watched_lock::WatchedLock;
 
-/// Everything that has to do with replicas. It knows nothing of requests, coordinators, and the life of the broker: what they
-/// have to know is in [`crate::runtime::context::Effects`].
+/// The replica manager. It is unaware of request handlers, coordinators and the broker lifecycle,
+/// and notifies them through [`crate::runtime::context::Effects`].
 #[derive(Debug)]
 pub struct Replicas {
     pub(crate) shared: Arc<Shared>,
-    /// The replicas, by topic and number.
     pub partitions: Table,
     /// In the order of `log.dirs`; `None` for one that failed or is closed. The lock is held during
     /// disk I/O, so requests and timers use [`Self::online_directories`] instead.
@@ -42,14 +41,14 @@ pub struct Replicas {
     /// A handle for each entry of `directories`. A leaf lock, never held during I/O.
     pub(crate) directory_handles: Mutex<Vec<Option<DirectoryHandle>>>,
     file_cache: Option<Arc<FileCache>>,
-    /// Directories that cannot be used, and the replicas in them.
+    /// Unusable log directories and their replicas.
     pub offline: Offline,
-    /// Where replicas shall lie that are not here yet.
+    /// Log directories requested for replicas that do not exist yet.
     pub requested_directories: RequestedDirectories,
     pub(crate) directory_assignments: DirectoryAssignments,
     pub(crate) slow_disks: ImpairedDirectories,
     pub(crate) slow_appends: SlowAppends,
-    /// Directories in which appends have lacked a file descriptor.
+    /// Directories in which appends have failed for lack of a file descriptor.
     pub(crate) without_descriptors: ImpairedDirectories,
     /// The directories of all replicas, while a listener rejects all connections.
     pub(crate) behind_closed_listener: ImpairedDirectories,
@@ -59,33 +58,33 @@ pub struct Replicas {
     pub full_disks: ImpairedDirectories,
     pub(crate) free_space: FreeSpace,
     pub(crate) proposals: Proposals,
-    /// The fetch sessions with leaders.
     pub fetcher: ReplicaFetcher,
-    /// Replication that is held back.
     pub throttles: ReplicationThrottles,
-    /// Leaders that do not answer.
+    /// Leaders to which the connection has failed.
     pub unreachable: UnreachableLeaders,
     /// Leaders that respond to neither fetches nor probes.
     pub leader_probes: LeaderProbes,
-    /// Whether this broker still hears a controller or its followers.
+    /// Whether this broker is still in contact with a controller or its followers.
     pub leader_isolation: LeaderIsolation,
-    /// Committed records that replicas had to give up.
+    /// Committed records that replicas have had to truncate.
     pub losses: Losses,
-    /// Log ends that the controller needs for unclean recovery.
+    /// Log end offsets that the controller needs for unclean recovery.
     pub log_reports: LogReports,
-    /// For how long partitions have had an ELR.
+    /// How long each partition has had a non-empty ELR.
     pub elr_ages: ElrAges,
     pub(crate) disk_jobs: DiskJobs,
     pub(crate) offloaded: Offloaded,
+    // RENAME scrubbing scrubber
     pub(crate) scrubbing: Scrubbing,
+    // RENAME compacting log_cleaner
     pub(crate) compacting: Compacting,
     pub(crate) repairs: Repairs,
-    /// Requests to other brokers and to controllers.
+    /// In-flight requests to other brokers and to controllers.
     pub calls: Calls<Self>,
 }
 
 impl Replicas {
-    /// No replica is open until the metadata say so.
+    /// Creates a replica manager without replicas. Logs are opened when metadata is applied.
     pub fn new(
         shared: Arc<Shared>,
         directories: Vec<LogDirectory>,
@@ -127,7 +126,7 @@ impl Replicas {
         }
     }
 
-    /// How many files readers keep open beyond `highwater.open.files.max`.
+    /// Returns the number of files that readers keep open beyond `highwater.open.files.max`.
     pub fn evicted_files_in_use(&self) -> usize {
         let cache = self.file_cache.as_deref();
         cache.map_or(0, FileCache::evicted_in_use)

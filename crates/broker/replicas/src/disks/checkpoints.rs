@@ -15,10 +15,10 @@ use crate::runtime::context::{Context, Effects};
 use crate::runtime::deadlines::{Due, Task};
 
 impl Replicas {
-    /// Begins a checkpoint in each log directory whose previous one has ended.
+    /// Starts a checkpoint in each log directory that has none in flight.
     pub fn checkpoint(&self, cx: &mut Context<'_>) {
         for hosted in self.partitions.all() {
-            // A stalled partition keeps the high watermark that it noted last.
+            // For a stalled partition, the previously recorded high watermark is written.
             let Some(mut state) = hosted.lock_unless_stalled() else {
                 continue;
             };
@@ -49,7 +49,8 @@ impl Replicas {
     }
 }
 
-/// Takes the log directory at `place` offline if its disk has failed.
+/// Takes the log directory at `index` offline if the error is a disk failure.
+// RENAME place index
 pub(crate) fn on_checkpoint_error(effects: &mut Effects, place: usize, error: &LogError) {
     if error.is_disk_failure() {
         effects.failed_directories.push((place, error.to_string()));
@@ -60,7 +61,7 @@ pub(crate) fn on_checkpoint_error(effects: &mut Effects, place: usize, error: &L
 }
 
 impl PartitionState {
-    /// Notes the high watermark for the next checkpoint.
+    /// Records the high watermark for the next checkpoint.
     pub(crate) fn note_high_watermark(&self) {
         let high_watermark = self.replica.offsets().high_watermark;
         self.log.note_high_watermark(high_watermark);

@@ -1,7 +1,9 @@
-//! Log compaction: which partitions are cleaned, one step after the other, and how fast.
+//! Schedules and throttles log compaction.
 //!
-//! The dirtiest log comes first, as in Kafka. A step is a job on the disk of the log; what it read and wrote sets the pause before the
-//! next one, so that all cleanings together stay within `log.cleaner.io.max.bytes.per.second`.
+//! As in Kafka, the log with the highest dirty ratio is cleaned first. A cleaning runs as a series
+//! of small steps, each a job on the log's disk. The bytes that a step reads and writes determine
+//! the delay before the next one, so that all cleanings together stay within
+//! `log.cleaner.io.max.bytes.per.second`.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -23,49 +25,57 @@ use crate::runtime::context::Context;
 use crate::runtime::deadlines::{Due, Task};
 use crate::runtime::sync::Mutex;
 
-/// Bytes that a step reads and writes.
+/// Maximum number of bytes that a step reads and writes.
 const STEP_BYTES: u64 = 4 << 20;
-/// A step takes at most this part of what may be read and written in a second.
+/// Maximum fraction of the per-second I/O budget that one step may use.
 const STEP_SHARE: f64 = 0.1;
-/// A log that could not be cleaned is tried again after this time.
+/// Backoff for a log whose cleaning has failed.
 const RETRY_AFTER: Duration = Duration::from_secs(600);
-/// A cleaning whose partition is stalled continues after this time.
+/// Delay before continuing a cleaning whose partition is stalled.
 const STALLED_PAUSE: Duration = Duration::from_millis(100);
 
-/// The age of metadata that counts as current whatever `delete.retention.ms` is: three idle fetches.
+/// Metadata up to this age counts as current regardless of `delete.retention.ms`. Equal to three
+/// idle metadata fetches.
 const METADATA_AGE_MIN: Duration = Duration::from_millis(1500);
 
+// RENAME Run CleaningRun
 type Run = (Arc<HostedPartition>, Arc<Cleaning>);
 
-/// What is being cleaned. A leaf lock.
+/// The state of the log cleaner. A leaf lock.
 #[derive(Debug, Default)]
+// RENAME Compacting LogCleaner
 pub(crate) struct Compacting {
     state: Mutex<State>,
 }
 
 #[derive(Debug, Default)]
 struct State {
-    /// By the serial numbers of partitions, with the moment at which each cleaning began.
+    /// Start time of each running cleaning, by partition serial number.
+    // RENAME under_way running
     under_way: BTreeMap<u64, Instant>,
-    /// Cleanings whose next step is due later.
+    /// Cleanings that are waiting to run their next step.
     paused: Vec<Run>,
-    /// When the next step may begin.
+    /// Earliest start time of the next step.
     next_step: Instant,
-    /// Logs that could not be cleaned, and until when they are left alone.
+    /// End of the backoff for each log whose cleaning failed, by partition serial number.
+    // RENAME skipped backoff_until
     skipped: BTreeMap<u64, Instant>,
     has_announced: bool,
     /// The image has all changes that were committed before this time.
     metadata_current_at: Instant,
-    /// The largest part of a log that was not cleaned yet when logs were looked at last.
+    /// Highest dirty ratio found by the last scan.
     dirty_ratio_max: f64,
+    // RENAME last last_cleaning
     last: Last,
 }
 
-/// What the last cleaning came to.
+/// Statistics of the last completed cleaning.
 #[derive(Clone, Copy, Debug, Default)]
+// RENAME Last CleaningStats
 struct Last {
+    // RENAME took duration
     took: Duration,
-    /// Bytes that were kept over those that were there.
+    /// Ratio of retained bytes to original bytes.
     recopied: f64,
 }
 
@@ -75,7 +85,8 @@ impl State {
         !self.under_way.contains_key(&hosted.serial) && skipped.is_none_or(|until| *until <= now)
     }
 
-    /// Reserves one of the cleaners for a log. Returns false if none is free or the log has one.
+    /// Reserves a cleaner for a log. Returns false if none is free, or the log is already being
+    /// cleaned or is in backoff.
     fn reserve(&mut self, now: Instant, hosted: &HostedPartition, cleanings_max: usize) -> bool {
         let is_free = self.under_way.len() < cleanings_max && self.may_clean(now, hosted);
         if is_free {
@@ -84,7 +95,8 @@ impl State {
         is_free
     }
 
-    /// Notes that a log is clean.
+    /// Records a completed cleaning.
+    // RENAME note record_completion
     fn note(&mut self, serial: u64, cleaned: &Cleaned, now: Instant) {
         self.skipped.remove(&serial);
         let began = self.under_way.get(&serial).copied().unwrap_or(now);
@@ -96,8 +108,9 @@ impl State {
 }
 
 impl Replicas {
-    /// Begins to look for logs that are to be cleaned. As in Kafka this does not wait as long as other regular tasks do: meanwhile a
-    /// log could grow to many times its size.
+    /// Schedules the first scan for dirty logs. As in Kafka, it starts sooner than the other
+    /// periodic tasks, because a log could grow to many times its size in the meantime.
+    // RENAME begin_compacting start_log_cleaner
     pub(crate) fn begin_compacting(&self, cx: &mut Context<'_>) {
         let config = &self.shared.config;
         if config.cleaner.is_enabled {
@@ -108,7 +121,8 @@ impl Replicas {
         }
     }
 
-    /// Looks for logs that are to be cleaned, every `log.cleaner.backoff.ms`.
+    /// Scans for dirty logs and starts cleaning them. Runs every `log.cleaner.backoff.ms`.
+    // RENAME compact_due on_compaction_timer
     pub fn compact_due(&self, cx: &mut Context<'_>) {
         let settings = self.shared.live_config(&self.shared.image.load()).cleaner;
         self.announce_first_cleanings();
@@ -142,10 +156,12 @@ impl Replicas {
         locked(&self.compacting.state).metadata_current_at = at;
     }
 
-    /// Whether every replica has the tombstones and transaction markers that have expired. Until
-    /// then they stay: a replica that missed one would keep a deleted key or an aborted record.
+    /// Returns whether every replica has the expired tombstones and transaction markers. They are
+    /// retained until then, because a replica that missed one would keep a deleted key or an
+    /// aborted record.
     ///
-    /// They were committed at least `delete.retention.ms` ago, so an older ISR proves nothing.
+    /// They were committed at least `delete.retention.ms` ago, so an ISR from older metadata proves
+    /// nothing.
     fn is_fully_replicated(&self, now: Now, hosted: &HostedPartition) -> bool {
         let age = now
             .instant
@@ -167,7 +183,7 @@ impl Replicas {
         })
     }
 
-    /// Names the topics whose records were all kept until now: versions before this one did not compact.
+    /// Warns once about topics that have never been compacted. Earlier releases did not compact.
     fn announce_first_cleanings(&self) {
         if std::mem::replace(&mut locked(&self.compacting.state).has_announced, true) {
             return;
@@ -193,7 +209,7 @@ impl Replicas {
         }
     }
 
-    /// Begins as many cleanings as may run at a time, while there is something to clean.
+    /// Starts cleanings until all cleaners are busy or no log needs cleaning.
     fn begin_cleanings(&self, cx: &mut Context<'_>, settings: &CleanerConfig) {
         let cleanings_max = settings.cleanings_max.max(1) as usize;
         while locked(&self.compacting.state).under_way.len() < cleanings_max {
@@ -228,7 +244,8 @@ impl Replicas {
         }
     }
 
-    /// The log of which the largest part was not cleaned yet, if any is to be cleaned.
+    /// Returns the log with the highest dirty ratio among those that are due for cleaning.
+    // RENAME dirtiest find_dirtiest_log
     fn dirtiest(&self, cx: &mut Context<'_>) -> Option<Arc<HostedPartition>> {
         let mut dirtiest: Option<(Arc<HostedPartition>, Cleanable)> = None;
         let mut dirty_ratio_max = 0.0_f64;
@@ -269,7 +286,7 @@ impl Replicas {
         dirtiest.map(|(hosted, _)| hosted)
     }
 
-    /// Has the next step run, now or when the one before it has been paid for.
+    /// Starts the next step, or queues it until the throttle allows it.
     fn run_step(&self, cx: &mut Context<'_>, (hosted, cleaning): Run) {
         let at = {
             let mut state = locked(&self.compacting.state);
@@ -291,7 +308,8 @@ impl Replicas {
         }
     }
 
-    /// The pause before a step is over.
+    /// Resumes the paused cleanings.
+    // RENAME compact_step_due on_compaction_step_timer
     pub fn compact_step_due(&self, cx: &mut Context<'_>) {
         let paused = std::mem::take(&mut locked(&self.compacting.state).paused);
         for run in paused {
@@ -299,7 +317,8 @@ impl Replicas {
         }
     }
 
-    /// A step of a cleaning has run.
+    /// Handles the completion of a cleaning step.
+    // RENAME on_cleaned on_cleaning_step_done
     pub(crate) fn on_cleaned(&self, cx: &mut Context<'_>, run: Run) {
         let settings = self.shared.live_config(&self.shared.image.load()).cleaner;
         let (hosted, cleaning) = run;
@@ -339,14 +358,15 @@ impl Replicas {
         self.begin_cleanings(cx, &settings);
     }
 
-    /// Notes that nothing is done about a log any more.
+    /// Releases the cleaner that was reserved for a log.
     pub(crate) fn end_cleaning(&self, hosted: &HostedPartition) {
         locked(&self.compacting.state)
             .under_way
             .remove(&hosted.serial);
     }
 
-    /// Leaves a log alone for a while that could not be cleaned.
+    /// Handles a failed cleaning, and skips the log for [`RETRY_AFTER`].
+    // RENAME give_up_cleaning on_cleaning_error
     fn give_up_cleaning(
         &self,
         cx: &mut Context<'_>,
@@ -373,7 +393,7 @@ impl Replicas {
 }
 
 impl Replicas {
-    /// Writes down how dirty logs are, what the last cleaning came to, and how many partitions could not be cleaned.
+    /// Writes the log cleaner's metrics.
     pub(crate) fn expose_compaction(
         &self,
         text: &mut Exposition,
@@ -412,7 +432,8 @@ impl PartitionState {
             .transpose()
     }
 
-    /// Advances a cleaning. Retention, which waits for it, runs as soon as it has ended.
+    /// Advances a cleaning. Retention is suspended during a cleaning, so it runs as soon as the
+    /// cleaning is done.
     fn continue_cleaning(
         &mut self,
         cleaning: &Cleaning,

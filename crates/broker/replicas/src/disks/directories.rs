@@ -1,8 +1,9 @@
-//! The log directories of this broker: where a replica belongs, and what happens when a disk fails.
+//! Places replicas in log directories, and handles directory failures.
 //!
-//! A failed directory is not used again: this broker closes its replicas and reports it with the next heartbeat, and the
-//! controller elects other leaders. The other directories stay in use. When none is left, or the controller of the same
-//! process has its log there, the process ends.
+//! A failed directory is never used again. The broker closes its replicas and reports the directory
+//! in its next heartbeat, and the controller elects other leaders. The remaining directories stay
+//! in use. The process exits if none is left, or if the failed directory holds the metadata log of
+//! this node's controller.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
@@ -22,26 +23,29 @@ use crate::partitions::HostedPartition;
 use crate::runtime::context::{Context, Effects};
 use crate::runtime::sync::{Mutex, MutexGuard};
 
-/// Why a replica is not hosted.
+/// The reason why a replica cannot be hosted.
 #[derive(Debug)]
+// RENAME NotHosted HostingError
 pub(crate) enum NotHosted {
-    /// It is, or may be, in a directory that is offline.
+    /// The replica is, or may be, in an offline directory.
     Offline,
-    /// Its log cannot be opened, in the directory at this place.
+    /// The log cannot be opened in the directory with this index.
     Log(usize, LogError),
 }
 
-/// What is offline. A leaf lock.
+/// The offline log directories and their replicas. A leaf lock.
 #[derive(Debug)]
+// RENAME Offline OfflineDirectories
 pub struct Offline {
     state: Mutex<State>,
 }
 
 #[derive(Debug, Default)]
 struct State {
-    /// In the order in which they went.
+    /// In the order in which they went offline.
     directories: Vec<OfflineDirectory>,
-    /// Those that failed after they were opened, and when: some of them the controller still has as online.
+    /// Directories that failed after being opened, with the time of failure. The controller may
+    /// still consider them online.
     failed: Vec<(DirectoryId, Instant)>,
     replicas: BTreeSet<(TopicId, PartitionIndex)>,
 }
@@ -65,70 +69,70 @@ impl Offline {
         locked(&self.state)
     }
 
-    /// What heartbeats report.
+    /// Returns the IDs of the failed directories, for heartbeats.
     pub fn ids(&self) -> Vec<DirectoryId> {
         self.state().failed.iter().map(|(id, _)| *id).collect()
     }
 
-    /// When the one at `place` failed, in the order of [`Offline::ids`]; none where so many have not failed.
+    /// Returns the failure time of the directory at `index` in [`Self::ids`], if there is one.
+    // RENAME place index
     pub fn failed_at(&self, place: usize) -> Option<Instant> {
         self.state().failed.get(place).map(|(_, at)| *at)
     }
 
-    /// Where they are.
     pub fn paths(&self) -> Vec<PathBuf> {
         let state = self.state();
         let paths = state.directories.iter();
         paths.map(|offline| offline.path.clone()).collect()
     }
 
-    /// Whether a replica is unavailable because its directory is offline.
+    /// Returns whether a replica is unavailable because its directory is offline.
+    // RENAME holds contains_replica
     pub(crate) fn holds(&self, topic: TopicId, partition: PartitionIndex) -> bool {
         self.state().replicas.contains(&(topic, partition))
     }
 
-    /// Takes note of a replica that is, or may be, in a directory that is offline.
+    /// Records a replica that is, or may be, in an offline directory. Returns whether it is new.
     pub(crate) fn add(&self, topic: TopicId, partition: PartitionIndex) -> bool {
         self.state().replicas.insert((topic, partition))
     }
 
-    /// How many replicas are unavailable because of it.
     pub(crate) fn replica_count(&self) -> usize {
         self.state().replicas.len()
     }
 
-    /// Forgets a replica that is no longer this broker's.
+    /// Removes a replica that is no longer assigned to this broker.
     pub(crate) fn forget(&self, topic: TopicId, partition: PartitionIndex) {
         self.state().replicas.remove(&(topic, partition));
     }
 }
 
-/// Where replicas shall lie that are not here yet (KIP-113): a place among the directories for each. Lost with the process, as
-/// in Kafka. A leaf lock.
+/// The directory index requested for each replica that does not exist yet (KIP-113). As in Kafka,
+/// these requests do not survive a restart. A leaf lock.
 #[derive(Debug, Default)]
 pub struct RequestedDirectories {
     state: Mutex<BTreeMap<(TopicId, PartitionIndex), usize>>,
 }
 
 impl RequestedDirectories {
-    /// Takes note of one.
     pub fn add(&self, topic: TopicId, partition: PartitionIndex, place: usize) {
         locked(&self.state).insert((topic, partition), place);
     }
 
-    /// The one for a replica; it is fulfilled now or never.
+    /// Removes and returns the request for a replica. A request is considered only once.
     fn take(&self, topic: TopicId, partition: PartitionIndex) -> Option<usize> {
         locked(&self.state).remove(&(topic, partition))
     }
 
-    /// Forgets those for a topic that is no more.
+    /// Removes the requests for a deleted topic.
     pub(crate) fn forget(&self, topic: TopicId) {
         locked(&self.state).retain(|(of, _), _| *of != topic);
     }
 }
 
 impl Replicas {
-    /// The error for requests that name a partition without a replica on this broker.
+    /// Returns the error code for requests to a partition that has no replica on this broker.
+    // RENAME not_hosted not_hosted_error
     pub fn not_hosted(&self, topic: TopicId, partition: PartitionIndex) -> ErrorCode {
         if self.offline.holds(topic, partition) {
             ErrorCode::KafkaStorageError
@@ -137,7 +141,8 @@ impl Replicas {
         }
     }
 
-    /// Takes note of a replica that cannot be hosted.
+    /// Handles a replica that cannot be hosted.
+    // RENAME note_not_hosted on_hosting_error
     pub(crate) fn note_not_hosted(
         &self,
         topic: TopicId,
@@ -175,16 +180,17 @@ impl Replicas {
         locked(&self.directory_handles).get(index)?.clone()
     }
 
-    /// Returns the id of the log directory at `index`, unless it is closed or failed.
+    /// Returns the ID of the log directory at `index`, unless it is closed or failed.
     pub(crate) fn directory_id(&self, index: usize) -> Option<DirectoryId> {
         self.online_directory(index).map(|directory| directory.id())
     }
 
-    /// The place of the directory of a replica: where its log is, else the one that metadata names, else, for a replica that
-    /// cannot have a log yet, the one that was requested, or the one with the fewest partitions.
+    /// Returns the index of the log directory for a replica. In order of preference, this is the
+    /// directory that has its log, the one in the metadata, the requested one, or the one with the
+    /// fewest partitions.
     ///
-    /// While a directory is offline a log that is found nowhere may be in there. An empty one in its stead could be taken for
-    /// the whole log, so none is made.
+    /// While any directory is offline, a log that cannot be found may be in that directory. No new
+    /// log is created in that case, because an empty log could be mistaken for the complete one.
     pub(crate) fn directory_for(
         &self,
         wall: Timestamp,
@@ -219,7 +225,7 @@ impl Replicas {
             }
         }
         if let Some(place) = named.filter(|place| holding.is_empty() || holding.contains(place)) {
-            // A directory that came back may hold a copy that went on elsewhere meanwhile.
+            // A directory that is back online may have a stale copy of a log that has since moved.
             let copies = holding.into_iter().filter(|holder| *holder != place);
             for copy in copies.filter_map(|copy| directories[copy].as_ref()) {
                 copy.mark_stray(name, topic, wall)
@@ -246,7 +252,8 @@ impl Replicas {
             .ok_or(NotHosted::Offline)
     }
 
-    /// Whether a replica without a log lacks nothing that anybody counts on.
+    /// Returns whether the replica can safely start with an empty log, because the partition is new
+    /// or the replica is not a candidate for leadership.
     fn may_begin_empty(&self, registration: &PartitionRegistration) -> bool {
         let is_new = registration.partition_epoch.0 == 0;
         let is_counted = registration.in_sync.contains(&self.shared.id)
@@ -257,8 +264,8 @@ impl Replicas {
         is_new || !is_counted
     }
 
-    /// A disk whose content is no longer known serves nothing any more. Returns the partitions that are closed with it, or `None`
-    /// if it had failed before.
+    /// Takes a log directory offline, because its contents can no longer be trusted. Returns the
+    /// partitions that were closed, or `None` if the directory had already failed.
     pub fn fail_directory(
         &self,
         cx: &mut Context<'_>,
@@ -283,7 +290,8 @@ impl Replicas {
             });
         }
         failed.abandon();
-        // Also if the process ends: a replica that kept fetching would rejoin the ISR and block the shutdown.
+        // Needed even if the process exits: a replica that kept fetching would rejoin the ISR and
+        // block the shutdown.
         let closed = self.retire_directory(cx, place);
         let of_controller =
             self.shared.config.roles.controller && path == self.shared.config.metadata_log_dir;
@@ -308,7 +316,7 @@ impl Replicas {
         Some(closed)
     }
 
-    /// Lets go of all replicas in a directory.
+    /// Stops hosting all replicas in a directory, and returns them.
     fn retire_directory(&self, cx: &mut Context<'_>, place: usize) -> Vec<Arc<HostedPartition>> {
         let mut retired = Vec::new();
         for hosted in self.partitions.all() {
@@ -316,7 +324,8 @@ impl Replicas {
                 continue;
             }
             let index = hosted.name.partition;
-            // First, so that no request gets the answer that another broker leads.
+            // This comes first, so that requests get a storage error instead of
+            // NOT_LEADER_OR_FOLLOWER.
             self.offline.add(hosted.topic_id, index);
             self.partitions.remove(hosted.topic_id, index);
             self.fetcher.forget((hosted.topic_id, index));
@@ -331,15 +340,19 @@ impl Replicas {
         retired
     }
 
-    /// To be called once all replicas that existed at startup are hosted.
+    /// Stops comparing logs with the checkpoints found at startup. Call this once all replicas that
+    /// existed then are hosted.
     pub fn forget_expected_ends(&self) {
         for directory in self.directories.lock().iter().flatten() {
             directory.forget_expected_ends();
         }
     }
 
-    /// Marks logs as stray whose replicas went to other brokers while this one was away, once it knows all that was decided until it
-    /// registered. What the metadata do not have at all stays where it is: that may be a question of which metadata these are.
+    /// Marks logs as stray if their replicas were reassigned while this broker was down. Call this
+    /// once the metadata has caught up to the broker's registration.
+    ///
+    /// Logs of partitions that are missing from the metadata are left alone, because the broker may
+    /// have been given the wrong metadata.
     pub fn mark_reassigned_logs_stray(&self, now: Now) {
         let image = self.shared.image.load();
         for directory in self.directories.lock().iter().flatten() {
@@ -361,7 +374,8 @@ impl Replicas {
     }
 }
 
-/// The topic of a log that is in a directory, where the metadata have its replicas on other brokers only.
+/// Returns the topic ID of a log in `directory` if its partition is assigned to other brokers only.
+// RENAME went_elsewhere reassigned_topic_id
 fn went_elsewhere(
     directory: &LogDirectory,
     image: &Image,
@@ -373,11 +387,12 @@ fn went_elsewhere(
     if registration.replicas.contains(&broker) || !directory.has_log(name) {
         return None;
     }
-    // Where it cannot be read whose it is, it stays.
+    // Keep a log whose topic ID cannot be read.
     let id = directory.topic_id_of(name).ok().flatten()?;
     (id == topic.id).then_some(id)
 }
 
+// RENAME holds contains_log
 fn holds(
     directory: &LogDirectory,
     topic: TopicId,
@@ -386,7 +401,7 @@ fn holds(
     if !directory.had_log(name) {
         return Ok(false);
     }
-    // A log that Kafka wrote before topic ids existed belongs to the topic of that name.
+    // A log that Kafka wrote before topic IDs existed is matched by topic name.
     let id = directory.topic_id_of(name)?;
     Ok(directory.has_log(name) && id.is_none_or(|id| id == topic))
 }

@@ -12,7 +12,8 @@ use crate::runtime::context::Context;
 const RECOVERY_TIME: Duration = Duration::from_secs(10);
 
 impl Replicas {
-    /// Withdraws the replicas whose appends lack a file descriptor, and restores the recovered ones.
+    /// Withdraws replicas whose appends fail for lack of a file descriptor, and restores them after
+    /// recovery.
     pub fn review_file_descriptors(&self, cx: &mut Context<'_>) {
         let mut rejecting = self.partitions.all();
         rejecting.retain(|hosted| hosted.disk_flags.take_lacked_descriptor());

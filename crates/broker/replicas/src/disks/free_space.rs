@@ -71,7 +71,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn hung_volume_occupies_one_thread_and_has_no_value() {
+    fn hung_volume_blocks_one_refresh_and_reports_no_value() {
         let space = FreeSpace::default();
         assert!(space.begin_refresh(0));
         space.end_refresh(0, Some(7));

@@ -58,7 +58,7 @@ impl Replicas {
         if full.iter().all(|index| self.full_disks.contains(*index)) {
             return full;
         }
-        // Space that is only reserved must not cause rejections.
+        // Release preallocated space first, so that it does not cause rejections.
         self.release_reserved_in(&full, effects);
         &self.directories_low_on_space() | &unexplained
     }

@@ -41,7 +41,7 @@ impl Replicas {
         match (was_hung, is_hung) {
             (false, true) => tracing::error!(
                 name: "a disk operation hangs", seconds = checks - 1,
-                "a disk operation does not return: asking to be fenced so that other brokers take over. Check the disks of log.dirs"
+                "a disk operation is hanging: asking to be fenced so that other brokers take over. Check the disks of log.dirs"
             ),
             (true, false) => {
                 tracing::info!("no disk operation hangs any more: asking to be unfenced")

@@ -1,4 +1,5 @@
-//! Jobs on disks: flushes, checks, repairs, compaction and checkpoints.
+//! Tracks asynchronous disk jobs (flushes, scrubs, repairs, compaction steps and checkpoints), and
+//! dispatches their completions.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -19,18 +20,18 @@ use crate::runtime::context::Context;
 use crate::runtime::shared::ImageView;
 use crate::runtime::sync::Mutex;
 
-/// What is under way.
+/// The purpose of a disk job.
 pub enum DiskJob {
-    /// Everything below the offset is being flushed. With [`Durability::Flushed`],
-    /// acknowledgements wait for it.
+    /// Flushes the log up to the offset. With [`Durability::Flushed`], acknowledgements wait for
+    /// it.
     Flush(Arc<HostedPartition>, Offset, Durability),
-    /// A slice is being read, perhaps because somebody met damage.
+    /// Verifies a slice of the log. The flag is set if a read has reported corruption in this log.
     Scrub(Arc<HostedPartition>, Arc<Scrub>, bool),
-    /// Repaired batches are being flushed.
+    /// Flushes repaired batches.
     Repair(Arc<HostedPartition>, Repair),
-    /// A step of a compaction.
+    /// Runs one compaction step.
     Clean(Arc<HostedPartition>, Arc<Cleaning>),
-    /// The checkpoint files of the log directory at this place are being written.
+    /// Writes the checkpoint files of the log directory with this index.
     Checkpoint(usize),
 }
 
@@ -75,7 +76,7 @@ impl fmt::Debug for DiskJob {
     }
 }
 
-/// All work that is under way. A leaf lock.
+/// The disk jobs in flight, and timing data for detecting slow disks. A leaf lock.
 #[derive(Debug, Default)]
 pub(crate) struct DiskJobs {
     state: Mutex<State>,
@@ -84,7 +85,8 @@ pub(crate) struct DiskJobs {
 #[derive(Debug, Default)]
 struct State {
     next: u64,
-    /// With the moment at which it began.
+    /// Each job with its start time.
+    // RENAME under_way in_flight
     under_way: BTreeMap<JobId, (Instant, DiskJob)>,
     /// When a job last ended in each log directory.
     last_completion: BTreeMap<usize, Instant>,
@@ -93,21 +95,21 @@ struct State {
 }
 
 impl DiskJobs {
-    /// Remembers what a job is for.
+    /// Registers a job and returns its ID.
     pub(crate) fn begin(&self, now: Instant, work: DiskJob) -> JobId {
         let job = self.new_id();
         locked(&self.state).under_way.insert(job, (now, work));
         job
     }
 
-    /// Returns an unused job id.
+    /// Returns an unused job ID.
     pub(crate) fn new_id(&self) -> JobId {
         let mut state = locked(&self.state);
         state.next += 1;
         JobId(state.next)
     }
 
-    /// The directories with a checkpoint in flight.
+    /// Returns the directories that have a checkpoint in flight.
     pub(crate) fn directories_checkpointing(&self) -> BTreeSet<usize> {
         let state = locked(&self.state);
         let places = state.under_way.values().filter_map(|(_, work)| match work {
@@ -117,7 +119,7 @@ impl DiskJobs {
         places.collect()
     }
 
-    /// The directories in which acknowledgements have waited for a flush for `limit` or longer.
+    /// Returns the directories in which acknowledgements have waited at least `limit` for flushes.
     /// The previous flush counts too, because a record that arrives during a flush waits for two.
     pub(crate) fn directories_flushing_for(
         &self,
@@ -133,7 +135,8 @@ impl DiskJobs {
         slow.map(|(_, job)| job.directory()).collect()
     }
 
-    /// The directories in which acknowledgements have waited for a single flush for `age` or longer.
+    /// Returns the directories in which acknowledgements have waited at least `age` for a single
+    /// flush.
     pub(crate) fn directories_with_flush_older_than(
         &self,
         now: Instant,
@@ -144,7 +147,7 @@ impl DiskJobs {
         awaited.map(DiskJob::directory).collect()
     }
 
-    /// The directories that have had jobs in flight for `limit` without completing any.
+    /// Returns the directories that have had jobs in flight for `limit` without completing any.
     pub(crate) fn directories_without_progress(
         &self,
         now: Instant,
@@ -168,7 +171,7 @@ impl State {
 }
 
 impl Replicas {
-    /// Has files flushed, and remembers what for.
+    /// Starts a job that flushes `files`.
     pub fn begin_disk_job(&self, cx: &mut Context<'_>, work: DiskJob, files: Vec<Arc<dyn File>>) {
         let job = self.disk_jobs.begin(cx.now.instant, work);
         cx.out.push(Output::Flush(job, files));
@@ -187,7 +190,8 @@ impl Replicas {
         Some(work)
     }
 
-    /// A job is done, or its disk failed.
+    /// Handles the completion of a disk job. An I/O error normally takes its directory offline.
+    // RENAME on_ran on_disk_job_done
     pub fn on_ran(&self, cx: &mut Context<'_>, work: DiskJob, result: io::Result<()>) {
         if let Err(error) = result {
             let hosted = match &work {
@@ -204,7 +208,7 @@ impl Replicas {
                 self.end_cleaning(hosted);
             }
             if error.kind() == io::ErrorKind::NotFound && hosted.is_retired() {
-                // The partition was deleted or moved meanwhile, and its files have other names.
+                // The partition was deleted or moved during the job, so its files were renamed.
                 return;
             }
             let what = match &work {
@@ -223,7 +227,7 @@ impl Replicas {
                 self.follow_flushed(cx, &hosted);
             }
             DiskJob::Scrub(hosted, scrub, is_suspect) => {
-                self.on_scrubbed(cx, hosted, (&scrub, is_suspect))
+                self.on_scrubbed(cx, hosted, &scrub, is_suspect)
             }
             DiskJob::Repair(hosted, repair) => self.on_repaired(cx, &hosted, &repair),
             DiskJob::Clean(hosted, cleaning) => self.on_cleaned(cx, (hosted, cleaning)),

@@ -1,8 +1,13 @@
-//! Damaged records and what is done about them: a leader lets an intact replica lead first, then the records are fetched from
-//! another replica and written again.
+//! Repairs corrupt records by fetching them from another replica.
 //!
-//! A record that the controller has of the directory `LOST` takes the replica out of the in-sync set and its leadership to
-//! another, as for a disk that failed (KIP-858); this broker reports the real directory when everything is repaired.
+//! A corrupt leader first hands leadership to an intact replica. It does so by reporting its
+//! replica in the `LOST` directory, which makes the controller remove it from the ISR and elect
+//! another leader, as for a failed disk (KIP-858).
+//!
+//! The broker then fetches each corrupt range, trying the other replicas in turn with exponential
+//! backoff, and rewrites and flushes it. Once no corruption is left, it reports the real directory
+//! again. If the fetched batches never fit, as can happen in a compacted log, the whole log is
+//! copied again (see `fetcher::recopy`).
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -30,43 +35,50 @@ use crate::runtime::context::Context;
 use crate::runtime::deadlines::{Due, Task};
 use crate::runtime::sync::Mutex;
 
-/// Before the first try, which may have to wait for another leader.
+/// Delay before the first attempt, and the base of the exponential backoff.
+// RENAME PAUSE_MIN BACKOFF_MIN
 const PAUSE_MIN: Duration = Duration::from_millis(100);
-/// The longest backoff. It also delays the handover and the repair after other replicas have returned.
+/// Maximum backoff. It also delays the handover and the repair after other replicas have returned.
+// RENAME PAUSE_MAX BACKOFF_MAX
 const PAUSE_MAX: Duration = Duration::from_secs(10);
-/// A copy is checked as often as a repair that has failed this many times.
+/// The progress of a full copy is polled with the backoff for this number of failed attempts.
 const COPY_CHECK_TRIES: u32 = 1;
 /// Failed attempts after which a compacted log is copied again. The pause lets a corrupt leader
 /// repair itself from this replica first.
 const TRIES_BEFORE_COPY: u32 = 3;
-/// Bytes that are fetched at once; one batch may be larger.
+/// Maximum size of a repair fetch. A single batch may exceed it.
 const FETCH_BYTES: i32 = 1 << 20;
+// RENAME PATIENCE FETCH_TIMEOUT
 const PATIENCE: Duration = Duration::from_secs(30);
 
 type Key = (TopicId, PartitionIndex);
 
-/// Names a request for records that replace damaged ones.
+/// A fetch for records that replace corrupt ones.
 #[derive(Clone, Copy, Debug)]
+// RENAME Wanted RepairFetch
 struct Wanted {
     key: Key,
     serial: u64,
     from: Offset,
+    // RENAME asked source
     asked: BrokerId,
-    /// Whether the log is copied again if the records do not fit.
+    /// Whether to copy the whole log again if the fetched batches do not fit.
     may_copy: bool,
 }
 
-/// Replicas with damage. A leaf lock.
+/// The replicas that need repair. A leaf lock.
 #[derive(Debug, Default)]
 pub(crate) struct Repairs {
     state: Mutex<BTreeMap<Key, Case>>,
 }
 
 #[derive(Debug)]
+// RENAME Case RepairState
 struct Case {
     hosted: Arc<HostedPartition>,
-    /// Tries in a row that came to nothing.
+    /// Number of consecutive unsuccessful attempts.
     tries: u32,
+    // RENAME under_way in_flight
     under_way: bool,
 }
 
@@ -79,7 +91,9 @@ impl HostedPartition {
 }
 
 impl Replicas {
-    /// A replica has damage, or a reader took something for it.
+    /// Schedules the repair of a corrupt replica. If a read only suspected corruption, scrubs the
+    /// log to locate it.
+    // RENAME on_damaged on_corruption
     pub fn on_damaged(&self, cx: &mut Context<'_>, hosted: &Arc<HostedPartition>) {
         if !hosted.needs_repair() {
             return self.scrub_at_once(cx, hosted);
@@ -105,7 +119,8 @@ impl Replicas {
             .enter(cx.now.instant + PAUSE_MIN, Due::Task(Task::Repair), cx.out);
     }
 
-    /// Tries to repair whatever nothing is under way for.
+    /// Makes a repair attempt for each corrupt replica that has none in flight.
+    // RENAME repair_due on_repair_timer
     pub fn repair_due(&self, cx: &mut Context<'_>) {
         let idle: Vec<_> = {
             let cases = locked(&self.repairs.state);
@@ -136,7 +151,7 @@ impl Replicas {
         }
     }
 
-    /// Whether to come back later.
+    /// Makes one repair attempt. Returns whether the caller must schedule a retry.
     fn try_repair(
         &self,
         cx: &mut Context<'_>,
@@ -160,7 +175,7 @@ impl Replicas {
             (first, matches!(hosted.replica.role(), Role::Leader(_)))
         };
         let Some(first) = first else {
-            // Retention or a truncation may have taken it too.
+            // The corrupt records were repaired, or removed by retention or truncation.
             self.end_repair(key, hosted);
             return false;
         };
@@ -202,14 +217,15 @@ impl Replicas {
         false
     }
 
-    /// Lets an intact replica lead instead of a corrupt one. Returns whether the repair waits for that.
+    /// Transfers leadership from a corrupt replica to an intact one. Returns whether the repair
+    /// must wait for the transfer.
     fn hand_over_leadership(
         &self,
         hosted: &HostedPartition,
         (image, registration): (&Image, &PartitionRegistration),
         leads: bool,
     ) -> bool {
-        // The successors may have failed since, and they serve no repair until there is a leader.
+        // The successors may have failed since, and they serve no repair fetches without a leader.
         if !registration.has_leader() {
             self.unblock_leadership(hosted, LeadershipBlock::Damaged);
         }
@@ -217,7 +233,7 @@ impl Replicas {
             if self.block_leadership(hosted, LeadershipBlock::Damaged) {
                 tracing::warn!(
                     name: "a damaged leader transfers leadership", partition = %hosted.name,
-                    "transferring leadership to a replica that is not damaged"
+                    "transferring leadership to a replica that is not corrupt"
                 );
             }
             return true;
@@ -225,7 +241,7 @@ impl Replicas {
         false
     }
 
-    /// Whether another member of the in-sync set can lead.
+    /// Returns whether another ISR member can lead.
     pub(crate) fn can_transfer_leadership(
         &self,
         image: &Image,
@@ -255,7 +271,9 @@ impl Replicas {
             .count()
     }
 
-    /// Who may have what is missing here: the leader first, then who is in sync, then the others.
+    /// Returns the brokers to fetch from, in order of preference: the leader, the ISR members, then
+    /// the other replicas.
+    // RENAME sources repair_sources
     fn sources(&self, image: &Image, registration: &PartitionRegistration) -> Vec<BrokerId> {
         let is_there = |id: &BrokerId| {
             *id != self.shared.id && image.broker(*id).is_some_and(|broker| !broker.fenced)
@@ -277,7 +295,9 @@ impl Replicas {
     fn on_repair_fetched(
         &self,
         cx: &mut Context<'_>,
+        // RENAME wanted fetch
         wanted: Wanted,
+        // RENAME answer result
         answer: Result<FetchResponse, CallError>,
     ) {
         let known = self.partitions.get(wanted.key.0, wanted.key.1);
@@ -288,7 +308,7 @@ impl Replicas {
         let repaired = batches(answer).map(|batches| {
             let mut hosted = hosted.lock();
             let repair = hosted.log.repair(wanted.from, &batches);
-            // Each replica compacts on its own, so the leader's batches may never fit.
+            // Replicas compact independently, so the leader's batches may never fit.
             let does_not_fit = matches!(repair, Err(LogError::InvalidBatch(_)));
             if does_not_fit && wanted.may_copy && hosted.log.may_have_holes() {
                 hosted.completeness = Completeness::Differs(Difference::Unrepairable);
@@ -307,11 +327,12 @@ impl Replicas {
         };
         tracing::warn!(
             name: "damage cannot be repaired yet", partition = %hosted.name, from = %wanted.from, asked = %wanted.asked,
-            "cannot repair damaged records yet: {why}. Trying again"
+            "cannot repair corrupt records yet: {why}. Trying again"
         );
         self.come_back(cx, wanted.key);
     }
 
+    // RENAME come_back schedule_repair_retry
     fn come_back(&self, cx: &mut Context<'_>, key: Key) {
         let tries = {
             let mut cases = locked(&self.repairs.state);
@@ -327,7 +348,7 @@ impl Replicas {
             .enter(cx.now.instant + pause, Due::Task(Task::Repair), cx.out);
     }
 
-    /// The repaired records are flushed.
+    /// Completes a repair after the rewritten records have been flushed.
     pub(crate) fn on_repaired(
         &self,
         cx: &mut Context<'_>,
@@ -340,16 +361,17 @@ impl Replicas {
                 let offsets = repair.offsets();
                 tracing::info!(
                     name: "damage is repaired", partition = %hosted.name, from = %offsets.start, up_to = %offsets.end,
-                    "repaired damaged records with those of another replica"
+                    "repaired corrupt records from another replica"
                 );
             }
             Ok(false) => {}
             Err(error) if cx.effects.note_disk_failure(hosted, &error) => return,
-            // It is whole; that it was damaged stays written down until there is space, and a start looks at it again.
+            // The log is intact. The range stays listed as corrupt until there is space to update
+            // the list, and is verified again at startup.
             Err(error) => {
                 tracing::warn!(
                     partition = %hosted.name, %error,
-                    "cannot update the list of damaged records: the next start checks the repaired ones again"
+                    "cannot update the list of corrupt records: the repaired records will be checked again at the next startup"
                 );
             }
         }
@@ -363,13 +385,15 @@ impl Replicas {
 
     fn end_repair(&self, key: Key, hosted: &HostedPartition) {
         locked(&self.repairs.state).remove(&key);
-        tracing::info!(partition = %hosted.name, "the log of a partition has no damaged records any more");
+        tracing::info!(partition = %hosted.name, "the partition's log no longer has corrupt records");
         self.unblock_leadership(hosted, LeadershipBlock::Damaged);
     }
 }
 
-/// Builds a fetch that is served like a consumer's, because a follower's would move the position
-/// that the leader tracks.
+/// Builds a fetch request that is served like a consumer's. A follower fetch would move the
+/// position that the leader tracks.
+// RENAME request repair_request
+// RENAME wanted fetch
 fn request(wanted: &Wanted) -> FetchRequest {
     let partition = FetchPartition {
         partition: wanted.key.1.0,
@@ -398,9 +422,11 @@ fn request(wanted: &Wanted) -> FetchRequest {
     }
 }
 
+// RENAME batches decode_batches
+// RENAME answer result
 fn batches(answer: Result<FetchResponse, CallError>) -> Result<Vec<Batch>, String> {
     let response = answer
-        .map_err(|error| format!("the other replica does not answer: {}", describe(&error)))?;
+        .map_err(|error| format!("the other replica did not respond: {}", describe(&error)))?;
     let topics = response.responses.into_iter();
     let partition = topics.flat_map(|topic| topic.partitions).next();
     let code = partition
@@ -408,7 +434,7 @@ fn batches(answer: Result<FetchResponse, CallError>) -> Result<Vec<Batch>, Strin
         .map_or(response.error_code, |data| data.error_code);
     let Some(data) = partition.filter(|_| code == ErrorCode::None.code()) else {
         let code = ErrorCode::from_code(code).map_or("an unknown error", ErrorCode::name);
-        return Err(format!("the other replica answered {code}"));
+        return Err(format!("the other replica returned {code}"));
     };
     let bytes = data.records.map(Records::into_bytes);
     let bytes = bytes.and_then(Result::ok).unwrap_or_default();

@@ -1,7 +1,9 @@
-//! Reading everything that was flushed again and again, a slice at a time, to find damage while other replicas are whole.
+//! Continuously re-reads flushed records, to find corruption while other replicas are still intact.
 //!
-//! A pass over all logs takes half of `highwater.scrub.interval.ms`, so that whatever was written is read within all of it;
-//! it takes longer only where `highwater.scrub.bytes.per.second` holds it back. One slice is under way at a time.
+//! A pass reads all logs, one slice at a time. It is spread over half of
+//! `highwater.scrub.interval.ms`, so that every record is verified within the full interval. It
+//! takes longer only if `highwater.scrub.bytes.per.second` limits it. Logs in which a read has hit
+//! corruption, called suspects, are scrubbed first and without delay.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
@@ -19,34 +21,39 @@ use crate::runtime::context::Context;
 use crate::runtime::deadlines::{Due, Task};
 use crate::runtime::sync::Mutex;
 
-/// Bytes of one slice.
 const SLICE_BYTES: u64 = 1 << 20;
-/// A pass is looked at again after this time at the latest.
+/// Maximum delay between two slices.
 const PAUSE_MAX: Duration = Duration::from_secs(3600);
-/// A log is read at a reader's word once in this time.
+/// Minimum interval between two priority scrubs of the same log.
+// RENAME SUSPECTED_AGAIN_AFTER SUSPECT_INTERVAL
 const SUSPECTED_AGAIN_AFTER: Duration = Duration::from_secs(600);
-/// Logs with nothing to read that are skipped at a time.
+/// Maximum number of logs with nothing to read that one call skips.
+// RENAME PASSED_OVER_MAX SKIPPED_LOGS_MAX
 const PASSED_OVER_MAX: usize = 1000;
 
-/// Where the present pass stands. A leaf lock.
+/// The progress of the current pass. A leaf lock.
 #[derive(Debug, Default)]
+// RENAME Scrubbing Scrubber
 pub(crate) struct Scrubbing {
     state: Mutex<State>,
 }
 
 #[derive(Debug, Default)]
 struct State {
-    /// What this pass has yet to read, and from where.
+    /// The logs that remain in this pass, each with the position to resume at.
     queue: VecDeque<(Arc<HostedPartition>, Option<ScrubPlace>)>,
-    /// Slices that are left, as far as known when the pass began.
+    /// Number of remaining slices, as estimated at the start of the pass.
     slices_left: u64,
     pass_ends: Instant,
-    /// Logs in which a reader met damage; they are read first.
+    /// Logs in which a read has hit corruption. They are scrubbed first.
     suspects: VecDeque<(Arc<HostedPartition>, Option<ScrubPlace>)>,
-    /// When logs were last suspected, by serial: who meets damage that is not found asks again and again.
+    /// When each log last became a suspect, by partition serial number. This limits the scrubs
+    /// caused by a client that keeps retrying a failing read.
     suspected: BTreeMap<u64, Instant>,
+    // RENAME under_way in_flight
     under_way: bool,
-    /// Where the slice in flight begins.
+    /// Start position of the slice in flight.
+    // RENAME place position
     place: Option<ScrubPlace>,
 }
 
@@ -61,14 +68,15 @@ impl State {
         self.pass_ends = ends;
         self.slices_left = slices;
         self.queue = all.into_iter().map(|hosted| (hosted, None)).collect();
-        // A broker that restarts often must not read the same logs every time and never the others.
+        // Start at a random log, so that a broker that restarts often still covers all of them.
         let count = self.queue.len().max(1) as u64;
         let first = usize::try_from(first % count).unwrap_or(0);
         self.queue.rotate_left(first);
     }
 
-    /// Gives up the slice in flight because its partition is stalled. A suspect is read after the
-    /// next report. Any other log is tried again last, unless that would delay the next pass.
+    /// Abandons the slice in flight because its partition is stalled. A suspect is scrubbed after
+    /// the next report. Any other log moves to the end of the queue, unless that would delay the
+    /// next pass.
     fn postpone(&mut self, now: Instant, hosted: Arc<HostedPartition>, is_suspect: bool) {
         self.under_way = false;
         if is_suspect {
@@ -79,6 +87,7 @@ impl State {
         }
     }
 
+    // RENAME pause delay_until_next_slice
     fn pause(&self, now: Instant, rate: u64) -> Duration {
         let left = self.pass_ends.since(now);
         let slices = u32::try_from(self.slices_left.max(1)).unwrap_or(u32::MAX);
@@ -88,7 +97,7 @@ impl State {
 }
 
 impl Replicas {
-    /// Begins the first pass, unless there shall be none.
+    /// Schedules the first pass, unless scrubbing is disabled.
     pub(crate) fn begin_scrubbing(&self, cx: &mut Context<'_>) {
         if let Some(interval) = self.shared.config.log.scrub_interval {
             let at = cx.now.instant + (interval / 2).min(PAUSE_MAX);
@@ -98,7 +107,8 @@ impl Replicas {
         }
     }
 
-    /// Reads a log before all others: somebody met damage in it.
+    /// Scrubs this log first because a read has hit corruption.
+    // RENAME scrub_at_once scrub_suspect
     pub(crate) fn scrub_at_once(&self, cx: &mut Context<'_>, hosted: &Arc<HostedPartition>) {
         {
             let mut state = locked(&self.scrubbing.state);
@@ -117,7 +127,8 @@ impl Replicas {
         self.scrub_next(cx);
     }
 
-    /// Reads the next slice, and sees to it that there is one after it.
+    /// Scrubs the next slice, starting a new pass if necessary, and schedules the following one.
+    // RENAME scrub_due on_scrub_timer
     pub fn scrub_due(&self, cx: &mut Context<'_>) {
         let Some(interval) = self.shared.config.log.scrub_interval else {
             return;
@@ -165,7 +176,8 @@ impl Replicas {
                 (hosted, place, is_suspect)
             };
             let (hosted, place, is_suspect) = next;
-            // In a statement of its own: the partition's lock is let go before another is taken.
+            // A separate statement, so that the partition lock is released before the next lock is
+            // acquired.
             let begun = hosted
                 .lock_unless_stalled()
                 .map(|mut state| state.log.begin_scrub(place, SLICE_BYTES));
@@ -181,21 +193,22 @@ impl Replicas {
                     return;
                 }
                 Ok(None) => {}
-                // The next use of the log meets the same error, and handles it.
+                // The next access to the log hits the same error and handles it.
                 Err(error) => {
-                    tracing::warn!(partition = %hosted.name, %error, at = cx.now.wall.0, "cannot check the log of a partition for damage");
+                    tracing::warn!(partition = %hosted.name, %error, at = cx.now.wall.0, "cannot check the partition's log for corruption");
                 }
             }
             locked(&self.scrubbing.state).under_way = false;
         }
     }
 
-    /// A slice was read.
+    /// Handles the result of scrubbing a slice.
     pub(crate) fn on_scrubbed(
         &self,
         cx: &mut Context<'_>,
         hosted: Arc<HostedPartition>,
-        (scrub, is_suspect): (&Scrub, bool),
+        scrub: &Scrub,
+        is_suspect: bool,
     ) {
         let finished = hosted
             .lock_unless_stalled()

@@ -13,12 +13,12 @@ use types::Instant;
 use crate::locked;
 use crate::runtime::sync::Mutex;
 
-/// The mean duration from which appends are slow.
+/// Mean duration at or above which appends count as slow.
 const SLOW_APPEND: Duration = Duration::from_millis(100);
 /// The number of consecutive slow samples after which a directory is slow.
 const SAMPLES: u32 = 4;
 
-/// The appends of one replica. Its lock is held during each of them.
+/// Counts the appends of one replica. They never overlap, because each holds the partition lock.
 #[derive(Debug, Default)]
 pub(crate) struct AppendCounter {
     is_in_progress: AtomicBool,
@@ -61,7 +61,7 @@ impl SlowAppends {
         }
         let mut state = locked(&self.0);
         let elapsed = now.since(std::mem::replace(&mut state.sampled_at, now));
-        // Delayed samples can follow each other at once. Each must cover one slow append at least.
+        // Delayed samples can run back to back. Each must span at least one slow append.
         let slow = sums.into_iter().filter(|(_, (in_progress, completed))| {
             elapsed * *in_progress >= SLOW_APPEND * (*completed).max(1)
         });
@@ -93,7 +93,7 @@ mod tests {
     }
 
     #[test]
-    fn directory_is_slow_only_if_few_appends_keep_it_busy_for_seconds() {
+    fn directory_is_slow_only_after_consecutive_slow_samples() {
         let (slow, busy, idle) = ((1000, true, 3), (1000, true, 50), (1000, false, 3));
         assert!(is_slow_after(&[slow; 4]));
         assert!(!is_slow_after(&[slow; 3]));

@@ -47,7 +47,8 @@ impl Replicas {
                     }
                     Some(_) if slow_appends.contains(directory) => true,
                     Some(_) => awaits_flushes || stuck.contains(directory),
-                    // Slow appends are left to the lag limit: under load all replicas may have them.
+                    // Slow appends on a follower are left to the lag check, because under load all
+                    // replicas may have them.
                     None => replica.counted_end() < replica.offsets().log_end,
                 };
                 match is_delayed {

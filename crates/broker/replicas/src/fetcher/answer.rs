@@ -1,4 +1,4 @@
-//! What a leader's answer to a fetch does, partition by partition: none of them stops the others.
+//! Applies fetch responses to the logs. An error in one partition does not affect the others.
 
 use codec::{Piece, Records};
 use environment::CallError;
@@ -18,12 +18,13 @@ use crate::runtime::context::Context;
 use crate::runtime::shared::ImageView;
 
 impl Replicas {
-    /// Handles a fetch response on the calling thread, or offloads it if that may flush. The fetch
-    /// counts as in flight until then, so the session continues as after a late response.
+    /// Handles a fetch response on the calling thread, or offloads it if handling may flush. The
+    /// fetch counts as in flight until it is handled, as if the response had arrived late.
     pub(super) fn route_fetch_response(
         &self,
         cx: &mut Context<'_>,
         fetch: SentFetch,
+        // RENAME answer result
         answer: Result<FetchResponse, CallError>,
     ) {
         let may_flush = answer.as_ref().is_ok_and(|response| {
@@ -44,6 +45,7 @@ impl Replicas {
         &self,
         cx: &mut Context<'_>,
         fetch: SentFetch,
+        // RENAME answer result
         answer: Result<FetchResponse, CallError>,
     ) {
         let (id, serial) = (fetch.session, fetch.serial);
@@ -86,7 +88,9 @@ impl Replicas {
         self.send_fetch(cx, id);
     }
 
-    /// A fetch had no usable answer: what the leader knows of the session is not known any more.
+    /// Resets the session and backs off after a failed fetch, because the leader's session state is
+    /// now unknown.
+    // RENAME fetch_failed on_fetch_failed
     fn fetch_failed(&self, cx: &mut Context<'_>, id: SessionId, serial: u64, why: &str) {
         let pause_max = self.shared.config.replica.fetch_backoff;
         let failed = self.fetcher.with(id, |session| {
@@ -105,6 +109,7 @@ impl Replicas {
         self.enter_fetch_due(until, id, cx.out);
     }
 
+    // RENAME take_answer apply_fetch_response
     fn take_answer(
         &self,
         cx: &mut Context<'_>,
@@ -142,7 +147,8 @@ impl Replicas {
         }
     }
 
-    /// Leaves a partition out of its session for as long as its replication is throttled.
+    /// Records fetched bytes against the quota, and pauses the partition while it is throttled.
+    // RENAME hold_back throttle_partition
     fn hold_back(
         &self,
         cx: &mut Context<'_>,
@@ -160,11 +166,13 @@ impl Replicas {
         }
     }
 
+    // RENAME take_partition apply_partition_data
     fn take_partition(
         &self,
         cx: &mut Context<'_>,
         image: &Image,
         (id, key): (SessionId, Key),
+        // RENAME asked requested
         asked: &Asked,
         data: PartitionData,
     ) {
@@ -217,12 +225,14 @@ impl Replicas {
         self.settle(cx, &hosted, (id, key), asked, outcome);
     }
 
-    /// Notes what became of one partition's answer.
+    /// Updates the session with the outcome of one partition's response.
+    // RENAME settle apply_fetch_outcome
     pub(super) fn settle(
         &self,
         cx: &mut Context<'_>,
         hosted: &HostedPartition,
         (id, key): (SessionId, Key),
+        // RENAME asked requested
         asked: &Asked,
         outcome: Outcome,
     ) {
@@ -244,11 +254,12 @@ impl Replicas {
         }
     }
 
-    /// Leaves a partition out of its session for a while.
+    /// Removes a partition from its session for a backoff period.
     pub(super) fn pause_following(
         &self,
         cx: &mut Context<'_>,
         (id, key): (SessionId, Key),
+        // RENAME asked requested
         asked: &Asked,
     ) {
         let pause_max = self.shared.config.replica.fetch_backoff;
@@ -260,8 +271,11 @@ impl Replicas {
         }
     }
 
-    /// The first failures are those of a leader that does not know yet that it leads.
+    /// Logs a partition's fetch error. Only repeated errors cause a warning, since a new leader
+    /// rejects fetches until it has applied the metadata.
+    // RENAME note_failure log_partition_error
     fn note_failure(&self, hosted: &HostedPartition, id: SessionId, key: Key, why: &str) {
+        // RENAME WORTH_A_WARNING FAILURES_BEFORE_WARNING
         const WORTH_A_WARNING: u32 = 6;
         let failures = self.fetcher.with(id, |session| session.failures_of(key));
         let partition = &hosted.name;
@@ -307,7 +321,9 @@ fn record_bytes(response: &FetchResponse) -> u64 {
     records.map(Records::len).sum()
 }
 
-/// A refusal of the fetch that `asked` describes.
+// RENAME refused rejected_fetch
+// RENAME asked requested
+// RENAME refusal rejection
 pub(super) fn refused(asked: &Asked, refusal: FetchRefusal) -> Refused {
     Refused {
         fetched_under: asked.leader_epoch,
@@ -316,7 +332,9 @@ pub(super) fn refused(asked: &Asked, refusal: FetchRefusal) -> Refused {
     }
 }
 
-/// Checks what was received: whole batches with good checksums.
+/// Splits a partition's records into batches and verifies their checksums.
+// RENAME fetched validate_partition_data
+// RENAME asked requested
 fn fetched(asked: &Asked, data: PartitionData) -> Result<Fetched, BatchError> {
     let diverging = (data.diverging_epoch.epoch >= 0).then_some(DivergingEpoch {
         epoch: LeaderEpoch(data.diverging_epoch.epoch),

@@ -1,4 +1,4 @@
-//! The timeout and the response size of a session's fetches, which adapt to its leader and link.
+//! Adapts a session's fetch timeout and response size to its leader and network link.
 
 use std::time::Duration;
 
@@ -9,10 +9,10 @@ const TIMEOUT_WAITS: u32 = 4;
 /// The lowest default timeout. It allows for several TCP retransmissions.
 const TIMEOUT_MIN: Duration = Duration::from_secs(2);
 
-/// How long one response to a catch-up fetch should take. This bounds the queue that it builds on a
-/// shared link, and the time for which a replica that is about to join the ISR delays its partition.
+/// Target duration of a catch-up response. This bounds the queue that it builds on a shared link,
+/// and how long a replica that is about to join the ISR delays its partition.
 const CATCH_UP_TIME: Duration = Duration::from_millis(500);
-/// The first and smallest size of a response to a catch-up fetch.
+/// Initial and minimum size of a catch-up response.
 const CATCH_UP_BYTES_MIN: u64 = 1 << 20;
 
 /// The range in which the fetch timeout adapts.
@@ -44,12 +44,12 @@ pub(super) struct FetchLimits {
 }
 
 impl FetchLimits {
-    /// How long a fetch may receive nothing before its connection is replaced.
+    /// Returns how long a fetch may receive nothing before its connection is replaced.
     pub(super) fn timeout(self, range: TimeoutRange) -> Duration {
         self.timeout.clamp(range.min, range.max)
     }
 
-    /// The response size to request for replicas outside the ISR.
+    /// Returns the response size to request for replicas outside the ISR.
     pub(super) fn catch_up_bytes(self) -> u64 {
         self.catch_up_bytes.max(CATCH_UP_BYTES_MIN)
     }
@@ -82,7 +82,7 @@ mod tests {
     };
 
     #[test]
-    fn timeout_doubles_up_to_its_bound() {
+    fn timeout_doubles_up_to_maximum() {
         let mut limits = FetchLimits::default();
         for seconds in [2, 4, 8, 16, 30, 30] {
             assert_eq!(limits.timeout(RANGE), seconds * SECOND);
@@ -101,14 +101,14 @@ mod tests {
     }
 
     #[test]
-    fn stall_of_the_follower_only_doubles_the_timeout() {
+    fn follower_stall_only_doubles_timeout() {
         let mut limits = FetchLimits::default();
         limits.on_response(20 * SECOND, 0);
         assert_eq!(limits.timeout(RANGE), 4 * SECOND);
     }
 
     #[test]
-    fn catch_up_size_follows_the_throughput() {
+    fn catch_up_size_tracks_throughput() {
         let mut limits = FetchLimits::default();
         assert_eq!(limits.catch_up_bytes(), 1 << 20);
         limits.on_response(SECOND / 20, 1 << 20);

@@ -1,15 +1,18 @@
-//! Replication from leaders, with up to three fetch sessions per leader, each on its own lane.
+//! Replicates partitions from their leaders.
 //!
-//! `session` decides what to request, `limits` adapts timeouts and sizes, `answer` appends responses
-//! to the logs, and `offsets` queries the leader's log range after an out-of-range fetch.
+//! `session` decides what to request, `limits` adapts timeouts and sizes, `response` applies
+//! responses to the logs, and `offsets` queries the leader's log range after an out-of-range fetch.
 //!
-//! Partitions whose records count only once flushed have their own session, because they leave it
-//! during each flush and would keep the others from waiting at the leader. Replicas outside the ISR
-//! have their own session, so that in-sync replicas do not wait behind their large responses.
+//! There are up to three fetch sessions per leader, each on its own connection. Partitions that
+//! count records only once flushed have a separate session, because they leave it during each flush
+//! and would keep the others from waiting at the leader. Replicas outside the ISR also have a
+//! separate session, so that in-sync replicas do not queue behind their large responses.
 //!
-//! What a partition has to fetch next is read under its lock and brought here after it; its generation keeps an older one from
-//! replacing a newer.
+//! A partition's next fetch position is read under the partition lock, and passed to the fetcher
+//! after the lock is released. Updates can therefore arrive out of order, so each has a generation
+//! number that prevents it from overwriting a newer one.
 
+// RENAME answer response
 mod answer;
 mod limits;
 mod offsets;
@@ -58,7 +61,7 @@ struct SentFetch {
     sent_at: Instant,
 }
 
-/// Everything that this broker follows. A leaf lock.
+/// The fetch sessions of all partitions that this broker follows. A leaf lock.
 #[derive(Debug, Default)]
 pub struct ReplicaFetcher {
     pub(crate) generations: FetchGenerations,
@@ -69,7 +72,7 @@ pub struct ReplicaFetcher {
 #[derive(Debug, Default)]
 struct State {
     sessions: BTreeMap<SessionId, Session>,
-    /// The session of each partition, and the generation that it is known from.
+    /// The generation of each partition's latest update, and its session.
     session_ids: BTreeMap<Key, (u64, Option<SessionId>)>,
     /// The leaders of the partitions in which this broker is outside the ISR.
     catching_up: BTreeMap<Key, BrokerId>,
@@ -100,7 +103,9 @@ impl State {
 }
 
 impl ReplicaFetcher {
-    /// Takes where a partition stands, unless something newer is known. Returns the session that may have to ask now.
+    /// Updates a partition's fetch position, unless a newer one is known. Returns the session that
+    /// may now have to send a fetch.
+    // RENAME take update_position
     fn take(&self, key: Key, next_fetch: NextFetch) -> Option<SessionId> {
         let mut state = locked(&self.state);
         let session_id = next_fetch.position.map(|position| SessionId {
@@ -132,8 +137,9 @@ impl ReplicaFetcher {
         }
     }
 
-    /// Ends a fetch. Returns `None` if the fetch is unknown, and otherwise the other sessions that now
-    /// have something to request.
+    /// Marks a fetch as completed. Returns the sessions that must now repeat a position, or `None`
+    /// if the fetch is unknown.
+    // RENAME end complete_fetch
     fn end(&self, fetch: SentFetch) -> Option<BTreeSet<SessionId>> {
         let mut state = locked(&self.state);
         let session = state.sessions.get_mut(&fetch.session)?;
@@ -163,7 +169,7 @@ impl ReplicaFetcher {
         is_unused && state.sessions.remove(&id).is_some()
     }
 
-    /// The partition is no longer hosted.
+    /// Removes a partition that is no longer hosted.
     pub(crate) fn forget(&self, key: Key) {
         let mut state = locked(&self.state);
         state.catching_up.remove(&key);
@@ -174,13 +180,15 @@ impl ReplicaFetcher {
         }
     }
 
-    /// This broker has registered again: every leader has to learn it with every partition.
+    /// Restarts all sessions after this broker has registered again, because leaders track the
+    /// broker epoch per partition.
+    // RENAME start_again restart_sessions
     pub fn start_again(&self) {
         let mut state = locked(&self.state);
         state.sessions.values_mut().for_each(Session::start_again);
     }
 
-    /// Follows nothing any more.
+    /// Stops replication permanently.
     pub fn stop(&self) {
         let mut state = locked(&self.state);
         state.stopped = true;
@@ -188,6 +196,7 @@ impl ReplicaFetcher {
         state.session_ids.clear();
     }
 
+    // RENAME with with_session
     fn with<T>(&self, id: SessionId, act: impl FnOnce(&mut Session) -> T) -> Option<T> {
         locked(&self.state).sessions.get_mut(&id).map(act)
     }
@@ -202,7 +211,9 @@ impl ReplicaFetcher {
         in_use.map(|(id, _)| id.leader).collect()
     }
 
-    /// Returns all sessions, after dropping empty ones. A catch-up session ends with its connection instead.
+    /// Drops empty sessions and returns the remaining ones. An empty catch-up session is kept until
+    /// its connection is closed.
+    // RENAME ids active_session_ids
     fn ids(&self) -> Vec<SessionId> {
         let mut state = locked(&self.state);
         state
@@ -214,6 +225,7 @@ impl ReplicaFetcher {
 
 impl Replicas {
     /// Updates the fetch position of a partition. Returns the session that may have to fetch now.
+    // RENAME follow update_fetch_position
     pub(crate) fn follow(
         &self,
         hosted: &Arc<HostedPartition>,
@@ -234,6 +246,7 @@ impl Replicas {
     }
 
     /// Resumes fetching after a flush, if the partition's records count only once flushed.
+    // RENAME follow_flushed resume_after_flush
     pub(crate) fn follow_flushed(&self, cx: &mut Context<'_>, hosted: &Arc<HostedPartition>) {
         if hosted.follows_flushed()
             && let Some(id) = self.follow(hosted, &mut cx.effects)
@@ -257,7 +270,7 @@ impl Replicas {
             if id != self.shared.id && invalidates_connections(change) {
                 cx.out.push(disconnect(id, None));
             }
-            // A broker may become a leader when the name server no longer responds.
+            // Resolve the name early: the broker may become a leader while DNS is unavailable.
             if id != self.shared.id && is_new_registration(change) {
                 let endpoint = self
                     .shared
@@ -273,14 +286,15 @@ impl Replicas {
         }
     }
 
-    /// A pause of a session, or of some of its partitions, is over.
+    /// Resumes a session, or some of its partitions, after a backoff.
+    // RENAME fetch_due on_fetch_timer
     pub fn fetch_due(&self, cx: &mut Context<'_>, id: SessionId) {
         self.fetcher
             .with(id, |session| session.resume_due(cx.now.instant));
         self.send_fetch(cx, id);
     }
 
-    /// Sends the next fetch of a session, if there is one to be made now.
+    /// Sends the session's next fetch, if one is due.
     fn send_fetch(&self, cx: &mut Context<'_>, id: SessionId) {
         if id.lane == Lane::CatchUp && self.fetcher.remove_if_caught_up(id) {
             return cx.out.push(disconnect(id.leader, Some(id.lane)));
@@ -326,6 +340,7 @@ impl Replicas {
         TimeoutRange::new(&self.shared.config)
     }
 
+    // RENAME ask fetch
     fn fetch_request(&self, broker_epoch: BrokerEpoch, ask: &Ask, bytes_max: u64) -> FetchRequest {
         let replica = &self.shared.config.replica;
         let wait = if ask.opens {
@@ -374,6 +389,7 @@ impl Replicas {
         }
     }
 
+    // RENAME enter_fetch_due schedule_fetch
     fn enter_fetch_due(&self, at: Instant, id: SessionId, out: &mut Vec<Output>) {
         self.shared.deadlines.enter(at, Due::Following(id), out);
     }
@@ -400,6 +416,7 @@ fn disconnect(peer: BrokerId, lane: Option<Lane>) -> Output {
     Output::Disconnect(Connections { peer, role, lane })
 }
 
+// RENAME forgotten forgotten_topics
 fn forgotten(keys: &[Key]) -> Vec<ForgottenTopic> {
     let mut topics: Vec<(TopicId, ForgottenTopic)> = Vec::new();
     for (topic_id, partition) in keys {

@@ -1,5 +1,7 @@
-//! Where a leader's log is, asked when a fetch was outside of it: first its end, then its start, as two questions, for a
-//! partition may be named once in each.
+//! Queries the leader's log range after a fetch has failed with OFFSET_OUT_OF_RANGE.
+//!
+//! This takes two ListOffsets requests, first for the end offsets and then for the start offsets,
+//! because a request may list each partition only once.
 
 use std::collections::BTreeMap;
 
@@ -21,17 +23,19 @@ use crate::runtime::context::Context;
 const LATEST: i64 = -1;
 const EARLIEST: i64 = -2;
 
-/// Partitions whose fetch was outside of the leader's log.
+/// A query for the partitions whose fetch offset was out of range.
 #[derive(Debug)]
+// RENAME Outside LogRangeQuery
 struct Outside {
     id: SessionId,
     partitions: Vec<(Key, Asked)>,
-    /// The leader's ends, once they are known.
+    /// The leader's log end offsets, once the first response has arrived.
     ends: Option<BTreeMap<Key, Offset>>,
 }
 
 impl Replicas {
-    /// Asks for the ends of these logs. Until the answer is there the partitions are not fetched.
+    /// Pauses the partitions and queries their log range on the leader.
+    // RENAME ask_where_logs_end query_log_ranges
     pub(super) fn ask_where_logs_end(
         &self,
         cx: &mut Context<'_>,
@@ -51,6 +55,8 @@ impl Replicas {
         );
     }
 
+    // RENAME ask_offsets send_list_offsets
+    // RENAME outside query
     fn ask_offsets(&self, cx: &mut Context<'_>, outside: Outside) {
         let image = self.shared.image.load();
         let Some(endpoint) = self.shared.replication_endpoint(&image, outside.id.leader) else {
@@ -103,14 +109,17 @@ impl Replicas {
             });
     }
 
-    /// Takes the leader's ends, or its starts and with them the decision.
+    /// Handles a ListOffsets response. The first one triggers the second request, and the second
+    /// one resets the replicas.
     fn on_leader_offsets(
         &self,
         cx: &mut Context<'_>,
+        // RENAME outside query
         outside: Outside,
+        // RENAME answer result
         answer: Result<ListOffsetsResponse, CallError>,
     ) {
-        // Without an answer the fetch is tried again after its pause, and is outside again.
+        // On failure, the fetch is retried after its backoff and triggers a new query.
         let Ok(response) = answer else { return };
         let offsets = self.offsets_by_key(&response);
         let Outside {

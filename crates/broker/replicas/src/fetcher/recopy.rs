@@ -18,7 +18,8 @@ use crate::reports::directory_assignments::{INCOMPLETE_DIRECTORY, LeadershipBloc
 use crate::runtime::context::Context;
 
 impl Replicas {
-    /// Takes the next step of a copy. Returns false if the log does not need one.
+    /// Performs the next step of copying a log again. Returns false if the log does not need a
+    /// copy.
     pub(crate) fn advance_copy(
         &self,
         cx: &mut Context<'_>,
@@ -31,7 +32,8 @@ impl Replicas {
         let has_source = registration.has_leader() && registration.leader != id;
         let intact_copies = self.count_successors(&self.shared.image.load(), registration);
         let mut state = hosted.lock();
-        // A corrupt leader can repair itself from the other one, and the copy may need the space.
+        // With two intact replicas, a corrupt leader does not need the old segments for its repair,
+        // and the copy may need the space.
         if intact_copies >= 2
             && state.log.is_incomplete()
             && self
@@ -62,12 +64,13 @@ impl Replicas {
                 return true;
             }
             Completeness::Differs(difference) if !can_block => {
-                // A marker that stays is examined again after the next start.
+                // If the marker cannot be removed, it is checked again at the next startup.
                 let _ = state.log.forget_lost_files();
                 state.completeness = Completeness::Complete;
                 warn_not_copied(hosted, difference);
             }
-            // Without another leader this may be the best copy. The next leader is checked anew.
+            // Without another leader this may be the best copy. Compare it again with the next
+            // leader.
             Completeness::Differs(_) => state.completeness = Completeness::Unchecked,
             _ => {}
         }
@@ -76,15 +79,16 @@ impl Replicas {
             self.unblock_leadership(hosted, LeadershipBlock::Incomplete);
         } else if registration.in_sync.contains(&id) || registration.eligible_leaders.contains(&id)
         {
-            // The leader added the replica again before it saw the empty log.
+            // The leader added the replica back to the ISR before it saw the empty log.
             self.report_blocked_again(hosted);
         }
         is_incomplete
     }
 
-    /// Returns whether a replica that lost files must reject its election: its followers would
-    /// delete what it lacks. Once the controller has removed it from the ISR and the ELR, it is
-    /// available for an unclean election while the partition has no leader.
+    /// Returns whether a replica that lost files must decline leadership, because its followers
+    /// would delete the records that it lacks. Once the controller has removed it from the ISR and
+    /// the ELR, it is available for an unclean election while the partition has no leader.
+    // RENAME must_yield must_decline_leadership
     pub(crate) fn must_yield(
         &self,
         hosted: &HostedPartition,
@@ -111,7 +115,8 @@ impl Replicas {
         Ok(leads)
     }
 
-    /// With an old `metadata.version` the controller does not track directories.
+    /// Returns whether a directory assignment can block this replica from leading. With an old
+    /// `metadata.version`, the controller does not track directories.
     fn can_block(&self, image: &Image, registration: &PartitionRegistration) -> bool {
         let directory = registration.directory(self.shared.id);
         let broker = image.broker(self.shared.id);
@@ -119,6 +124,7 @@ impl Replicas {
             && broker.is_some_and(|it| !it.has_online_directory(INCOMPLETE_DIRECTORY))
     }
 
+    // RENAME why reason
     fn begin_copy(&self, cx: &mut Context<'_>, hosted: &Arc<HostedPartition>, why: Difference) {
         let begun = hosted.change(cx.now, &mut cx.effects, |state| {
             let begun = state.replica.follower().is_some().then(|| {

@@ -1,8 +1,12 @@
-//! What is followed of one leader, as a machine: which partitions, from where, and what its next fetch has to say.
+//! The follower's side of an incremental fetch session (KIP-227), as a state machine without I/O.
 //!
-//! A fetch names what has changed since the one before it (KIP-227). While the leader holds one that has nothing to tell, a
-//! second may follow that adds or moves partitions: the first is then answered at once. A partition that is paused is not
-//! part of the session, so that the leader does not wake it for that.
+//! The first fetch lists all partitions, and later ones list only the changes. While the leader
+//! holds a fetch because it has no new records, a second fetch may overtake it to add partitions or
+//! update positions. The leader then completes the first one immediately. A paused partition is
+//! removed from the session, so that its records do not wake the waiting fetch.
+//!
+//! Each fetch has a serial number, which is used to discard responses for positions that have
+//! changed since it was sent.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -12,30 +16,36 @@ use types::{Instant, LeaderEpoch, Offset, PartitionIndex, TopicId};
 use super::limits::FetchLimits;
 use crate::partitions::FetchPosition;
 
-/// A partition as fetches name it.
 pub(crate) type Key = (TopicId, PartitionIndex);
 
-/// First pause after a failure; each one after it is twice as long, up to `replica.fetch.backoff.ms`.
+/// Backoff after the first failure. It doubles with each further failure, up to
+/// `replica.fetch.backoff.ms`.
+// RENAME PAUSE_MIN BACKOFF_MIN
 const PAUSE_MIN: Duration = Duration::from_millis(10);
 
-/// Fetches that may be under way at a time.
+/// Maximum number of fetches in flight per session.
+// RENAME UNDER_WAY_MAX IN_FLIGHT_MAX
 const UNDER_WAY_MAX: usize = 2;
 
-/// One fetch, before it is encoded.
+/// The session-specific contents of a fetch request.
 #[derive(Clone, PartialEq, Eq, Debug)]
+// RENAME Ask SessionFetch
 pub(crate) struct Ask {
-    /// Numbers it; unlike any other fetch of this broker.
+    /// Unique among all fetches of this broker.
     pub(crate) serial: u64,
     pub(crate) session_id: i32,
     pub(crate) session_epoch: i32,
-    /// The session is created again, and the leader is not to wait.
+    /// Whether this is a full fetch that creates the session. The leader should respond without
+    /// waiting.
+    // RENAME opens is_full
     pub(crate) opens: bool,
     pub(crate) partitions: Vec<(Key, FetchPosition)>,
     pub(crate) forgotten: Vec<Key>,
 }
 
-/// What an answer for one partition is an answer to.
+/// The position that was requested for a partition, used to interpret the response.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+// RENAME Asked RequestedPosition
 pub(crate) struct Asked {
     pub(crate) generation: u64,
     pub(crate) leader_epoch: LeaderEpoch,
@@ -43,28 +53,31 @@ pub(crate) struct Asked {
 }
 
 #[derive(Debug)]
+// RENAME Followed FollowedPartition
 struct Followed {
     generation: u64,
     position: FetchPosition,
-    /// The last fetch that named it; zero while none in this session has.
+    /// Serial number of the last fetch that listed the partition, or 0 if none in this session has.
     sent_in: u64,
     paused_until: Option<Instant>,
     failures: u32,
 }
 
-/// What is followed of one leader.
+/// A fetch session with one leader.
 #[derive(Debug, Default)]
 pub(crate) struct Session {
     partitions: BTreeMap<Key, Followed>,
     changed: BTreeSet<Key>,
     forgotten: BTreeSet<Key>,
     paused: BTreeSet<(Instant, Key)>,
-    /// Given by the leader; zero before its first answer.
+    /// Session ID assigned by the leader, or 0 before its first response.
     id: i32,
-    /// Of the next fetch; zero opens a session.
+    /// Session epoch of the next fetch. 0 creates a new session.
     epoch: i32,
+    // RENAME under_way in_flight
     under_way: BTreeSet<u64>,
-    /// What was asked up to here says nothing about the session that is open now.
+    /// Fetches up to this serial number were sent before the last restart, and do not affect the
+    /// current session.
     restarted_after: u64,
     last_serial: u64,
     not_before: Instant,
@@ -75,12 +88,11 @@ pub(crate) struct Session {
 }
 
 impl Session {
-    /// Whether it may be dropped.
     pub(crate) fn is_empty(&self) -> bool {
         self.partitions.is_empty() && self.under_way.is_empty()
     }
 
-    /// Follows a partition from `position`. A pause goes on unless the position moved.
+    /// Adds a partition or updates its position. A changed position ends any pause.
     pub(crate) fn put(&mut self, key: Key, generation: u64, position: FetchPosition) {
         let Some(known) = self.partitions.get_mut(&key) else {
             let followed = Followed {
@@ -91,7 +103,7 @@ impl Session {
                 failures: 0,
             };
             self.partitions.insert(key, followed);
-            // A leader that is Kafka forgets what is named in both lists.
+            // A Kafka leader drops a partition that is both added and forgotten in one request.
             self.forgotten.remove(&key);
             self.changed.insert(key);
             return;
@@ -109,7 +121,6 @@ impl Session {
         self.changed.insert(key);
     }
 
-    /// Follows a partition no longer.
     pub(crate) fn remove(&mut self, key: Key) {
         let Some(followed) = self.partitions.remove(&key) else {
             return;
@@ -126,8 +137,8 @@ impl Session {
     /// Removes a partition that moves to another session with the same leader.
     ///
     /// The leader takes a follower's position from whichever session it reads last, so a fetch in
-    /// flight can overwrite a newer position. Such a fetch is therefore overtaken at once, and the
-    /// new session repeats the position after it has ended.
+    /// flight can overwrite a newer position. Such a fetch is therefore overtaken immediately, and
+    /// the new session repeats the position after it has completed.
     pub(crate) fn hand_over(&mut self, key: Key) {
         self.remove(key);
         if !self.under_way.is_empty() {
@@ -135,7 +146,8 @@ impl Session {
         }
     }
 
-    /// Returns the partitions that were handed over and that no fetch in flight includes any more.
+    /// Removes and returns the handed-over partitions that are no longer part of any fetch in
+    /// flight.
     pub(crate) fn take_handed_over(&mut self) -> Vec<Key> {
         let oldest = self.under_way.first().copied().unwrap_or(u64::MAX);
         let done = self
@@ -152,12 +164,14 @@ impl Session {
         }
     }
 
-    /// Leaves a partition out for a while, if it is still at `generation`. Returns until when.
+    /// Pauses a partition after an error, with exponential backoff, and returns when the pause
+    /// ends. Does nothing if it is already paused or no longer at `generation`.
     pub(crate) fn pause(
         &mut self,
         now: Instant,
         key: Key,
         generation: u64,
+        // RENAME pause_max backoff_max
         pause_max: Duration,
     ) -> Option<Instant> {
         let followed = self.partitions.get_mut(&key)?;
@@ -169,7 +183,9 @@ impl Session {
         self.hold_back(key, until).then_some(until)
     }
 
-    /// Leaves a partition out until a moment, because its replication is throttled. Says whether it did.
+    /// Removes a partition from the session until the given time. Returns false if it is unknown or
+    /// already paused.
+    // RENAME hold_back pause_until
     pub(crate) fn hold_back(&mut self, key: Key, until: Instant) -> bool {
         let followed = self.partitions.get_mut(&key);
         let Some(followed) = followed.filter(|followed| followed.paused_until.is_none()) else {
@@ -184,14 +200,14 @@ impl Session {
         true
     }
 
-    /// How often a partition has failed in a row.
+    /// Returns the number of consecutive failures of a partition.
     pub(crate) fn failures_of(&self, key: Key) -> u32 {
         self.partitions
             .get(&key)
             .map_or(0, |followed| followed.failures)
     }
 
-    /// Takes partitions back in whose pause is over.
+    /// Resumes the partitions whose pause has expired.
     pub(crate) fn resume_due(&mut self, now: Instant) {
         while let Some(&(until, key)) = self.paused.first() {
             if until > now {
@@ -206,7 +222,9 @@ impl Session {
         }
     }
 
-    /// The next fetch under the number `serial`, if one is to be made now.
+    /// Builds the next fetch with the given serial number, or returns `None` if none should be sent
+    /// now.
+    // RENAME ask next_fetch
     pub(crate) fn ask(&mut self, now: Instant, serial: u64) -> Option<Ask> {
         let opens = self.epoch == 0;
         let hands_over = !self.handed_over.is_empty() && !self.forgotten.is_empty();
@@ -247,12 +265,14 @@ impl Session {
         Some(ask)
     }
 
-    /// Notes that a fetch has ended; false for one that is not known here.
+    /// Marks a fetch as completed. Returns false if it was not in flight.
+    // RENAME end complete_fetch
     pub(crate) fn end(&mut self, serial: u64) -> bool {
         self.under_way.remove(&serial)
     }
 
-    /// The leader answered under a session of this id; zero for none.
+    /// Records a successful response. `session_id` is 0 if the leader did not create a session.
+    // RENAME answered on_response
     pub(crate) fn answered(&mut self, serial: u64, session_id: i32) {
         self.failures = 0;
         if serial > self.restarted_after && self.epoch == 0 {
@@ -261,8 +281,9 @@ impl Session {
         }
     }
 
-    /// The leader no longer knows the session, or it is not known what the leader knows: the next fetch opens a new one.
-    /// False when that was noted since the fetch `serial` was made.
+    /// Makes the next fetch create a new session, because the leader has lost this one or its state
+    /// is unknown. Returns false if the session has already been restarted since fetch `serial` was
+    /// sent.
     pub(crate) fn restart(&mut self, serial: u64) -> bool {
         if serial <= self.restarted_after {
             return false;
@@ -276,13 +297,17 @@ impl Session {
         true
     }
 
-    /// This broker has registered again. A leader takes in a registration with the partitions that a fetch names, and it counts
-    /// for each of them: the next fetch names all.
+    /// Makes the next fetch list all partitions after this broker has registered again. The leader
+    /// updates the broker epoch only for the partitions that a fetch lists.
+    // RENAME start_again force_restart
     pub(crate) fn start_again(&mut self) {
         self.restart(self.last_serial);
     }
 
-    /// Nobody could be asked: waits before the next fetch. Returns until when, and how often that has happened in a row.
+    /// Delays the next fetch after a failure. Returns the end of the backoff and the number of
+    /// consecutive failures.
+    // RENAME fail back_off
+    // RENAME pause_max backoff_max
     pub(crate) fn fail(&mut self, now: Instant, pause_max: Duration) -> (Instant, u32) {
         let until = now + pause(self.failures, pause_max);
         self.failures = self.failures.saturating_add(1);
@@ -290,13 +315,15 @@ impl Session {
         (until, self.failures)
     }
 
-    /// The leader may be back: asks it again at once.
+    /// Cancels the backoff because the leader may be available again.
     pub(crate) fn retry_now(&mut self) {
         self.failures = 0;
         self.not_before = Instant(0);
     }
 
-    /// What the answer to the fetch `serial` is about for one partition. None when the partition has moved on since.
+    /// Returns the position that fetch `serial` requested for a partition, or `None` if the
+    /// position has changed since.
+    // RENAME asked requested_position
     pub(crate) fn asked(&self, serial: u64, key: Key) -> Option<Asked> {
         let followed = self.partitions.get(&key)?;
         let sent = followed.sent_in != 0 && followed.sent_in <= serial;
@@ -311,6 +338,8 @@ impl Session {
     }
 }
 
+// RENAME pause backoff
+// RENAME pause_max backoff_max
 fn pause(failures: u32, pause_max: Duration) -> Duration {
     PAUSE_MIN
         .saturating_mul(1 << failures.min(16))
@@ -346,71 +375,79 @@ mod tests {
         Instant(millis * 1_000_000)
     }
 
-    fn named(ask: &Ask) -> Vec<i32> {
-        let partitions = ask.partitions.iter();
+    // RENAME named listed_partitions
+    fn named(fetch: &Ask) -> Vec<i32> {
+        let partitions = fetch.partitions.iter();
         partitions.map(|((_, index), _)| index.0).collect()
     }
 
-    /// A session over partitions 0, 1 and 2, open at the leader under id 9.
+    /// Returns an established session with ID 9 and partitions 0, 1 and 2.
     fn open() -> Session {
         let mut session = Session::default();
         for partition in 0..3 {
             session.put(key(partition), 1, position(10));
         }
-        let ask = session.ask(now(0), 1).expect("opens");
-        assert!(ask.opens && ask.session_id == 0 && ask.session_epoch == 0);
-        assert_eq!(named(&ask), [0, 1, 2]);
-        assert_eq!(session.ask(now(0), 2), None, "its id is not known yet");
+        let fetch = session.ask(now(0), 1).expect("opens");
+        assert!(fetch.opens && fetch.session_id == 0 && fetch.session_epoch == 0);
+        assert_eq!(named(&fetch), [0, 1, 2]);
+        assert_eq!(
+            session.ask(now(0), 2),
+            None,
+            "the session ID is not known yet"
+        );
         assert!(session.end(1));
         session.answered(1, 9);
         session
     }
 
     #[test]
-    fn a_fetch_names_what_changed() {
+    fn incremental_fetch_lists_only_changed_partitions() {
         let mut session = open();
-        let ask = session.ask(now(0), 2).expect("waits at the leader");
-        assert_eq!((ask.session_id, ask.session_epoch), (9, 1));
-        assert_eq!(named(&ask), [0; 0]);
+        let fetch = session.ask(now(0), 2).expect("waits at the leader");
+        assert_eq!((fetch.session_id, fetch.session_epoch), (9, 1));
+        assert_eq!(named(&fetch), [0; 0]);
         assert!(session.end(2));
         session.answered(2, 9);
         session.put(key(1), 2, position(15));
         session.remove(key(2));
-        let ask = session.ask(now(0), 3).expect("asks");
-        assert_eq!((ask.session_epoch, named(&ask)), (2, vec![1]));
-        assert_eq!(ask.forgotten, [key(2)]);
+        let fetch = session.ask(now(0), 3).expect("sends a fetch");
+        assert_eq!((fetch.session_epoch, named(&fetch)), (2, vec![1]));
+        assert_eq!(fetch.forgotten, [key(2)]);
     }
 
     #[test]
-    fn a_partition_that_comes_back_at_once_is_not_forgotten() {
+    fn removed_and_readded_partition_is_not_forgotten() {
         let mut session = open();
         session.remove(key(2));
         session.put(key(2), 2, position(0));
-        let ask = session.ask(now(0), 2).expect("asks");
-        assert_eq!((named(&ask), ask.forgotten), (vec![2], Vec::new()));
+        let fetch = session.ask(now(0), 2).expect("sends a fetch");
+        assert_eq!((named(&fetch), fetch.forgotten), (vec![2], Vec::new()));
     }
 
     #[test]
-    fn a_change_overtakes_a_fetch_that_waits_and_late_answers_do_not_count() {
+    fn new_position_overtakes_waiting_fetch_and_invalidates_its_response() {
         let mut session = open();
         session.ask(now(0), 2).expect("waits");
         assert_eq!(session.ask(now(0), 3), None, "nothing changed");
         session.put(key(1), 2, position(15));
-        assert_eq!(session.asked(2, key(1)), None, "it has moved");
+        assert_eq!(session.asked(2, key(1)), None, "the position has changed");
         session.ask(now(0), 3).expect("overtakes");
         session.put(key(0), 2, position(15));
-        assert_eq!(session.ask(now(0), 4), None, "two are under way");
-        assert_eq!(session.asked(2, key(1)), None, "asked again since");
-        let asked = session.asked(3, key(1)).expect("the answer to the last");
+        assert_eq!(session.ask(now(0), 4), None, "two fetches are in flight");
+        assert_eq!(session.asked(2, key(1)), None, "a newer fetch was sent");
+        let asked = session.asked(3, key(1)).expect("the latest fetch");
         assert_eq!(asked.offset, Offset(15));
-        assert!(session.asked(2, key(2)).is_some(), "it was not touched");
+        assert!(
+            session.asked(2, key(2)).is_some(),
+            "its position is unchanged"
+        );
         assert!(session.end(2));
-        let ask = session.ask(now(0), 4).expect("there is space again");
-        assert_eq!(named(&ask), [0]);
+        let fetch = session.ask(now(0), 4).expect("only one is in flight");
+        assert_eq!(named(&fetch), [0]);
     }
 
     #[test]
-    fn a_partition_that_pauses_leaves_the_session_and_comes_back() {
+    fn paused_partition_leaves_session_until_backoff_expires() {
         let mut session = open();
         assert_eq!(
             session.pause(now(5), key(1), 7, PAUSE_MAX),
@@ -420,8 +457,8 @@ mod tests {
         let until = session.pause(now(5), key(1), 1, PAUSE_MAX).expect("pauses");
         assert_eq!(until, now(15));
         assert_eq!(session.asked(9, key(1)), None);
-        let ask = session.ask(now(5), 2).expect("the others go on");
-        assert_eq!(ask.forgotten, [key(1)]);
+        let fetch = session.ask(now(5), 2).expect("the others continue");
+        assert_eq!(fetch.forgotten, [key(1)]);
         session.put(key(1), 2, position(10));
         assert_eq!(
             session.ask(now(6), 3),
@@ -436,59 +473,59 @@ mod tests {
         assert_eq!(until, now(40), "twice as long");
         session.put(key(1), 3, position(11));
         session.end(2);
-        let ask = session
+        let fetch = session
             .ask(now(21), 4)
             .expect("a new position ends the pause");
-        assert_eq!((named(&ask), ask.forgotten), (vec![1], Vec::new()));
+        assert_eq!((named(&fetch), fetch.forgotten), (vec![1], Vec::new()));
     }
 
     #[test]
-    fn a_partition_that_is_held_back_leaves_the_session_until_its_time() {
+    fn throttled_partition_leaves_session_until_throttle_ends() {
         let mut session = open();
         assert!(session.hold_back(key(1), now(3000)));
-        assert!(!session.hold_back(key(1), now(5000)), "it is already");
-        let ask = session.ask(now(0), 2).expect("the others go on");
-        assert_eq!(ask.forgotten, [key(1)]);
+        assert!(!session.hold_back(key(1), now(5000)), "already paused");
+        let fetch = session.ask(now(0), 2).expect("the others continue");
+        assert_eq!(fetch.forgotten, [key(1)]);
         assert!(session.end(2));
         session.resume_due(now(3000));
         assert_eq!(named(&session.ask(now(3000), 3).expect("comes back")), [1]);
     }
 
     #[test]
-    fn a_session_that_the_leader_lost_is_opened_again_once() {
+    fn session_lost_by_leader_is_recreated_once() {
         let mut session = open();
         session.ask(now(0), 2).expect("waits");
         session.put(key(1), 2, position(15));
         session.ask(now(0), 3).expect("overtakes");
         assert!(session.end(2) && session.restart(2));
-        assert!(session.end(3) && !session.restart(3), "known already");
+        assert!(session.end(3) && !session.restart(3), "already restarted");
         assert_eq!(session.asked(3, key(1)), None);
-        let ask = session.ask(now(0), 4).expect("opens");
-        assert!(ask.opens && named(&ask) == [0, 1, 2]);
-        assert_eq!(ask.session_id, 9, "so that the leader may drop it");
+        let fetch = session.ask(now(0), 4).expect("opens");
+        assert!(fetch.opens && named(&fetch) == [0, 1, 2]);
+        assert_eq!(fetch.session_id, 9, "so that the leader may drop it");
     }
 
     #[test]
-    fn every_partition_is_named_after_a_new_registration() {
+    fn new_registration_triggers_full_fetch() {
         let mut session = open();
         session.ask(now(0), 2).expect("waits");
         session.start_again();
-        assert_eq!(session.asked(2, key(1)), None, "of the registration before");
+        assert_eq!(session.asked(2, key(1)), None, "sent before registering");
         assert!(session.end(2));
         session.answered(2, 9);
-        let ask = session.ask(now(0), 3).expect("opens");
-        assert!(ask.opens && named(&ask) == [0, 1, 2]);
+        let fetch = session.ask(now(0), 3).expect("opens");
+        assert!(fetch.opens && named(&fetch) == [0, 1, 2]);
         session.start_again();
         assert!(session.end(3));
         session.answered(3, 11);
-        let ask = session.ask(now(0), 4).expect("opens once more");
-        assert!(ask.opens && named(&ask) == [0, 1, 2]);
+        let fetch = session.ask(now(0), 4).expect("opens once more");
+        assert!(fetch.opens && named(&fetch) == [0, 1, 2]);
     }
 
     #[test]
-    fn a_leader_that_is_gone_is_asked_again_after_a_pause_or_when_it_is_back() {
+    fn failed_fetch_backs_off_until_retry_is_forced() {
         let mut session = open();
-        session.ask(now(0), 2).expect("asks");
+        session.ask(now(0), 2).expect("sends a fetch");
         assert!(session.end(2) && session.restart(2));
         assert_eq!(session.fail(now(0), PAUSE_MAX), (now(10), 1));
         assert_eq!(session.ask(now(9), 3), None);
@@ -497,22 +534,22 @@ mod tests {
     }
 
     #[test]
-    fn handover_overtakes_the_waiting_fetch_and_completes_when_it_ends() {
+    fn handover_overtakes_waiting_fetch_and_completes_after_it() {
         let mut session = open();
         session.ask(now(0), 2).expect("waits at the leader");
         (0..3).for_each(|partition| session.hand_over(key(partition)));
         assert_eq!(session.asked(2, key(1)), None);
-        let ask = session.ask(now(0), 3).expect("overtakes");
-        assert_eq!(ask.forgotten, [key(0), key(1), key(2)]);
+        let fetch = session.ask(now(0), 3).expect("overtakes");
+        assert_eq!(fetch.forgotten, [key(0), key(1), key(2)]);
         assert_eq!(session.take_handed_over(), []);
         assert!(session.end(2));
-        assert_eq!(session.take_handed_over(), ask.forgotten);
+        assert_eq!(session.take_handed_over(), fetch.forgotten);
         assert!(session.end(3) && session.is_empty());
         assert_eq!(session.ask(now(0), 4), None);
     }
 
     #[test]
-    fn repeated_position_overtakes_the_waiting_fetch() {
+    fn repeated_position_overtakes_waiting_fetch() {
         let mut session = open();
         session.ask(now(0), 2).expect("waits at the leader");
         session.repeat_position(key(1));
@@ -520,7 +557,7 @@ mod tests {
     }
 
     #[test]
-    fn pauses_grow_up_to_the_setting() {
+    fn backoff_doubles_up_to_configured_maximum() {
         assert_eq!(pause(0, PAUSE_MAX), Duration::from_millis(10));
         assert_eq!(pause(3, PAUSE_MAX), Duration::from_millis(80));
         assert_eq!(pause(40, PAUSE_MAX), PAUSE_MAX);

@@ -1,6 +1,7 @@
-//! Replication that is held back: `leader.replication.throttled.rate`, the same for followers, and the replicas they are for.
+//! Replication quotas (`leader.replication.throttled.rate` and
+//! `follower.replication.throttled.rate`).
 //!
-//! As in Kafka, replicas that are in sync go on: only those that have to catch up are held back.
+//! As in Kafka, only replicas outside the ISR are throttled.
 
 use std::collections::BTreeMap;
 
@@ -12,28 +13,29 @@ use crate::locked;
 use crate::runtime::shared::Shared;
 use crate::runtime::sync::{AtomicBool, Mutex, Ordering};
 
+// RENAME OF_LEADERS LEADER_REPLICAS_KEY
 const OF_LEADERS: &str = "leader.replication.throttled.replicas";
+// RENAME OF_FOLLOWERS FOLLOWER_REPLICAS_KEY
 const OF_FOLLOWERS: &str = "follower.replication.throttled.replicas";
 
-/// The quota of this broker's replicas in one role. A leaf lock.
+/// The replication quota for one role, leader or follower. A leaf lock.
 #[derive(Debug, Default)]
 pub struct ReplicationThrottle {
-    /// Without throttled replicas, replication costs no lock.
+    /// Lets replication skip the lock when no replica is throttled.
     is_set: AtomicBool,
     quota: Mutex<ReplicationQuota>,
 }
 
-/// The quotas of both roles.
 #[derive(Debug, Default)]
 pub struct ReplicationThrottles {
-    /// What followers read here.
+    /// Limits the bytes that this broker sends to followers.
     pub leaders: ReplicationThrottle,
-    /// What this broker reads from leaders.
+    /// Limits the bytes that this broker fetches from leaders.
     pub(crate) followers: ReplicationThrottle,
 }
 
 impl ReplicationThrottles {
-    /// Follows the settings of brokers and topics.
+    /// Applies changes to the throttle settings of brokers and topics.
     pub fn apply(&self, shared: &Shared, image: &Image, delta: &Delta) {
         let mut changed = delta.configs.values().flatten();
         let is_changed = changed.any(|key| key.contains(".replication.throttled."));
@@ -64,7 +66,7 @@ impl ReplicationThrottles {
 
 impl ReplicationThrottle {
     fn set(&self, windows: Windows, limit: u64, throttled: BTreeMap<TopicId, ThrottledReplicas>) {
-        // The default is no limit.
+        // The default of `i64::MAX` means unlimited.
         let is_set = !throttled.is_empty() && limit < i64::MAX.unsigned_abs();
         #[allow(clippy::cast_precision_loss, reason = "a rate need not be exact")]
         let limit = limit as f64;
@@ -72,7 +74,8 @@ impl ReplicationThrottle {
         self.is_set.store(is_set, Ordering::Relaxed);
     }
 
-    /// Whether a replica gets nothing now.
+    /// Returns whether the partition is throttled and the quota is currently exceeded.
+    // RENAME holds_back is_throttled
     pub fn holds_back(&self, topic: TopicId, partition: PartitionIndex, now: Instant) -> bool {
         if !self.is_set.load(Ordering::Relaxed) {
             return false;
@@ -81,7 +84,8 @@ impl ReplicationThrottle {
         quota.is_throttled(topic, partition) && !quota.throttle_time(now).is_zero()
     }
 
-    /// Notes what was replicated, and until when a throttled replica gets nothing more. None if that goes on at once.
+    /// Records replicated bytes. Returns the time until which the partition must pause, or `None`
+    /// if it can continue.
     pub fn record(
         &self,
         topic: TopicId,
@@ -102,7 +106,7 @@ impl ReplicationThrottle {
     }
 }
 
-/// Whether a broker has all of a partition that counts.
+/// Returns whether `broker` is in the partition's ISR.
 pub fn is_in_sync(
     image: &Image,
     topic: TopicId,

@@ -1,7 +1,9 @@
-//! Leaders whose connection to this broker has broken and was not made again.
+//! Tracks leaders whose connection has failed and has not been re-established.
 //!
-//! When a broker dies its followers know it before the controller has fenced it. Requests that ask who leads wait for that
-//! decision (`leader_queries`), for no longer than [`PATIENCE`]: a leader that only this broker cannot reach goes on leading.
+//! When a broker dies, its followers notice before the controller has fenced it. Requests that look
+//! up the leader wait for the controller's decision (see `leader_queries` in the broker). They wait
+//! for at most [`ELECTION_WAIT`], because a leader that only this broker cannot reach remains the
+//! leader.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -15,26 +17,28 @@ use crate::runtime::context::Context;
 use crate::runtime::deadlines::{Due, Task};
 use crate::runtime::sync::{AtomicBool, Mutex, Ordering};
 
-/// How long after the break a leader is not named. A controller that is to be elected first takes most of it.
+/// How long after a connection failure a leader is withheld from clients. Most of this time is
+/// needed if a new controller must be elected first.
+// RENAME PATIENCE ELECTION_WAIT
 const PATIENCE: Duration = Duration::from_secs(1);
 
-/// Since when leaders cannot be reached. A leaf lock.
+/// The time at which each leader became unreachable. A leaf lock.
 #[derive(Debug, Default)]
 pub struct UnreachableLeaders {
-    /// Whether there may be one that is not to be named: all that a request looks at when there is none.
+    /// Whether any leader may have failed within [`ELECTION_WAIT`]. Lets requests skip the lock.
     any_recent: AtomicBool,
-    /// Whether there is any: all that an answer of a leader looks at when there is none.
+    /// Whether any leader is unreachable. Lets fetch responses skip the lock.
     any: AtomicBool,
     since: Mutex<BTreeMap<BrokerId, Instant>>,
 }
 
 impl UnreachableLeaders {
-    /// Whether [`UnreachableLeaders::recent`] may have some.
+    /// Returns false if [`UnreachableLeaders::recent`] is known to be empty. Acquires no lock.
     pub fn has_recent(&self) -> bool {
         self.any_recent.load(Ordering::Acquire)
     }
 
-    /// Those that are not to be named as leaders now.
+    /// Returns the leaders that failed so recently that clients should not be directed to them.
     pub fn recent(&self, now: Instant) -> BTreeSet<BrokerId> {
         let since = locked(&self.since);
         let recent = since
@@ -43,7 +47,7 @@ impl UnreachableLeaders {
         recent.map(|(leader, _)| *leader).collect()
     }
 
-    /// Time has passed, or a leader answers again.
+    /// Recomputes [`Self::has_recent`] after time has passed or a leader has responded again.
     pub fn review(&self, now: Instant) {
         let since = locked(&self.since);
         let any_recent = since.values().any(|since| now.since(*since) < PATIENCE);
@@ -75,8 +79,8 @@ impl UnreachableLeaders {
 }
 
 impl Replicas {
-    /// A leader could not be asked. It counts as unreachable if its connection broke or nobody listens there, from the first
-    /// time on until it answers again.
+    /// Records a failed fetch. Unless it merely timed out, the leader counts as unreachable from
+    /// the first failure until it responds again.
     pub(crate) fn note_unreachable(
         &self,
         cx: &mut Context<'_>,
@@ -90,7 +94,7 @@ impl Replicas {
         }
     }
 
-    /// A leader answers.
+    /// Records a successful fetch response from `leader`.
     pub(crate) fn note_reachable(&self, cx: &mut Context<'_>, leader: BrokerId) {
         self.leader_probes.note_fetch_response(leader);
         cx.effects.leader_is_back |= self.unreachable.remove(leader);

@@ -1,6 +1,6 @@
-//! What this broker counts on the way, and what it tells of itself when it is asked.
+//! Broker-wide counters, and the export of replica metrics.
 //!
-//! Counting takes no lock. Telling takes each partition's lock for a moment, one after the other.
+//! Incrementing a counter acquires no lock. An export briefly locks each partition in turn.
 
 mod partitions;
 mod topics;
@@ -17,30 +17,32 @@ use crate::partitions::HostedPartition;
 use partitions::Tally;
 pub use topics::TopicCounters;
 
-/// What happened since the start.
+/// Totals since the broker started.
 #[derive(Debug)]
 pub struct Counters {
     requests: BTreeMap<ApiKey, Counter>,
-    /// Fetches of followers.
+    /// Fetch requests from followers.
+    // RENAME requests_of_followers follower_fetches
     pub requests_of_followers: Counter,
-    /// Fetches of consumers.
+    /// Fetch requests from consumers.
+    // RENAME requests_of_consumers consumer_fetches
     pub requests_of_consumers: Counter,
-    /// Bytes of the batches that producers wrote.
+    /// Bytes appended by producers.
     pub bytes_in: Counter,
-    /// Records in them.
+    /// Records appended by producers.
     pub messages_in: Counter,
-    /// Bytes that consumers read.
+    /// Bytes sent to consumers.
     pub bytes_out: Counter,
     pub(crate) replication_bytes_in: Counter,
-    /// Bytes that followers read here.
+    /// Bytes sent to followers.
     pub replication_bytes_out: Counter,
-    /// Partitions in produce requests.
+    /// Produce requests, counted once per partition.
     pub produce_requests: Counter,
-    /// Those of them that failed.
+    /// Failed produce requests, counted once per partition.
     pub failed_produce_requests: Counter,
-    /// Partitions in answers to consumers.
+    /// Consumer fetches, counted once per partition.
     pub fetch_requests: Counter,
-    /// Partitions in answers to fetches that failed.
+    /// Failed fetches, counted once per partition.
     pub failed_fetch_requests: Counter,
     pub(crate) failed_isr_updates: Counter,
     isr_shrinks: Counter,
@@ -48,7 +50,7 @@ pub struct Counters {
 }
 
 impl Counters {
-    /// Nothing has happened. `apis` are those that are served.
+    /// Creates zeroed counters for the supported `apis`.
     pub fn new(apis: impl Iterator<Item = ApiKey>) -> Self {
         Self {
             requests: apis.map(|api| (api, Counter::default())).collect(),
@@ -71,14 +73,16 @@ impl Counters {
 }
 
 impl Counters {
-    /// A request of a served kind arrived.
+    /// Counts a request, if its API is supported.
+    // RENAME request count_request
     pub fn request(&self, api: ApiKey) {
         if let Some(counter) = self.requests.get(&api) {
             counter.one();
         }
     }
 
-    /// The in-sync set of a partition that this broker leads changed, whichever node changed it.
+    /// Counts an ISR change in a partition that this broker leads, whichever node initiated it.
+    // RENAME in_sync_changed count_isr_change
     pub(crate) fn in_sync_changed(
         &self,
         before: &PartitionRegistration,
@@ -96,11 +100,12 @@ impl Counters {
         }
     }
 
-    /// Writes down what was counted.
+    /// Writes the counters as metrics.
     pub fn expose(&self, text: &mut Exposition, partitions: &[Arc<HostedPartition>]) {
         text.value(&metric::ISR_SHRINKS, self.isr_shrinks.sum());
         text.value(&metric::ISR_EXPANDS, self.isr_expands.sum());
         text.value(&metric::FAILED_ISR_UPDATES, self.failed_isr_updates.sum());
+        // RENAME OfTopic TopicCounterFn
         type OfTopic = fn(&TopicCounters) -> &SmallCounter;
         let by_topic: [(&'static Metric, &Counter, OfTopic); 9] = [
             (&metric::BYTES_IN, &self.bytes_in, |it| &it.bytes_in),
@@ -154,7 +159,7 @@ impl Counters {
 }
 
 impl Replicas {
-    /// Writes down how the replicas and their directories are.
+    /// Writes the metrics of the replicas and log directories.
     pub fn expose(
         &self,
         text: &mut Exposition,
@@ -186,7 +191,7 @@ mod tests {
     }
 
     #[test]
-    fn who_falls_out_and_who_joins_is_counted_apart() {
+    fn isr_shrinks_and_expansions_are_counted_separately() {
         let counters = Counters::new([ApiKey::Fetch].into_iter());
         let after = |before: &[i32], after: &[i32]| {
             counters.in_sync_changed(&in_sync(before), &in_sync(after));
@@ -199,7 +204,7 @@ mod tests {
     }
 
     #[test]
-    fn requests_are_counted_by_kind_and_reported_by_name() {
+    fn requests_are_counted_per_supported_api() {
         let counters = Counters::new([ApiKey::Fetch].into_iter());
         counters.request(ApiKey::Fetch);
         counters.request(ApiKey::Fetch);

@@ -1,7 +1,8 @@
-//! Tracks for how long the partitions of this broker have had members in the ELR.
+//! Tracks how long this broker's partitions have had a non-empty ELR.
 //!
 //! Such a partition commits nothing, but its leader still accepts `acks=1` records that the ELR
-//! lacks. The controller replaces a live leader with a member of the ELR only while these are few.
+//! lacks. The controller replaces a live leader with an ELR member only while few such records can
+//! exist.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -12,7 +13,7 @@ use types::{BrokerId, Instant, PartitionIndex, TopicId};
 use crate::locked;
 use crate::runtime::sync::Mutex;
 
-/// The longest period of `acks=1` records that a live leader gives up.
+/// Maximum time span of `acks=1` records that may be lost by replacing a live leader.
 const AGE_MAX: Duration = Duration::from_secs(30);
 
 type Key = (TopicId, PartitionIndex);
@@ -48,7 +49,8 @@ impl ElrAges {
         locked(&self.0).remove(&key);
     }
 
-    /// Returns whether no partition that this broker leads has had an ELR for long.
+    /// Returns whether every partition that this broker leads has had its ELR, if any, for at most
+    /// `AGE_MAX`.
     pub fn are_all_recent(&self, now: Instant) -> bool {
         let is_recent = |entry: &Entry| entry.since.is_some_and(|at| now.since(at) <= AGE_MAX);
         let entries = locked(&self.0);

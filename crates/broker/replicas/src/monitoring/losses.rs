@@ -1,8 +1,9 @@
-//! What replicas here had to give up: records that were committed, or may have been, and that their leader does not have.
+//! Records data loss: records that were committed, or may have been, and that a replica truncated
+//! because the leader does not have them.
 //!
-//! That is what an unclean election costs, and nobody but the replica that still had the records can say what they were.
-//! Each loss is logged, counted, kept for as long as the process runs, and written beside the logs. Clients can ask for it
-//! (`handlers/configs.rs`).
+//! This is the cost of an unclean election, and only the replica that still had the records can
+//! describe them. Each loss is logged, counted, kept in memory and appended to a file in the log
+//! directory. Clients can query the losses with DescribeConfigs.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::fmt;
@@ -17,35 +18,36 @@ use crate::Replicas;
 use crate::locked;
 use crate::runtime::sync::Mutex;
 
-/// Losses that metrics tell one by one.
+/// Maximum number of losses that are exported as individual metrics.
 const REPORTED_MAX: usize = 100;
-/// How many losses of a partition an answer contains.
+/// Maximum number of losses per partition in a response.
+// RENAME ASKED_MAX PER_RESPONSE_MAX
 const ASKED_MAX: usize = 5;
-/// Losses that are kept in memory.
+/// Maximum number of losses kept in memory.
 const KEPT_MAX: usize = 1_000;
 
-/// One loss of one replica.
+/// A range of records that one replica has lost.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Loss {
-    /// When it was found.
+    /// Time at which the loss was detected.
     pub at: Timestamp,
-    /// Of which partition.
     pub partition: TopicPartition,
-    /// Of which topic: a later one may have the same name.
+    /// Distinguishes the topic from a later one with the same name.
     pub topic_id: TopicId,
-    /// The log directory that the replica is in, by its place in `log.dirs`.
+    /// Index of the replica's log directory in `log.dirs`.
     pub directory: usize,
-    /// Who leads and does not have them.
+    /// The leader that lacks the records.
     pub leader: BrokerId,
-    /// Since which epoch.
+    /// That leader's epoch.
     pub leader_epoch: LeaderEpoch,
-    /// The offsets that were cut.
+    /// The truncated offsets.
     pub offsets: Range<Offset>,
-    /// Below this they were known to be committed here.
+    /// The replica's high watermark before the truncation.
     pub committed_below: Offset,
-    /// What they held.
+    /// Size, count and timestamps of the truncated records.
     pub extent: Extent,
-    /// Whether the partition is known to have had an unclean election since they were written. If not, something is wrong.
+    /// Whether an unclean election is known to have happened after the records were written. If
+    /// not, the loss is unexplained.
     pub is_unclean: bool,
 }
 
@@ -75,7 +77,7 @@ impl fmt::Display for Loss {
     }
 }
 
-/// All losses of this broker. A leaf lock.
+/// The losses on this broker. A leaf lock.
 #[derive(Debug, Default)]
 pub struct Losses {
     state: Mutex<State>,
@@ -85,12 +87,13 @@ pub struct Losses {
 struct State {
     recent: VecDeque<Loss>,
     records: u64,
-    /// The last unclean election of each partition that had one.
+    /// Leader epoch of each partition's last unclean election.
     unclean: BTreeMap<(TopicId, PartitionIndex), LeaderEpoch>,
 }
 
 impl Losses {
-    /// Notes the unclean elections in a change of the metadata, also those from before this broker acts on any.
+    /// Records the unclean elections in a metadata delta. Also called for the metadata that is
+    /// replayed before the broker hosts any replica.
     pub fn note_elections(&self, delta: &Delta) {
         let changed = delta.topics.iter().flat_map(|(topic, change)| {
             let partitions = change.partitions.iter();
@@ -110,7 +113,7 @@ impl Losses {
         }
     }
 
-    /// The epoch of the partition's last unclean election that is known.
+    /// Returns the leader epoch of the partition's last known unclean election, or `NONE`.
     pub(crate) fn last_unclean_election(
         &self,
         topic: TopicId,
@@ -122,7 +125,9 @@ impl Losses {
     }
 }
 
-/// The newest of some lines of losses that are of one partition, oldest first.
+/// Returns the most recent of the formatted losses in `lines` that belong to a partition, oldest
+/// first.
+// RENAME newest_of recent_losses_for_partition
 pub fn newest_of<'a>(
     lines: &'a [String],
     topic: TopicId,
@@ -144,17 +149,18 @@ pub fn newest_of<'a>(
 }
 
 impl Replicas {
-    /// Losses since the process started, oldest first; of many the newest.
+    /// Returns the most recent losses since the process started, oldest first.
     pub fn losses(&self) -> Vec<Loss> {
         locked(&self.losses.state).recent.iter().cloned().collect()
     }
 
-    /// Records that were lost since the process started.
+    /// Returns the number of records lost since the process started.
     pub fn lost_records(&self) -> u64 {
         locked(&self.losses.state).records
     }
 
-    /// All lines beside the logs of all directories that can be read.
+    /// Returns the formatted losses stored in all readable log directories.
+    // RENAME written_losses stored_losses
     pub fn written_losses(&self) -> Vec<String> {
         let directories = self.online_directories();
         let read = directories.iter().map(|(_, directory)| directory.losses());
@@ -167,7 +173,7 @@ impl Replicas {
         .collect()
     }
 
-    /// Writes down what was lost: the sum, and the newest losses one by one.
+    /// Writes the total number of lost records and the most recent losses as metrics.
     pub(crate) fn expose_losses(&self, text: &mut Exposition) {
         text.value(&metric::LOST_RECORDS, self.lost_records());
         for loss in self.losses().iter().rev().take(REPORTED_MAX) {
@@ -186,7 +192,7 @@ impl Replicas {
         }
     }
 
-    /// Tells of a loss everywhere.
+    /// Logs a loss, stores it in its log directory, and adds it to the metrics.
     pub fn report_loss(&self, loss: Loss) {
         if loss.is_unclean {
             tracing::error!(name: "records are lost", %loss, "records were lost by an unclean leader election");

@@ -29,26 +29,26 @@ const KINDS: [&str; 8] = [
 /// A condition that keeps a replica from serving requests, or from leading.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum ReplicaProblem {
-    /// These offsets are corrupt, or were in a lost segment.
+    /// These offsets are corrupt, or were in a missing segment.
     Corrupt(Vec<Range<Offset>>),
-    /// Its volume has no space for records.
+    /// The replica's volume has no space for records.
     DiskFull,
-    /// Flushes in its log directory take too long.
+    /// The replica's log directory is too slow.
     DiskSlow,
-    /// It lacks committed records, and must copy them from the leader.
+    /// The replica lacks committed records, and must copy them from the leader.
     Incomplete,
-    /// It is a follower, and this leader responds to neither fetches nor probes.
+    /// The replica's leader responds to neither fetches nor probes.
     LeaderUnreachable(BrokerId),
     /// The replica is assigned to this broker, but its log is not open.
     NotOpen,
-    /// It is the leader, and its last append failed with this error.
+    /// The replica is the leader, and its last append failed with this error.
     RejectsWrites(String),
-    /// Its lock is held for a long time, usually during blocked I/O.
+    /// The partition lock has been held for a long time, usually because of blocked I/O.
     Stalled,
 }
 
 impl ReplicaProblem {
-    /// A stable name, used as a metric label and in responses.
+    /// Returns a stable name for use as a metric label and in responses.
     #[must_use]
     pub fn kind(&self) -> &'static str {
         match self {

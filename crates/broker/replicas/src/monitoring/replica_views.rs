@@ -1,38 +1,33 @@
-//! Where the replicas of a broker stand, for those who watch it from outside.
+//! Snapshots of replica state for external observers, such as the simulator's checkers.
 
 use types::{BrokerId, LeaderEpoch, Offset, PartitionEpoch, TopicId, TopicPartition};
 
 use crate::Replicas;
 
-/// One replica at one moment.
+/// A point-in-time snapshot of one replica.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct ReplicaView {
-    /// Its topic.
     pub topic_id: TopicId,
-    /// Its name.
     pub name: TopicPartition,
-    /// The leadership that it knows of.
     pub leader_epoch: LeaderEpoch,
-    /// The partition state that it knows of.
     pub partition_epoch: PartitionEpoch,
-    /// The in-sync set that is durable, if it leads.
+    /// The committed ISR, or `None` if this replica is not the leader.
+    // RENAME leads isr_if_leader
     pub leads: Option<Vec<BrokerId>>,
-    /// First record kept.
     pub log_start: Offset,
-    /// First record that it does not know to be committed.
     pub high_watermark: Offset,
-    /// First record that may belong to an open transaction, or the high watermark.
+    /// The last stable offset.
     pub last_stable: Offset,
-    /// Next record to be written.
     pub log_end: Offset,
-    /// Everything below was flushed.
+    /// First offset that has not been flushed.
     pub flushed_end: Offset,
-    /// The leader epochs that its log knows and where they begin, oldest first; none while they are not in memory.
+    /// The log's leader epochs and their start offsets, oldest first. `None` if they are not
+    /// loaded.
     pub epochs: Option<Vec<(LeaderEpoch, Offset)>>,
 }
 
 impl Replicas {
-    /// All replicas on this broker.
+    /// Returns a snapshot of every replica on this broker.
     #[must_use]
     pub fn views(&self) -> Vec<ReplicaView> {
         let all = self.partitions.all();

@@ -1,4 +1,9 @@
-//! The leader's append: decide, write, note the new end, wait.
+//! The leader's append path.
+//!
+//! A batch is validated, and recompressed if necessary, without holding the partition lock. Under
+//! the lock, the replica decides whether to accept it, the producer's sequence is checked, and the
+//! log is written. If the append cannot be acknowledged yet, its waiter is registered before the
+//! lock is released.
 
 use std::sync::Arc;
 
@@ -16,51 +21,55 @@ use super::{HostedPartition, PartitionState};
 use crate::runtime::context::Effects;
 use crate::waiting::Waiter;
 
-/// A finished append, which may still have to be waited for.
+/// The result of a successful append, which may still await acknowledgement.
 #[derive(Clone, Copy, Debug)]
+// RENAME Appended AppendInfo
 pub struct Appended {
-    /// Where the batch begins.
     pub base_offset: Offset,
-    /// The time that the log gave it; none where the producer's holds.
+    /// Timestamp assigned by the log, or `NONE` if the topic uses `CreateTime`.
     pub log_append_time: Timestamp,
-    /// The first offset of the log.
     pub log_start: Offset,
     pub(crate) leader_epoch: LeaderEpoch,
-    /// Whether the acknowledgement has to wait.
+    /// Whether the append can be acknowledged yet.
     pub outcome: AckOutcome,
 }
 
-/// Why nothing was appended.
+/// The reason why an append failed.
 #[derive(Debug)]
 pub enum AppendFailure {
-    /// This replica may not append.
+    /// The replica's state does not allow the append.
+    // RENAME Refused Rejected
     Refused(AppendRefusal),
-    /// The batch is invalid.
     Batch(BatchError),
-    /// It does not follow the producer's last one.
+    /// The producer's epoch, sequence number or transaction state is invalid.
     Sequence(log_state::SequenceError),
-    /// The log did not take it.
+    /// Writing to the log failed.
     Log(LogError),
 }
 
-/// A batch that is to be appended, and its sender.
+/// A batch to append, and the options for appending it.
 #[derive(Clone, Copy, Debug)]
 pub struct NewBatch<'a> {
-    /// As received.
+    /// The batch as received.
     pub batch: &'a Batch,
-    /// What its sender waits for.
     pub acks: Acks,
-    /// Whose sequence numbers count.
+    /// Determines whether sequence numbers are checked.
     pub origin: AppendOrigin,
-    /// What the transaction's coordinator has said, where the batch belongs to one.
+    /// For a transactional batch, the result of verification with the transaction coordinator.
     pub verification: Verification,
 }
 
-/// What was written, what has to be waited for, and up to which offset.
-pub(super) type Written = (Appended, AppendTerms, Offset);
+/// A completed write, and what its acknowledgement must wait for.
+// RENAME Written CompletedWrite
+pub(super) struct Written {
+    info: Appended,
+    condition: AppendTerms,
+    /// The offset after the batch's last record.
+    until: Offset,
+}
 
 impl HostedPartition {
-    /// Appends one producer's batch, and parks `waiter` with it when it cannot be answered yet.
+    /// Appends a producer's batch. Registers `waiter` if the append cannot be acknowledged yet.
     pub fn append(
         self: &Arc<Self>,
         now: Now,
@@ -78,7 +87,7 @@ impl HostedPartition {
             };
             (limits, settings.codec(), segment_bytes)
         };
-        // Checking and inflating cost far more than appending: it is done before the lock is held.
+        // Validation and decompression cost far more than the append, so they run without the lock.
         let (validated, batch) =
             as_stored(new.batch, &limits, codec, segment_bytes).map_err(AppendFailure::Batch)?;
         let new = NewBatch {
@@ -90,7 +99,7 @@ impl HostedPartition {
         })
     }
 
-    /// Appends under the lock, and parks `waiter` there when it cannot be answered yet.
+    /// Runs `append` under the lock, and registers `waiter` if it cannot be acknowledged yet.
     pub(super) fn append_and_wait(
         self: &Arc<Self>,
         now: Now,
@@ -108,22 +117,28 @@ impl HostedPartition {
                     (Err(failure), Consequences::default())
                 }
             };
-            let appended = written.map(|(appended, terms, until)| {
-                let written_under = appended.leader_epoch;
-                Appended {
-                    outcome: hosted.wait_unless_settled(terms, until, written_under, waiter),
-                    ..appended
-                }
-            });
+            let appended = written.map(
+                |Written {
+                     info,
+                     condition,
+                     until,
+                 }| {
+                    let outcome =
+                        hosted.wait_unless_settled(condition, until, info.leader_epoch, waiter);
+                    Appended { outcome, ..info }
+                },
+            );
             (appended, consequences)
         })
     }
 }
 
-/// A codec and its level.
+/// A compression type and its level.
 type Codec = (Compression, Option<i32>);
 
-/// Checks a batch, and brings it under the topic's codec. The limits of sizes hold for what is received and for what is stored.
+/// Validates a batch and recompresses it with the topic's codec. Size limits apply both before and
+/// after recompression.
+// RENAME as_stored prepare_for_storage
 fn as_stored(
     batch: &Batch,
     limits: &AppendLimits,
@@ -149,7 +164,7 @@ fn as_stored(
 }
 
 impl super::PartitionSettings {
-    /// The codec that batches are stored under, and its level; none leaves them as they came.
+    /// Returns the codec for stored batches, or `None` to keep the producer's.
     fn codec(&self) -> Option<Codec> {
         match self.topic.compression {
             settings::Compression::Producer => None,
@@ -213,10 +228,12 @@ impl PartitionState {
                 leader_epoch: self.replica.leader_epoch(),
                 outcome: AckOutcome::Waiting,
             };
-            return Ok((
-                (appended, terms, last_offset.next()),
-                Consequences::default(),
-            ));
+            let written = Written {
+                info: appended,
+                condition: terms,
+                until: last_offset.next(),
+            };
+            return Ok((written, Consequences::default()));
         }
         let batch = LeaderBatch {
             batch: new.batch,
@@ -225,11 +242,12 @@ impl PartitionState {
         self.write(now, batch, terms, brokers)
     }
 
-    /// Writes a batch that was checked.
+    /// Writes a validated batch to the log.
     pub(super) fn write(
         &mut self,
         now: Now,
         batch: LeaderBatch<'_>,
+        // RENAME terms condition
         terms: AppendTerms,
         brokers: &dyn BrokerView,
     ) -> Result<(Written, Consequences), AppendFailure> {
@@ -241,7 +259,8 @@ impl PartitionState {
             _ => None,
         };
         let written = written.map_err(AppendFailure::Log)?;
-        // What was asked about the producer's transaction is answered: it is open now, or over.
+        // The producer's transaction is now open or has ended, so its verification state is
+        // obsolete.
         let header = batch.batch.header();
         match header.is_control() {
             true => self
@@ -264,11 +283,16 @@ impl PartitionState {
             self.settings.replica.durability == Durability::Flushed
                 || until == self.replica.counted_end()
         );
-        Ok(((appended, terms, until), consequences))
+        let written = Written {
+            info: appended,
+            condition: terms,
+            until,
+        };
+        Ok((written, consequences))
     }
 }
 
-/// What a batch says of its producer; nothing where it has none.
+/// Returns the producer fields of a batch, or `None` if it has no producer ID.
 fn producer_append(header: &BatchHeader) -> Option<ProducerAppend> {
     header.has_producer().then(|| ProducerAppend {
         producer_id: header.producer_id,
@@ -306,7 +330,7 @@ mod tests {
     }
 
     #[test]
-    fn how_well_records_compress_is_no_limit() {
+    fn highly_compressible_batch_is_accepted() {
         for from in [Compression::Gzip, Compression::Zstd] {
             let batch = zeros(from, 20 << 20);
             let stored = store(&batch, Some((Compression::Lz4, None))).expect("it is small");
@@ -315,7 +339,7 @@ mod tests {
     }
 
     #[test]
-    fn the_limits_of_sizes_hold_for_what_is_stored() {
+    fn size_limits_apply_to_recompressed_batch() {
         let plain = Some((Compression::None, None));
         let small = zeros(Compression::Gzip, 1 << 19);
         assert!(store(&small, plain).is_ok());

@@ -1,4 +1,4 @@
-//! What a change of the metadata does to the replicas on this broker.
+//! Applies metadata changes to the replicas on this broker.
 
 use std::cell::LazyCell;
 use std::collections::BTreeMap;
@@ -15,7 +15,7 @@ use crate::runtime::deadlines::Due;
 use crate::runtime::shared::ImageView;
 
 impl Replicas {
-    /// Opens, changes and closes replicas as the metadata say now.
+    /// Opens, updates and closes replicas according to a metadata delta.
     pub fn apply(&self, cx: &mut Context<'_>, image: &Image, delta: &Delta) {
         self.apply_configs(cx, image, delta);
         for (id, removal) in &delta.removed_topics {
@@ -51,7 +51,8 @@ impl Replicas {
         self.send_fetches(cx, delta);
     }
 
-    /// Deletes what is on the disk of a topic that was removed while this broker was away.
+    /// Deletes the logs of a topic that was deleted while this broker was down.
+    // RENAME remove_leftovers delete_logs_of_removed_topic
     pub fn remove_leftovers(&self, cx: &mut Context<'_>, image: &Image, topic: &metadata::Topic) {
         self.note_strays_removed(cx.now, topic.id, None);
         let settings = self.shared.partition_settings(image, topic.name.as_str());
@@ -129,7 +130,8 @@ impl Replicas {
         self.follow(&hosted, &mut cx.effects);
     }
 
-    /// Stops hosting a partition. Only a record deletes its log; one that a snapshot lacks moves to a `-stray` directory.
+    /// Stops hosting a partition. The log is deleted only if a metadata record removed the replica.
+    /// If the replica is merely absent from a snapshot, the log moves to a `-stray` directory.
     fn stop_hosting(
         &self,
         cx: &mut Context<'_>,
@@ -162,7 +164,8 @@ impl Replicas {
         self.shared.deadlines.enter(at, Due::DeletedLogs, cx.out);
     }
 
-    /// A record deletes a partition whose log is in a `-stray` directory: that may be deleted once it was kept long enough.
+    /// Allows the `-stray` directories of a deleted topic or partition to be removed once their
+    /// retention time has passed.
     fn note_strays_removed(&self, now: Now, topic: TopicId, partition: Option<PartitionIndex>) {
         for directory in self.directories.lock().iter().flatten() {
             if let Err(error) = directory.note_removed(topic, partition, now.wall) {
@@ -171,7 +174,7 @@ impl Replicas {
         }
     }
 
-    /// All replicas of this broker whose settings a changed config touches.
+    /// Applies changed broker and topic settings to the affected replicas.
     fn apply_configs(&self, cx: &mut Context<'_>, image: &Image, delta: &Delta) {
         let topics: Vec<&str> = delta
             .configs
@@ -204,7 +207,7 @@ impl Replicas {
     }
 }
 
-/// Logs which new settings of topics are out of range, as those of an older Kafka may be.
+/// Warns about new topic settings that are out of range, as those from an older Kafka may be.
 fn log_corrected_values(image: &Image, delta: &Delta) {
     for (resource, keys) in &delta.configs {
         let config = image.config(resource);
@@ -219,7 +222,8 @@ fn log_corrected_values(image: &Image, delta: &Delta) {
     }
 }
 
-/// Converts a registration. A replica that must yield is told that there is no leader.
+/// Converts a registration. With `must_yield`, the replica is told that there is no leader.
+// RENAME assignment_of to_assignment
 fn assignment_of(partition: &metadata::PartitionRegistration, must_yield: bool) -> Assignment {
     let replicas = partition.replicas.iter().copied();
     let is_withdrawn = |id: &_| partition.directory(*id) == Some(metadata::LOST_DIRECTORY);

@@ -1,5 +1,9 @@
-//! Detects that a follower differs from its leader below its log end offset, where fetching cannot
+//! Detects when a follower differs from its leader below its log end offset, where fetching cannot
 //! correct it.
+//!
+//! This happens if the follower has lost its oldest segments, or was offline for so long that
+//! compaction on the leader removed tombstones or transaction markers that it never received. Such
+//! a log is copied again (see `fetcher::recopy`).
 
 use partition_log::LogError;
 use records::Batch;
@@ -8,7 +12,8 @@ use types::{LeaderEpoch, Now, Offset};
 
 use super::{Fetched, PartitionState};
 
-/// What is known about the records that a replica had before it fetched from its current leader.
+/// Whether the records that a replica had before it fetched from its current leader are consistent
+/// with the leader's.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Completeness {
     /// Nothing has been fetched yet.
@@ -21,7 +26,7 @@ pub(crate) enum Completeness {
     Differs(Difference),
 }
 
-/// Why a log must be copied again.
+/// The reason why a log must be copied again.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Difference {
     MissedDeletions,
@@ -42,18 +47,19 @@ impl Difference {
 }
 
 impl PartitionState {
-    /// Whether the log is known to lack committed records, so that this replica must not lead.
+    /// Returns whether the log is known to lack committed records, in which case this replica must
+    /// not lead.
     pub(crate) fn is_incomplete(&self) -> bool {
         (self.log.has_lost_files() && !self.is_last_resort) || self.log.is_incomplete()
     }
 
-    /// Whether the log is being copied again, or has to be.
+    /// Returns whether the log is being copied again, or needs to be.
     pub(crate) fn needs_copy(&self) -> bool {
         self.is_incomplete() || matches!(self.completeness, Completeness::Differs(_))
     }
 
-    /// Whether fetched batches may be appended. They may not if compaction could have removed a
-    /// tombstone or marker from them: appending would destroy the evidence.
+    /// Returns whether the fetched batches may be appended. They may not if compaction could have
+    /// removed a tombstone or marker from them, because appending would destroy the evidence.
     pub(super) fn may_append(&mut self, now: Now, fetched: &Fetched) -> Result<bool, LogError> {
         // Another leader may have expired the tombstone of a value that came from the previous one.
         let leader = self.replica.follower().map(Follower::leader);
@@ -62,7 +68,7 @@ impl PartitionState {
         {
             self.completeness = Completeness::Unchecked;
         }
-        // A log without records has nothing that a missed tombstone could have deleted.
+        // An empty log has nothing that a missed tombstone could have deleted.
         if self.log.log_start_offset() == self.log.log_end_offset() {
             self.completeness = Completeness::Complete;
         }
@@ -91,8 +97,9 @@ impl PartitionState {
         Ok(newest.is_some_and(|newest| newest.0 < expired || newest > now.wall))
     }
 
-    /// Releases the segments from before a copy whose records the leader has sent again. After an
-    /// unclean election the leader may have other records at their offsets, so they are kept.
+    /// Deletes the segments kept from before a copy, once the leader has sent their records again.
+    /// After an unclean election the leader may have different records at those offsets, so the
+    /// segments are kept.
     pub(super) fn release_previous_segments(
         &mut self,
         now: Now,
@@ -140,7 +147,8 @@ impl PartitionState {
         if policy.delete || !policy.compact || self.log.was_start_advanced() {
             return Ok(fetched.log_start);
         }
-        // Only a loss, or the `delete` policy at an earlier time, moves the start of such a log.
+        // The log start offset of a compact-only topic moves only through data loss, or if the
+        // topic had the `delete` policy earlier.
         if starts_later {
             self.completeness = Completeness::Differs(Difference::MissingStart);
         }
@@ -161,7 +169,7 @@ impl PartitionState {
     }
 }
 
-/// Whether compaction has removed any record from batches that were fetched at `from`.
+/// Returns whether compaction has removed any record from batches that were fetched at `from`.
 fn lacks_offsets(from: Offset, batches: &[Batch]) -> bool {
     let Some(last) = batches.last() else {
         return false;

@@ -1,4 +1,9 @@
-//! The follower's side of a hosted partition: where it fetches, and what its leader's answers do to its log.
+//! The follower's side of a hosted partition.
+//!
+//! Under the partition lock, `replica-core` decides how to react to a fetch response, and this
+//! module appends to, truncates or empties the log accordingly. It then returns the next fetch
+//! position to the fetcher. Truncating records that may have been committed is reported as a
+//! [`Loss`].
 
 use std::ops::Range;
 use std::sync::Arc;
@@ -13,7 +18,7 @@ use crate::monitoring::losses::Loss;
 use crate::runtime::context::Effects;
 use crate::runtime::sync::{AtomicU64, Ordering};
 
-/// Where a replica that follows fetches next.
+/// The position that a follower sends in its next fetch.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) struct FetchPosition {
     pub(crate) leader: BrokerId,
@@ -25,30 +30,33 @@ pub(crate) struct FetchPosition {
     pub(crate) durability: Durability,
 }
 
-/// What a partition's replica has to fetch, as it was at one moment under the partition's lock.
+/// A snapshot of a partition's next fetch position, taken under the partition lock.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct NextFetch {
-    /// Of two of one partition the higher one is newer.
+    /// Orders the snapshots of a partition: higher is newer.
     pub(crate) generation: u64,
-    /// None while it does not follow, waits for newer metadata, or has records that are not flushed and must be.
+    /// `None` if the replica is not a follower, is waiting for newer metadata, or must flush first.
     pub(crate) position: Option<FetchPosition>,
 }
 
-/// Numbers each [`NextFetch`] of the broker.
+/// The broker-wide source of [`NextFetch::generation`] numbers.
 #[derive(Debug, Default)]
 pub(crate) struct FetchGenerations(AtomicU64);
 
 impl FetchGenerations {
-    /// To be called under the partition's lock.
+    /// Must be called under the partition lock.
     fn next(&self) -> u64 {
         self.0.fetch_add(1, Ordering::Relaxed) + 1
     }
 }
 
-/// What a leader sent for a fetch at `fetched_at` under `fetched_under`. Checksums are verified.
+/// One partition's data from a fetch response, with verified checksums.
 #[derive(Debug)]
+// RENAME Fetched FetchedData
 pub(crate) struct Fetched {
+    // RENAME fetched_under fetch_epoch
     pub(crate) fetched_under: LeaderEpoch,
+    // RENAME fetched_at fetch_offset
     pub(crate) fetched_at: Offset,
     pub(crate) diverging: Option<DivergingEpoch>,
     pub(crate) batches: Vec<Batch>,
@@ -78,22 +86,27 @@ impl Fetched {
     }
 }
 
-/// A leader's refusal of a fetch at `fetched_at` under `fetched_under`.
+/// A fetch that the leader rejected for one partition.
 #[derive(Clone, Copy, Debug)]
+// RENAME Refused RejectedFetch
 pub(crate) struct Refused {
+    // RENAME fetched_under fetch_epoch
     pub(crate) fetched_under: LeaderEpoch,
+    // RENAME fetched_at fetch_offset
     pub(crate) fetched_at: Offset,
+    // RENAME refusal rejection
     pub(crate) refusal: FetchRefusal,
 }
 
-/// What became of an answer.
+/// The result of applying a fetch response to a partition.
 #[derive(Debug)]
+// RENAME Outcome FetchOutcome
 pub(crate) enum Outcome {
-    /// The replica stands here now: after the answer, or unmoved by one that belongs to an earlier fetch.
+    /// The response was applied, or ignored as stale. Fetching continues from this position.
     Next(NextFetch),
-    /// The same fetch again, after a pause.
+    /// Repeat the same fetch after a backoff.
     Retry,
-    /// The log did not take it.
+    /// Updating the log failed.
     Failed(LogError),
 }
 
@@ -105,13 +118,15 @@ impl HostedPartition {
         flushed && hosted.replica.follower().is_some()
     }
 
-    /// What the replica has to fetch now.
     pub(crate) fn next_fetch(&self, generations: &FetchGenerations) -> Result<NextFetch, LogError> {
         self.lock().next_fetch(generations)
     }
 
-    /// Takes what the leader sent into the log: appends it, or cuts or drops what differs. What is cut is reported where
-    /// it was committed, or may have been: it is older than `last_unclean`, the partition's last unclean election.
+    /// Applies fetched data by appending to, truncating or emptying the log.
+    ///
+    /// Truncated records are reported as lost if they were committed, or may have been because they
+    /// predate `last_unclean`, the epoch of the partition's last unclean election.
+    // RENAME take_fetched apply_fetched_data
     pub(crate) fn take_fetched(
         self: &Arc<Self>,
         now: Now,
@@ -143,10 +158,12 @@ impl HostedPartition {
         outcome
     }
 
-    /// Takes a leader's refusal of a fetch.
+    /// Applies the leader's rejection of a fetch.
+    // RENAME take_refused apply_fetch_rejection
     pub(crate) fn take_refused(
         self: &Arc<Self>,
         now: Now,
+        // RENAME refused rejected
         refused: Refused,
         last_unclean: LeaderEpoch,
         generations: &FetchGenerations,
@@ -168,6 +185,7 @@ impl HostedPartition {
         outcome
     }
 
+    // RENAME cut lost
     fn loss(&self, now: Now, cut: Cut) -> Loss {
         Loss {
             at: now.wall,
@@ -184,7 +202,8 @@ impl HostedPartition {
     }
 }
 
-/// Records that were committed, or may have been, and that were cut.
+/// Truncated records that were committed, or may have been.
+// RENAME Cut LostRecords
 struct Cut {
     leader: BrokerId,
     leader_epoch: LeaderEpoch,
@@ -194,9 +213,11 @@ struct Cut {
     is_unclean: bool,
 }
 
-/// Whether a step is done, or the same fetch is to be tried again.
+/// Whether a follower action has completed, or the same fetch must be repeated.
+// RENAME Taken ActionResult
 enum Taken {
     Done(Option<Cut>),
+    // RENAME Again Retry
     Again,
 }
 
@@ -210,7 +231,8 @@ impl PartitionState {
             .follower()
             .filter(|follower| !follower.is_parked())
             .map(replica_core::Follower::leader)
-            // A fetch says that everything below it counts here.
+            // The leader treats the fetch offset as replicated, so required flushes must complete
+            // first.
             .filter(|_| self.replica.counted_end() == offsets.log_end);
         let Some(leader) = leader else {
             return Ok(NextFetch {
@@ -224,7 +246,8 @@ impl PartitionState {
             leader_epoch: self.replica.leader_epoch(),
             offset: offsets.log_end,
             last_epoch: last.map_or(LeaderEpoch::NONE, |last| last.epoch),
-            // A leader admits only followers to the ISR that report its own start or a later one.
+            // The leader admits a follower to the ISR only if it reports at least the leader's log
+            // start offset.
             log_start: self
                 .ignored_log_start
                 .unwrap_or_default()
@@ -238,8 +261,10 @@ impl PartitionState {
         })
     }
 
+    // RENAME concluded build_fetch_outcome
     fn concluded(
         &mut self,
+        // RENAME taken result
         taken: Result<Taken, LogError>,
         generations: &FetchGenerations,
     ) -> (Outcome, Option<Cut>) {
@@ -250,6 +275,7 @@ impl PartitionState {
         }
     }
 
+    // RENAME take_fetched apply_fetched_data
     fn take_fetched(
         &mut self,
         now: Now,
@@ -272,8 +298,8 @@ impl PartitionState {
         );
         match step {
             NextStep::Append => {}
-            // The leader's first record lies inside of this batch, which it will not send for that offset again, or all that is
-            // here was deleted.
+            // Either the leader's log starts inside this batch, which it will not send again for
+            // that offset, or it has deleted all records of this log. Restart the log, then append.
             NextStep::Restart(_) if fetched.diverging.is_none() => {
                 self.carry_out(now, step, last_unclean)?;
             }
@@ -291,7 +317,8 @@ impl PartitionState {
                     let end = self.log.log_end_offset();
                     *consequences = self.replica.on_appended(now.instant, end, brokers);
                 }
-                // A full follower frees space only by adopting the leader's log start offset.
+                // A follower with a full disk can free space only by adopting the leader's log
+                // start offset.
                 Err(error @ LogError::DiskFull { .. }) => rejection = Some(error),
                 Err(error) => return Err(error),
             }
@@ -310,9 +337,11 @@ impl PartitionState {
         }
     }
 
+    // RENAME carry_out execute_action
     fn carry_out(
         &mut self,
         now: Now,
+        // RENAME step action
         step: NextStep,
         last_unclean: LeaderEpoch,
     ) -> Result<Taken, LogError> {
@@ -337,14 +366,19 @@ impl PartitionState {
             NextStep::Retry => return Ok(Taken::Again),
             NextStep::Ignore | NextStep::Park | NextStep::Append => return Ok(Taken::Done(None)),
         };
-        // Also after an error: a replica that fetched from its former end would leave a gap in the log.
+        // Needed even after an error: fetching from the former end offset would leave a gap in the
+        // log.
         self.replica
             .on_truncated(self.log.log_start_offset(), self.log.log_end_offset());
         truncated.map(|()| Taken::Done(cut))
     }
 
-    /// Looks at what a cut at `offset` takes away: nothing that matters, where it is above the watermark and no unclean
-    /// election came after it was written. A restart may have set the watermark back, so that it alone does not tell.
+    /// Returns the possibly committed records that truncating at `offset` would remove.
+    ///
+    /// There are none if `offset` is at or above the high watermark and no unclean election has
+    /// happened since the records were written. The high watermark alone is not enough, because a
+    /// restart may have moved it back.
+    // RENAME what_is_lost records_lost_by_truncation
     fn what_is_lost(
         &mut self,
         offset: Offset,

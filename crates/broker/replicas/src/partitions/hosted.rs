@@ -1,7 +1,11 @@
-//! One hosted partition.
+//! A hosted partition and the state under its lock.
 //!
-//! A thread holds at most one partition's lock, and inside of it only leaf locks. Nothing outside of this crate is called
-//! under it: what a change calls for is returned as [`Effects`].
+//! Changes go through [`HostedPartition::change`]. It runs a closure under the lock, then marks the
+//! fetch sessions that watch the partition, completes waiting requests and starts a flush if one is
+//! due. Nothing outside this crate is called under the lock, so the follow-up work is returned as
+//! [`Effects`].
+//!
+//! A thread holds at most one partition lock, and acquires only leaf locks while it does.
 
 use std::sync::{Arc, OnceLock, Weak};
 
@@ -20,42 +24,38 @@ use crate::runtime::sync::MutexGuard;
 use crate::runtime::watched_lock::WatchedLock;
 use crate::waiting::{AckWait, FetchSession, SessionKey, Waiter};
 
-/// The settings of one partition, resolved from its topic's.
+/// The settings of a partition, derived from its topic's configuration.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct PartitionSettings {
-    /// The topic's own.
     pub topic: Arc<settings::TopicConfig>,
     pub(crate) log: Arc<LogConfig>,
     pub(crate) replica: ReplicaSettings,
 }
 
-/// A partition of which this broker has a replica.
+/// A partition that has a replica on this broker.
 #[derive(Debug)]
 pub struct HostedPartition {
     pub(crate) topic_id: TopicId,
-    /// Topic and number.
     pub name: TopicPartition,
-    /// Place of the log directory in the broker's list.
+    /// Index of the log directory in `log.dirs`.
     pub directory: usize,
-    /// Tells this hosting from an earlier one of the same partition; never zero.
+    /// Distinguishes this instance from earlier ones for the same partition. Never 0.
     pub serial: u64,
     pub(crate) disk_flags: DiskFlags,
     counters: OnceLock<Arc<TopicCounters>>,
     state: WatchedLock<PartitionState>,
 }
 
-/// What is under the lock.
+/// The state protected by the partition lock.
 #[derive(Debug)]
 pub struct PartitionState {
-    /// What decides.
     pub replica: Replica,
-    /// What is written.
     pub log: PartitionLog,
-    /// What holds for both.
     pub settings: PartitionSettings,
-    /// Transactions that coordinators are asked about.
+    /// Transactions that are being verified with their coordinators.
     pub(super) verifications: Verifications,
-    /// The hosting has ended. A thread that found the partition before sees this, and does not wait: nothing would wake it.
+    /// Whether the partition is no longer hosted. A thread that looked it up earlier must check
+    /// this before waiting, because nothing would wake it.
     pub(crate) retired: bool,
     /// Whether the log is known to differ from the leader's.
     pub(crate) completeness: Completeness,
@@ -63,9 +63,10 @@ pub struct PartitionState {
     pub(super) checked_against: Option<BrokerId>,
     /// The leader epoch in which the log was last emptied to be copied again, if that is known.
     pub(crate) copy_epoch: LeaderEpoch,
-    /// Whether a replica that lost files offers itself to a partition without a leader.
+    /// Whether this replica, despite lost files, is available for election because the partition
+    /// has no leader.
     pub(crate) is_last_resort: bool,
-    /// The leader's log start offset, where this replica has kept the records below it.
+    /// The leader's log start offset, if this replica has kept its records below that offset.
     pub(super) ignored_log_start: Option<Offset>,
     /// The error of the last append as leader, if it failed because the log is inconsistent.
     pub(crate) append_error: Option<String>,
@@ -109,28 +110,28 @@ impl HostedPartition {
         })
     }
 
-    /// What is counted of its topic.
+    /// Returns the counters of the partition's topic.
     pub fn counters(&self) -> &Arc<TopicCounters> {
         self.counters.get_or_init(Arc::default)
     }
 
-    /// Counts together with another partition of the topic. To be called before anything is counted.
+    /// Shares the counters of another partition of the same topic. Must be called before
+    /// [`Self::counters`].
+    // RENAME count_with share_counters
     pub(super) fn count_with(&self, counters: &Arc<TopicCounters>) {
         self.counters.get_or_init(|| Arc::clone(counters));
     }
 
-    /// The topic that it belongs to.
     pub fn topic_id(&self) -> TopicId {
         self.topic_id
     }
 
-    /// Takes the partition's lock.
     pub fn lock(&self) -> MutexGuard<'_, PartitionState> {
         self.state.lock()
     }
 
-    /// Takes the partition's lock, or returns `None` if its holder is stalled, usually on a slow
-    /// disk. For work that other partitions wait for, and that can be repeated later.
+    /// Acquires the partition lock, or returns `None` if its holder is stalled, usually on a slow
+    /// disk. Use this for work that covers many partitions and can be retried later.
     pub fn lock_unless_stalled(&self) -> Option<MutexGuard<'_, PartitionState>> {
         self.state.lock_unless_stalled()
     }
@@ -146,12 +147,13 @@ impl HostedPartition {
         self.state.check_holder()
     }
 
-    /// Whether this broker has stopped hosting the partition, for example because its topic was deleted.
+    /// Returns whether this broker has stopped hosting the partition, for example because its topic
+    /// was deleted.
     pub(crate) fn is_retired(&self) -> bool {
         self.lock().retired
     }
 
-    /// Runs `change` under the lock and gathers what it calls for.
+    /// Runs `change` under the partition lock, and adds the follow-up work to `effects`.
     pub fn change<T>(
         self: &Arc<Self>,
         now: Now,
@@ -194,7 +196,8 @@ impl HostedPartition {
         result
     }
 
-    /// Takes committed metadata, and writes a new epoch of this leader into the log before anything is served under it.
+    /// Applies committed metadata. A new leader writes its epoch to the log before serving any
+    /// request in that epoch.
     pub(crate) fn apply_assignment(
         self: &Arc<Self>,
         now: Now,
@@ -226,7 +229,6 @@ impl HostedPartition {
         })
     }
 
-    /// Takes changed settings.
     pub(crate) fn apply_settings(
         self: &Arc<Self>,
         now: Now,
@@ -245,14 +247,14 @@ impl HostedPartition {
         });
     }
 
-    /// Begins a flush if one is due and none is under way.
+    /// Starts a flush if one is due and none is in flight.
     pub(crate) fn flush_if_due(self: &Arc<Self>, now: Now, effects: &mut Effects) {
         if let Some(mut hosted) = self.lock_unless_stalled() {
             hosted.begin_flush_if_due(now, self, effects);
         }
     }
 
-    /// Ends the flush that was under way; whatever was appended meanwhile joins the next.
+    /// Completes the flush in flight. Records appended in the meantime are part of the next flush.
     pub(crate) fn on_flushed(
         self: &Arc<Self>,
         now: Now,
@@ -266,7 +268,7 @@ impl HostedPartition {
         });
     }
 
-    /// No longer marks `session`.
+    /// Stops notifying `session` of changes.
     pub fn unwatch(&self, session: &Arc<FetchSession>) {
         let mut hosted = self.lock();
         hosted.watchers.retain(|(known, _)| {
@@ -275,14 +277,15 @@ impl HostedPartition {
     }
 }
 
-/// What a reader of either kind can see.
+/// The state that consumers and followers can observe. A change wakes their fetch sessions.
 #[derive(Clone, Copy, PartialEq, Eq)]
+// RENAME Visible VisibleState
 pub(crate) struct Visible {
     high_watermark: Offset,
     counted_end: Offset,
     log_start: Offset,
     last_stable: Offset,
-    /// Requests that wait at a replica which lost the leadership, or leads in another epoch, must be answered.
+    /// Waiting fetches must complete when the leader or its epoch changes.
     leader_epoch: LeaderEpoch,
     /// A follower that has left the ISR rejoins only after its fetch session has read the partition again.
     partition_epoch: PartitionEpoch,
@@ -301,6 +304,7 @@ impl PartitionState {
         );
     }
 
+    // RENAME visible visible_state
     pub(crate) fn visible(&mut self) -> Visible {
         let offsets = self.replica.offsets();
         Visible {
@@ -314,14 +318,18 @@ impl PartitionState {
         }
     }
 
-    /// First offset of the oldest open transaction, or the high watermark.
+    /// Returns the first offset of the oldest open transaction, or the high watermark.
     pub(crate) fn last_stable_offset(&mut self) -> Offset {
         let first_unstable = self.first_unstable();
         self.replica.last_stable_offset(first_unstable)
     }
 
-    /// They are in memory since the hosting began, so that nothing is read here. Producers that were read again, as after the log
-    /// was cut, do not know yet which ends of transactions are committed.
+    /// Returns the first offset of the oldest transaction that is open or whose marker is not
+    /// committed.
+    ///
+    /// This does no I/O, because producer state is loaded when the partition is opened. State that
+    /// was reloaded, for example after a truncation, does not know which markers are committed, so
+    /// the high watermark is applied first.
     pub fn first_unstable(&mut self) -> Option<Offset> {
         let high_watermark = self.replica.offsets().high_watermark;
         let producers = self.log.producers_mut().ok()?;
@@ -329,7 +337,9 @@ impl PartitionState {
         producers.first_unstable_offset()
     }
 
-    /// Marks the readers, settles the waits and notes the rest.
+    /// Collects the follow-up work of a change: ISR proposals, fetches to wake, completed waits and
+    /// flushes.
+    // RENAME gather collect_effects
     fn gather(
         &mut self,
         now: Now,
@@ -345,7 +355,7 @@ impl PartitionState {
             self.mark_watchers(effects);
         }
         self.settle_waits(this, effects);
-        // An append while no flush runs begins the next one; appends during a flush join the one after.
+        // An append starts a flush if none is running. Otherwise it is part of the next flush.
         self.begin_flush_if_due(now, this, effects);
     }
 
@@ -361,12 +371,14 @@ impl PartitionState {
         });
     }
 
+    // RENAME settle_waits complete_waits
     fn settle_waits(&mut self, this: &Arc<HostedPartition>, effects: &mut Effects) {
         let replica = &self.replica;
         self.waits.retain(|wait| {
             let mut outcome = replica.ack_outcome(wait.terms, wait.until, wait.written_under);
-            // An isolated leader sends its producers elsewhere. A coordinator keeps waiting, because
-            // it must learn of the commit if this leadership turns out to continue.
+            // An isolated leader fails waiting producers, so that they look for the new leader. A
+            // coordinator keeps waiting, because it must learn of the commit if this broker turns
+            // out to still be the leader.
             let is_producer = matches!(wait.waiter, Waiter::Produce(..));
             if outcome == AckOutcome::Waiting && is_producer && replica.may_be_stale() {
                 outcome = AckOutcome::LeadershipEnded;
@@ -383,9 +395,12 @@ impl PartitionState {
         });
     }
 
-    /// What became of an append or a deletion; parks who waits for it while that is open.
+    /// Returns the status of an append or record deletion, and registers `waiter` if it is still
+    /// waiting.
+    // RENAME wait_unless_settled complete_or_wait
     pub fn wait_unless_settled(
         &mut self,
+        // RENAME terms condition
         terms: AppendTerms,
         until: Offset,
         written_under: LeaderEpoch,
@@ -403,7 +418,7 @@ impl PartitionState {
         outcome
     }
 
-    /// Has `session` marked for `key` by every change from now on.
+    /// Registers `session` to have `key` marked dirty on every visible change.
     pub(crate) fn watch(&mut self, session: &Arc<FetchSession>, key: &SessionKey) {
         self.watchers.push((Arc::downgrade(session), key.clone()));
     }
@@ -427,7 +442,8 @@ impl PartitionState {
                 effects.flushes.push((this.clone(), flush, durability));
             }
             Ok(None) => {}
-            // A small file does not fit on a full disk. Nothing counts as flushed, and it is tried again.
+            // On a full disk, even a small file may not fit. Nothing counts as flushed, and the
+            // flush is retried.
             Err(error) => {
                 if !effects.note_disk_failure(this, &error) {
                     tracing::warn!(partition = %this.name, %error, "cannot flush the log of a partition: trying again");

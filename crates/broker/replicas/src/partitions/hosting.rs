@@ -1,4 +1,4 @@
-//! Taking partitions in and letting them go: logs are opened, closed, removed; directories are kept in order.
+//! Opens and closes partitions, and runs their periodic tasks: retention, flushes and ISR checks.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -19,21 +19,24 @@ use crate::runtime::deadlines::{Due, Task};
 use crate::runtime::shared::ImageView;
 use crate::runtime::sync::MutexGuard;
 
-/// How often `flush.ms` is looked at, where `log.flush.scheduler.interval.ms` does not say.
+/// Interval for checking `flush.ms` if `log.flush.scheduler.interval.ms` is not set.
 const FLUSH_INTERVAL: Duration = Duration::from_millis(500);
-/// The shortest of the latter: it costs a look at every partition.
+/// Lower bound for that interval, because each check visits every partition.
 const FLUSH_INTERVAL_MIN: Duration = Duration::from_millis(10);
-/// How often members of in-sync sets that lag are looked for.
+/// Interval for checking ISRs for lagging followers.
 const LAG_INTERVAL: Duration = Duration::from_secs(1);
-/// From so many logs on a stop flushes whole volumes, and not file by file. That also flushes what others have written there.
+/// Number of logs at which a shutdown flushes whole volumes instead of individual files. That also
+/// flushes other processes' writes to the volume.
+// RENAME FLUSHED_TOGETHER_FROM VOLUME_FLUSH_THRESHOLD
 const FLUSHED_TOGETHER_FROM: usize = 100;
-/// Retention is repeated after this time at the latest if it has skipped a stalled partition.
+/// Maximum delay before retention runs again after it has skipped a stalled partition.
 const RETENTION_RETRY: Duration = Duration::from_secs(10);
-/// When open transactions are looked at for the first time.
+/// Delay before the first check for hanging transactions.
 const OPEN_TRANSACTIONS_DELAY: Duration = Duration::from_secs(10);
 
 impl Replicas {
-    /// Opens the log of a partition and hosts it.
+    /// Opens a partition's log and adds the partition to the table.
+    // RENAME host host_partition
     pub(crate) fn host(
         &self,
         now: Now,
@@ -53,8 +56,9 @@ impl Replicas {
             .open_log(&name, Some(topic_id), settings.log.clone(), now)
             .map_err(failed)?;
         report_recovery(&name, &recovery);
-        // What is beyond may be what the leader had this replica cut, and must not be shown as committed. The leader says again
-        // how far it is.
+        // Unflushed records may be ones that this replica had truncated before a crash, so they
+        // must not be exposed as committed. The leader supplies the high watermark again.
+        // RENAME believed trusted_end
         let believed = recovery.flushed_end.unwrap_or(Offset(i64::MAX));
         let high_watermark = directory.checkpointed_high_watermark(&name);
         drop(directories);
@@ -76,7 +80,9 @@ impl Replicas {
         Ok(hosted)
     }
 
-    /// Makes sure that logs can be made without a flush for each, where there are none yet of these partitions.
+    /// Registers the partitions that have no log yet with their directories in one batch, so that
+    /// creating the logs does not need a flush for each.
+    // RENAME name_new_logs register_new_logs
     pub fn name_new_logs(&self, partitions: impl Iterator<Item = (TopicId, PartitionIndex)>) {
         let mut new: BTreeMap<usize, Vec<_>> = BTreeMap::new();
         for (topic_id, index) in partitions {
@@ -91,12 +97,13 @@ impl Replicas {
                 continue;
             };
             if let Err(error) = directory.name_new_logs(&logs) {
-                tracing::debug!(%error, "cannot name new logs together: each is made by itself");
+                tracing::debug!(%error, "cannot register new logs in one batch: creating them individually");
             }
         }
     }
 
-    /// Enters the tasks that come round.
+    /// Schedules the first run of each periodic task.
+    // RENAME enter_regular_tasks schedule_periodic_tasks
     pub fn enter_regular_tasks(&self, cx: &mut Context<'_>) {
         self.begin_scrubbing(cx);
         self.begin_compacting(cx);
@@ -128,7 +135,8 @@ impl Replicas {
         set.map_or(FLUSH_INTERVAL, |set| set.max(FLUSH_INTERVAL_MIN))
     }
 
-    /// Drops what retention no longer keeps, and removes what was dropped before.
+    /// Applies retention to all partitions, and removes deleted segments, stray directories and
+    /// deleted logs that are due.
     pub fn enforce_retention(&self, cx: &mut Context<'_>) {
         let expiration_ms = self
             .shared
@@ -157,10 +165,11 @@ impl Replicas {
                 Err(error) => tracing::warn!(%error, "cannot delete stray partition directories"),
             }
         }
-        // An earlier run may have left some.
+        // A previous run of the broker may have left deleted logs behind.
         self.remove_deleted_logs(cx.now);
         let regular = cx.now.instant + self.retention_interval();
-        // The regular interval may be shorter than the other.
+        // The retention check interval takes precedence, since it may be shorter than
+        // `FLUSH_INTERVAL`.
         let next = next_removal.map_or(regular, |at| {
             at.max(cx.now.instant + FLUSH_INTERVAL).min(regular)
         });
@@ -169,7 +178,7 @@ impl Replicas {
             .enter(next, Due::Task(Task::Retention), cx.out);
     }
 
-    /// Removes the directories of deleted partitions whose `file.delete.delay.ms` is over.
+    /// Removes the directories of deleted partitions once `file.delete.delay.ms` has passed.
     pub fn remove_deleted_logs(&self, now: Now) {
         for (_, directory) in self.online_directories() {
             if let Err(error) = directory.delete_due(now.instant) {
@@ -178,7 +187,8 @@ impl Replicas {
         }
     }
 
-    /// Flushes what `flush.ms` makes due.
+    /// Starts the flushes that are due according to `flush.ms`.
+    // RENAME flush_due on_flush_timer
     pub fn flush_due(&self, cx: &mut Context<'_>) {
         for hosted in self.partitions.all() {
             hosted.flush_if_due(cx.now, &mut cx.effects);
@@ -190,7 +200,8 @@ impl Replicas {
         );
     }
 
-    /// Looks for members of in-sync sets that lag, and for followers that could join.
+    /// Proposes removing lagging followers from ISRs, or adding followers that have caught up.
+    // RENAME review_in_sync_sets review_isrs
     pub fn review_in_sync_sets(&self, cx: &mut Context<'_>) {
         let image = self.shared.image.load();
         for hosted in self.partitions.all() {
@@ -213,7 +224,8 @@ impl Replicas {
             .enter(cx.now.instant + LAG_INTERVAL, Due::Task(Task::Lag), cx.out);
     }
 
-    /// Looks for followers that could join an in-sync set.
+    /// Proposes adding caught-up followers to ISRs.
+    // RENAME let_followers_join expand_isrs
     pub(crate) fn let_followers_join(&self, cx: &mut Context<'_>) {
         let image = self.shared.image.load();
         for hosted in self.partitions.all() {
@@ -227,7 +239,7 @@ impl Replicas {
         }
     }
 
-    /// Writes down the registration under which the broker runs: what a later start reports.
+    /// Stores the current broker epoch, which the broker reports after its next start.
     pub fn write_broker_epoch(&self, epoch: types::BrokerEpoch) {
         for directory in self.directories.lock().iter().flatten() {
             if let Err(error) = directory.set_broker_epoch(epoch) {
@@ -236,9 +248,10 @@ impl Replicas {
         }
     }
 
-    /// Writes down the newest controller that was heard of: no older one is followed after a restart.
+    /// Stores the highest known controller epoch, so that older controllers are rejected after a
+    /// restart.
     pub fn write_controller_epoch(&self, epoch: types::ControllerEpoch) {
-        // Under one lock, so that of two that are heard of at once the newer one stays.
+        // Holding the lock throughout ensures that the newer of two concurrent updates wins.
         for directory in self.directories.lock().iter().flatten() {
             if let Err(error) = directory.set_controller_epoch(epoch) {
                 tracing::warn!(%error, "cannot save the controller epoch");
@@ -246,7 +259,8 @@ impl Replicas {
         }
     }
 
-    /// Closes every log; directories whose logs all closed in order are marked so.
+    /// Closes all logs, and writes a clean shutdown marker to each directory whose logs all closed
+    /// successfully.
     pub fn close_logs(&self, cx: &mut Context<'_>) {
         let mut failed = Vec::new();
         for hosted in self.close_together(cx.now, &mut failed) {
@@ -283,14 +297,16 @@ impl Replicas {
 }
 
 impl Replicas {
-    /// Closes the logs where there are many, with one flush for each log directory. Returns those that are to be closed one by one,
-    /// and adds the places of directories whose disks failed.
+    /// If there are many logs, closes them with one flush per log directory. Returns the partitions
+    /// that must still be closed individually, and adds the indexes of failed directories to
+    /// `failed`.
+    // RENAME close_together close_logs_in_bulk
     fn close_together(&self, now: Now, failed: &mut Vec<usize>) -> Vec<Arc<HostedPartition>> {
         let partitions = self.partitions.all();
         if partitions.len() < FLUSHED_TOGETHER_FROM {
             return partitions;
         }
-        // What cannot be written shows again when it is closed by itself.
+        // A write error recurs, and is reported, when the log is closed individually.
         let (written, mut left): (Vec<_>, Vec<_>) = partitions
             .into_iter()
             .partition(|hosted| hosted.begin_close(now).is_ok());
@@ -358,13 +374,16 @@ impl PartitionState {
 }
 
 impl HostedPartition {
-    /// Whether a follower is behind or outside the ISR. False while the lock is stalled.
+    /// Returns whether a follower is behind or outside the ISR. Returns false while the lock is
+    /// stalled.
+    // RENAME has_laggards has_lagging_followers
     fn has_laggards(&self) -> bool {
         self.lock_unless_stalled()
             .is_some_and(|hosted| hosted.replica.has_laggards())
     }
 
-    /// Retention, removal of dropped files, producers that are gone. Returns when to run again.
+    /// Applies retention, expires producers and removes deleted segment files. Returns when it must
+    /// run again.
     fn maintain(
         self: &Arc<Self>,
         now: Now,
@@ -389,24 +408,26 @@ impl HostedPartition {
         }
     }
 
-    /// Writes what is left to write; nothing is appended to the log any more.
+    /// Resigns and writes the log's remaining state, without flushing it.
     fn begin_close(&self, now: Now) -> Result<(), LogError> {
         self.resigned(now).log.begin_close()
     }
 
-    /// Closes the log; nothing is appended to it any more.
+    /// Resigns and closes the log.
     fn close(&self, now: Now) -> Result<(), LogError> {
         self.resigned(now).log.close_clean()
     }
 
-    /// The partition after it has given up its leadership, so that nothing is appended any more.
+    /// Locks the partition and gives up its role, so that nothing more is appended.
+    // RENAME resigned lock_and_resign
     fn resigned(&self, now: Now) -> MutexGuard<'_, PartitionState> {
         let mut hosted = self.lock();
         let _ = hosted.resign(now);
         hosted
     }
 
-    /// Ends the hosting: waiting requests are answered, and `end` disposes of the log.
+    /// Stops hosting the partition: completes its waiting requests, then calls `end` to dispose of
+    /// the log.
     pub(crate) fn retire(
         self: &Arc<Self>,
         now: Now,
@@ -424,7 +445,7 @@ impl HostedPartition {
 }
 
 impl super::PartitionState {
-    /// Neither leads nor follows any more, whatever answers still come.
+    /// Makes the replica leaderless, and bumps its epochs so that late responses are ignored.
     fn resign(&mut self, now: Now) -> replica_core::Consequences {
         let gone = replica_core::Assignment {
             leader: None,

@@ -1,8 +1,8 @@
-//! Stops serving as the leader when neither a controller nor a follower is heard.
+//! Stops serving as the leader after losing contact with both the controllers and the followers.
 //!
-//! The controller has probably elected another leader by then, and records acknowledged here would
-//! be truncated later. A broker that only lacks controllers continues: a follower that still
-//! fetches from it knows of no other leader.
+//! The controller has probably elected another leader by then, so records acknowledged here would
+//! be truncated later. A broker that has only lost the controllers keeps leading, because a
+//! follower that still fetches from it knows of no other leader.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -16,12 +16,13 @@ use crate::locked;
 use crate::runtime::context::Context;
 use crate::runtime::sync::{AtomicBool, Mutex, Ordering};
 
-/// When this broker last heard a controller and each follower. A leaf lock.
+/// The times of the last contact with a controller and with each follower. A leaf lock.
 #[derive(Debug, Default)]
 pub struct LeaderIsolation {
     /// Whether the controllers were silent at the last review.
     lacks_controller: AtomicBool,
-    /// Whether a replica may still be marked as cut off.
+    /// Whether any replica may still be marked as having lost contact.
+    // RENAME has_cut_off_replicas has_marked_replicas
     has_cut_off_replicas: AtomicBool,
     state: Mutex<State>,
 }
@@ -30,7 +31,7 @@ pub struct LeaderIsolation {
 struct State {
     /// `None` before the first heartbeat.
     last_heartbeat: Option<Instant>,
-    /// Reviews remove the followers that have gone silent.
+    /// Time of each follower's last fetch. Reviews remove silent followers.
     last_fetch: BTreeMap<BrokerId, Instant>,
     /// Number of partitions that this broker had stopped leading at the last review.
     suspended: usize,
@@ -58,17 +59,17 @@ impl LeaderIsolation {
         if suspended > before {
             tracing::warn!(
                 name: "a leader is isolated", partitions = suspended,
-                "this broker hears neither a controller nor the followers of these partitions: rejecting writes, because other \
+                "this broker has lost contact with the controllers and the followers of these partitions: rejecting writes, because other \
                  brokers may lead them by now. Check the network, or start the other nodes"
             );
         } else if suspended == 0 && before > 0 {
-            tracing::info!("this broker hears a controller or its followers again");
+            tracing::info!("this broker has regained contact with a controller or its followers");
         }
     }
 }
 
 impl Replicas {
-    /// Counts a fetch request of a follower, and records that the follower was heard.
+    /// Counts a follower's fetch request and records its time.
     pub fn note_follower_fetch(&self, follower: BrokerId, now: Instant) {
         self.shared.counters.requests_of_followers.one();
         locked(&self.leader_isolation.state)
@@ -76,7 +77,8 @@ impl Replicas {
             .insert(follower, now);
     }
 
-    /// Whether `image` names this broker as the leader of a partition that may have another one by now.
+    /// Returns whether this broker is the partition's leader in `image`, but may have been
+    /// replaced.
     pub fn is_isolated_leader(&self, image: &Image, partition: &PartitionRegistration) -> bool {
         let (isolation, own) = (&self.leader_isolation, self.shared.id);
         if partition.leader != own || !isolation.lacks_controller.load(Ordering::Acquire) {

@@ -1,4 +1,8 @@
-//! The partitions that this broker hosts: the log, the deciding replica, and who waits for them, each under one lock.
+//! The partitions that this broker hosts.
+//!
+//! A [`HostedPartition`] keeps the log, the replication state and the waiting requests under one
+//! lock. `append` and `read` serve requests, `follow` applies the leader's fetch responses, and
+//! `assignments` and `hosting` open and close partitions as the metadata changes.
 
 mod append;
 pub mod assignments;

@@ -1,5 +1,7 @@
-//! Proposed changes of in-sync sets on their way to the controller and back (KIP-497): one request at a time, all that is
-//! queued in one batch.
+//! Sends ISR proposals to the controller with AlterPartition (KIP-497).
+//!
+//! At most one request is in flight. Proposals that arrive in the meantime are queued and sent
+//! together in the next request.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -23,7 +25,7 @@ use crate::runtime::sync::Mutex;
 
 type Key = (TopicId, PartitionIndex);
 
-/// Proposals of this broker's leaders. A leaf lock.
+/// The queued and in-flight ISR proposals. A leaf lock.
 #[derive(Debug, Default)]
 pub(crate) struct Proposals {
     state: Mutex<State>,
@@ -36,7 +38,7 @@ struct State {
 }
 
 impl Replicas {
-    /// Queues a proposal, and sends what is queued unless a request is under way.
+    /// Queues a proposal, and sends the queue unless a request is in flight.
     pub fn propose_isr(
         &self,
         cx: &mut Context<'_>,
@@ -72,7 +74,7 @@ impl Replicas {
         }
     }
 
-    /// Sends what is queued, unless a request is under way or the broker has no epoch yet.
+    /// Sends the queued proposals, unless a request is in flight or the broker is not registered.
     pub fn send_proposals(&self, cx: &mut Context<'_>) {
         let Some(epoch) = self.shared.controllers.broker_epoch() else {
             return;
@@ -110,17 +112,19 @@ impl Replicas {
             });
     }
 
+    // RENAME on_isr_answered on_alter_partition_response
     fn on_isr_answered(
         &self,
         cx: &mut Context<'_>,
         controller: BrokerId,
+        // RENAME answer result
         answer: Result<AlterPartitionResponse, CallError>,
     ) {
         let sent = std::mem::take(&mut locked(&self.proposals.state).sent);
         let answers = match answer {
             Ok(response) if response.error_code == 0 => answers_by_partition(response),
             _ => {
-                // Nobody knows whether it was applied: the whole batch again, at a controller that is there.
+                // The outcome is unknown, so resend the whole batch to the next controller.
                 self.shared.controllers.not_active(controller, None);
                 BTreeMap::new()
             }
@@ -163,6 +167,7 @@ impl Replicas {
     }
 }
 
+// RENAME proposed to_partition_data
 fn proposed(index: PartitionIndex, proposal: &IsrProposal) -> PartitionData {
     PartitionData {
         partition_index: index.0,
@@ -184,6 +189,7 @@ fn proposed(index: PartitionIndex, proposal: &IsrProposal) -> PartitionData {
     }
 }
 
+// RENAME answers_by_partition outcomes_by_partition
 fn answers_by_partition(response: AlterPartitionResponse) -> BTreeMap<Key, ProposalAnswer> {
     let mut answers = BTreeMap::new();
     for topic in response.topics {
@@ -195,6 +201,7 @@ fn answers_by_partition(response: AlterPartitionResponse) -> BTreeMap<Key, Propo
     answers
 }
 
+// RENAME answer proposal_outcome
 fn answer(partition: &response::PartitionData) -> ProposalAnswer {
     use ErrorCode as E;
     match E::from_code(partition.error_code) {

@@ -1,4 +1,8 @@
-//! Reading from a hosted partition: fencing, what may be seen, and the range of the log that holds it.
+//! The read path for consumers and followers.
+//!
+//! A read checks the leader epoch, detects log divergence, and limits the range according to the
+//! isolation level. It returns file ranges rather than bytes. A follower's read also reports its
+//! position, which can advance the high watermark.
 
 use std::sync::Arc;
 
@@ -15,85 +19,88 @@ use super::{HostedPartition, PartitionState};
 use crate::runtime::context::Effects;
 use crate::waiting::{FetchSession, SessionKey};
 
-/// Who reads.
+/// The sender of a fetch.
 #[derive(Clone, Copy, Debug)]
 pub enum Reader {
-    /// A follower, with its position.
+    /// A follower, with its fetch position.
     Follower(FollowerFetch),
-    /// A client.
     Consumer(Consumer),
 }
 
-/// How a client reads.
+/// The options of a consumer's fetch.
 #[derive(Clone, Copy, Debug)]
 pub struct Consumer {
-    /// Up to which offset it may read.
     pub isolation: Isolation,
-    /// Whether a follower may serve it (KIP-392).
+    /// Whether a follower may serve the fetch (KIP-392).
     pub from_follower: bool,
-    /// Whether it is a broker that repairs its own log, and verifies what it gets.
+    /// Whether the sender is a broker that is repairing its log. It verifies the records itself.
     pub is_repair: bool,
 }
 
-/// What is asked of one partition.
+/// The parameters for reading one partition.
 #[derive(Clone, Copy, Debug)]
 pub struct ReadRequest {
-    /// Who reads.
     pub reader: Reader,
-    /// From where.
     pub offset: Offset,
-    /// How much at most.
     pub max_bytes: usize,
-    /// Deliver one batch even if it is larger than `max_bytes`.
+    /// Whether to return the first batch even if it exceeds `max_bytes`.
     pub at_least_one: bool,
-    /// The epoch that the reader takes for the present one.
+    /// The reader's view of the current leader epoch.
     pub current_leader_epoch: LeaderEpoch,
-    /// The epoch of the last record that it has.
+    /// Leader epoch of the last record that the reader has.
     pub last_fetched_epoch: LeaderEpoch,
 }
 
-/// What was found.
+/// The result of reading one partition.
 #[derive(Debug)]
 pub struct ReadOutcome {
-    /// Ranges of files.
+    /// The records, as file ranges.
     pub records: Records,
-    /// Where the log of the reader differs; then there are no records.
+    /// Set if the reader's log has diverged from this one. `records` is then empty.
     pub diverging: Option<DivergingEpoch>,
-    /// First offset that is not known to be committed.
     pub high_watermark: Offset,
-    /// First offset of the oldest open transaction, or the high watermark.
+    /// The last stable offset.
     pub last_stable: Offset,
-    /// Who is to be asked instead.
+    /// The replica that the consumer should fetch from instead (KIP-392).
+    // RENAME preferred preferred_read_replica
     pub preferred: Option<BrokerId>,
-    /// The first offset of the log.
     pub log_start: Offset,
-    /// Aborted transactions among the records.
+    /// Aborted transactions that overlap `records`.
     pub aborted: Vec<AbortedTransaction>,
-    /// The limits of the request let the answer have no more records, however many there are.
+    /// Whether the read stopped at a size limit, so that waiting would not add records.
+    // RENAME cut reached_limit
     pub cut: bool,
 }
 
-/// Why nothing may be read.
+/// The part of a [`ReadOutcome`] that comes from the log.
+#[derive(Default)]
+struct ReadBatches {
+    records: Records,
+    aborted: Vec<AbortedTransaction>,
+    reached_limit: bool,
+}
+
+/// The reason why a read failed.
 #[derive(Debug)]
 pub enum ReadFailure {
-    /// Another replica leads.
+    /// This replica is not the leader, or may be stale.
     NotLeader,
-    /// The reader knows an older epoch.
+    /// The reader's leader epoch is older than this replica's.
     FencedLeaderEpoch,
-    /// The reader knows a newer epoch.
+    /// The reader's leader epoch is newer than this replica's.
     UnknownLeaderEpoch,
-    /// The offset is outside of the log, or above what a new leader may show yet.
+    /// The offset is outside the log.
     OutOfRange {
-        /// The first offset of the log.
         log_start: Offset,
     },
-    /// The log cannot be read.
     Log(LogError),
 }
 
 impl HostedPartition {
-    /// Reads, and has `watch` marked by every later change. A follower's position is noted on the way. A consumer that is
-    /// `near` a replica that has what it asks for is sent there.
+    /// Reads from the partition, and records the position if the reader is a follower.
+    ///
+    /// The session in `watch` is notified of all later changes. A consumer is redirected to a
+    /// replica in `near` if one has the requested offset.
     pub fn read(
         self: &Arc<Self>,
         now: Now,
@@ -115,9 +122,9 @@ impl HostedPartition {
 }
 
 impl PartitionState {
-    /// Compares the epoch that a request carries with the one known here.
+    /// Fails if the leader epoch in a request differs from this replica's.
     pub fn check_epoch(&self, requested: LeaderEpoch) -> Result<(), ReadFailure> {
-        // As in Kafka, any number below zero stands for none.
+        // As in Kafka, any negative epoch means that the request has none.
         match self.replica.check_epoch(requested.max(LeaderEpoch::NONE)) {
             EpochCheck::Current => Ok(()),
             EpochCheck::RequesterBehind => Err(ReadFailure::FencedLeaderEpoch),
@@ -136,7 +143,8 @@ impl PartitionState {
         self.check_epoch(request.current_leader_epoch)?;
         let leads = matches!(self.replica.role(), Role::Leader(_));
         let from_follower = matches!(request.reader, Reader::Consumer(c) if c.from_follower);
-        // As in Kafka, a consumer that may read from a follower may read from one whose leader is gone: what it knows to be committed.
+        // As in Kafka, a consumer that may fetch from followers can also read the committed records
+        // of a leaderless replica.
         if self.retired || (!leads && !from_follower) {
             return Err(ReadFailure::NotLeader);
         }
@@ -154,7 +162,8 @@ impl PartitionState {
         let first_unstable = self.first_unstable();
         let end = self.replica.readable_end(isolation, first_unstable);
         let log_start = offsets.log_start;
-        // What was committed under the last leader may lie above this one's watermark for a moment: such a reader waits.
+        // A new leader's high watermark can briefly trail its predecessor's. A reader between the
+        // high watermark and the log end offset therefore waits instead of failing.
         let log_end = offsets.log_end;
         if request.offset < log_start || request.offset > log_end {
             return Err(ReadFailure::OutOfRange { log_start });
@@ -169,16 +178,16 @@ impl PartitionState {
             });
         }
         let readable = request.offset < end;
-        // An empty response would keep the consumer here while records are committed elsewhere.
-        // A follower only sends back consumers that were sent to it because of their rack.
+        // An empty response would keep the consumer here while records are committed elsewhere. A
+        // follower rejects only consumers that were redirected to it because of their rack.
         let is_redirectable =
             matches!(request.reader, Reader::Consumer(_)) && (leads || near.is_some());
         if !readable && is_redirectable && self.replica.may_be_stale() {
             return Err(ReadFailure::NotLeader);
         }
-        let (records, aborted, cut) = match readable {
+        let read = match readable {
             true => self.records(request, end, isolation)?,
-            false => Default::default(),
+            false => ReadBatches::default(),
         };
         if let Reader::Follower(fetch) = &request.reader {
             *consequences = self
@@ -187,8 +196,8 @@ impl PartitionState {
                 .ok_or(ReadFailure::NotLeader)?;
         }
         Ok(ReadOutcome {
-            cut,
-            ..self.outcome(records, None, aborted)
+            cut: read.reached_limit,
+            ..self.outcome(read.records, None, read.aborted)
         })
     }
 
@@ -204,14 +213,15 @@ impl PartitionState {
         Ok((!records.is_empty()).then_some(records))
     }
 
-    /// Whole batches from where the request begins, the aborted transactions in them for who has to know, and whether they are
-    /// all that the request's limit allows.
+    /// Reads whole batches from the requested offset up to `end`. For `read_committed`, also finds
+    /// the aborted transactions among them.
+    // RENAME records read_batches
     fn records(
         &mut self,
         request: &ReadRequest,
         end: Offset,
         isolation: Isolation,
-    ) -> Result<(Records, Vec<AbortedTransaction>, bool), ReadFailure> {
+    ) -> Result<ReadBatches, ReadFailure> {
         let read = self.log.read(&LogRead {
             from: request.offset,
             up_to: end,
@@ -220,13 +230,17 @@ impl PartitionState {
         });
         let read = read.map_err(ReadFailure::Log)?;
         let records = read.records;
-        let cut = !read.reached_end || records.len() >= request.max_bytes as u64;
+        let reached_limit = !read.reached_end || records.len() >= request.max_bytes as u64;
         let mut aborted = Vec::new();
         if isolation == Isolation::ReadCommitted && !records.is_empty() {
             let found = self.log.aborted_in(request.offset..read.next_offset);
             aborted = found.map_err(ReadFailure::Log)?;
         }
-        Ok((records, aborted, cut))
+        Ok(ReadBatches {
+            records,
+            aborted,
+            reached_limit,
+        })
     }
 
     fn outcome(
@@ -248,7 +262,9 @@ impl PartitionState {
         }
     }
 
-    /// Whether the reader's last epoch ends elsewhere here (KIP-320, KIP-595): then it gets no records, but where to cut.
+    /// Returns the diverging epoch if the reader's log does not match this one (KIP-320, KIP-595).
+    /// The reader must then truncate before it gets records.
+    // RENAME diverging find_diverging_epoch
     fn diverging(&mut self, request: &ReadRequest) -> Result<Option<DivergingEpoch>, ReadFailure> {
         if request.last_fetched_epoch == LeaderEpoch::NONE {
             return Ok(None);

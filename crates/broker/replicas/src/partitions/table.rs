@@ -1,4 +1,4 @@
-//! All hosted partitions. A leaf lock: it is held for a look-up, never while a partition is at work.
+//! The table of hosted partitions. Its locks are leaf locks, held only for lookups and updates.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, PoisonError};
@@ -10,17 +10,17 @@ use super::HostedPartition;
 use crate::locked;
 use crate::runtime::sync::{AtomicU64, Mutex, Ordering, RwLock};
 
-/// Hosted partitions by topic id and number.
+/// The hosted partitions, by topic ID and partition index.
 #[derive(Debug, Default)]
+// RENAME Table PartitionTable
 pub struct Table {
     partitions: RwLock<BTreeMap<(TopicId, PartitionIndex), Arc<HostedPartition>>>,
-    /// How many each log directory has, by its place.
+    /// Number of partitions in each log directory, by directory index.
     counts: Mutex<BTreeMap<usize, usize>>,
     serial: AtomicU64,
 }
 
 impl Table {
-    /// The partition, if this broker hosts it.
     pub fn get(&self, topic: TopicId, partition: PartitionIndex) -> Option<Arc<HostedPartition>> {
         let partitions = self
             .partitions
@@ -29,7 +29,7 @@ impl Table {
         partitions.get(&(topic, partition)).cloned()
     }
 
-    /// A number that no other hosting has; never zero.
+    /// Returns a unique, non-zero serial number for a new [`HostedPartition`].
     pub(crate) fn next_serial(&self) -> u64 {
         self.serial.fetch_add(1, Ordering::Relaxed) + 1
     }
@@ -37,7 +37,7 @@ impl Table {
     /// Adds a partition.
     ///
     /// # Panics
-    /// When it is hosted already: two logs over one directory would destroy each other.
+    /// If it is already hosted, because two logs in the same directory would corrupt each other.
     pub(crate) fn insert(&self, partition: Arc<HostedPartition>) {
         *locked(&self.counts).entry(partition.directory).or_default() += 1;
         let key = (partition.topic_id, partition.name.partition);
@@ -50,10 +50,9 @@ impl Table {
             partition.count_with(other.counters());
         }
         let before = partitions.insert(key, partition);
-        assert!(before.is_none(), "a partition is hosted once");
+        assert!(before.is_none(), "the partition is already hosted");
     }
 
-    /// Takes a partition out.
     pub(crate) fn remove(
         &self,
         topic: TopicId,
@@ -69,12 +68,12 @@ impl Table {
         Some(removed)
     }
 
-    /// How many the log directory at a place has.
+    /// Returns the number of partitions in the log directory with the given index.
     pub(crate) fn count_in(&self, directory: usize) -> usize {
         locked(&self.counts).get(&directory).copied().unwrap_or(0)
     }
 
-    /// All of them, in order.
+    /// Returns all partitions, ordered by topic ID and partition index.
     pub fn all(&self) -> Vec<Arc<HostedPartition>> {
         let partitions = self
             .partitions

@@ -1,4 +1,4 @@
-//! Transactions in one partition: who may begin one here, and how it ends.
+//! The partition's part in transactions: verifying a producer's first batch, and writing markers.
 
 use std::sync::Arc;
 
@@ -16,21 +16,19 @@ use super::{AppendFailure, Appended, HostedPartition, PartitionState};
 use crate::runtime::context::Effects;
 use crate::waiting::Waiter;
 
-/// So many transactions of a partition are logged.
+/// Maximum number of open transactions that are logged per partition.
 const LOGGED_MAX: usize = 10;
 
-/// The end of a transaction, as its coordinator wants it written.
+/// A transaction marker that a coordinator has requested.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Marker {
-    /// The producer.
     pub producer_id: ProducerId,
-    /// Its epoch.
     pub producer_epoch: ProducerEpoch,
-    /// Whether the coordinator has raised the epoch to end the transaction (`transaction.version=2`).
+    /// Whether the coordinator bumped the producer epoch to end the transaction
+    /// (`transaction.version=2`).
     pub new_epoch: bool,
-    /// The epoch of the coordinator.
     pub coordinator_epoch: i32,
-    /// Commit, or else abort.
+    /// True for a commit, false for an abort.
     pub committed: bool,
 }
 
@@ -48,21 +46,20 @@ impl Marker {
 /// A transaction that is open in a partition.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct OpenTransaction {
-    /// The producer.
     pub producer_id: ProducerId,
-    /// Its epoch.
     pub producer_epoch: ProducerEpoch,
-    /// The epoch of the coordinator that ended its last transaction here, or zero.
+    /// Epoch of the coordinator that ended the producer's previous transaction in this partition,
+    /// or 0.
     pub coordinator_epoch: i32,
-    /// Where it begins.
     pub first_offset: Offset,
     /// The last offset of the producer's newest batch, if it has one in its current epoch.
     pub last_offset: Option<Offset>,
-    /// The time of the producer's newest batch.
+    /// Timestamp of the producer's newest batch.
     pub last_timestamp: Timestamp,
 }
 
 impl OpenTransaction {
+    // RENAME of from_producer
     fn of(producer: &ProducerView) -> Option<Self> {
         Some(Self {
             producer_id: producer.producer_id,
@@ -76,12 +73,14 @@ impl OpenTransaction {
 }
 
 impl HostedPartition {
-    /// Whether the transaction's coordinator has to be asked before a batch may be appended: the batch would be the first of its
-    /// transaction here. `has_epoch_for_each` says that the producer has a new epoch for every transaction.
+    /// Returns a guard if the batch would open a transaction in this partition, in which case the
+    /// coordinator must verify it before the append. `bumps_epoch` means that the producer gets a
+    /// new epoch for every transaction.
     pub fn begin_verification(
         &self,
         now: Now,
         batch: &FirstBatch,
+        // RENAME has_epoch_for_each bumps_epoch
         has_epoch_for_each: bool,
     ) -> Result<Option<VerificationGuard>, AppendFailure> {
         let mut hosted = self.lock();
@@ -95,7 +94,9 @@ impl HostedPartition {
         Ok((!is_open).then(|| verifications.begin(batch, policy, now.wall)))
     }
 
-    /// The transactions that are open here, if this broker leads. Empty while the lock is stalled.
+    /// Returns the open transactions. The result is empty if this replica is not the leader or the
+    /// lock is stalled.
+    // RENAME open_transactions_led open_transactions_if_leader
     pub fn open_transactions_led(&self) -> Vec<OpenTransaction> {
         let Some(mut hosted) = self.lock_unless_stalled() else {
             return Vec::new();
@@ -113,8 +114,10 @@ impl HostedPartition {
         open.collect()
     }
 
-    /// Ends a transaction that no coordinator will end, and returns whether it did. Does nothing if
-    /// the producer has written since `transaction` was read: those records may be part of a live one.
+    /// Writes a marker for a hanging transaction, and returns whether it succeeded. Does nothing if
+    /// the producer has written since `transaction` was read, because those records may belong to a
+    /// live transaction.
+    // RENAME end_hanging end_hanging_transaction
     pub fn end_hanging(
         self: &Arc<Self>,
         now: Now,
@@ -146,7 +149,8 @@ impl HostedPartition {
         })
     }
 
-    /// Ends a transaction in this partition. Like `acks=all`, `waiter` is parked until the marker is committed.
+    /// Appends a transaction marker. As with `acks=all`, `waiter` waits until the marker is
+    /// committed.
     pub fn append_marker(
         self: &Arc<Self>,
         now: Now,
@@ -163,7 +167,7 @@ impl HostedPartition {
 }
 
 impl PartitionState {
-    /// Whether a batch may follow what its producer has written, and belongs to a transaction that its coordinator knows of.
+    /// Checks a batch's producer epoch and sequence, and that its transaction has been verified.
     pub(super) fn check_producer(
         &mut self,
         append: &ProducerAppend,
@@ -213,14 +217,15 @@ impl PartitionState {
     }
 }
 
-/// The producers that have a transaction open, and where it begins.
+/// Returns each producer with an open transaction, and the transaction's first offset.
+// RENAME open open_transactions
 fn open(producers: &Producers) -> impl Iterator<Item = (ProducerView, Offset)> + '_ {
     producers
         .iter()
         .filter_map(|producer| Some((producer, producer.transaction_first_offset?)))
 }
 
-/// Logs the transactions that are open when a log is opened: its readers wait for their end.
+/// Logs the open transactions of a newly opened log, since they block `read_committed` consumers.
 pub(super) fn log_open_transactions(partition: &TopicPartition, producers: &Producers) {
     for (producer, first_offset) in open(producers).take(LOGGED_MAX) {
         tracing::info!(
@@ -239,7 +244,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_producers_with_an_open_transaction_are_found() {
+    fn open_transactions_omits_non_transactional_producers() {
         let mut producers = Producers::new();
         for (id, transactional) in [(1, false), (2, true), (3, false)] {
             let append = ProducerAppend {

@@ -1,5 +1,11 @@
-//! Telling the controller in which log directory a replica is, where its record says otherwise (KIP-858): only so does it know
-//! which replicas the loss of a disk takes away.
+//! Reports each replica's log directory to the controller with AssignReplicasToDirs (KIP-858).
+//!
+//! The controller needs the assignments to know which replicas a disk failure affects. A replica is
+//! reported whenever its directory differs from the metadata.
+//!
+//! The same request is used to block a replica from leading. While it has any `LeadershipBlock`,
+//! the replica is reported in a directory that the broker does not have, so the controller treats
+//! it as offline.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -21,7 +27,7 @@ use crate::runtime::context::Context;
 use crate::runtime::deadlines::{Due, Task};
 use crate::runtime::sync::Mutex;
 
-/// Replicas in one request, as in Kafka.
+/// Maximum number of replicas per request, as in Kafka.
 const BATCH_MAX: usize = 2250;
 
 /// Reported for a replica that is copied again. No broker has this directory, so the controller
@@ -31,24 +37,24 @@ pub(crate) const INCOMPLETE_DIRECTORY: DirectoryId =
 
 type Key = (TopicId, PartitionIndex);
 
-/// Why a replica shall not lead for now.
+/// A reason why a replica temporarily must not lead.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(crate) enum LeadershipBlock {
     /// A listener of its broker rejects all connections.
     ClosedListener,
-    /// Some of its records are damaged.
+    /// The log has corrupt records.
+    // RENAME Damaged Corrupt
     Damaged,
-    /// Its volume is full.
     FullDisk,
-    /// Its log is being copied from the leader again.
+    /// The log is being copied from the leader again.
     Incomplete,
-    /// Its broker cannot open the files that an append needs.
+    /// The broker cannot open the files that an append needs.
     NoFileDescriptors,
-    /// Its disk does not keep pace with what it is given.
+    /// The disk cannot keep up with the writes.
     SlowDisk,
 }
 
-/// What the controller has still to learn. A leaf lock.
+/// The assignments that the controller has not confirmed yet. A leaf lock.
 #[derive(Debug, Default)]
 pub(crate) struct DirectoryAssignments {
     state: Mutex<State>,
@@ -58,12 +64,12 @@ pub(crate) struct DirectoryAssignments {
 struct State {
     queued: BTreeMap<Key, DirectoryId>,
     sent: BTreeMap<Key, DirectoryId>,
-    /// Replicas that shall not lead for now: reported in a directory that is lost, whatever theirs is.
+    /// Replicas that must not lead, with the reasons. They are reported in a placeholder directory.
     blocked: BTreeMap<Key, BTreeSet<LeadershipBlock>>,
 }
 
 impl State {
-    /// The directory to report instead of the real one, if the replica is blocked.
+    /// Returns the directory to report instead of the real one, if the replica is blocked.
     fn blocked_directory(&self, key: Key) -> Option<DirectoryId> {
         let reasons = self.blocked.get(&key)?;
         if reasons.contains(&LeadershipBlock::Incomplete) {
@@ -79,7 +85,8 @@ impl State {
         }
     }
 
-    /// Whether that is a new reason.
+    /// Adds a reason for blocking a replica, and returns whether it is new.
+    // RENAME why reason
     fn block(&mut self, key: Key, why: LeadershipBlock) -> bool {
         let is_new = self.blocked.entry(key).or_default().insert(why);
         if is_new {
@@ -88,7 +95,8 @@ impl State {
         is_new
     }
 
-    /// Drops a reason. With the last one the replica is reported where it is.
+    /// Removes a reason. Once none is left, the replica is reported in its real directory.
+    // RENAME why reason
     fn unblock_leadership(&mut self, key: Key, why: LeadershipBlock, real: Option<DirectoryId>) {
         let reasons = self.blocked.get_mut(&key);
         if reasons.is_some_and(|reasons| reasons.remove(&why))
@@ -100,14 +108,14 @@ impl State {
 }
 
 impl DirectoryAssignments {
-    /// Forgets a replica that is hosted no longer: one that comes again begins without reasons against it.
+    /// Clears the blocks of a replica that is no longer hosted, in case it is assigned here again.
     pub(crate) fn forget(&self, key: Key) {
         locked(&self.state).blocked.remove(&key);
     }
 }
 
 impl Replicas {
-    /// Compares where a replica is with what is recorded, and queues what differs.
+    /// Queues a report if the replica's directory differs from the metadata.
     pub(crate) fn check_directory(
         &self,
         hosted: &HostedPartition,
@@ -130,7 +138,9 @@ impl Replicas {
         }
     }
 
-    /// Has the controller let another replica lead, and remove this one from the ISR. Returns whether the reason is new.
+    /// Queues a report that makes the controller remove this replica from the ISR and, if it leads,
+    /// elect another leader. Returns whether the reason is new.
+    // RENAME why reason
     pub(crate) fn block_leadership(&self, hosted: &HostedPartition, why: LeadershipBlock) -> bool {
         let key = (hosted.topic_id, hosted.name.partition);
         locked(&self.directory_assignments.state).block(key, why)
@@ -142,21 +152,22 @@ impl Replicas {
         locked(&self.directory_assignments.state).report_blocked(key);
     }
 
-    /// Whether the controller has confirmed every report of this replica's directory.
+    /// Returns whether the controller has confirmed every report of this replica's directory.
     pub(crate) fn is_directory_reported(&self, hosted: &HostedPartition) -> bool {
         let key = (hosted.topic_id, hosted.name.partition);
         let state = locked(&self.directory_assignments.state);
         !state.queued.contains_key(&key) && !state.sent.contains_key(&key)
     }
 
-    /// Takes a replica back that was withdrawn.
+    /// Removes a reason that was added by [`Self::block_leadership`].
+    // RENAME why reason
     pub(crate) fn unblock_leadership(&self, hosted: &HostedPartition, why: LeadershipBlock) {
         let key = (hosted.topic_id, hosted.name.partition);
         let real = self.directory_id(hosted.directory);
         locked(&self.directory_assignments.state).unblock_leadership(key, why, real);
     }
 
-    /// Sends what is queued, unless a request is under way or the broker has no epoch yet.
+    /// Sends the queued assignments, unless a request is in flight or the broker is not registered.
     pub fn send_directory_assignments(&self, cx: &mut Context<'_>) {
         let Some(epoch) = self.shared.controllers.broker_epoch() else {
             return;
@@ -166,7 +177,8 @@ impl Replicas {
             if !state.sent.is_empty() || state.queued.is_empty() {
                 return;
             }
-            // What is hosted no longer, or was in a directory that failed meanwhile, is nobody's business.
+            // Skip replicas that are no longer hosted, or whose directory has failed in the
+            // meantime.
             let offline = self.offline.ids();
             state.queued.retain(|(topic, index), directory| {
                 self.partitions.get(*topic, *index).is_some() && !offline.contains(directory)
@@ -196,12 +208,13 @@ impl Replicas {
         &self,
         cx: &mut Context<'_>,
         controller: BrokerId,
+        // RENAME answer result
         answer: Result<AssignReplicasToDirsResponse, CallError>,
     ) {
         let settled = match answer {
             Ok(response) if response.error_code == ErrorCode::None.code() => settled(response),
             _ => {
-                // Whether it was recorded is not known; to say it twice does no harm.
+                // The outcome is unknown, but resending an assignment is harmless.
                 self.shared.controllers.not_active(controller, None);
                 BTreeSet::new()
             }
@@ -254,7 +267,9 @@ fn by_directory(assignments: &BTreeMap<Key, DirectoryId>) -> Vec<DirectoryData> 
     directories.collect()
 }
 
-/// Those that need not be reported again: recorded, or not this broker's any more, which the metadata will say.
+/// Returns the replicas that need no retry, because they were recorded or are no longer assigned to
+/// this broker.
+// RENAME settled completed_assignments
 fn settled(response: AssignReplicasToDirsResponse) -> BTreeSet<Key> {
     let mut settled = BTreeSet::new();
     for topic in response
@@ -290,7 +305,7 @@ mod tests {
     const REAL: DirectoryId = Uuid::from_u128(0x1_0000);
 
     #[test]
-    fn a_replica_is_back_when_no_reason_against_it_is_left() {
+    fn replica_is_unblocked_when_last_reason_is_removed() {
         let mut state = State::default();
         assert!(state.block(KEY, LeadershipBlock::Damaged));
         assert!(state.block(KEY, LeadershipBlock::SlowDisk));
@@ -302,7 +317,7 @@ mod tests {
     }
 
     #[test]
-    fn a_replica_that_goes_and_comes_again_is_not_withdrawn() {
+    fn forgetting_replica_clears_its_blocks() {
         let assignments = DirectoryAssignments::default();
         locked(&assignments.state).block(KEY, LeadershipBlock::Damaged);
         assignments.forget(KEY);

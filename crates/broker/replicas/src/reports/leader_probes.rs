@@ -38,7 +38,7 @@ struct Suspect {
 }
 
 impl LeaderProbes {
-    /// The brokers that respond to neither fetches nor probes.
+    /// Returns the brokers that respond to neither fetches nor probes.
     pub fn unreachable(&self) -> Vec<BrokerId> {
         let state = locked(&self.state);
         let unreachable = state.suspects.iter().filter(|(_, it)| it.is_unreachable);
@@ -81,7 +81,8 @@ impl Replicas {
 
     fn probe_if_due(&self, cx: &mut Context<'_>, leader: BrokerId) {
         let (config, image) = (&self.shared.config, self.shared.image.load());
-        // Shorter than a session, so that a report is withdrawn in time when the link returns.
+        // Shorter than a broker session, so that a report is withdrawn in time when the link
+        // recovers.
         let timeout = config.session_timeout * 2 / 3;
         let Some(to) = self
             .shared
@@ -117,7 +118,7 @@ impl Replicas {
             suspect.is_probe_in_flight = false;
         }
         drop(state);
-        // Other failures are immediate, and wait for the next review.
+        // Other errors occur immediately, so their retry waits for the next review.
         if matches!(error, Some(CallError::TimedOut)) {
             self.probe_if_due(cx, leader);
         }

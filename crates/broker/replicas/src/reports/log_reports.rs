@@ -1,5 +1,6 @@
-//! Reports where the logs of partitions without a leader, ISR or ELR end, so that the controller
-//! can elect the most complete one. Heartbeats carry the reports until the partition has a leader.
+//! Reports the log end offsets of partitions that have no leader, ISR or ELR, so that the
+//! controller can elect the most complete replica. Heartbeats carry the reports until the partition
+//! has a leader.
 
 use std::collections::BTreeMap;
 use std::ops::Bound;
@@ -85,7 +86,7 @@ impl LogReports {
         locked(&self.state).reports.remove(&key);
     }
 
-    /// Whether the controller is waiting for any report.
+    /// Returns whether the controller is waiting for any report.
     pub fn is_any_wanted(&self, image: &Image) -> bool {
         let state = locked(&self.state);
         state.reports.values().any(|report| report.is_wanted(image))
@@ -110,7 +111,8 @@ impl State {
     }
 }
 
-/// The epoch of the last record and the log end offset. An incomplete copy reports neither.
+/// Returns the epoch of the last record and the log end offset. Both are `NONE` for an incomplete
+/// copy.
 fn read_end(log: &mut PartitionLog) -> Result<(LeaderEpoch, Offset), LogError> {
     if log.is_incomplete() {
         return Ok((LeaderEpoch::NONE, Offset::NONE));
@@ -133,7 +135,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn bounded_batches_cover_all_partitions_and_then_repeat() {
+    fn batches_cover_all_partitions_and_then_repeat() {
         let mut state = State::default();
         for index in 0..100_000 {
             let report = Report {

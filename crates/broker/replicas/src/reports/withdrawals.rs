@@ -72,7 +72,7 @@ pub struct ImpairedDirectories {
 struct State {
     /// The directories that had the problem at the last update.
     current: BTreeSet<usize>,
-    /// When each directory that has not yet recovered last had it.
+    /// The last time that each unrecovered directory had the problem.
     last_seen: BTreeMap<usize, Instant>,
 }
 
@@ -133,8 +133,9 @@ impl ImpairedDirectories {
     }
 }
 
-/// What a replica's problem does to the writes of its partition.
+/// The effect of a replica's problem on writes to its partition.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+// RENAME Writes WriteImpact
 pub(crate) enum Writes {
     Unaffected,
     Delayed,
@@ -153,12 +154,14 @@ impl Writes {
 
 /// The result of [`Replicas::review_withdrawal`].
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+// RENAME Review WithdrawalDecision
 pub(crate) enum Review {
     /// The replica has recovered, or its partition may need it.
     Needed,
     /// The other replicas can continue without this one.
     Dispensable,
-    /// The replica leads, and has just been withdrawn.
+    /// The replica is the leader and has just been withdrawn.
+    // RENAME HandsOver TransfersLeadership
     HandsOver,
 }
 
@@ -193,7 +196,7 @@ impl Replicas {
         let id = self.shared.id;
         let is_new = self.block_leadership(hosted, reason);
         if registration.in_sync.contains(&id) && self.is_directory_reported(hosted) {
-            // It has rejoined the ISR while there was nothing to write.
+            // The replica rejoined the ISR while the partition was idle.
             self.report_blocked_again(hosted);
         }
         match is_new && registration.leader == id {
@@ -202,10 +205,11 @@ impl Replicas {
         }
     }
 
-    /// Returns whether enough other ISR members could lead, and therefore also write.
+    /// Returns whether enough other ISR members can lead, and can therefore also accept writes.
     ///
-    /// A leader needs only one if enough replicas are active, because those that cannot reach it may
-    /// catch up with its successor. So does a leader that acknowledges nothing anyway.
+    /// A leader needs only one successor if enough replicas are active, because followers that
+    /// cannot reach it may catch up with the successor. The same applies to a leader that cannot
+    /// acknowledge writes anyway.
     fn is_dispensable(
         &self,
         image: &Image,
@@ -229,7 +233,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn directory_recovers_after_the_recovery_time_without_the_problem() {
+    fn directory_recovers_after_recovery_time_without_problem() {
         let directories = ImpairedDirectories::default();
         let update = |seconds, current: &[usize]| {
             let now = Instant(0) + Duration::from_secs(seconds);

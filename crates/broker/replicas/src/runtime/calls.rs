@@ -1,4 +1,4 @@
-//! Requests that this broker makes, each with what is done when its answer comes.
+//! Outgoing requests to other nodes, and their response callbacks.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -27,23 +27,23 @@ pub const LANE_MARKERS: Lane = Lane::Markers;
 /// Shorthand for [`Lane::Transactions`].
 pub const LANE_TRANSACTIONS: Lane = Lane::Transactions;
 
-/// Where a request goes, and how long it may take.
+/// The destination and timeout of a request.
 #[derive(Clone, Debug)]
 pub struct Target {
-    /// Who is asked.
     pub node: BrokerId,
-    /// Where it listens.
     pub endpoint: Endpoint,
-    /// As what it is asked.
+    /// Whether the request is for the node's broker or its controller.
     pub role: Role,
-    /// Calls of one lane share a connection.
+    /// Calls on the same lane share a connection.
     pub lane: Lane,
-    /// How long the answer may take.
+    /// Maximum time to wait for the response.
+    // RENAME patience timeout
     pub patience: Duration,
 }
 
-/// Numbers the calls of a broker, whichever part makes them.
+/// Generates call IDs that are unique across all parts of a broker.
 #[derive(Clone, Debug, Default)]
+// RENAME CallNumbers CallIds
 pub struct CallNumbers(Arc<AtomicU64>);
 
 impl CallNumbers {
@@ -55,10 +55,11 @@ impl CallNumbers {
 type Continuation<T> =
     Box<dyn FnOnce(&T, &mut Context<'_>, Result<Response, CallError>) + Send + 'static>;
 
-/// The calls of one part `T` of the broker that are under way. A leaf lock.
+/// The in-flight calls of one part `T` of the broker. A leaf lock.
 pub struct Calls<T: ?Sized> {
     numbers: CallNumbers,
     shared: Arc<Shared>,
+    // RENAME under_way in_flight
     under_way: Mutex<BTreeMap<CallId, (Lane, Continuation<T>)>>,
 }
 
@@ -71,7 +72,6 @@ impl<T: ?Sized> fmt::Debug for Calls<T> {
 }
 
 impl<T: ?Sized> Calls<T> {
-    /// None are under way.
     pub fn new(numbers: CallNumbers, shared: Arc<Shared>) -> Self {
         Self {
             numbers,
@@ -80,8 +80,9 @@ impl<T: ?Sized> Calls<T> {
         }
     }
 
-    /// Makes a request, in the highest version that the other node has. `then` is called once, with the answer or why there is
-    /// none.
+    /// Sends a request in the highest version that both nodes support. `then` is called exactly
+    /// once, with the response or the error.
+    // RENAME ask send
     pub fn ask<R>(
         &self,
         cx: &mut Context<'_>,
@@ -107,23 +108,26 @@ impl<T: ?Sized> Calls<T> {
         }));
     }
 
-    /// Ends a call. Returns its lane and its response handler, or `None` if another part made it.
+    /// Removes a call. Returns its lane and callback, or `None` if another part of the broker made
+    /// it.
     pub fn take(&self, id: CallId) -> Option<(Lane, Continuation<T>)> {
         locked(&self.under_way).remove(&id)
     }
 }
 
-/// Why a call had no answer, for people.
+/// Describes a call error for log messages.
 pub(crate) fn describe(error: &CallError) -> &'static str {
     match error {
         CallError::Refused => "connection refused",
         CallError::Disconnected => "the connection ended",
         CallError::TimedOut => "no response in time",
-        CallError::Unsupported => "it has no version of the request that this release has",
+        CallError::Unsupported => "it supports none of the request versions of this release",
     }
 }
 
-/// Decodes an answer; one that cannot be decoded counts as a broken connection.
+/// Decodes a response. A malformed response is treated as a broken connection.
+// RENAME decoded decode_response
+// RENAME answer result
 fn decoded<R: Request>(answer: Result<Response, CallError>) -> Result<R::Response, CallError> {
     match peers::read_answer::<R>(answer?) {
         Ok(response) => Ok(response),

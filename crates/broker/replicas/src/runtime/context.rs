@@ -1,4 +1,4 @@
-//! What travels with an event through the broker: its time, and what follows from it.
+//! The context that is passed along while the broker handles an event.
 
 use std::sync::Arc;
 
@@ -11,20 +11,19 @@ use crate::monitoring::losses::Loss;
 use crate::partitions::HostedPartition;
 use crate::waiting::{FetchSession, Waiter};
 
-/// One event on its way through the broker. Code under a partition's lock gets [`Effects`] alone.
+/// The time and the outputs of one event. Code under a partition lock receives only the
+/// [`Effects`].
 pub struct Context<'a> {
-    /// When it happened.
     pub now: Now,
-    /// What is to be done when no lock is held.
+    /// Follow-up work to run once no lock is held.
     pub effects: Effects,
-    /// What the driver is to do.
+    /// Actions for the driver to perform.
     pub out: &'a mut Vec<Output>,
     /// Whether the calling thread currently owns the broker's background state.
     pub owns_background: bool,
 }
 
 impl<'a> Context<'a> {
-    /// An event of `now`, of which nothing has followed yet.
     pub fn new(now: Now, out: &'a mut Vec<Output>) -> Self {
         Self {
             now,
@@ -35,33 +34,36 @@ impl<'a> Context<'a> {
     }
 }
 
-/// What a change in a partition calls for, after its lock was let go.
+/// Follow-up work that is collected under a partition lock and run after its release.
 #[derive(Debug, Default)]
 pub struct Effects {
-    /// Waits that are over: whose, at which partition, how it ended, and up to which offset.
+    /// Completed waits, each with its partition, outcome and the offset that it waited for.
+    // RENAME settled completed_waits
     pub settled: Vec<(Waiter, Arc<HostedPartition>, AckOutcome, Offset)>,
-    /// Fetch sessions in which a fetch waits for what has changed.
+    /// Fetch sessions whose parked fetch must be re-evaluated.
+    // RENAME woken woken_sessions
     pub woken: Vec<Arc<FetchSession>>,
-    /// The first record of a partition was written: those that follow in the same request may be new, too.
+    /// Whether a log was created by its first append. Later partitions in the same request may need
+    /// new logs too.
     pub has_new_log: bool,
-    /// In-sync sets that leaders propose to the controller.
+    /// ISR changes to send to the controller.
     pub proposals: Vec<(Arc<HostedPartition>, IsrProposal)>,
-    /// Files to flush, and the durability that tells whether acknowledgements wait for that.
+    /// Flushes to start. The durability determines whether acknowledgements wait for them.
     pub flushes: Vec<(Arc<HostedPartition>, Flush, Durability)>,
-    /// Places of log directories in the broker's list, and why each failed.
+    /// Index and error message of each failed log directory.
     pub failed_directories: Vec<(usize, String)>,
-    /// Committed records that replicas had to give up.
+    /// Committed records that replicas have had to truncate.
     pub losses: Vec<Loss>,
-    /// Replicas with damage, or what a reader took for it.
+    /// Replicas with known or suspected corruption.
+    // RENAME damaged corrupt_replicas
     pub damaged: Vec<Arc<HostedPartition>>,
-    /// A leader answers again that could not be reached.
+    /// Whether a previously unreachable leader has responded again.
     pub leader_is_back: bool,
-    /// Coordinators have something to do that no request asks for.
+    /// Whether coordinators have work that was not triggered by a request.
     pub coordinators_have_work: bool,
 }
 
 impl Effects {
-    /// Whether nothing is left to do.
     pub fn is_empty(&self) -> bool {
         self.settled.is_empty()
             && self.woken.is_empty()
@@ -74,7 +76,8 @@ impl Effects {
             && !self.coordinators_have_work
     }
 
-    /// Has the log directory of a partition taken out of use if `error` means that its disk fails. Says whether it does.
+    /// Returns whether `error` is a disk failure. If so, queues the partition's log directory to be
+    /// taken offline.
     pub fn note_disk_failure(&mut self, partition: &HostedPartition, error: &LogError) -> bool {
         let is_disk_failure = error.is_disk_failure();
         if is_disk_failure {

@@ -1,4 +1,7 @@
-//! The controllers as seen from this broker: who is active, whom to ask next, and under which epoch this broker is registered.
+//! Tracks the active controller and this broker's registration epoch.
+//!
+//! Requests go to the controller that is believed to be active. If it is not, the broker follows
+//! its leader hint or tries the next voter. It backs off only after a full round without success.
 
 use std::time::Duration;
 
@@ -10,12 +13,11 @@ use crate::locked;
 use crate::runtime::calls::{LANE_CONTROL, Target};
 use crate::runtime::sync::Mutex;
 
-/// A controller and where it listens.
+/// A controller's node ID and endpoint.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Voter {
-    /// Its node id; negative while only its address is known.
+    /// Negative while only the address is known.
     pub id: BrokerId,
-    /// Its controller listener.
     pub endpoint: Endpoint,
 }
 
@@ -26,15 +28,17 @@ fn is_same(one: &Voter, other: &Voter) -> bool {
 /// The lanes whose requests are resent when another controller becomes active.
 const RESENT_LANES: [Lane; 2] = [Lane::Control, Lane::Forward];
 
-/// Pause before the voters are asked again, none of whom is the active controller.
+/// Backoff after every voter has been tried without finding the active controller.
+// RENAME RETRY RETRY_BACKOFF
 pub const RETRY: Duration = Duration::from_millis(20);
 
-/// Whom requests to the active controller go to. A leaf lock.
+/// The known controllers, and which of them is believed to be active. A leaf lock.
 #[derive(Debug)]
 pub struct Controllers {
+    // RENAME patience short_timeout
     patience: Duration,
     update_timeout: Duration,
-    /// As the settings name them.
+    /// The controllers listed in the configuration.
     configured: Vec<Voter>,
     state: Mutex<State>,
 }
@@ -43,7 +47,8 @@ pub struct Controllers {
 struct State {
     voters: Vec<Voter>,
     active: usize,
-    /// How many voters in a row were not the active controller.
+    /// Number of consecutive attempts that did not reach the active controller.
+    // RENAME asked_in_vain failed_attempts
     asked_in_vain: usize,
     /// The controllers that may have ISR changes or forwarded requests in flight.
     contacted: Vec<Voter>,
@@ -51,7 +56,8 @@ struct State {
 }
 
 impl Controllers {
-    /// These are asked in their order until one says that it is active.
+    /// Creates the tracker. `voters` are tried in order until one responds as the active
+    /// controller.
     pub fn new(config: &BrokerConfig, voters: Vec<Voter>) -> Self {
         let configured = voters.clone();
         let state = State {
@@ -69,14 +75,15 @@ impl Controllers {
         }
     }
 
-    /// The controller that is believed to be active.
+    /// Returns the controller that is believed to be active.
     pub fn active(&self) -> (BrokerId, Endpoint) {
         let state = locked(&self.state);
         let voter = &state.voters[state.active % state.voters.len()];
         (voter.id, voter.endpoint.clone())
     }
 
-    /// The active controller, as where a request goes.
+    /// Returns the target for a request to the active controller.
+    // RENAME patience timeout
     pub fn target(&self, lane: Lane, patience: Duration) -> Target {
         let mut state = locked(&self.state);
         let voter = state.voters[state.active % state.voters.len()].clone();
@@ -92,23 +99,27 @@ impl Controllers {
         }
     }
 
-    /// The active controller for a short request: one that is slower is one that the voters have given up, too.
+    /// Returns the target for a request that should complete quickly. A controller that exceeds the
+    /// timeout has also lost the support of the other voters.
+    // RENAME short_request short_request_target
     pub fn short_request(&self) -> Target {
         self.target(LANE_CONTROL, self.patience)
     }
 
-    /// The target for a metadata update that is safe to repeat, such as an ISR change. It shares its
+    /// Returns the target for an idempotent metadata update, such as an ISR change. It shares its
     /// connection with heartbeats, so waiting longer than a broker session would be useless.
+    // RENAME update_request update_request_target
     pub fn update_request(&self) -> Target {
         self.target(LANE_CONTROL, self.update_timeout)
     }
 
-    /// All that may be asked.
     pub fn voters(&self) -> Vec<Voter> {
         locked(&self.state).voters.clone()
     }
 
-    /// `from` is not the active controller: the next call goes to `hint`, or to the next one in the list.
+    /// Records that `from` is not the active controller. The next request goes to `hint`, or else
+    /// to the next voter.
+    // RENAME not_active note_not_active
     pub fn not_active(&self, from: BrokerId, hint: Option<BrokerId>) {
         let mut state = locked(&self.state);
         let place = state.active % state.voters.len();
@@ -123,7 +134,8 @@ impl Controllers {
             % state.voters.len();
     }
 
-    /// A controller has said where another one listens.
+    /// Adds a controller that another controller has reported, or fills in its ID.
+    // RENAME learn add_voter
     pub fn learn(&self, voter: Voter) {
         let mut state = locked(&self.state);
         let mut known = state.voters.iter_mut();
@@ -134,8 +146,8 @@ impl Controllers {
         }
     }
 
-    /// The quorum has recorded who votes (KIP-853). That may be history: who is asked now, and those that the settings name, are
-    /// asked after them.
+    /// Applies a voter set from the metadata log (KIP-853). The set may be outdated, so the current
+    /// controller and the configured ones are kept as fallbacks.
     pub fn set_voters(&self, mut voters: Vec<Voter>) {
         let mut state = locked(&self.state);
         let active = state.voters[state.active % state.voters.len()].clone();
@@ -149,7 +161,9 @@ impl Controllers {
         state.voters = voters;
     }
 
-    /// This is the active controller. Beside it only this node's own, which is the first, is asked.
+    /// Switches to `active`. The only other voter that is kept is the first, which is this node's
+    /// own controller.
+    // RENAME turn_to switch_to
     pub fn turn_to(&self, active: Voter) {
         let mut state = locked(&self.state);
         let is_own = state.voters.first().is_some_and(|own| own.id == active.id);
@@ -161,7 +175,7 @@ impl Controllers {
         }
     }
 
-    /// The controller that is believed to be active has answered as such.
+    /// Records that the current controller has responded as the active one.
     pub fn note_active(&self) {
         locked(&self.state).asked_in_vain = 0;
     }
@@ -173,7 +187,7 @@ impl Controllers {
         let State {
             voters, contacted, ..
         } = &mut *state;
-        // A bootstrap controller changes its id when the real one is learned.
+        // A bootstrap controller's ID changes when the real one is learned.
         let Some(active) = voters.iter().find(|voter| voter.id == active) else {
             return;
         };
@@ -188,8 +202,9 @@ impl Controllers {
         }
     }
 
-    /// How long to wait before a request is made again that found no active controller: not at all while there is a voter that
-    /// was not asked yet.
+    /// Returns the delay before retrying a request that did not reach the active controller. It is
+    /// zero until every voter has been tried.
+    // RENAME pause retry_delay
     pub fn pause(&self) -> Duration {
         let state = locked(&self.state);
         if state.asked_in_vain.is_multiple_of(state.voters.len()) {
@@ -199,17 +214,19 @@ impl Controllers {
         }
     }
 
-    /// How long a short request may take.
+    /// Returns the timeout of [`Self::short_request_target`].
+    // RENAME patience short_timeout
     pub fn patience(&self) -> Duration {
         self.patience
     }
 
-    /// The epoch of this broker's registration; none while it has none.
+    /// Returns this broker's epoch, or `None` while it is not registered.
     pub fn broker_epoch(&self) -> Option<BrokerEpoch> {
         locked(&self.state).broker_epoch
     }
 
-    /// This broker is registered, or no longer. Called under the lock of the lifecycle, whose state it belongs to.
+    /// Sets or clears the broker epoch. It is part of the lifecycle state, so the caller must hold
+    /// the lifecycle lock.
     pub fn set_broker_epoch(&self, epoch: Option<BrokerEpoch>) {
         locked(&self.state).broker_epoch = epoch;
     }
@@ -247,7 +264,7 @@ mod tests {
     }
 
     #[test]
-    fn a_leader_that_no_setting_names_is_asked_once_another_controller_names_it() {
+    fn leader_hint_redirects_to_unconfigured_controller() {
         let controllers = controllers(&[voter(-2, 1)]);
         controllers.learn(voter(1, 1));
         assert_eq!(ids(&controllers), [1]);
@@ -272,7 +289,7 @@ mod tests {
     }
 
     #[test]
-    fn recorded_voters_replace_the_others_and_the_present_one_stays() {
+    fn new_voter_set_keeps_active_and_configured_controllers() {
         let controllers = controllers(&[voter(-2, 1)]);
         controllers.set_voters(vec![voter(1, 1), voter(2, 2)]);
         assert_eq!(ids(&controllers), [1, 2]);

@@ -1,4 +1,8 @@
-//! The one wheel of the broker: everything that is due at a time is entered here, nobody else owns a timer.
+//! The broker's only timer queue.
+//!
+//! All timeouts and periodic tasks are scheduled here, and the driver is asked to wake the broker
+//! at the earliest deadline. Timers are never cancelled. Those of completed requests become
+//! obsolete and are removed lazily.
 
 use std::collections::BTreeMap;
 use std::sync::Weak;
@@ -11,31 +15,34 @@ use crate::locked;
 use crate::runtime::sync::Mutex;
 use crate::waiting::{FetchSession, PendingDelete, PendingMarkers, PendingProduce};
 
-/// Obsolete entries are removed when the number of all has doubled and grown by so many.
+/// Obsolete entries are removed once the queue has grown to twice its size after the last sweep,
+/// plus this number.
+// RENAME SWEEP_FROM SWEEP_SLACK
 const SWEEP_FROM: usize = 64;
 
-/// What is due.
+/// The action to take when a deadline expires.
 #[derive(Clone, Debug)]
+// RENAME Due TimerEvent
 pub enum Due {
-    /// A parked fetch answers with what there is.
+    /// Completes a parked fetch with the available records. The number identifies the wait.
     Fetch(Weak<FetchSession>, u64),
-    /// A follower gets what is new beside records.
+    /// Sends a follower the new high watermark, even if there are no new records.
     WatermarkUpdate(Weak<FetchSession>),
-    /// A parked produce answers that its time is over.
+    /// Times out a waiting Produce request.
     Produce(Weak<PendingProduce>),
-    /// A parked deletion answers that its time is over.
+    /// Times out a waiting DeleteRecords request.
     Delete(Weak<PendingDelete>),
-    /// A parked request to end transactions answers that its time is over.
+    /// Times out a waiting WriteTxnMarkers request.
     Markers(Weak<PendingMarkers>),
-    /// The coordinator of a transaction is asked again.
+    /// Retries a verification with the transaction coordinator.
     Verification(u64),
-    /// A pause in following a leader is over.
+    /// Resumes a follower's fetch session after a backoff.
+    // RENAME Following FetcherBackoff
     Following(SessionId),
-    /// A parked request that waits for metadata answers with what there is.
+    /// Completes a request that is waiting for metadata, using the current image.
     Metadata(u64),
-    /// Directories of deleted partitions can be removed.
+    /// Removes the directories of deleted partitions.
     DeletedLogs,
-    /// A regular task.
     Task(Task),
 }
 
@@ -77,7 +84,8 @@ impl Due {
         }
     }
 
-    /// Whether its request was answered in time, as nearly all are.
+    /// Returns whether the timer's request has already completed, as nearly all do before their
+    /// deadline.
     fn is_obsolete(&self) -> bool {
         match self {
             Self::Fetch(session, wait) => !session
@@ -90,46 +98,46 @@ impl Due {
     }
 }
 
-/// What comes round again and again.
+/// A periodic task or a retry.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Task {
-    /// Registration, heartbeats, fetching metadata.
+    /// Registers the broker, sends heartbeats and fetches metadata.
     Lifecycle,
-    /// Segments that are old or too many, files that are to go, producers that are gone.
+    /// Applies retention, removes deleted files and expires producers.
     Retention,
-    /// Flushes that `flush.ms` asks for.
+    /// Starts the flushes that `flush.ms` requires.
     Flush,
-    /// Writing high watermarks, recovery points and log starts.
+    /// Checkpoints high watermarks, recovery points and log start offsets.
     Checkpoint,
-    /// Proposals of in-sync sets that found no controller.
+    /// Retries ISR proposals that did not reach the active controller.
     Proposals,
-    /// Directories of replicas that found no controller.
+    /// Retries directory assignments that did not reach the active controller.
     DirectoryAssignments,
-    /// Members of in-sync sets that lag.
+    /// Checks ISRs for lagging followers.
     Lag,
     /// Samples the free space of the log directories.
     FreeSpace,
-    /// Forwarded requests that found no controller.
+    /// Retries forwarded requests that did not reach the active controller.
     Forward,
-    /// Topics on demand that found no controller.
+    /// Retries automatic topic creations that did not reach the active controller.
     Creation,
-    /// Requests that wait for what becomes of a leader.
+    /// Re-evaluates requests that are waiting for an unreachable leader to be replaced.
     LeaderQueries,
-    /// The next slice of a log that is read to find damage.
+    /// Scrubs the next slice of a log.
     Scrub,
-    /// Damaged records that may be found on another replica now.
+    /// Retries the repair of corrupt records.
     Repair,
-    /// Logs that may be cleaned.
+    /// Scans for logs that need compaction.
     Compact,
-    /// The next steps of cleanings that had to pause.
+    /// Resumes paused cleanings.
     CompactStep,
-    /// Transactions that are open for long.
+    /// Checks for hanging transactions.
     Transactions,
-    /// Time-outs of coordinators, and partitions that they still read.
+    /// Handles coordinator timeouts, and continues loading coordinator partitions.
     Coordinators,
 }
 
-/// Deadlines in order. A leaf lock.
+/// The pending timers, ordered by deadline. A leaf lock.
 #[derive(Debug, Default)]
 pub struct Deadlines {
     entries: Mutex<Entries>,
@@ -139,13 +147,16 @@ pub struct Deadlines {
 struct Entries {
     by_time: BTreeMap<(Instant, u64), Due>,
     next: u64,
+    // RENAME announced requested_wakeup
     announced: Option<Instant>,
-    /// How many were left after the last sweep.
+    /// Number of entries that remained after the last sweep.
+    // RENAME swept len_after_sweep
     swept: usize,
 }
 
 impl Deadlines {
-    /// Enters what is due `at`; the driver gets a new deadline when that is earlier than all else.
+    /// Schedules `due` for the time `at`, and notifies the driver if that is the earliest deadline.
+    // RENAME enter schedule
     pub fn enter(&self, at: Instant, due: Due, out: &mut Vec<Output>) {
         let mut entries = locked(&self.entries);
         if entries.by_time.len() >= 2 * entries.swept + SWEEP_FROM {
@@ -161,7 +172,7 @@ impl Deadlines {
         }
     }
 
-    /// Takes all that is due by `now`.
+    /// Removes and returns the events whose deadline is at or before `now`.
     pub fn take_due(&self, now: Instant) -> Vec<Due> {
         let mut entries = locked(&self.entries);
         let later = entries
@@ -172,7 +183,8 @@ impl Deadlines {
         due.into_values().collect()
     }
 
-    /// Tells the driver the next deadline; to be called after everything due was done.
+    /// Notifies the driver of the next deadline. Call this after handling the expired events.
+    // RENAME announce request_wakeup
     pub fn announce(&self, out: &mut Vec<Output>) {
         let mut entries = locked(&self.entries);
         while let Some(first) = entries.by_time.first_entry()
@@ -195,7 +207,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn answered_requests_take_no_memory_and_wake_nobody() {
+    fn timers_of_completed_requests_are_dropped_without_wakeup() {
         let (deadlines, mut out) = (Deadlines::default(), Vec::new());
         deadlines.enter(Instant(50_000), Due::Task(Task::Lag), &mut out);
         for at in 1..10_000 {

@@ -18,6 +18,7 @@ type Task = Box<dyn FnOnce(&Replicas, &mut Context<'_>) + Send>;
 
 /// The tasks that wait for a thread. A leaf lock.
 #[derive(Default)]
+// RENAME Offloaded OffloadedTasks
 pub(crate) struct Offloaded(Mutex<BTreeMap<JobId, Task>>);
 
 impl fmt::Debug for Offloaded {

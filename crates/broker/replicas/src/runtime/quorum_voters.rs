@@ -1,4 +1,5 @@
-//! What the metadata log and its fetches say of the controllers: a broker finds them also after they were replaced.
+//! Discovers controllers from metadata fetches, so that a broker still finds the quorum after its
+//! voters have been replaced.
 
 use codec::{Message as _, Reader};
 use environment::Endpoint;
@@ -11,7 +12,8 @@ use crate::runtime::controllers::Voter;
 use crate::runtime::shared::Shared;
 
 impl Shared {
-    /// A controller has named the leader of the quorum. In a cluster that is kept in ZooKeeper this node's own controller knows it.
+    /// Adds the quorum leader's endpoint from a fetch response. Does nothing in ZooKeeper mode,
+    /// where this node's own controller knows the active one.
     pub fn learn_leader(&self, endpoints: &[NodeEndpoint]) {
         if self.config.zookeeper.is_some() {
             return;
@@ -29,7 +31,7 @@ impl Shared {
         }
     }
 
-    /// Takes in the voters of a control batch, if it has them.
+    /// Applies the voter set in a control batch, if it has one.
     pub fn learn_voters(&self, batch: &Batch) {
         let listener = self.config.controller_listener_names.first();
         // A control batch is never compressed.

@@ -1,4 +1,4 @@
-//! Where the answer to a request goes: kept by everything that waits.
+//! Encodes responses and routes them to their connections.
 
 use std::time::Duration;
 
@@ -6,24 +6,21 @@ use codec::Frame;
 use environment::{Output, Reply, RequestId};
 use protocol::{ApiKey, Message, encode_response, raise_throttle_time};
 
-/// Where an answer goes: kept by everything that waits.
+/// The information needed to respond to a request. Waiting requests keep a copy.
 #[derive(Clone, Copy, Debug)]
 pub struct ReturnAddress {
-    /// The connection, and the place of the request on it.
+    /// The connection, and the request's sequence number on it.
     pub id: RequestId,
-    /// What was asked.
     pub api: ApiKey,
-    /// The version that the client speaks.
     pub version: i16,
-    /// How the client names the request.
     pub correlation_id: i32,
-    /// For how many milliseconds the client is throttled at least, because it is above a quota.
+    /// Minimum throttle time for a client that has exceeded a quota.
     pub throttle_time_ms: i32,
 }
 
 impl ReturnAddress {
-    /// Encodes the answer. One that cannot be encoded is a bug of this broker: the connection is closed, so that the client asks
-    /// again instead of waiting.
+    /// Encodes a response. A failure is a bug in this broker, and closes the connection so that the
+    /// client retries instead of waiting.
     pub fn reply<M: Message>(&self, response: &M) -> Reply {
         match encode_response(self.api, self.version, self.correlation_id, response) {
             Ok(frame) => self.pass_on(frame),
@@ -40,7 +37,9 @@ impl ReturnAddress {
         }
     }
 
-    /// An encoded answer. The client is throttled for as long as the answer says.
+    /// Wraps an encoded response. The client is throttled for the time that the response specifies,
+    /// which is raised to at least `throttle_time_ms`.
+    // RENAME pass_on reply_with_frame
     pub fn pass_on(&self, mut frame: Frame) -> Reply {
         let (api, version) = (self.api, self.version);
         let time = raise_throttle_time(&mut frame, api, version, self.throttle_time_ms);
@@ -50,7 +49,8 @@ impl ReturnAddress {
         }
     }
 
-    /// What a client gets that wants no answer.
+    /// Returns the reply for a request that expects no response. Throttling still applies.
+    // RENAME without_answer without_response
     pub fn without_answer(&self) -> Reply {
         match self.throttle_time_ms {
             ..1 => Reply::Never,
@@ -58,7 +58,7 @@ impl ReturnAddress {
         }
     }
 
-    /// Answers a request that was parked.
+    /// Sends the response to a parked request.
     pub fn send<M: Message>(&self, response: &M, out: &mut Vec<Output>) {
         out.push(Output::Reply(self.id, self.reply(response)));
     }

@@ -1,4 +1,4 @@
-//! What every part of a broker uses and none owns.
+//! State shared by all parts of a broker.
 
 use std::fmt;
 use std::sync::{Arc, OnceLock};
@@ -16,23 +16,19 @@ use crate::runtime::controllers::Controllers;
 use crate::runtime::deadlines::Deadlines;
 use crate::runtime::sync::Swap;
 
-/// One for each broker. No part sees another part through it.
+/// The services that all parts of a broker use. It gives no part access to another part.
 pub struct Shared {
-    /// This broker's node id.
     pub id: BrokerId,
-    /// The settings of its file.
+    /// The static configuration. See [`Self::live_config`] for the dynamic overrides.
     pub config: Arc<BrokerConfig>,
-    /// None while the log directories are new, and the controllers have not said which cluster this is.
+    /// Unset while the log directories are new and no controller has reported the cluster ID.
     pub cluster_id: OnceLock<String>,
-    /// For ids that nobody may guess or repeat.
+    /// Randomness for IDs that must be unique and unpredictable.
     pub entropy: Arc<dyn Entropy>,
-    /// The metadata that hold now.
+    /// The current metadata image.
     pub image: Swap<Image>,
-    /// Whom requests to the active controller go to.
     pub controllers: Controllers,
-    /// All that is due at a time.
     pub deadlines: Deadlines,
-    /// All that is counted.
     pub counters: Counters,
 }
 
@@ -45,22 +41,23 @@ impl fmt::Debug for Shared {
 }
 
 impl Shared {
-    /// The cluster, once it is known.
     pub fn cluster_id(&self) -> Option<&str> {
         self.cluster_id.get().map(String::as_str)
     }
 
-    /// A fresh random id, none of those that Kafka reserves.
+    /// Returns a random ID that is not one of Kafka's reserved values.
     pub fn random_id(&self) -> Uuid {
         Uuid::random(|id| self.entropy.fill(id))
     }
 
-    /// Another broker, or this one, as where a request between brokers goes; none while it is not registered.
+    /// Returns the target for an inter-broker request to `broker`, which may be this one. Returns
+    /// `None` if it is not registered.
     pub fn broker_target(
         &self,
         image: &Image,
         broker: BrokerId,
         lane: Lane,
+        // RENAME patience timeout
         patience: Duration,
     ) -> Option<Target> {
         Some(Target {
@@ -72,7 +69,7 @@ impl Shared {
         })
     }
 
-    /// Where another broker listens for brokers.
+    /// Returns the endpoint of a broker's inter-broker listener.
     pub(crate) fn replication_endpoint(&self, image: &Image, broker: BrokerId) -> Option<Endpoint> {
         let registered = image.broker(broker)?;
         let endpoint = registered.endpoint(&self.config.inter_broker_listener_name)?;
@@ -83,7 +80,7 @@ impl Shared {
     }
 }
 
-/// What a leader knows of the other brokers, from one image.
+/// A [`BrokerView`] backed by a metadata image.
 pub struct ImageView<'a>(pub &'a Image);
 
 impl BrokerView for ImageView<'_> {

@@ -1,7 +1,8 @@
-//! What threads of this crate share: the locks and atomics of the standard library, and a value that is swapped.
+//! The synchronization primitives used by the broker.
 //!
-//! With the feature `schedules` all of it is a scheduler's instead, which decides at each lock, load and store who goes on: the
-//! module `schedules` has it try many orders.
+//! These are normally the standard library's locks and atomics, and `ArcSwap`. The `schedules`
+//! feature replaces them with Shuttle's, which can switch threads at every lock, load and store.
+//! The broker's `schedules` tests use this to explore many interleavings.
 
 #[cfg(not(feature = "schedules"))]
 mod shared {
@@ -24,27 +25,23 @@ mod shared {
         shuttle::thread::yield_now();
     }
 
-    /// As the swap that is used otherwise: a reader has one value for as long as it holds it.
+    /// A stand-in for `ArcSwap`. A loaded value is unaffected by later stores.
     pub struct Swap<T>(RwLock<Arc<T>>);
 
     impl<T> Swap<T> {
-        /// Holds a value from the beginning.
         pub fn from_pointee(value: T) -> Self {
             Self(RwLock::new(Arc::new(value)))
         }
 
-        /// The value that holds now.
         pub fn load(&self) -> Arc<T> {
             self.load_full()
         }
 
-        /// The value that holds now.
         pub fn load_full(&self) -> Arc<T> {
             let value = self.0.read().unwrap_or_else(PoisonError::into_inner);
             Arc::clone(&value)
         }
 
-        /// Another value holds from now on.
         pub fn store(&self, value: Arc<T>) {
             *self.0.write().unwrap_or_else(PoisonError::into_inner) = value;
         }

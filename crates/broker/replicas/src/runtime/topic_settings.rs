@@ -1,5 +1,7 @@
-//! Settings that change while the broker runs: its own before those of all brokers, before the file's. Those of a topic's
-//! partitions are the topic's own where it has some.
+//! Resolves dynamic broker and topic settings.
+//!
+//! In order of precedence, a value comes from the topic, this broker's dynamic settings, the
+//! cluster-wide dynamic defaults, or the configuration file.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -15,7 +17,7 @@ use crate::partitions::PartitionSettings;
 use crate::runtime::shared::Shared;
 
 impl Shared {
-    /// What is set for a key while the broker runs.
+    /// Returns a lookup function for the dynamic settings that apply to this broker.
     pub fn dynamic_settings<'a>(
         &self,
         image: &'a Image,
@@ -30,12 +32,13 @@ impl Shared {
         }
     }
 
-    /// The settings of this broker as they hold in `image`.
+    /// Returns the broker configuration with the dynamic settings in `image` applied.
     pub fn live_config(&self, image: &Image) -> BrokerConfig {
         self.config.with_dynamic(self.dynamic_settings(image))
     }
 
-    /// Has the driver follow the limits of connections, when this broker has registered and when they may have changed.
+    /// Passes the connection limits to the driver if this broker's registration or any broker
+    /// setting has changed.
     pub fn apply_connection_limits(&self, delta: &Delta, out: &mut Vec<Output>) {
         let is_of_brokers =
             |resource: &ConfigResource| resource.resource_type == ConfigResourceType::BROKER;
@@ -56,8 +59,8 @@ impl Shared {
         });
     }
 
-    /// Has the driver follow the rates at which connections are accepted, when this broker has registered and when they may have
-    /// changed.
+    /// Passes the connection rate limits to the driver if this broker's registration or the limits
+    /// may have changed.
     pub fn apply_connection_rates(&self, image: &Image, delta: &Delta, out: &mut Vec<Output>) {
         let mut changed = delta.configs.values().flatten();
         let is_changed = changed.any(|key| key.ends_with("max.connection.creation.rate"));
@@ -82,7 +85,7 @@ impl Shared {
         }));
     }
 
-    /// The topic's settings as they hold in `image`.
+    /// Returns a topic's effective configuration in `image`.
     pub(crate) fn topic_config(&self, image: &Image, topic: &str) -> TopicConfig {
         let own = image.topic_config(topic);
         TopicConfig::resolve(
@@ -92,7 +95,7 @@ impl Shared {
         )
     }
 
-    /// The settings of a hosted partition as they hold in `image`.
+    /// Returns the settings for the partitions of `topic` in `image`.
     pub(crate) fn partition_settings(&self, image: &Image, topic: &str) -> PartitionSettings {
         let topic = Arc::new(self.topic_config(image, topic));
         let flushed = topic.flush_messages == 1;
@@ -100,7 +103,7 @@ impl Shared {
         let log = LogConfig {
             segment_bytes: topic.segment_bytes.into(),
             segment_ms: milliseconds(match policy.compact {
-                // The segment that is appended to is never cleaned.
+                // The active segment is never compacted, so it must roll within the maximum lag.
                 true => topic.segment_ms.min(topic.max_compaction_lag_ms),
                 false => topic.segment_ms,
             }),

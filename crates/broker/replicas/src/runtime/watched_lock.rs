@@ -22,7 +22,7 @@ const RETRY_INTERVAL: Duration = Duration::from_micros(100);
 #[derive(Debug)]
 pub struct WatchedLock<T> {
     mutex: Mutex<T>,
-    /// The retries of the longest poll that has timed out since the lock was last acquired.
+    /// Retry count of the longest poll that has timed out since the lock was last acquired.
     failed_retries: AtomicU32,
     /// The number of checks that have found the lock held since it was last acquired.
     failed_checks: AtomicU32,
@@ -37,7 +37,7 @@ impl<T> WatchedLock<T> {
         }
     }
 
-    /// Acquires the lock, however long that takes.
+    /// Acquires the lock, waiting indefinitely.
     pub fn lock(&self) -> MutexGuard<'_, T> {
         self.acquired(locked(&self.mutex))
     }
@@ -92,7 +92,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_stall_is_waited_for_once_and_ends_with_the_next_holder() {
+    fn only_first_poll_waits_for_stalled_holder() {
         let (lock, mut pauses) = (WatchedLock::new(()), 0);
         let stalled = lock.lock();
         for retries in [10, 10, 100, 100, 10] {
@@ -105,7 +105,7 @@ mod tests {
     }
 
     #[test]
-    fn checks_count_only_while_the_holder_stays_the_same() {
+    fn check_count_resets_when_holder_changes() {
         let lock = WatchedLock::new(());
         let first = lock.lock();
         assert_eq!([lock.check_holder(), lock.check_holder()], [1, 2]);

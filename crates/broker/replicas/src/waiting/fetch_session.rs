@@ -1,9 +1,11 @@
-//! One fetch session (KIP-227): what one reader follows, which of it has changed, and its fetch while it waits.
+//! The serving side of a fetch session (KIP-227).
 //!
-//! A session costs what changed, not what is subscribed: a partition marks it dirty, and a fetch looks at dirty partitions
-//! only. A fetch without a session is a session that is forgotten with its answer.
+//! A partition marks itself dirty in the sessions that watch it, and a fetch reads only the dirty
+//! partitions. The cost of a fetch therefore depends on the number of changes, not on the size of
+//! the session. A sessionless fetch uses a temporary session that is dropped with the response.
 //!
-//! A session's lock is a leaf: it is taken inside of a partition's lock and nothing is called under it.
+//! The session lock is a leaf lock: it is acquired under partition locks, and nothing is called
+//! while it is held.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -20,136 +22,142 @@ use crate::locked;
 use crate::runtime::return_address::ReturnAddress;
 use crate::runtime::sync::{AtomicU64, Mutex, Ordering};
 
-/// A topic as a client names it: by id where the version has it, else by name.
+/// A topic as identified in a fetch request.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum TopicRef {
-    /// Since version 13 of Fetch.
+    /// Used by Fetch version 13 and later.
     Id(TopicId),
-    /// Before that.
+    /// Used by earlier versions.
     Name(TopicName),
 }
 
-/// Why a request is not the next one of a session.
+/// The reason why a request does not continue its session.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+// RENAME NotNext SessionMismatch
 pub enum NotNext {
-    /// Another number is the next one.
+    /// The request has an unexpected session epoch.
     Epoch,
-    /// The session follows topics by name where the request has ids, or the other way round.
+    /// The session identifies topics by name and the request by ID, or vice versa.
+    // RENAME Names TopicIdUsage
     Names,
 }
 
-/// One partition of a session.
+/// Identifies a partition within a session.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct SessionKey {
-    /// Its topic.
     pub topic: TopicRef,
-    /// Its number.
     pub partition: PartitionIndex,
 }
 
-/// What the reader asked for in one partition, and what it got.
+/// The fetch parameters of one partition in a session, and the offsets last sent for it.
 #[derive(Clone, Debug)]
 pub struct SessionPartition {
-    /// From where it reads.
     pub fetch_offset: Offset,
-    /// How much at most.
     pub max_bytes: usize,
-    /// The epoch that the reader takes for the present one.
+    /// The reader's view of the current leader epoch.
     pub current_leader_epoch: LeaderEpoch,
-    /// The epoch of the last record that it has.
+    /// Leader epoch of the last record that the reader has.
     pub last_fetched_epoch: LeaderEpoch,
-    /// Where a follower's log begins.
+    /// The follower's log start offset.
     pub log_start: Offset,
-    /// High watermark and log start that the reader knows.
+    /// The high watermark and log start offset that the reader already knows.
     pub last_sent: Option<(Offset, Offset)>,
-    /// The hosted partition that marks this session, by its serial number; zero for none.
+    /// Serial number of the hosted partition that notifies this session, or 0 if there is none.
     pub watched: u64,
 }
 
-/// A consumer as quotas distinguish it: its principal and its client id.
+/// The principal and client ID that a consumer's quotas are keyed by.
+// RENAME Consumer QuotaIdentity
 pub type Consumer = (Arc<Principal>, Option<Text>);
 
-/// Who reads and how much, as the request that is being answered says.
+/// The request-level parameters of a fetch, kept while it waits.
 #[derive(Clone, Debug)]
 pub struct ParkedFetch {
-    /// Where the answer goes.
     pub to: ReturnAddress,
-    /// The listener that the request came by: its client reaches other brokers there.
+    /// The listener that received the request. Broker endpoints in the response must use it.
     pub listener: Arc<str>,
-    /// Who reads: it needs its permission as long as it waits.
+    /// The client's identity. It must stay authorized while the fetch waits.
     pub requester: Requester,
-    /// Whose quotas the answer uses; none for a follower, and where nobody has one.
+    /// `None` for a follower, or if no quotas are configured.
     pub consumer: Option<Consumer>,
-    /// The follower and its registration; none for a consumer.
+    /// The follower's ID and broker epoch, or `None` for a consumer.
     pub replica: Option<(BrokerId, BrokerEpoch)>,
     /// Whether a broker fetches records to repair its log.
     pub is_repair: bool,
-    /// Up to which offset it may read.
     pub isolation: Isolation,
-    /// The rack of a consumer that is to be sent to a replica next to it (KIP-392).
+    /// The consumer's rack, if it should be redirected to a nearby replica (KIP-392).
     pub rack: Option<Text>,
-    /// Fewer are waited for.
+    /// The fetch waits until this many bytes are available.
     pub min_bytes: u64,
-    /// How much at most.
     pub max_bytes: u64,
-    /// Answers every partition, changed or not.
+    /// Whether the response includes unchanged partitions too.
     pub full: bool,
-    /// Numbers the wait, so that a deadline finds the one that it was entered for; zero before the first wait.
+    /// Identifies the wait, so that a timer completes only the fetch that it was scheduled for. 0
+    /// until the fetch is first parked.
     pub wait: u64,
-    /// Its place among the fetches of its session.
+    /// Sequence number of the fetch within its session.
     pub sequence: u64,
 }
 
-/// Why a fetch cannot wait.
+/// The reason why a fetch could not be parked.
 #[derive(Debug)]
+// RENAME Unparked ParkError
 pub enum Unparked {
-    /// Something changed since it was looked for: look again.
+    /// A partition changed after it was read, so the fetch must read again.
     Changed(Box<ParkedFetch>),
-    /// A later fetch of the session has come, or the session is closed: nothing would wake this one, so it is answered now.
+    /// A newer fetch has arrived or the session is closed. Nothing would wake this fetch, so it
+    /// must complete now.
+    // RENAME Overtaken Superseded
     Overtaken(Box<ParkedFetch>),
 }
 
-/// Everything that one reader follows.
+/// The partitions that one consumer or follower fetches, and its parked fetch.
 #[derive(Debug)]
 pub struct FetchSession {
-    /// Zero for a fetch without a session.
+    /// 0 for a sessionless fetch.
     pub id: i32,
-    /// The connection of the follower whose session it is; none for a consumer's.
+    /// The connection of the follower that owns the session, or `None` for a consumer.
     pub follower: Option<ConnectionId>,
-    /// The number of the newest wait. Deadlines read it under their own lock.
+    /// Number of the latest wait. It is atomic because the timer queue reads it under its own lock.
     waits: AtomicU64,
     state: Mutex<State>,
 }
 
 #[derive(Debug, Default)]
 struct State {
-    /// Number of the next request.
+    /// Expected session epoch of the next request.
     epoch: i32,
     partitions: BTreeMap<SessionKey, Followed>,
-    /// The partitions by their places: one that gave records goes to the end, so that each of the others comes first some time,
-    /// and may then give a batch above its limit.
+    /// The order in which partitions are read. A partition that returned records moves to the end,
+    /// so that each one eventually comes first and may return a batch above the size limit.
     order: BTreeMap<u64, SessionKey>,
+    // RENAME next_place next_position
     next_place: u64,
-    /// Who still marks this session for partitions that were forgotten. Consumers leave a partition out while they have records of
-    /// it, and come back to it.
+    /// Forgotten partitions that still notify this session, with their serial numbers. Consumers
+    /// omit a partition while they have buffered records for it, and add it back later.
+    // RENAME left forgotten
     left: BTreeMap<SessionKey, u64>,
     dirty: BTreeSet<SessionKey>,
+    // RENAME marked changed_since_read
     marked: bool,
     parked: Option<ParkedFetch>,
-    /// The newest sequence number: that fetch may wait.
+    /// Sequence number of the latest fetch, which is the only one that may wait.
     sequence: u64,
-    /// A time is entered at which the new watermark is sent.
+    /// Whether a high watermark update is scheduled.
     has_update: bool,
 }
 
 #[derive(Debug)]
+// RENAME Followed SessionEntry
 struct Followed {
+    // RENAME asked params
     asked: SessionPartition,
+    // RENAME place position
     place: u64,
 }
 
 impl FetchSession {
-    /// A session of this id, which begins with its first request.
+    /// Creates a session whose next request must have epoch 1.
     pub fn new(id: i32, follower: Option<ConnectionId>) -> Arc<Self> {
         let state = State {
             epoch: 1,
@@ -163,7 +171,8 @@ impl FetchSession {
         })
     }
 
-    /// Adds or changes what is asked for; it is looked at with the next fetch.
+    /// Adds or updates a partition, and marks it dirty.
+    // RENAME asked params
     pub fn put(&self, key: SessionKey, asked: SessionPartition) {
         let mut state = locked(&self.state);
         state.dirty.insert(key.clone());
@@ -184,7 +193,7 @@ impl FetchSession {
         }
     }
 
-    /// Forgets a partition.
+    /// Removes a partition from the session.
     pub fn forget(&self, key: &SessionKey) {
         let mut state = locked(&self.state);
         if let Some(Followed { place, asked }) = state.partitions.remove(key) {
@@ -196,7 +205,8 @@ impl FetchSession {
         state.dirty.remove(key);
     }
 
-    /// Notes that something changed. Returns whether a fetch waits for it.
+    /// Marks a partition as changed. Returns whether a parked fetch must be woken.
+    // RENAME mark mark_changed
     pub fn mark(&self, key: &SessionKey) -> bool {
         let mut state = locked(&self.state);
         if !state.partitions.contains_key(key) {
@@ -207,7 +217,8 @@ impl FetchSession {
         state.parked.is_some()
     }
 
-    /// Takes what is to be looked at in the order of the places: all, or what is dirty.
+    /// Clears the dirty set and returns its partitions, or all partitions if `all` is set, in read
+    /// order.
     pub fn take_dirty(&self, all: bool) -> Vec<(SessionKey, SessionPartition)> {
         let mut state = locked(&self.state);
         state.marked = false;
@@ -227,19 +238,20 @@ impl FetchSession {
         found.map(|(_, key, asked)| (key, asked)).collect()
     }
 
-    /// Keeps a partition in view: it has more to give, or an error to repeat.
+    /// Keeps a partition dirty because it has more records, or an error that must be repeated.
     pub fn keep_dirty(&self, key: &SessionKey) {
         locked(&self.state).dirty.insert(key.clone());
     }
 
-    /// Notes who marks this session for `key`.
+    /// Records the serial number of the hosted partition that notifies this session for `key`.
     pub fn watch(&self, key: &SessionKey, serial: u64) {
         if let Some(known) = locked(&self.state).partitions.get_mut(key) {
             known.asked.watched = serial;
         }
     }
 
-    /// Notes what the reader gets now.
+    /// Records the offsets sent for a partition. If it `served` records, it moves to the end of the
+    /// read order.
     pub fn note_sent(&self, key: &SessionKey, last_sent: Option<(Offset, Offset)>, served: bool) {
         let state = &mut *locked(&self.state);
         let Some(known) = state.partitions.get_mut(key) else {
@@ -254,9 +266,12 @@ impl FetchSession {
         }
     }
 
-    /// Parks a fetch, unless something changed since [`FetchSession::take_dirty`] or it is not the newest any more: one
-    /// thread may look for a fetch while another takes in the next. Returns the number of the wait, which stays the same when
-    /// a fetch is parked again.
+    /// Parks a fetch and returns its wait number, which stays the same if the fetch is parked
+    /// again.
+    ///
+    /// Fails if a partition has changed since [`FetchSession::take_dirty`], or if the fetch is no
+    /// longer the latest. One thread may still be reading for a fetch while another accepts the
+    /// next.
     pub fn park(&self, mut fetch: ParkedFetch) -> Result<u64, Unparked> {
         let mut state = locked(&self.state);
         if state.sequence != fetch.sequence {
@@ -265,7 +280,7 @@ impl FetchSession {
         if state.marked {
             return Err(Unparked::Changed(Box::new(fetch)));
         }
-        assert!(state.parked.is_none(), "a fetch waits once");
+        assert!(state.parked.is_none(), "another fetch is already parked");
         if fetch.wait == 0 {
             fetch.wait = self.waits.fetch_add(1, Ordering::Relaxed) + 1;
         }
@@ -274,27 +289,27 @@ impl FetchSession {
         Ok(wait)
     }
 
-    /// Whether no fetch has begun to wait after the wait of this number.
+    /// Returns whether `wait` is the latest wait of this session.
     pub(crate) fn is_newest_wait(&self, wait: u64) -> bool {
         self.waits.load(Ordering::Relaxed) == wait
     }
 
-    /// Notes that the new watermark is to be sent; false when that was noted before.
+    /// Records that a high watermark update is scheduled. Returns false if one already was.
     pub fn begin_update(&self) -> bool {
         !std::mem::replace(&mut locked(&self.state).has_update, true)
     }
 
-    /// The time to send it has come.
+    /// Records that the scheduled high watermark update is due.
     pub fn end_update(&self) {
         locked(&self.state).has_update = false;
     }
 
-    /// Takes the parked fetch: the thread that gets it answers or parks it again.
+    /// Removes the parked fetch. The caller must complete it or park it again.
     pub fn take_parked(&self) -> Option<ParkedFetch> {
         locked(&self.state).parked.take()
     }
 
-    /// As [`FetchSession::take_parked`], if it still is the wait of this number.
+    /// Like [`FetchSession::take_parked`], but only if the fetch has the given wait number.
     pub fn take_parked_if(&self, wait: u64) -> Option<ParkedFetch> {
         let mut state = locked(&self.state);
         let same = state
@@ -304,16 +319,17 @@ impl FetchSession {
         if same { state.parked.take() } else { None }
     }
 
-    /// No fetch of it may wait from now on.
+    /// Prevents any further fetch of this session from being parked.
     pub fn close(&self) {
         locked(&self.state).sequence = u64::MAX;
     }
 
-    /// Begins the request number `epoch`, which names topics by id or by name. Returns its sequence number, and whether
-    /// an earlier fetch still waits. A request that is refused does not count: the next one has its number.
+    /// Accepts the next request of the session. Returns its sequence number, and whether an earlier
+    /// fetch is still parked.
     ///
-    /// # Errors
-    /// It is not the next one of this session.
+    /// Fails if `epoch` is unexpected or `by_id` does not match the session's topics. A rejected
+    /// request does not advance the session epoch.
+    // RENAME next begin_request
     pub fn next(&self, epoch: i32, by_id: bool) -> Result<(u64, bool), NotNext> {
         let mut state = locked(&self.state);
         if state.epoch != epoch {
@@ -328,12 +344,11 @@ impl FetchSession {
         Ok((state.sequence, state.parked.is_some()))
     }
 
-    /// Whether nothing is followed.
     pub fn is_empty(&self) -> bool {
         locked(&self.state).partitions.is_empty()
     }
 
-    /// The partitions for which somebody marks this session.
+    /// Returns the partitions that notify this session, including forgotten ones.
     pub fn watched(&self) -> Vec<SessionKey> {
         let state = locked(&self.state);
         let followed = state.partitions.iter();

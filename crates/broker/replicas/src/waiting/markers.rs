@@ -1,22 +1,23 @@
-//! A request to end transactions while its markers are written.
+//! The state of a WriteTxnMarkers request while its markers are being committed.
 
 use protocol::ErrorCode;
 use protocol::messages::write_txn_markers::{WriteTxnMarkersRequest, WriteTxnMarkersResponse};
 
 use super::pending::{Pending, Places, Slot};
 
-/// A request to end transactions.
 pub type PendingMarkers = Pending<Markers>;
 
-/// The outcomes of a request, in its order. A slot counts its partitions through all markers and topics.
+/// A WriteTxnMarkers request and the result for each partition, in request order.
+/// [`Slot::partition`] is an index across all markers and topics.
 #[derive(Debug)]
+// RENAME Markers MarkerResults
 pub struct Markers {
     request: WriteTxnMarkersRequest,
     outcomes: Vec<ErrorCode>,
 }
 
 impl Markers {
-    /// Nothing is written yet.
+    /// Creates the results with no error for any partition.
     #[must_use]
     pub fn new(request: WriteTxnMarkersRequest) -> Self {
         let topics = request.markers.iter().flat_map(|marker| &marker.topics);
@@ -27,15 +28,15 @@ impl Markers {
         }
     }
 
-    /// Nothing will be written.
+    /// Creates the results with `error` for every partition.
     #[must_use]
+    // RENAME refused rejected
     pub fn refused(request: WriteTxnMarkersRequest, error: ErrorCode) -> Self {
         let mut refused = Self::new(request);
         refused.outcomes.fill(error);
         refused
     }
 
-    /// The response.
     #[must_use]
     pub fn into_response(self) -> WriteTxnMarkersResponse {
         use protocol::messages::write_txn_markers::{

@@ -1,7 +1,9 @@
-//! Parked requests and what ends them: an offset, bytes, or a deadline.
+//! Requests that wait for an offset, for records or for a deadline. This is the counterpart of
+//! Kafka's purgatory.
 //!
-//! A wait is registered under the lock of the partition that it waits for, so that no change slips between the look and the
-//! wait. What a change sets free is returned from under the lock as [`crate::runtime::context::Effects`] and carried out after it.
+//! A wait is registered under the lock of its partition, so no change can occur between checking
+//! the condition and starting to wait. The waits that a change completes are returned in
+//! [`crate::runtime::context::Effects`], and handled after the lock is released.
 
 mod fetch_session;
 mod markers;
@@ -18,30 +20,32 @@ pub use fetch_session::{
 pub use markers::{Markers, PendingMarkers};
 pub use pending::{Pending, PendingDelete, PendingProduce, Slot};
 
-/// An append, or a deletion, that waits for its offset.
+/// An append or record deletion that awaits acknowledgement.
 #[derive(Debug)]
 pub(crate) struct AckWait {
     pub(crate) until: Offset,
+    // RENAME terms condition
     pub(crate) terms: AppendTerms,
     pub(crate) written_under: LeaderEpoch,
     pub(crate) waiter: Waiter,
 }
 
-/// Who waits.
+/// The party to notify when a wait completes.
 #[derive(Clone, Debug)]
 pub enum Waiter {
-    /// One partition of a produce request.
+    /// One partition of a Produce request.
     Produce(Arc<PendingProduce>, Slot),
-    /// One partition of a request to delete records.
+    /// One partition of a DeleteRecords request.
     Delete(Arc<PendingDelete>, Slot),
-    /// One partition of a request to end transactions.
+    /// One partition of a WriteTxnMarkers request.
     Markers(Arc<PendingMarkers>, Slot),
-    /// A coordinator whose records are in this partition.
+    /// The coordinator that stores its records in this partition.
     Coordinator,
 }
 
 impl Waiter {
-    /// Whether nobody waits any more.
+    /// Returns whether the request has already been completed, for example by a timeout.
+    // RENAME is_gone is_completed
     pub(crate) fn is_gone(&self) -> bool {
         match self {
             Self::Produce(pending, _) => pending.is_answered(),

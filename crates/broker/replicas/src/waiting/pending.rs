@@ -1,4 +1,9 @@
-//! Requests over several partitions that wait for replicas or for the disk: they count down their partitions.
+//! Multi-partition requests that wait for replication or a flush.
+//!
+//! The handler opens a slot for each partition that must wait, records the provisional results, and
+//! finally calls [`Pending::finish_handling`]. Other threads complete slots concurrently, possibly
+//! before the handler has recorded their results. The response is returned to whichever thread
+//! finishes last.
 
 use std::sync::Arc;
 
@@ -10,41 +15,40 @@ use crate::locked;
 use crate::runtime::return_address::ReturnAddress;
 use crate::runtime::sync::Mutex;
 
-/// The place of one partition in a response.
+/// The position of a partition's result in a response.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct Slot {
-    /// Place of the topic.
+    /// Index in the response's topic list.
     pub topic: usize,
-    /// Place of the partition in its topic.
+    /// Index in that topic's partition list.
     pub partition: usize,
 }
 
-/// A response with a place for every partition.
+/// A response that has one result per partition.
+// RENAME Places PartitionResults
 pub trait Places {
-    /// What is said of one partition.
+    // RENAME Place Entry
     type Place;
 
-    /// The place of a partition.
+    // RENAME place entry_mut
     fn place(&mut self, slot: Slot) -> Option<&mut Self::Place>;
 
-    /// Whether a place tells of a failure.
     fn has_failed(place: &Self::Place) -> bool;
 
-    /// Keeps a failure that came before the handler noted its result; only which partition it is comes from that.
+    /// Merges the handler's provisional result into an earlier failure. Only the partition index is
+    /// copied.
     fn keep_failure(place: &mut Self::Place, noted: &Self::Place);
 }
 
-/// A produce request.
 pub type PendingProduce = Pending<ProduceResponse>;
-/// A request to delete records.
 pub type PendingDelete = Pending<DeleteRecordsResponse>;
 
-/// One request. It is answered exactly once: by the thread that settles its last open partition, or by its deadline.
+/// A waiting request. Its response is returned exactly once, either when its last partition
+/// completes or when it times out.
 #[derive(Debug)]
 pub struct Pending<R> {
-    /// Where the answer goes.
     pub to: ReturnAddress,
-    /// The listener that the request came by: its client reaches other brokers there.
+    /// The listener that received the request. Broker endpoints in the response must use it.
     pub listener: Arc<str>,
     state: Mutex<State<R>>,
 }
@@ -53,12 +57,14 @@ pub struct Pending<R> {
 struct State<R> {
     response: Option<R>,
     open: Vec<Slot>,
-    /// The handler itself still adds partitions.
+    /// Whether the handler is still adding partitions.
+    // RENAME filling is_handler_running
     filling: bool,
 }
 
 impl<R: Places> Pending<R> {
-    /// A request whose handler is still at work; `response` has a place for every partition.
+    /// Creates a request that is still being handled. `response` must have an entry for every
+    /// partition.
     pub fn new(to: ReturnAddress, listener: &Arc<str>, response: R) -> Self {
         let state = State {
             response: Some(response),
@@ -72,12 +78,14 @@ impl<R: Places> Pending<R> {
         }
     }
 
-    /// One partition waits from now on, until [`Pending::settle`].
+    /// Marks a partition as waiting until [`Pending::complete`] is called for it.
     pub fn open(&self, slot: Slot) {
         locked(&self.state).open.push(slot);
     }
 
-    /// Notes the result of a partition so far. One that waits may have been settled meanwhile: what failed stays failed.
+    /// Records the handler's result for a partition. If the partition `waits` and has already
+    /// completed with an error, the error is kept.
+    // RENAME note record_result
     pub fn note(&self, slot: Slot, result: R::Place, waits: bool) {
         let mut state = locked(&self.state);
         let settled = waits && !state.open.contains(&slot);
@@ -90,14 +98,17 @@ impl<R: Places> Pending<R> {
         });
     }
 
-    /// Ends the handler's part. Returns the answer when nothing waits.
+    /// Signals that the handler is done. Returns the response if no partition is waiting.
+    // RENAME filled finish_handling
     pub fn filled(&self) -> Option<R> {
         let mut state = locked(&self.state);
         state.filling = false;
         state.take_if_done()
     }
 
-    /// Settles one partition: `change` turns the noted result into the final one. Returns the answer when it was the last.
+    /// Completes a partition, using `change` to finalize its result. Returns the response if
+    /// nothing else is outstanding.
+    // RENAME settle complete
     pub fn settle(&self, slot: Slot, change: impl FnOnce(&mut R::Place)) -> Option<R> {
         let mut state = locked(&self.state);
         let open = state.open.iter().position(|other| *other == slot)?;
@@ -106,7 +117,8 @@ impl<R: Places> Pending<R> {
         state.take_if_done()
     }
 
-    /// Ends the wait: `change` marks every partition that is still open. Returns the answer unless it was given before.
+    /// Times out the request by applying `change` to every waiting partition. Returns the response
+    /// unless it was already returned or the handler is still running.
     pub fn expire(&self, change: impl Fn(&mut R::Place)) -> Option<R> {
         let mut state = locked(&self.state);
         for slot in std::mem::take(&mut state.open) {
@@ -115,7 +127,7 @@ impl<R: Places> Pending<R> {
         state.take_if_done()
     }
 
-    /// Whether it was answered.
+    // RENAME is_answered is_completed
     pub(crate) fn is_answered(&self) -> bool {
         locked(&self.state).response.is_none()
     }
@@ -238,7 +250,7 @@ mod tests {
     }
 
     #[test]
-    fn replicas_that_are_faster_than_the_handler_lose_no_answer() {
+    fn completion_before_handler_finishes_keeps_result() {
         let pending = pending();
         pending.open(SLOT);
         assert!(pending.settle(SLOT, |_| {}).is_none(), "still filling");
@@ -247,7 +259,7 @@ mod tests {
     }
 
     #[test]
-    fn a_failure_before_the_handler_is_done_stays_one() {
+    fn failure_before_handler_finishes_is_not_overwritten() {
         let pending = pending();
         pending.open(SLOT);
         let failed = ErrorCode::NotLeaderOrFollower.code();
@@ -258,7 +270,7 @@ mod tests {
     }
 
     #[test]
-    fn the_last_one_to_settle_answers() {
+    fn completing_last_partition_returns_response() {
         let pending = pending();
         pending.open(SLOT);
         pending.note(SLOT, written(), true);

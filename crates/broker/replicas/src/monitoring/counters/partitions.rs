@@ -1,4 +1,4 @@
-//! How the replicas of this broker are, each and together.
+//! Per-partition gauges and their broker-wide totals.
 
 use std::sync::Arc;
 
@@ -9,20 +9,22 @@ use types::TopicPartition;
 
 use crate::partitions::HostedPartition;
 
-/// Most partitions that are reported by name: those in trouble, then the first of the others.
+/// Maximum number of partitions with their own metrics. Unhealthy partitions come first.
 const PARTITIONS_MAX: usize = 2000;
 
-/// A replica.
 #[derive(Debug)]
+// RENAME Reported ReplicaStats
 struct Reported {
     name: TopicPartition,
     size_bytes: u64,
-    /// None where another broker leads.
+    /// `None` if this broker is not the leader.
+    // RENAME led leader_stats
     led: Option<Led>,
 }
 
-/// What a leader knows of its partition.
+/// Replication statistics that only the leader has.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+// RENAME Led LeaderStats
 struct Led {
     replicas: usize,
     in_sync: usize,
@@ -32,23 +34,26 @@ struct Led {
 }
 
 impl Reported {
+    // RENAME is_in_trouble is_unhealthy
     fn is_in_trouble(&self) -> bool {
         let led = self.led;
         led.is_some_and(|it| it.is_under_replicated || it.is_under_min_in_sync)
     }
 }
 
-/// All replicas of a broker.
+/// The statistics of all replicas on a broker.
 #[derive(Debug, Default)]
+// RENAME Tally PartitionMetrics
 pub(super) struct Tally {
     replicas: Vec<Reported>,
-    /// Replicas whose state could not be read.
+    /// Number of replicas whose lock could not be acquired.
     stalled: usize,
     reassigning: usize,
     lag_max: i64,
 }
 
 impl Tally {
+    // RENAME of collect
     pub(super) fn of(partitions: &[Arc<HostedPartition>], image: &Image) -> Self {
         let mut tally = Self::default();
         for hosted in partitions {
@@ -76,7 +81,7 @@ impl Tally {
             let led = Led {
                 replicas,
                 in_sync,
-                // As in Kafka, a replica that is only being added does not count as missing.
+                // As in Kafka, a replica that is still being added does not count as missing.
                 is_under_replicated: in_sync < replicas.saturating_sub(adding),
                 is_under_min_in_sync: in_sync < needed,
                 is_at_min_in_sync: in_sync == needed,
@@ -96,6 +101,7 @@ impl Tally {
         });
     }
 
+    // RENAME led led_partitions
     fn led(&self) -> impl Iterator<Item = (&TopicPartition, Led)> {
         let replicas = self.replicas.iter();
         replicas.filter_map(|it| Some((&it.name, it.led?)))
@@ -112,6 +118,7 @@ impl Tally {
         text.value(&metric::UNDER_MIN_ISR, count(|it| it.is_under_min_in_sync));
         text.value(&metric::AT_MIN_ISR, count(|it| it.is_at_min_in_sync));
         text.value(&metric::REASSIGNING, self.reassigning);
+        // RENAME OfLeader LeaderGaugeFn
         type OfLeader = fn(Led) -> usize;
         let each: [(&'static Metric, OfLeader); 5] = [
             (&metric::PARTITION_REPLICAS, |it| it.replicas),
@@ -138,6 +145,7 @@ impl Tally {
     }
 }
 
+// RENAME named write_partition_metric
 fn named(
     text: &mut Exposition,
     metric: &'static Metric,

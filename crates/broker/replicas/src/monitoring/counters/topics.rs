@@ -1,4 +1,4 @@
-//! What is counted by topic: the same as for the whole broker, in a few bytes for each topic.
+//! Compact per-topic versions of the broker-wide counters.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -7,34 +7,36 @@ use metrics::SmallCounter;
 
 use crate::partitions::HostedPartition;
 
-/// Most topics that are reported by name: the first of them.
+/// Maximum number of topics with their own metrics, taken in order of name.
 const TOPICS_MAX: usize = 1000;
 
-/// What happened in the partitions of one topic since the first of them came to this broker.
+/// Totals for one topic since this broker began to host its first partition.
 #[derive(Debug, Default)]
 pub struct TopicCounters {
-    /// Bytes of the batches that producers wrote.
+    /// Bytes appended by producers.
     pub bytes_in: SmallCounter,
-    /// Records in them.
+    /// Records appended by producers.
     pub messages_in: SmallCounter,
     pub(crate) bytes_out: SmallCounter,
     pub(crate) replication_bytes_in: SmallCounter,
     pub(crate) replication_bytes_out: SmallCounter,
     pub(crate) produce_requests: SmallCounter,
-    /// Partitions in produce requests that failed.
+    /// Failed produce requests, counted once per partition.
     pub failed_produce_requests: SmallCounter,
     pub(crate) fetch_requests: SmallCounter,
     pub(crate) failed_fetch_requests: SmallCounter,
 }
 
 impl TopicCounters {
-    /// One more partition in a produce request.
+    /// Counts one partition of a produce request.
+    // RENAME produced count_produce
     pub fn produced(&self, failed: bool) {
         self.produce_requests.one();
         self.failed_produce_requests.add(failed.into());
     }
 
-    /// One more partition in the answer to a fetch.
+    /// Counts one partition of a fetch response.
+    // RENAME fetched count_fetch
     pub fn fetched(&self, by_follower: bool, bytes: u64, failed: bool) {
         if by_follower {
             self.replication_bytes_out.add(bytes);
@@ -46,7 +48,7 @@ impl TopicCounters {
     }
 }
 
-/// The counters of hosted partitions, by the names of their topics.
+/// Returns the counters of the first [`TOPICS_MAX`] hosted topics, in order of name.
 pub(super) fn by_name(
     partitions: &[Arc<HostedPartition>],
 ) -> impl Iterator<Item = (&str, &TopicCounters)> {
