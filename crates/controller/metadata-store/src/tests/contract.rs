@@ -41,16 +41,16 @@ pub(crate) trait Cluster {
 #[derive(Default)]
 // RENAME Account InstanceView
 pub(crate) struct Account {
-    log: Vec<(Offset, ControllerEpoch, String)>,
+    pub(crate) log: Vec<(Offset, ControllerEpoch, String)>,
     /// Names of all topics received in batches or snapshots.
     // RENAME content topics
     content: BTreeSet<String>,
     // RENAME ends outcomes
-    ends: BTreeMap<Ticket, StoreEvent>,
+    pub(crate) ends: BTreeMap<Ticket, StoreEvent>,
     // RENAME won elected_epochs
     won: Vec<ControllerEpoch>,
     // RENAME holds active_epoch
-    holds: Option<ControllerEpoch>,
+    pub(crate) holds: Option<ControllerEpoch>,
 }
 
 // RENAME name topic_name
@@ -131,7 +131,7 @@ impl Account {
         );
     }
 
-    fn count(&self, ticket: Ticket) -> usize {
+    pub(crate) fn count(&self, ticket: Ticket) -> usize {
         let prefix = format!("{}-", ticket.0);
         let of_ticket = |name: &&String| name.starts_with(&prefix);
         self.content.iter().filter(of_ticket).count()
