@@ -18,11 +18,9 @@ use partition_log::LogDirectory;
 use settings::{BrokerConfig, Properties};
 use types::{BrokerId, Uuid};
 
-use crate::clients::{Clients, Recorder};
-use crate::group_workload::{GroupSettings, GroupWorkload};
+use crate::clients::{Clients, GroupSettings, GroupWorkload, Recorder, Workload, WorkloadSettings};
 use crate::older::Older;
 use crate::seen::{Seen, Watched};
-use crate::workload::{Workload, WorkloadSettings};
 
 /// The shape of a cluster.
 #[derive(Clone, Debug)]
@@ -502,18 +500,12 @@ impl Cluster {
         Ok(Some(all.into()))
     }
 
-    /// Clients log in as nodes do, where these have to.
-    fn logins(&self) -> NodeLogins {
-        let text = self.members.first().map(|member| &*member.properties);
-        Self::logins_by(text.unwrap_or_default())
-    }
-
     /// Where clients can log in with a password, they are the user `client`.
     fn logins_of_clients(&self) -> NodeLogins {
         let text = self.members.first().map(|member| &*member.properties);
         let text = text.unwrap_or_default();
         if !text.contains("user_client=") {
-            return self.logins();
+            return Self::logins_by(text);
         }
         let brokers = "sasl.mechanism.inter.broker.protocol=";
         let text = text
@@ -536,19 +528,8 @@ impl Cluster {
 
     /// Adds a process with a workload, and starts it.
     pub fn start_workload(&mut self, settings: WorkloadSettings) -> Arc<Workload> {
-        let process = self.simulation.add_process("client");
-        let logins = self.logins();
-        self.simulation.log_in_with(process, logins);
-        let random = self.simulation.random().fork(0x00c1_1e47);
-        let workload = Arc::new(Workload::new(settings, self.bootstrap.clone(), random));
-        let node = NodeSpec {
-            name: "workload",
-            node: workload.clone() as Arc<dyn Node>,
-            first: Vec::new(),
-            listeners: Vec::new(),
-        };
-        self.simulation.start(process, vec![node]);
-        workload
+        let (_, clients) = self.start_clients(Recorder::default());
+        Arc::new(Workload::new(settings, clients))
     }
 
     /// Adds a process with clients that write down their answers, and starts it.

@@ -8,13 +8,12 @@ pub mod checkers;
 pub mod clients;
 mod cluster;
 pub mod fleet;
-mod group_workload;
 pub mod histories;
 mod older;
 mod seen;
-mod workload;
 
+pub use clients::{
+    GroupObserved, GroupSettings, GroupWorkload, Observed, Workload, WorkloadSettings,
+};
 pub use cluster::{Cluster, ClusterSettings};
-pub use group_workload::{GroupObserved, GroupSettings, GroupWorkload};
 pub use seen::{ConnectionLimits, Seen};
-pub use workload::{Observed, Place, Workload, WorkloadSettings};

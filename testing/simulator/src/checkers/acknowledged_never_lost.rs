@@ -10,10 +10,10 @@ pub fn acknowledged_never_lost(observed: &Observed) -> Vec<String> {
         match observed.last_read.get(place) {
             Some(read) if read == value => None,
             Some(read) => Some(format!(
-                "partition {partition} offset {offset}: value {value} was acknowledged, {read} is there"
+                "partition {partition} offset {offset}: {value:?} was acknowledged, {read:?} is there"
             )),
             None => Some(format!(
-                "partition {partition} offset {offset}: value {value} was acknowledged, nothing is there"
+                "partition {partition} offset {offset}: {value:?} was acknowledged, nothing is there"
             )),
         }
     });

@@ -20,7 +20,7 @@ pub fn offsets_dense(observed: &Observed) -> Vec<String> {
         next.1 = offset + 1;
         if !observed.sent.contains(value) {
             found.push(format!(
-                "partition {partition} offset {offset}: value {value} was never sent"
+                "partition {partition} offset {offset}: {value:?} was never sent"
             ));
         }
     }

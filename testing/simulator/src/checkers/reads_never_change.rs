@@ -10,7 +10,7 @@ pub fn reads_never_change(observed: &Observed) -> Vec<String> {
         let (partition, offset) = place;
         if observed.last_read.get(place) != Some(value) {
             found.push(format!(
-                "partition {partition} offset {offset}: value {value} was delivered and is not there any more"
+                "partition {partition} offset {offset}: {value:?} was delivered and is not there any more"
             ));
         }
     }

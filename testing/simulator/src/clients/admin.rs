@@ -79,7 +79,7 @@ pub enum Wish {
 }
 
 /// An administrator, until its wishes are granted one after the other, or make no sense.
-pub struct Admin {
+pub(super) struct Admin {
     wishes: VecDeque<Wish>,
     tries: u32,
 }

@@ -126,7 +126,7 @@ impl Task for Deleter {
             return Turn::Wait(RETRY);
         };
         let frame = match self.below {
-            None => wire::end(&self.place, leader.epoch),
+            None => wire::end(context.shared, &self.place, leader.epoch),
             Some(below) => {
                 self.ask_to_delete(context, leader.broker, below);
                 wire::delete(&self.place, below, TIMEOUT_MS)

@@ -7,12 +7,14 @@ mod admin;
 mod broker_acls;
 mod deleter;
 mod fast_failover;
+mod groups;
 mod permitted;
 mod producer;
 mod reader;
 mod recorder;
 mod transactions;
 mod wire;
+mod workload;
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -22,18 +24,21 @@ use bytes::Bytes;
 use codec::Frame;
 use environment::{Call, CallError, CallId, Endpoint, Event, Node, Output};
 use environment_sim::Random;
-use protocol::ErrorCode;
+use protocol::{ApiKey, ErrorCode};
 use types::{BrokerId, Instant, Now};
 
-pub use admin::{Admin, Wish};
+use admin::Admin;
+pub use admin::Wish;
 use deleter::Deleter;
 pub use deleter::{Deletion, Deletions};
 pub(crate) use fast_failover::WriteWait;
 use fast_failover::{FastFailoverProducer, MetadataRefresher};
+pub use groups::{GroupObserved, GroupSettings, GroupWorkload};
 pub use permitted::{GUARDED, Standing, is_permission};
 use permitted::{Permission, Permitted};
-pub use producer::{Producer, ProducerSettings};
-pub use reader::{LastReader, Reader};
+use producer::Producer;
+pub use producer::ProducerSettings;
+use reader::{LastReader, Reader};
 pub use recorder::Recorder;
 pub(crate) use transactions::{Content, Scan, TableHistory, TransactionStatus};
 use transactions::{Ending, Ledger, LedgerReader, OffsetReader, ReplicaReader, Transactor};
@@ -43,6 +48,7 @@ pub use transactions::{
 };
 #[cfg(test)]
 pub(crate) use transactions::{KeyedRecord, LogEntry};
+pub use workload::{Observed, Workload, WorkloadSettings};
 
 /// A topic and a partition.
 pub type Place = (Arc<str>, i32);
@@ -120,11 +126,17 @@ pub(crate) struct Shared {
     brokers: i32,
     leaders: BTreeMap<Place, Leader>,
     is_stale: bool,
+    /// Clients do not negotiate versions, so tests with older nodes have to lower this one.
+    list_offsets_version: i16,
     /// No new sends, and no new wishes.
     pub(crate) winds_down: bool,
     errors: BTreeMap<String, u64>,
     contradictions: Vec<String>,
     acknowledged: u64,
+    /// Number of fetch responses that named a preferred read replica.
+    redirects: u64,
+    /// Number of records that were read from a preferred read replica.
+    follower_records: u64,
     unfinished: u64,
     /// Batches that are under way to a topic, and when the last one ended.
     sends: BTreeMap<Arc<str>, (u64, Instant)>,
@@ -203,6 +215,7 @@ impl Clients {
     pub(crate) fn new(brokers: usize, random: Random, recorder: Recorder) -> Self {
         let shared = Shared {
             brokers: i32::try_from(brokers).unwrap_or(1),
+            list_offsets_version: ApiKey::ListOffsets.versions().highest,
             ..Shared::default()
         };
         let state = State {

@@ -46,7 +46,7 @@ struct Pending {
 }
 
 /// A producer, with one batch under way at a time.
-pub struct Producer {
+pub(super) struct Producer {
     settings: ProducerSettings,
     name: Arc<str>,
     next: u64,

@@ -9,13 +9,13 @@ use history::{Operation, Outcome};
 use protocol::ErrorCode;
 use types::BrokerId;
 
-use super::{Ask, Context, Failure, Leader, Place, Task, Turn, wire};
+use super::{Ask, Context, Failure, Leader, Place, Shared, Task, Turn, wire};
 
 const RETRY: Duration = Duration::from_millis(100);
 const PATIENCE: Duration = Duration::from_secs(3);
 
 /// Follows a partition from its start for ever, and asks for its end now and then.
-pub struct Reader {
+pub(super) struct Reader {
     base: String,
     name: Arc<str>,
     lives: u32,
@@ -32,6 +32,8 @@ pub struct Reader {
     asked: Option<Leader>,
     /// The leader epoch under which it asked for the end last.
     reported: i32,
+    /// Maximum time between a successful response and the next request.
+    pause_max: Duration,
 }
 
 /// What a reader asks.
@@ -63,7 +65,12 @@ impl Reader {
             answered: None,
             asked: None,
             reported: -1,
+            pause_max: Duration::from_millis(500),
         }
+    }
+
+    pub(super) fn with_pause_max(self, pause_max: Duration) -> Self {
+        Self { pause_max, ..self }
     }
 
     fn choose(&self, leader: Leader, context: &mut Context<'_>) -> Asks {
@@ -79,7 +86,11 @@ impl Reader {
         }
     }
 
-    fn on_fetched(&mut self, fetched: wire::Fetched) -> Outcome {
+    fn on_fetched(&mut self, fetched: wire::Fetched, shared: &mut Shared) -> Outcome {
+        shared.redirects += u64::from(fetched.preferred.is_some());
+        if self.follower.is_some() {
+            shared.follower_records += fetched.records.len() as u64;
+        }
         self.position = fetched.end.unwrap_or(0).max(self.position);
         if self.rack.is_some() && fetched.preferred.is_some() {
             self.follower = fetched.preferred;
@@ -151,7 +162,7 @@ impl Task for Reader {
             Asks::Start => {
                 return Turn::Ask(Ask {
                     to: leader.broker,
-                    frame: wire::start(&self.place, leader.epoch),
+                    frame: wire::start(context.shared, &self.place, leader.epoch),
                     patience: PATIENCE,
                 });
             }
@@ -161,7 +172,10 @@ impl Task for Reader {
                     topic: self.place.0.clone(),
                     partition: self.place.1,
                 };
-                (operation, wire::end(&self.place, leader.epoch))
+                (
+                    operation,
+                    wire::end(context.shared, &self.place, leader.epoch),
+                )
             }
             Asks::Records => {
                 let operation = poll(&self.place, self.position, false);
@@ -201,7 +215,7 @@ impl Task for Reader {
                 .map(|offset| Outcome::Ended { offset })
         } else {
             let fetched = outcome.and_then(|answer| wire::fetched(answer, self.position));
-            fetched.map(|fetched| self.on_fetched(fetched))
+            fetched.map(|fetched| self.on_fetched(fetched, context.shared))
         };
         match result {
             Ok(outcome) => {
@@ -210,9 +224,7 @@ impl Task for Reader {
                     self.reported = self.asked.map_or(-1, |asked| asked.epoch);
                 }
                 context.recorder.ok(now, &self.name, self.op, outcome);
-                context
-                    .random
-                    .between(Duration::ZERO, Duration::from_millis(500))
+                context.random.between(Duration::ZERO, self.pause_max)
             }
             Err(failure) => {
                 context.shared.note("reader", &failure);
@@ -237,7 +249,7 @@ impl Task for Reader {
 }
 
 /// Reads a partition from its start to the end that it learned first.
-pub struct LastReader {
+pub(super) struct LastReader {
     name: Arc<str>,
     place: Place,
     position: i64,
@@ -299,9 +311,9 @@ impl Task for LastReader {
             return Turn::Wait(RETRY);
         };
         let frame = if self.end.is_none() {
-            wire::end(&self.place, leader.epoch)
+            wire::end(context.shared, &self.place, leader.epoch)
         } else if self.asks_for_start {
-            wire::start(&self.place, leader.epoch)
+            wire::start(context.shared, &self.place, leader.epoch)
         } else {
             let now = context.now.instant;
             let operation = poll(&self.place, self.position, true);

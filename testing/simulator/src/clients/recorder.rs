@@ -65,6 +65,11 @@ impl Recorder {
         self.history().entries.clone()
     }
 
+    /// Calls `inspect` with the entries so far, without copying them.
+    pub(super) fn inspect<T>(&self, inspect: impl FnOnce(&[Entry]) -> T) -> T {
+        inspect(&self.history().entries)
+    }
+
     /// Takes what is written down, and begins again.
     #[must_use]
     pub fn take(&self) -> Vec<Entry> {

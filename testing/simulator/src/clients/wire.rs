@@ -21,7 +21,7 @@ use protocol::{ErrorCode, Request, decode_response, encode_request};
 use records::{Batch, BatchBuilder};
 use types::{BrokerId, Now, Offset, ProducerEpoch, ProducerId};
 
-use super::{Failure, Leader, Place};
+use super::{Failure, Leader, Place, Shared};
 
 const INFLATED_BYTES_MAX: u64 = 1 << 20;
 
@@ -34,8 +34,12 @@ fn version_of<R: Request>() -> i16 {
 }
 
 pub(super) fn encode<R: Request>(request: &R) -> Frame {
+    encode_version(version_of::<R>(), request)
+}
+
+fn encode_version<R: Request>(version: i16, request: &R) -> Frame {
     // A task asks one thing at a time on a lane of its own: the number tells nothing. What is sent is made here, and fits.
-    encode_request(version_of::<R>(), 1, Some("client"), request).unwrap_or_default()
+    encode_request(version, 1, Some("client"), request).unwrap_or_default()
 }
 
 pub(super) fn decode<R: Request>(answer: Bytes) -> Result<R::Response, Failure> {
@@ -283,18 +287,19 @@ pub(super) fn fetched(answer: Bytes, from: i64) -> Result<Fetched, Failure> {
     Ok(fetched)
 }
 
-pub(super) fn end(place: &Place, leader_epoch: i32) -> Frame {
-    offset(place, leader_epoch, LATEST)
+pub(super) fn end(shared: &Shared, place: &Place, leader_epoch: i32) -> Frame {
+    offset(shared, place, leader_epoch, LATEST)
 }
 
-pub(super) fn start(place: &Place, leader_epoch: i32) -> Frame {
-    offset(place, leader_epoch, EARLIEST)
+pub(super) fn start(shared: &Shared, place: &Place, leader_epoch: i32) -> Frame {
+    offset(shared, place, leader_epoch, EARLIEST)
 }
 
 const LATEST: i64 = -1;
 const EARLIEST: i64 = -2;
 
-fn offset(place: &Place, leader_epoch: i32, timestamp: i64) -> Frame {
+/// The response has the same format in all versions that are used.
+fn offset(shared: &Shared, place: &Place, leader_epoch: i32, timestamp: i64) -> Frame {
     let partition = ListOffsetsPartition {
         partition_index: place.1,
         current_leader_epoch: leader_epoch,
@@ -304,11 +309,12 @@ fn offset(place: &Place, leader_epoch: i32, timestamp: i64) -> Frame {
         name: (&*place.0).into(),
         partitions: vec![partition],
     };
-    encode(&ListOffsetsRequest {
+    let request = ListOffsetsRequest {
         replica_id: -1,
         topics: vec![topic],
         ..ListOffsetsRequest::default()
-    })
+    };
+    encode_version(shared.list_offsets_version, &request)
 }
 
 pub(super) fn delete(place: &Place, below: i64, timeout_ms: i32) -> Frame {

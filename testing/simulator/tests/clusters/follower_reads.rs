@@ -27,8 +27,8 @@ fn what_a_near_replica_returns_is_committed_and_does_not_change() {
         assert_eq!(history.violations, [""; 0], "seed {seed}");
         let observed = history.observed;
         // Where the leaders happen to be in the consumers' rack there is nobody to be sent to.
-        sent += observed.sent_elsewhere;
-        read += observed.read_elsewhere;
+        sent += observed.redirects;
+        read += observed.follower_records;
     }
     assert!(
         sent > 10 && read > 500,
@@ -40,5 +40,5 @@ fn what_a_near_replica_returns_is_committed_and_does_not_change() {
 fn without_the_selector_the_leader_serves_all_racks() {
     let mut story = Story::begin_from(1, NetworkSettings::default(), "", &[], "r2");
     story.progress(100, "at first");
-    assert_eq!(story.end().observed.sent_elsewhere, 0);
+    assert_eq!(story.end().observed.redirects, 0);
 }

@@ -69,7 +69,7 @@ fn below_the_minimum_nothing_is_appended_and_nothing_new_is_read() {
         assert_eq!(before.0, after.0, "seed {seed}: something was appended");
         assert_eq!(before.1.acknowledged, after.1.acknowledged);
         assert_eq!(before.1.read, after.1.read);
-        let refused = "Some(NotEnoughReplicas)";
+        let refused = "plain producer: NotEnoughReplicas";
         assert!(before.1.errors.get(refused) < after.1.errors.get(refused));
         story.restart(2);
         story.progress(60, "together again");

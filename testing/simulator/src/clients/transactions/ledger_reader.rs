@@ -97,7 +97,7 @@ impl Task for LedgerReader {
         };
         self.asked = Some(leader);
         let frame = match self.is_last && self.end.is_none() {
-            true => end(&self.place, leader.epoch),
+            true => end(context.shared, &self.place, leader.epoch),
             false => wire::fetch(
                 (LEDGER, self.place.1),
                 self.position,

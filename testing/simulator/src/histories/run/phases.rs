@@ -9,8 +9,7 @@ use types::Instant;
 
 use super::{Action, Run};
 use crate::checkers::{COMPACTED, equal_replicas, what_is_not_healed};
-use crate::clients::{Place, ProducerSettings, Wish};
-use crate::group_workload::GroupSettings;
+use crate::clients::{GroupSettings, Place, ProducerSettings, Wish};
 use crate::histories::RETAINED;
 use crate::histories::plan::TopicAgain;
 

@@ -1,0 +1,255 @@
+//! The standard load of scenario tests: one topic, with a producer and a consumer per partition.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::Bytes;
+use environment::CallError;
+use history::{Entry, Happened, Operation, Outcome, Read, Value};
+use types::Instant;
+
+use super::{Clients, Context, LastReader, ProducerSettings, Reader, Task, Turn, Wish};
+
+/// Maximum time between a response and the next request of a producer or consumer.
+const PAUSE_MAX: Duration = Duration::from_millis(5);
+/// The highest `ListOffsets` version that nodes of the previous release support.
+const LIST_OFFSETS_VERSION: i16 = 10;
+
+/// The topic of a [`Workload`] and the size of its records.
+#[derive(Clone, Debug)]
+pub struct WorkloadSettings {
+    /// Created unless it exists.
+    pub topic: String,
+    pub partitions: i32,
+    pub replication_factor: i16,
+    pub configs: Vec<(String, String)>,
+    /// The consumers' `client.rack`; empty if they have none.
+    pub rack: String,
+    /// Maximum padding of a record's value.
+    pub padding_bytes_max: u64,
+}
+
+impl Default for WorkloadSettings {
+    fn default() -> Self {
+        Self {
+            topic: "events".into(),
+            partitions: 3,
+            replication_factor: 1,
+            configs: Vec::new(),
+            rack: String::new(),
+            padding_bytes_max: 2000,
+        }
+    }
+}
+
+/// Record values by partition and offset.
+type Records = BTreeMap<(i32, i64), Value>;
+
+/// A summary of the responses that the clients of a [`Workload`] received.
+#[derive(Clone, Debug, Default)]
+pub struct Observed {
+    /// Values that were sent at least once.
+    pub sent: BTreeSet<Value>,
+    pub acknowledged: Records,
+    /// The first value that was read at each offset.
+    pub read: Records,
+    /// Records of the final pass, which [`Workload::read_back`] starts.
+    pub last_read: Records,
+    /// The high watermark of each partition during the final pass.
+    pub high_watermarks: BTreeMap<i32, i64>,
+    /// Offsets that were acknowledged twice, or read with different values.
+    pub contradictions: Vec<String>,
+    /// Number of fetch responses that named a preferred read replica.
+    pub redirects: u64,
+    /// Number of records that were read from a preferred read replica.
+    pub follower_records: u64,
+    /// Number of errors by client type and error.
+    pub errors: BTreeMap<String, u64>,
+}
+
+impl Observed {
+    fn from_history(entries: &[Entry]) -> Self {
+        let mut observed = Self::default();
+        let mut operations = BTreeMap::new();
+        for entry in entries {
+            match &entry.what {
+                Happened::Invoke(operation) => {
+                    observed.sent.extend(sent_values(operation));
+                    operations.insert(entry.op, operation);
+                }
+                Happened::Ok(outcome) => observed.add_outcome(operations[&entry.op], outcome),
+                Happened::Fail(_) | Happened::Info(_) | Happened::Note(_) => {}
+            }
+        }
+        observed
+    }
+
+    fn add_outcome(&mut self, operation: &Operation, outcome: &Outcome) {
+        match (operation, outcome) {
+            (Operation::Send { partition, .. }, Outcome::Sent { base_offset }) => {
+                let offsets = base_offset.iter().flat_map(|&base| base..);
+                for (offset, value) in offsets.zip(sent_values(operation)) {
+                    if let Some(earlier) = self.acknowledged.insert((*partition, offset), value) {
+                        self.contradictions.push(format!(
+                            "partition {partition} offset {offset}: acknowledged for both \
+                             {earlier:?} and {value:?}"
+                        ));
+                    }
+                }
+            }
+            (
+                &Operation::Poll {
+                    partition, last, ..
+                },
+                Outcome::Polled {
+                    records,
+                    high_watermark,
+                    ..
+                },
+            ) => {
+                for &Read(offset, value) in records {
+                    let first = *self.read.entry((partition, offset)).or_insert(value);
+                    if first != value {
+                        self.contradictions.push(format!(
+                            "partition {partition} offset {offset}: read {first:?} first and \
+                             {value:?} later"
+                        ));
+                    }
+                }
+                if last {
+                    let records = records.iter().map(|it| ((partition, it.0), it.1));
+                    self.last_read.extend(records);
+                    self.high_watermarks.insert(partition, *high_watermark);
+                }
+            }
+            _ => {}
+        }
+    }
+}
+
+/// Returns the values of a `Send` operation, and nothing for other operations.
+fn sent_values(operation: &Operation) -> Vec<Value> {
+    let &Operation::Send {
+        producer,
+        first,
+        count,
+        ..
+    } = operation
+    else {
+        return Vec::new();
+    };
+    let sequence = first..first + u64::from(count);
+    sequence.map(|number| Value(producer, number)).collect()
+}
+
+/// Producers that write to one topic with `acks=all`, and consumers that follow it.
+pub struct Workload {
+    clients: Arc<Clients>,
+}
+
+impl Workload {
+    pub(crate) fn new(settings: WorkloadSettings, clients: Arc<Clients>) -> Self {
+        let topic: Arc<str> = settings.topic.into();
+        let rack = Some(settings.rack).filter(|rack| !rack.is_empty());
+        clients.state().shared.list_offsets_version = LIST_OFFSETS_VERSION;
+        clients.wish(Wish::Create {
+            topic: topic.clone(),
+            partitions: settings.partitions,
+            replication_factor: settings.replication_factor,
+            configs: settings.configs,
+        });
+        for partition in 0..settings.partitions {
+            let place = (topic.clone(), partition);
+            clients.produce(ProducerSettings {
+                number: partition.unsigned_abs(),
+                place: place.clone(),
+                acks: -1,
+                idempotent: false,
+                batch_records_max: 5,
+                padding_max: settings.padding_bytes_max,
+                keys: None,
+                tombstones: false,
+                pause_max: PAUSE_MAX,
+                until: Instant::NEVER,
+            });
+            let name = format!("consumer-{partition}");
+            clients.state().shared.unfinished += 1;
+            clients.add(Box::new(Consumer {
+                topic: topic.clone(),
+                tail: Reader::new(&name, place.clone(), rack.clone()).with_pause_max(PAUSE_MAX),
+                final_pass: LastReader::new(&name, place),
+                is_in_final_pass: false,
+            }));
+        }
+        Self { clients }
+    }
+
+    /// Summarizes the responses so far.
+    #[must_use]
+    pub fn observed(&self) -> Observed {
+        let observed = self.clients.recorder.inspect(Observed::from_history);
+        let shared = &self.clients.state().shared;
+        Observed {
+            redirects: shared.redirects,
+            follower_records: shared.follower_records,
+            errors: shared.errors.clone(),
+            ..observed
+        }
+    }
+
+    /// Returns the number of acknowledged records.
+    #[must_use]
+    pub fn acknowledged(&self) -> usize {
+        usize::try_from(self.clients.acknowledged()).unwrap_or(usize::MAX)
+    }
+
+    /// Stops the producers. Once no batch is in flight, all partitions are read from the start.
+    pub fn read_back(&self) {
+        self.clients.wind_down();
+    }
+
+    /// Returns whether all partitions have been read to the end since [`Workload::read_back`].
+    #[must_use]
+    pub fn has_read_all(&self) -> bool {
+        self.clients.unfinished() == 0
+    }
+
+    /// Returns the high watermark of each partition during the final pass.
+    #[must_use]
+    pub fn high_watermarks(&self) -> BTreeMap<i32, i64> {
+        self.observed().high_watermarks
+    }
+}
+
+/// Follows a partition until the producers have stopped, and then reads it again from the start.
+/// The two phases never overlap, so the final pass has to contain every record read before it.
+struct Consumer {
+    topic: Arc<str>,
+    tail: Reader,
+    final_pass: LastReader,
+    is_in_final_pass: bool,
+}
+
+impl Consumer {
+    fn current_reader(&mut self) -> &mut dyn Task {
+        if self.is_in_final_pass {
+            &mut self.final_pass
+        } else {
+            &mut self.tail
+        }
+    }
+}
+
+impl Task for Consumer {
+    fn turn(&mut self, context: &mut Context<'_>) -> Turn {
+        let sends = context.shared.sends.get(&self.topic);
+        let is_idle = sends.is_none_or(|&(in_flight, _)| in_flight == 0);
+        self.is_in_final_pass = context.shared.winds_down && is_idle;
+        self.current_reader().turn(context)
+    }
+
+    fn heard(&mut self, context: &mut Context<'_>, outcome: Result<Bytes, CallError>) -> Duration {
+        self.current_reader().heard(context, outcome)
+    }
+}
