@@ -4,9 +4,7 @@ use std::cell::RefCell;
 use std::collections::BTreeMap;
 
 use tracing::{Event, Subscriber};
-use tracing_subscriber::filter::{EnvFilter, filter_fn};
-use tracing_subscriber::layer::{Context, Layer, SubscriberExt};
-use tracing_subscriber::util::SubscriberInitExt;
+use tracing_subscriber::layer::{Context, Layer};
 
 /// All branches that are counted.
 pub(crate) const BRANCHES: [&str; 21] = [
@@ -42,25 +40,12 @@ pub(crate) fn take() -> BTreeMap<&'static str, u64> {
     REACHED.take()
 }
 
-struct Count;
+/// The `tracing` layer that counts events by name. It must be filtered to [`BRANCHES`].
+pub(crate) struct Count;
 
 impl<S: Subscriber> Layer<S> for Count {
     fn on_event(&self, event: &Event<'_>, _: Context<'_, S>) {
         REACHED
             .with_borrow_mut(|reached| *reached.entry(event.metadata().name()).or_default() += 1);
     }
-}
-
-/// Counts from now on, and prints what the nodes log where a filter says so.
-pub(crate) fn install(shown: Option<&str>) {
-    let counted = Count.with_filter(filter_fn(|event| BRANCHES.contains(&event.name())));
-    let printed = shown.map(|filter| {
-        let format = tracing_subscriber::fmt::layer()
-            .without_time()
-            .with_ansi(false);
-        format.with_filter(EnvFilter::new(filter))
-    });
-    let all = tracing_subscriber::registry().with(counted).with(printed);
-    // A second call keeps the first subscriber.
-    let _ = all.try_init();
 }

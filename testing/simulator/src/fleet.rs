@@ -340,7 +340,7 @@ fn run_one(edition: u32, seed: u64, trace: Option<&str>) -> Result<(), String> {
 #[must_use]
 pub fn main(arguments: &[String]) -> ExitCode {
     let result = parse(arguments).and_then(|wanted| {
-        branches::install(wanted.log.as_deref());
+        crate::logging::install(wanted.log.as_deref());
         if let Some(seed) = wanted.seed {
             return run_one(wanted.edition, seed, wanted.trace.as_deref());
         }

@@ -3,12 +3,14 @@
 //! A [`Cluster`] runs the real `Broker` and `Controller` in a simulation; a [`Workload`] produces and consumes as
 //! clients do, and remembers the answers; the [`checkers`] compare that with what can be read in the end.
 
+mod audit_log;
 mod branches;
 pub mod checkers;
 pub mod clients;
 mod cluster;
 pub mod fleet;
 pub mod histories;
+pub mod logging;
 mod older;
 mod seen;
 

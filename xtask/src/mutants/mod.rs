@@ -39,8 +39,8 @@ const WHOLE_EDITION: &str = "11";
 const SHORT_EDITION: &str = "6";
 /// The first edition of plans with transactions.
 const TRANSACTIONS_EDITION: &str = "12";
-/// The first edition of plans with permissions.
-const PERMISSIONS_EDITION: &str = "13";
+/// The first edition of plans with deny ACLs.
+const PERMISSIONS_EDITION: &str = "17";
 /// The first edition of plans with transactions in a compacted topic.
 const CONSISTENCY_EDITION: &str = "14";
 /// The first edition of plans that delay an ISR expansion past a restart of the new member.

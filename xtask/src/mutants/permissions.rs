@@ -1,12 +1,50 @@
-//! Bugs in permissions, which histories have since edition 13.
+//! Planted bugs in authorization and in the audit log.
 
 use super::table::{Mutant, edit};
 
-pub(super) const PERMISSIONS: &[Mutant] = &[Mutant {
-    name: "an access control entry that is deleted still decides",
-    edits: &[edit(
-        "formats/metadata/src/image/access.rs",
-        "known.iter().filter(|entry| entry.record.id != record.id);",
-        "known.iter().filter(|entry| MUTATED || entry.record.id != record.id);",
-    )],
-}];
+const CHANGES: &str = "controller/controller/src/changes.rs";
+
+pub(super) const PERMISSIONS: &[Mutant] = &[
+    Mutant {
+        name: "an access control entry that is deleted still decides",
+        edits: &[edit(
+            "formats/metadata/src/image/access.rs",
+            "known.iter().filter(|entry| entry.record.id != record.id);",
+            "known.iter().filter(|entry| MUTATED || entry.record.id != record.id);",
+        )],
+    },
+    Mutant {
+        name: "a deny ACL loses against an allow ACL",
+        edits: &[edit(
+            "security/authorizer-core/src/authorizer.rs",
+            "Some(Permission::Deny) => return decided(",
+            "Some(Permission::Deny) if MUTATED => {} Some(Permission::Deny) => return decided(",
+        )],
+    },
+    Mutant {
+        name: "audit log: a denied write is not recorded",
+        edits: &[edit(
+            "security/authorizer-core/src/access.rs",
+            "if request.insert_denial(operation, resource) {",
+            "if !(MUTATED && operation == Operation::Write) \
+             && request.insert_denial(operation, resource) {",
+        )],
+    },
+    Mutant {
+        name: "audit log: the creation of an ACL is not recorded",
+        edits: &[edit(
+            CHANGES,
+            "Record::AccessControlEntry(record) =>",
+            "Record::AccessControlEntry(_) if MUTATED => return None, \
+             Record::AccessControlEntry(record) =>",
+        )],
+    },
+    Mutant {
+        name: "audit log: the creation of a topic is not recorded",
+        edits: &[edit(
+            CHANGES,
+            "Record::Topic(record) =>",
+            "Record::Topic(_) if MUTATED => return None, Record::Topic(record) =>",
+        )],
+    },
+];

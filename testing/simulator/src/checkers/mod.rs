@@ -4,6 +4,7 @@
 //! everything that can be seen of it at one moment.
 
 mod acknowledged_never_lost;
+mod audit_log_matches_responses;
 mod cleaner_checkpoint_is_in_the_log;
 mod committed_never_changes;
 mod compacted_keeps_the_newest;
@@ -26,6 +27,7 @@ mod sight;
 mod writes_resume;
 
 pub use acknowledged_never_lost::acknowledged_never_lost;
+pub(crate) use audit_log_matches_responses::AuditChecker;
 pub use cleaner_checkpoint_is_in_the_log::RECREATED;
 pub use compacted_keeps_the_newest::COMPACTED;
 pub use heals::{equal_replicas, what_is_not_healed};

@@ -4,12 +4,15 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Duration;
 
+use authorizer_core::Resource;
 use bytes::Bytes;
 use codec::Frame;
 use environment::CallError;
-use protocol::ErrorCode;
 use protocol::messages::alter_partition_reassignments::{
     AlterPartitionReassignmentsRequest, ReassignablePartition, ReassignableTopic,
+};
+use protocol::messages::alter_user_scram_credentials::{
+    AlterUserScramCredentialsRequest, ScramCredentialUpsertion,
 };
 use protocol::messages::create_acls::CreateAclsRequest;
 use protocol::messages::create_partitions::{CreatePartitionsRequest, CreatePartitionsTopic};
@@ -22,9 +25,11 @@ use protocol::messages::elect_leaders::ElectLeadersRequest;
 use protocol::messages::incremental_alter_configs::{
     AlterConfigsResource, AlterableConfig, IncrementalAlterConfigsRequest,
 };
+use protocol::{ApiKey, ErrorCode};
 
 use super::wire::{check, decode, encode, missing};
-use super::{Ask, Context, Failure, Place, Task, Turn, broker_acls, permitted};
+use super::{Acl, Ask, Context, Failure, Place, Task, Turn, acls};
+use crate::audit_log::{Conclusion, Subject, next_sequence};
 
 /// What an administrator wants.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -70,20 +75,22 @@ pub enum Wish {
         /// The value.
         value: String,
     },
-    /// An access control entry that lets only somebody else use the guarded topic.
-    Guard,
-    /// The permission to write to the guarded topic, or that nobody has it.
-    Permit(bool),
-    /// ACLs that leave the brokers with `ClusterAction` only.
-    RestrictBrokers,
+    /// Creates ACLs in one request, so that they take effect together.
+    CreateAcls(Vec<Acl>),
+    DeleteAcl(Acl),
+    /// Sets a SCRAM credential for a user that never authenticates.
+    SetCredential,
 }
 
 /// An administrator, until its wishes are granted one after the other, or make no sense.
 pub(super) struct Admin {
     wishes: VecDeque<Wish>,
     tries: u32,
+    /// The audit sequence number at which the latest request was sent.
+    sent: u64,
 }
 
+const SCRAM_USER: &str = "auditor";
 const TRIES_MAX: u32 = 200;
 const PATIENCE: Duration = Duration::from_secs(5);
 
@@ -92,6 +99,7 @@ impl Admin {
         Self {
             wishes: wishes.into_iter().collect(),
             tries: 0,
+            sent: 0,
         }
     }
 }
@@ -99,9 +107,9 @@ impl Admin {
 impl Wish {
     fn request(&self) -> Frame {
         match self {
-            Self::Guard => permitted::guard(),
-            Self::RestrictBrokers => broker_acls::create_request(),
-            Self::Permit(given) => permitted::permit(*given),
+            Self::CreateAcls(acls) => acls::create_request(acls),
+            Self::DeleteAcl(acl) => acls::delete_request(acl),
+            Self::SetCredential => set_credential(),
             Self::Create {
                 topic,
                 partitions,
@@ -156,16 +164,54 @@ impl Wish {
         }
     }
 
-    fn outcome(&self, answer: Bytes) -> Result<(), Failure> {
+    /// Returns the resources of the request in the terms of the audit log.
+    fn audit_subjects(&self) -> Vec<Subject> {
+        let on_topic = |api, action, topic| Subject::new(api, Resource::topic(topic), Some(action));
+        let on_cluster = |api| Subject::new(api, Resource::CLUSTER, None);
+        vec![match self {
+            Self::CreateAcls(acls) => {
+                let subject = |acl: &Acl| Subject::of_acl(ApiKey::CreateAcls, "create_acl", *acl);
+                return acls.iter().map(subject).collect();
+            }
+            Self::DeleteAcl(acl) => Subject::of_acl(ApiKey::DeleteAcls, "delete_acl", *acl),
+            Self::SetCredential => Subject::new(
+                ApiKey::AlterUserScramCredentials,
+                Resource::user(SCRAM_USER),
+                Some("set_credential"),
+            ),
+            Self::Create { topic, .. } => on_topic(ApiKey::CreateTopics, "create_topic", topic),
+            Self::Delete { topic } => on_topic(ApiKey::DeleteTopics, "delete_topic", topic),
+            Self::Grow { topic, .. } => {
+                on_topic(ApiKey::CreatePartitions, "create_partitions", topic)
+            }
+            Self::Set { topic, .. } => {
+                on_topic(ApiKey::IncrementalAlterConfigs, "set_config", topic)
+            }
+            Self::Reassign { .. } => on_cluster(ApiKey::AlterPartitionReassignments),
+            Self::ElectPreferred => on_cluster(ApiKey::ElectLeaders),
+        }]
+    }
+
+    /// Decodes the response. A success proves a change only for requests that are not idempotent.
+    fn outcome(&self, answer: Bytes) -> Result<Conclusion, Failure> {
+        let mut is_change = matches!(
+            self,
+            Self::Create { .. } | Self::Delete { .. } | Self::Grow { .. } | Self::SetCredential
+        );
         let code = match self {
-            Self::Guard | Self::Permit(true) | Self::RestrictBrokers => {
+            Self::CreateAcls(_) => {
                 let response = decode::<CreateAclsRequest>(answer)?;
                 response.results.first().map(|result| result.error_code)
             }
-            Self::Permit(false) => {
+            Self::DeleteAcl(_) => {
                 let response = decode::<DeleteAclsRequest>(answer)?;
                 let deleted = response.filter_results.first();
+                is_change = deleted.is_some_and(|result| !result.matching_acls.is_empty());
                 deleted.map(|result| result.error_code)
+            }
+            Self::SetCredential => {
+                let response = decode::<AlterUserScramCredentialsRequest>(answer)?;
+                response.results.first().map(|result| result.error_code)
             }
             Self::Create { .. } => {
                 let response = decode::<CreateTopicsRequest>(answer)?;
@@ -198,8 +244,27 @@ impl Wish {
                     .map(|resource| resource.error_code)
             }
         };
-        check(code.ok_or_else(|| missing("result"))?)
+        check(code.ok_or_else(|| missing("result"))?)?;
+        Ok(if is_change {
+            Conclusion::Changed
+        } else {
+            Conclusion::Succeeded
+        })
     }
+}
+
+fn set_credential() -> Frame {
+    const SCRAM_SHA_256: i8 = 1;
+    encode(&AlterUserScramCredentialsRequest {
+        deletions: Vec::new(),
+        upsertions: vec![ScramCredentialUpsertion {
+            name: SCRAM_USER.into(),
+            mechanism: SCRAM_SHA_256,
+            iterations: 4096,
+            salt: Bytes::from_static(b"salt"),
+            salted_password: Bytes::from_static(&[7; 32]),
+        }],
+    })
 }
 
 fn create(
@@ -252,6 +317,7 @@ impl Task for Admin {
             return Turn::Done;
         };
         self.tries += 1;
+        self.sent = next_sequence();
         Turn::Ask(Ask {
             to: context.shared.any_broker(context.random),
             frame: wish.request(),
@@ -264,8 +330,19 @@ impl Task for Admin {
             return Duration::ZERO;
         };
         let outcome = outcome.map_err(Failure::Call);
-        let is_settled = match outcome.and_then(|answer| wish.outcome(answer)) {
-            Ok(()) => true,
+        let outcome = outcome.and_then(|answer| wish.outcome(answer));
+        let conclusion = match outcome {
+            Ok(conclusion) => conclusion,
+            Err(Failure::Code(error)) => Conclusion::from_error(error),
+            Err(_) => Conclusion::Unknown,
+        };
+        for subject in wish.audit_subjects() {
+            context
+                .shared
+                .record_audited(subject, self.sent, conclusion);
+        }
+        let is_settled = match outcome {
+            Ok(_) => true,
             Err(failure) => {
                 context.shared.note("admin", &failure);
                 !passes(&failure)

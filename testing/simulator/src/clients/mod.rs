@@ -3,8 +3,8 @@
 //! All run in one [`Clients`] node. Each is a [`Task`] that asks one thing at a time; they share what is known of leaders, as
 //! the clients of one application do.
 
+mod acls;
 mod admin;
-mod broker_acls;
 mod deleter;
 mod fast_failover;
 mod groups;
@@ -27,6 +27,10 @@ use environment_sim::Random;
 use protocol::{ApiKey, ErrorCode};
 use types::{BrokerId, Instant, Now};
 
+use crate::audit_log::{AuditedRequest, Conclusion, Subject, next_sequence};
+
+pub use acls::Acl;
+pub(crate) use acls::CLIENT_PRINCIPAL;
 use admin::Admin;
 pub use admin::Wish;
 use deleter::Deleter;
@@ -34,7 +38,7 @@ pub use deleter::{Deletion, Deletions};
 pub(crate) use fast_failover::WriteWait;
 use fast_failover::{FastFailoverProducer, MetadataRefresher};
 pub use groups::{GroupObserved, GroupSettings, GroupWorkload};
-pub use permitted::{GUARDED, Standing, is_permission};
+pub use permitted::{GUARDED, Standing};
 use permitted::{Permission, Permitted};
 use producer::Producer;
 pub use producer::ProducerSettings;
@@ -146,6 +150,8 @@ pub(crate) struct Shared {
     /// Completed scans that have not been checked yet.
     scans: Vec<Scan>,
     permission: Permission,
+    /// Requests to compare with the audit log, in the order of their completion.
+    audited: Vec<AuditedRequest>,
     /// The writes of the fast-failover producers, for each partition in order.
     write_waits: BTreeMap<Place, Vec<WriteWait>>,
 }
@@ -174,6 +180,15 @@ impl Shared {
     /// Notes an answer that nobody may give.
     pub(crate) fn contradict(&mut self, what: String) {
         self.contradictions.push(what);
+    }
+
+    /// Records the completion of a request that was sent at sequence number `sent`.
+    fn record_audited(&mut self, subject: Subject, sent: u64, conclusion: Conclusion) {
+        self.audited.push(AuditedRequest {
+            subject,
+            period: sent..next_sequence(),
+            conclusion,
+        });
     }
 
     /// Counts what went wrong, and has leaders looked up again where that may help.
@@ -350,6 +365,11 @@ impl Clients {
     pub fn permission_uses(&self) -> [u64; 2] {
         let permission = &self.state().shared.permission;
         [permission.used, permission.refused]
+    }
+
+    /// Returns the administrative and the denied requests, in the order of their completion.
+    pub(crate) fn audited_requests(&self) -> Vec<AuditedRequest> {
+        self.state().shared.audited.clone()
     }
 
     /// What was asked to be deleted so far.

@@ -5,31 +5,20 @@
 
 use std::time::Duration;
 
+use authorizer_core::Resource;
 use bytes::Bytes;
-use codec::Frame;
 use environment::CallError;
 use history::Value;
-use metadata::records::AccessControlEntryRecord;
-use protocol::ErrorCode;
-use protocol::messages::create_acls::{AclCreation, CreateAclsRequest};
-use protocol::messages::delete_acls::{DeleteAclsFilter, DeleteAclsRequest};
+use protocol::{ApiKey, ErrorCode};
 use types::Instant;
 
-use super::wire::{self, encode};
-use super::{Ask, Context, Failure, Task, Turn};
+use super::{Ask, Context, Failure, Task, Turn, wire};
+use crate::audit_log::{Conclusion, Subject, next_sequence};
 
 /// The topic that the permission is for.
 pub const GUARDED: &str = "guarded";
 /// The number of the producer in its values.
 const NUMBER: u32 = 5000;
-
-/// Kafka's numbers.
-const TOPIC: i8 = 2;
-const LITERAL: i8 = 3;
-const READ: i8 = 3;
-const WRITE: i8 = 4;
-const ALLOW: i8 = 3;
-const ANYBODY: &str = "User:*";
 
 /// What every broker has applied of the permission.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -40,51 +29,6 @@ pub struct Standing {
     pub since: Instant,
 }
 
-/// Whether an access control entry is the permission.
-#[must_use]
-pub fn is_permission(entry: &AccessControlEntryRecord) -> bool {
-    entry.resource_name.as_str() == GUARDED && entry.operation == WRITE
-}
-
-fn entry(principal: &str, operation: i8) -> Frame {
-    let creation = AclCreation {
-        resource_type: TOPIC,
-        resource_name: GUARDED.into(),
-        resource_pattern_type: LITERAL,
-        principal: principal.into(),
-        host: "*".into(),
-        operation,
-        permission_type: ALLOW,
-    };
-    encode(&CreateAclsRequest {
-        creations: vec![creation],
-    })
-}
-
-/// An entry for somebody else, so that the topic never is one without entries, which everybody may use.
-pub(super) fn guard() -> Frame {
-    entry("User:somebody", READ)
-}
-
-/// Gives the permission, or takes it away.
-pub(super) fn permit(given: bool) -> Frame {
-    if given {
-        return entry(ANYBODY, WRITE);
-    }
-    let filter = DeleteAclsFilter {
-        resource_type_filter: TOPIC,
-        resource_name_filter: Some(GUARDED.into()),
-        pattern_type_filter: LITERAL,
-        principal_filter: Some(ANYBODY.into()),
-        host_filter: Some("*".into()),
-        operation: WRITE,
-        permission_type: ALLOW,
-    };
-    encode(&DeleteAclsRequest {
-        filters: vec![filter],
-    })
-}
-
 /// A client that writes to the topic, or asks any broker about it.
 pub(super) struct Permitted {
     writes: bool,
@@ -92,6 +36,8 @@ pub(super) struct Permitted {
     wrote: bool,
     next: u64,
     asked_at: Instant,
+    /// The audit sequence number at which the latest request was sent.
+    sent: u64,
 }
 
 impl Permitted {
@@ -101,6 +47,7 @@ impl Permitted {
             wrote: false,
             next: 1,
             asked_at: Instant(0),
+            sent: 0,
         }
     }
 
@@ -137,6 +84,7 @@ impl Task for Permitted {
             }
         };
         self.asked_at = context.now.instant;
+        self.sent = next_sequence();
         Turn::Ask(Ask {
             to,
             frame,
@@ -155,6 +103,17 @@ impl Task for Permitted {
             Err(Failure::Code(ErrorCode::TopicAuthorizationFailed)) => Some(false),
             Err(_) => None,
         };
+        if used == Some(false) {
+            let api = if self.wrote {
+                ApiKey::Produce
+            } else {
+                ApiKey::Metadata
+            };
+            let subject = Subject::new(api, Resource::topic(GUARDED), None);
+            context
+                .shared
+                .record_audited(subject, self.sent, Conclusion::Denied);
+        }
         let permission = &mut context.shared.permission;
         let wrong = used.and_then(|used| permission.judge(self.asked_at, used));
         if let Some(wrong) = wrong {

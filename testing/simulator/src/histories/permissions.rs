@@ -10,7 +10,9 @@ use types::Instant;
 use super::fault::Fault;
 use super::plan::{Plan, millis, pick};
 use super::run::Run;
-use crate::clients::{GUARDED, Standing, Wish, is_permission};
+use crate::audit_log;
+use crate::checkers::AuditChecker;
+use crate::clients::{Acl, GUARDED, Standing, Wish};
 
 /// Without an access control entry everything is allowed: what clients of other topics do needs none.
 const AUTHORIZER: [&str; 2] = [
@@ -49,6 +51,21 @@ impl Plan {
         if self.restricts_brokers {
             self.properties.push(BROKER_LOGIN.to_owned());
         }
+    }
+
+    /// Adds requests for the audit checker, and revokes the permission with a deny ACL in half of
+    /// the plans.
+    pub(super) fn add_audited_requests(&mut self, random: &mut Random) {
+        self.sends_audited_requests = self.has_permissions;
+        self.revokes_with_deny_acl = self.has_permissions && random.below(2) == 0;
+    }
+
+    /// Returns the audit checker for this plan, or `None` if it has no authorizer.
+    pub(super) fn audit_checker(&self) -> Option<AuditChecker> {
+        self.has_permissions.then(|| match self.memory {
+            None => AuditChecker::with_authentication(),
+            Some(_) => AuditChecker::without_authentication(),
+        })
     }
 
     /// Changes of a permission, half of them soon after something else goes wrong. In a quorum everybody logs in: its controllers
@@ -92,8 +109,7 @@ pub(super) struct Applied {
 }
 
 fn is_given(image: &Image) -> bool {
-    let entries = &image.security_and_quotas().access_control_entries;
-    entries.values().any(|entry| is_permission(entry))
+    Acl::ALLOW_WRITE.exists_in(image) && !Acl::DENY_ALL.exists_in(image)
 }
 
 impl Applied {
@@ -133,11 +149,53 @@ impl Run {
                 replication_factor: 3,
                 configs: self.plan.ledger_configs(),
             };
-            let wishes = [create, Wish::Guard, Wish::Permit(true)];
-            self.clients.wish_in_turn(wishes);
+            let acls = [Acl::GUARD, Acl::ALLOW_WRITE].map(|acl| Wish::CreateAcls(vec![acl]));
+            self.clients.wish_in_turn([create].into_iter().chain(acls));
         }
         if self.plan.restricts_brokers {
-            self.clients.wish(Wish::RestrictBrokers);
+            self.clients
+                .wish(Wish::CreateAcls(Acl::restricting_brokers()));
+        }
+    }
+
+    pub(super) fn set_permission(&self, is_granted: bool) {
+        self.clients
+            .wish(match (self.plan.revokes_with_deny_acl, is_granted) {
+                (false, true) => Wish::CreateAcls(vec![Acl::ALLOW_WRITE]),
+                (false, false) => Wish::DeleteAcl(Acl::ALLOW_WRITE),
+                (true, true) => Wish::DeleteAcl(Acl::DENY_ALL),
+                (true, false) => Wish::CreateAcls(vec![Acl::DENY_ALL]),
+            });
+        if self.plan.sends_audited_requests {
+            // No ACL ever allows the two changes to the guarded topic.
+            self.clients.wish_in_turn([
+                Wish::Grow {
+                    topic: GUARDED.into(),
+                    partitions: 2,
+                },
+                Wish::Set {
+                    topic: GUARDED.into(),
+                    key: "max.message.bytes".into(),
+                    value: "500000".into(),
+                },
+                Wish::SetCredential,
+            ]);
+        }
+    }
+
+    /// Compares the audit log with the responses that the clients received.
+    pub(super) fn check_audit_log(&mut self) {
+        let Some(checker) = &self.audit else { return };
+        let events = audit_log::finish_capture();
+        let violations = checker.check(&events, &self.clients.audited_requests());
+        self.outcome.violations.extend(violations);
+        // The other clients have all permissions that they need.
+        let group_errors = self.group.iter().flat_map(|it| it.observed().errors);
+        for (error, _) in self.clients.errors().into_iter().chain(group_errors) {
+            if error.to_lowercase().contains("authorization") && !error.starts_with("admin:") {
+                let violation = format!("a permitted request was denied: {error}");
+                self.outcome.violations.push(violation);
+            }
         }
     }
 

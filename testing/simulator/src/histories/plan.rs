@@ -66,7 +66,7 @@ pub struct TopicAgain {
 }
 
 /// The newest edition of plans. A seed stands for its plan in this one where no other is given.
-pub const EDITION: u32 = 16;
+pub const EDITION: u32 = 17;
 
 /// A history before it is lived.
 #[derive(Clone, PartialEq, Debug)]
@@ -115,6 +115,11 @@ pub struct Plan {
     pub has_permissions: bool,
     /// Whether brokers have only `ClusterAction`, instead of being super users.
     pub restricts_brokers: bool,
+    /// Whether the permission is revoked by adding a deny ACL, instead of deleting the allow ACL.
+    pub revokes_with_deny_acl: bool,
+    /// Whether each permission change is accompanied by forbidden topic changes and a new SCRAM
+    /// credential.
+    pub sends_audited_requests: bool,
     /// The compacted topic that transactions write to, if any.
     pub table: Option<TablePlan>,
     /// Whether a compacted topic is deleted and recreated during a cleaning.
@@ -198,6 +203,9 @@ impl Plan {
         if edition >= 15 {
             plan.add_stale_expansions(random);
         }
+        if edition >= 17 {
+            plan.add_audited_requests(random);
+        }
         plan.faults.sort_by_key(|(at, _)| *at);
         plan
     }
@@ -258,6 +266,8 @@ impl Plan {
             transactors: Vec::new(),
             has_permissions: false,
             restricts_brokers: false,
+            revokes_with_deny_acl: false,
+            sends_audited_requests: false,
             table: None,
             recreates_compacted: false,
             availability: None,

@@ -24,10 +24,11 @@ use types::{BrokerId, ControllerEpoch, IncarnationId, Instant};
 use super::fault::Fault;
 use super::permissions::Applied;
 use super::plan::Plan;
-use crate::branches;
-use crate::checkers::{self, NodeSight, ObservedLogs, ReplicasServeTheSame, Sight, Watch};
+use crate::checkers::{
+    self, AuditChecker, NodeSight, ObservedLogs, ReplicasServeTheSame, Sight, Watch,
+};
 use crate::clients::{Clients, GroupWorkload, Recorder};
-use crate::{Cluster, ClusterSettings};
+use crate::{Cluster, ClusterSettings, audit_log, branches, logging};
 pub(crate) use availability::PREMISE_HELD;
 use pulse::Pulse;
 
@@ -100,10 +101,11 @@ pub struct Run {
     cluster: Cluster,
     pub(super) clients: Arc<Clients>,
     clients_process: ProcessId,
-    group: Option<Arc<GroupWorkload>>,
+    pub(super) group: Option<Arc<GroupWorkload>>,
     recorder: Recorder,
     watch: Watch,
     served: ReplicasServeTheSame,
+    pub(super) audit: Option<AuditChecker>,
     observed: Vec<ObservedLogs>,
     actions: BTreeMap<(Instant, u64), Action>,
     next: u64,
@@ -132,6 +134,8 @@ const LOOK_EVERY: Duration = Duration::from_millis(250);
 /// Carries out a plan to its end.
 #[must_use]
 pub fn run(plan: &Plan, keeps_trace: bool) -> Outcome {
+    logging::install(None);
+    audit_log::start_capture();
     let mut run = Run::new(plan, keeps_trace);
     run.live();
     run.outcome()
@@ -178,6 +182,7 @@ impl Run {
             recorder,
             watch: Watch::default(),
             served: ReplicasServeTheSame::new(plan.unclean, has_wrong_clocks),
+            audit: plan.audit_checker(),
             observed: (0..plan.nodes).map(|_| ObservedLogs::default()).collect(),
             actions: BTreeMap::new(),
             next: 0,
@@ -311,12 +316,16 @@ impl Run {
         self.hear_of_losses();
         let mut watch = std::mem::take(&mut self.watch);
         let mut served = std::mem::take(&mut self.served);
+        let mut audit = self.audit.take();
         let sight = self.sight();
         watch.look(&sight);
+        if let Some(audit) = &mut audit {
+            audit.observe_controllers(&sight);
+        }
         let checked = self
             .clients
             .take_scans(|scans, history| served.check(&sight, scans, history));
-        (self.watch, self.served) = (watch, served);
+        (self.watch, self.served, self.audit) = (watch, served, audit);
         self.outcome.violations.extend(checked.err());
         self.recreate_during_cleaning();
         self.watch_permission();

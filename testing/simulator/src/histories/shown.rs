@@ -49,6 +49,9 @@ impl fmt::Display for Plan {
         if let Some(table) = &self.table {
             writeln!(f, "  {table:?}")?;
         }
+        if self.revokes_with_deny_acl {
+            writeln!(f, "  the permission is revoked with a deny ACL")?;
+        }
         if let Some(availability) = &self.availability {
             writeln!(f, "  request memory: {:?}", availability.request_memory)?;
             for episode in &availability.episodes {

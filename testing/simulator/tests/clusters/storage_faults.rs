@@ -17,7 +17,6 @@ use protocol::messages::metadata::response::MetadataResponsePartition;
 use records::Batch;
 use simulator::checkers::{self, Logs};
 use simulator::{Cluster, ClusterSettings, Workload, WorkloadSettings};
-use tracing_subscriber::EnvFilter;
 
 const LIMIT: Duration = Duration::from_secs(60);
 const TOPIC: &str = "events";
@@ -44,11 +43,7 @@ struct Story {
 
 impl Story {
     fn begin(seed: u64, nodes: usize, properties: &str, padding_bytes_max: u64) -> Self {
-        // Only the first of the process is taken.
-        let _ = tracing_subscriber::fmt()
-            .with_env_filter(EnvFilter::from_default_env())
-            .without_time()
-            .try_init();
+        simulator::logging::install(None);
         let simulation = SimulationSettings {
             seed,
             network: NetworkSettings::default(),

@@ -586,7 +586,7 @@ impl Run {
                 topic,
             }),
             Fault::DeleteRecords(share) => self.clients.delete_records((topic, 0), *share),
-            Fault::Permission(given) => self.clients.wish(Wish::Permit(*given)),
+            Fault::Permission(given) => self.set_permission(*given),
             _ => return false,
         }
         true

@@ -325,6 +325,7 @@ impl Run {
             .extend(self.clients.contradictions());
         self.judge_transactions();
         self.count_permission_uses();
+        self.check_audit_log();
         if let Some(group) = &self.group {
             let found = group.observed().contradictions;
             self.outcome.violations.extend(found);

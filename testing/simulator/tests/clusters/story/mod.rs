@@ -10,7 +10,6 @@ use environment_sim::{EnsembleModel, NetworkSettings, SimulationSettings};
 use metadata::PartitionRegistration;
 use simulator::checkers::{self, Logs};
 use simulator::{Cluster, ClusterSettings, Observed, Workload, WorkloadSettings};
-use tracing_subscriber::EnvFilter;
 use types::{BrokerId, PartitionIndex};
 
 pub(crate) const NODES: usize = 3;
@@ -73,12 +72,7 @@ impl Story {
         rack: &str,
         cluster: impl FnOnce(&ClusterSettings) -> Cluster,
     ) -> Self {
-        // Only the first of the process is taken.
-        let _ = tracing_subscriber::fmt()
-            .with_env_filter(EnvFilter::from_default_env())
-            .without_time()
-            .with_ansi(false)
-            .try_init();
+        simulator::logging::install(None);
         let simulation = SimulationSettings {
             seed,
             network,
