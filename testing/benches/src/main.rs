@@ -23,96 +23,95 @@ mod start;
 
 use std::process::ExitCode;
 
+use clap::Parser;
 use conformance::Failure;
 
-const USAGE: &str =
-    "usage: cargo xtask bench kafka | scale | one-broker | cluster | compaction | commits | micro | pairs N | start | memory | burst HOST:PORT
-  kafka [--quick] [ROW …]
-               three brokers beside three of Kafka, with real clients; a full run rewrites its tables in docs/performance.md
-  scale [one PARTITIONS | three PARTITIONS | clients | terabyte]
-               many partitions, connections and groups, and a large log; without a word, all of them
-  one-broker   everything of one broker, with a report
-  cluster      three brokers: produce with acks=all beside a floor and Kafka, idle, and the start of dev; written there too
-  compaction [UPDATES KEYS PER_SECOND VALUE_BYTES] [highwater | kafka]
-               updates of many keys while their topic is compacted; 10 million of 100,000 keys by default
-  commits      from the start of a broker until it has read a million commits of groups
-  micro        loops over codec, checksum, append and read
-  pairs N      N rounds of produce and fetch: floor, ours, Kafka
-  start        from the start of the process to the first acknowledged record
-  burst HOST   one burst against a broker that runs already, for profilers
-  memory       resident memory with 100 partitions";
+/// Benchmarks of Highwater, some of them side by side with Kafka.
+#[derive(Parser)]
+#[command(bin_name = "cargo xtask bench")]
+enum Benchmark {
+    /// Compare three brokers with three Kafka brokers, using real clients. A full run rewrites the
+    /// tables in docs/performance.md
+    Kafka(kafka::Options),
+    /// Test many partitions, connections and groups, and a large log; all of them by default
+    Scale {
+        #[command(subcommand)]
+        scenario: Option<scale::Scenario>,
+    },
+    /// Run all single-broker benchmarks and write a report
+    OneBroker {
+        /// The date of the report, which xtask supplies
+        date: String,
+    },
+    /// Measure three brokers: produce with acks=all, idle cost and the startup of `highwater dev`
+    Cluster {
+        /// The date of the report, which xtask supplies
+        date: String,
+    },
+    /// Update many keys while their topic is compacted
+    Compaction(compaction::Options),
+    /// Measure how long a starting broker takes to load a million offset commits
+    Commits,
+    /// Run microbenchmarks of the codec, checksums, appends and reads
+    Micro,
+    /// Compare produce and fetch on the floor server, Highwater and Kafka
+    Pairs { rounds: usize },
+    /// Measure the time from process start to the first acknowledged record
+    Start,
+    /// Measure resident memory with 100 partitions
+    Memory,
+    /// Send one burst to a running broker, for profiling
+    Burst {
+        #[arg(value_name = "HOST:PORT")]
+        bootstrap: String,
+    },
+    /// Run the floor server; started by other benchmarks
+    #[command(hide = true)]
+    Floor {
+        port: String,
+        directory: String,
+        followers: usize,
+    },
+    /// Run a follower of the floor server; started by other benchmarks
+    #[command(hide = true)]
+    FloorFollower { leader: String, directory: String },
+}
 
 fn main() -> ExitCode {
-    let arguments: Vec<String> = std::env::args().skip(1).collect();
-    let arguments: Vec<&str> = arguments.iter().map(String::as_str).collect();
-    match run(&arguments) {
+    match run(Benchmark::parse()) {
         Ok(()) => ExitCode::SUCCESS,
-        Err(why) => {
-            eprintln!("{why}");
+        Err(error) => {
+            eprintln!("{error}");
             ExitCode::FAILURE
         }
     }
 }
 
-fn run(arguments: &[&str]) -> Result<(), Failure> {
-    match arguments {
-        ["kafka", words @ ..] => kafka::run(words),
-        ["scale", words @ ..] => scale::run(words),
-        ["one-broker", date] => report::one_broker(date),
-        ["cluster", date] => cluster::run(date),
-        ["compaction", words @ ..] => compacted(words),
-        ["commits", ..] => {
+fn run(benchmark: Benchmark) -> Result<(), Failure> {
+    match benchmark {
+        Benchmark::Kafka(options) => kafka::run(&options)?,
+        Benchmark::Scale { scenario } => scale::run(scenario)?,
+        Benchmark::OneBroker { date } => report::one_broker(&date)?,
+        Benchmark::Cluster { date } => cluster::run(&date)?,
+        Benchmark::Compaction(options) => compaction::run(&options)?,
+        Benchmark::Commits => {
             for (broker, seconds) in commits::run()? {
                 println!("{broker}: a million commits are read in {seconds:.2} s");
             }
-            Ok(())
         }
-        ["micro", ..] => {
-            micro::run()?.iter().for_each(|line| println!("{line}"));
-            Ok(())
+        Benchmark::Micro => micro::run()?.iter().for_each(|line| println!("{line}")),
+        Benchmark::Pairs { rounds } => println!("{:#?}", pairs::run(rounds)?),
+        Benchmark::Start => println!("{:#?}", start::run()?),
+        Benchmark::Memory => println!("{:#?}", memory::run()?),
+        Benchmark::Burst { bootstrap } => brokers::only_burst(&bootstrap)?,
+        Benchmark::Floor {
+            port,
+            directory,
+            followers,
+        } => floor::run(&port, &directory, followers)?,
+        Benchmark::FloorFollower { leader, directory } => {
+            floor::follower::run(&leader, &directory)?
         }
-        ["pairs", rounds, ..] => {
-            let rounds = rounds.parse().map_err(|_| USAGE.to_owned())?;
-            println!("{:#?}", pairs::run(rounds)?);
-            Ok(())
-        }
-        ["start", ..] => {
-            println!("{:#?}", start::run()?);
-            Ok(())
-        }
-        ["memory", ..] => {
-            println!("{:#?}", memory::run()?);
-            Ok(())
-        }
-        ["burst", bootstrap, ..] => brokers::only_burst(bootstrap),
-        ["floor", port, folder, followers] => {
-            floor::run(port, folder, followers.parse().unwrap_or(0))
-        }
-        ["floor-follower", leader, folder] => floor::follower::run(leader, folder),
-        _ => Err(USAGE.to_owned()),
     }
-}
-
-fn compacted(words: &[&str]) -> Result<(), Failure> {
-    let (numbers, only) = match words {
-        [numbers @ .., only @ ("highwater" | "kafka")] => (numbers, Some(*only)),
-        numbers => (numbers, None),
-    };
-    let numbers: Result<Vec<u64>, _> = numbers.iter().map(|word| word.parse()).collect();
-    let load = match numbers.as_deref() {
-        Ok([]) => compaction::Load {
-            updates: 10_000_000,
-            keys: 100_000,
-            rate: 40_000,
-            value_bytes: 1000,
-        },
-        Ok([updates, keys, rate @ (1..), value_bytes @ (8..)]) => compaction::Load {
-            updates: *updates,
-            keys: *keys,
-            rate: *rate,
-            value_bytes: *value_bytes,
-        },
-        _ => return Err(USAGE.to_owned()),
-    };
-    compaction::run(&load, only)
+    Ok(())
 }

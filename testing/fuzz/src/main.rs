@@ -12,6 +12,8 @@ use std::process::ExitCode;
 use std::time::Duration;
 
 use cap::Cap;
+use clap::Parser;
+use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
 
 use run::{Budget, run};
 use targets::{TARGETS, Target};
@@ -19,76 +21,60 @@ use targets::{TARGETS, Target};
 #[global_allocator]
 static ALLOCATOR: Cap<System> = Cap::new(System, usize::MAX);
 
-const USAGE: &str = "usage: fuzz [--seconds N | --inputs N | --for-ever] [--from N] [TARGET …]
-  --seconds N   so long for each target (10)
-  --inputs N    so many inputs for each target
-  --for-ever    target after target, until something fails or it is ended
-  --from N      the number of the first input";
+/// Feeds corrupt input to the parsers.
+#[derive(Parser)]
+#[command(name = "fuzz", args_override_self = true)]
+struct Options {
+    /// Run each target for this many seconds
+    #[arg(long, value_name = "N", default_value_t = 10)]
+    seconds: u64,
+    /// Run each target on this many inputs
+    #[arg(long, value_name = "N", overrides_with = "seconds")]
+    inputs: Option<u64>,
+    /// Repeat the targets until one fails or the process is stopped
+    #[arg(long)]
+    for_ever: bool,
+    /// The number of the first input
+    #[arg(long, value_name = "N", default_value_t = 0)]
+    from: u64,
+    /// The targets to run [default: all]
+    #[arg(value_name = "TARGET", value_parser = target_parser())]
+    targets: Vec<&'static Target>,
+}
+
+fn target_parser() -> impl TypedValueParser<Value = &'static Target> {
+    let names = TARGETS.map(|target| PossibleValue::new(target.name).help(target.about));
+    PossibleValuesParser::new(names).try_map(|name| {
+        let target = TARGETS.into_iter().find(|target| target.name == name);
+        target.ok_or("unknown target")
+    })
+}
 
 fn main() -> ExitCode {
-    let arguments: Vec<String> = std::env::args().skip(1).collect();
-    match choose(&arguments).and_then(|choice| all(&choice)) {
+    match run_targets(Options::parse()) {
         Ok(()) => ExitCode::SUCCESS,
-        Err(why) => {
-            eprintln!("{why}");
+        Err(error) => {
+            eprintln!("{error}");
             ExitCode::FAILURE
         }
     }
 }
 
-/// What to run.
-struct Choice {
-    targets: Vec<&'static Target>,
-    budget: Budget,
-    for_ever: bool,
-    from: u64,
-}
-
-fn choose(arguments: &[String]) -> Result<Choice, String> {
-    let mut choice = Choice {
-        targets: Vec::new(),
-        budget: Budget::Time(Duration::from_secs(10)),
-        for_ever: false,
-        from: 0,
-    };
-    let mut arguments = arguments.iter();
-    while let Some(argument) = arguments.next() {
-        let mut number = || {
-            arguments
-                .next()
-                .and_then(|number| number.parse::<u64>().ok())
-                .ok_or(USAGE)
-        };
-        match argument.as_str() {
-            "--seconds" => choice.budget = Budget::Time(Duration::from_secs(number()?)),
-            "--inputs" => choice.budget = Budget::Inputs(number()?),
-            "--from" => choice.from = number()?,
-            "--for-ever" => choice.for_ever = true,
-            name => {
-                let target = TARGETS.iter().find(|target| target.name == name);
-                let names = TARGETS.map(|target| format!("  {:24} {}", target.name, target.about));
-                choice.targets.push(
-                    target.ok_or_else(|| format!("{USAGE}\ntargets:\n{}", names.join("\n")))?,
-                );
-            }
-        }
+fn run_targets(mut options: Options) -> Result<(), String> {
+    if options.targets.is_empty() {
+        options.targets = TARGETS.to_vec();
     }
-    if choice.targets.is_empty() {
-        choice.targets = TARGETS.to_vec();
-    }
-    Ok(choice)
-}
-
-fn all(choice: &Choice) -> Result<(), String> {
-    let mut from = choice.from;
+    let time_limit = Budget::Time(Duration::from_secs(options.seconds));
+    let budget = options.inputs.map_or(time_limit, Budget::Inputs);
+    let mut from = options.from;
     loop {
         let mut next = from;
-        for target in &choice.targets {
-            let tried = run(target, from, choice.budget)?;
+        for target in &options.targets {
+            let tried = run(target, from, budget)?;
             println!("{tried}");
             next = next.max(tried.next);
         }
-        if !choice.for_ever {
+        if !options.for_ever {
             return Ok(());
         }
         from = next;

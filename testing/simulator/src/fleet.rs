@@ -7,84 +7,63 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
-use crate::branches;
+use clap::Parser;
+
 use crate::histories::{EDITION, Fault, LastingFault, Outcome, PREMISE_HELD, Plan, run, shrink};
+use crate::{branches, logging};
 
-const USAGE: &str = "usage: sim [--minutes N] [--seconds N] [--seed S] [--from S] [--histories N] [--cores N] [--trace FILE]
-       [--digests N] [--step N]
-  --seed S      runs that one seed, and prints its plan and what clients saw last
-  --from S      begins with that seed, and goes on with the ones after it; by default with one that the clock gives
-  --step N      runs only every Nth seed; `--from 4 --step 4` selects the plans with lasting faults
-  --histories N ends after so many
-  --broken N    ends after so many that broke a promise; 20 by default
-  --trace FILE  with --seed: writes the whole trace, and beside it what clients saw as lines of JSON
-  --digests N   runs N seeds, from 1 unless --from says otherwise, and prints a digest of the whole trace of each: builds that do
-                the same print the same
-  --edition N   takes seeds for what they stand for in that edition of plans; by default the newest
-  --log FILTER  prints what the nodes log, such as info or broker=debug; info,environment_sim=trace adds the
-                simulated events, which show the time and the node";
-
-/// What is asked for.
-#[derive(Clone, PartialEq, Eq, Debug)]
-struct Wanted {
-    time: Duration,
+/// Runs seeded histories of simulated clusters and reports invariant violations.
+#[derive(Parser, Debug)]
+#[command(name = "sim", args_override_self = true)]
+struct Options {
+    /// Start new histories for this many minutes
+    #[arg(long, value_name = "N", overrides_with = "seconds")]
+    minutes: Option<u64>,
+    /// Start new histories for this many seconds
+    #[arg(long, value_name = "N", default_value_t = 60)]
+    seconds: u64,
+    /// Run one seed and print its plan; if it fails, shrink the plan
+    #[arg(long, value_name = "S")]
     seed: Option<u64>,
+    /// The first seed [default: derived from the current time]
+    #[arg(long, value_name = "S")]
     from: Option<u64>,
+    /// Run only every Nth seed; `--from 4 --step 4` selects the plans with lasting faults
+    #[arg(long, value_name = "N", default_value_t = 1)]
     step: u64,
-    histories: u64,
+    /// Stop after this many histories
+    #[arg(long, value_name = "N")]
+    histories: Option<u64>,
+    /// Print the trace digests of N seeds, starting at 1 unless --from is given. Builds with the
+    /// same behavior print the same digests
+    #[arg(long, value_name = "N")]
     digests: Option<u64>,
+    /// Stop after this many failed histories
+    #[arg(long, value_name = "N", default_value_t = 20)]
     broken: usize,
+    /// Number of histories to run in parallel
+    #[arg(long, value_name = "N", default_value_t = available_cores())]
     cores: usize,
+    /// The edition of the plans, which determines the meaning of a seed
+    #[arg(long, value_name = "N", default_value_t = EDITION)]
     edition: u32,
+    /// With --seed: write the trace to FILE, and the client history as JSON lines to FILE.history
+    #[arg(long, value_name = "FILE")]
     trace: Option<String>,
+    /// Print the logs of the nodes, for example `info` or `broker=debug`.
+    /// `info,environment_sim=trace` adds the simulated events with their time and node
+    #[arg(long, value_name = "FILTER")]
     log: Option<String>,
 }
 
-fn parse(arguments: &[String]) -> Result<Wanted, String> {
-    let mut wanted = Wanted {
-        time: Duration::from_secs(60),
-        seed: None,
-        from: None,
-        step: 1,
-        histories: u64::MAX,
-        digests: None,
-        broken: BROKEN_MAX,
-        cores: std::thread::available_parallelism().map_or(1, usize::from),
-        edition: EDITION,
-        trace: None,
-        log: None,
-    };
-    let mut words = arguments.iter();
-    while let Some(word) = words.next() {
-        let value = words.next().ok_or(USAGE)?;
-        let number = || {
-            value
-                .parse::<u64>()
-                .map_err(|_| format!("{word} {value}: no number\n{USAGE}"))
-        };
-        match word.as_str() {
-            "--minutes" => wanted.time = Duration::from_secs(60 * number()?),
-            "--seconds" => wanted.time = Duration::from_secs(number()?),
-            "--seed" => wanted.seed = Some(number()?),
-            "--from" => wanted.from = Some(number()?),
-            "--step" => wanted.step = number()?.max(1),
-            "--digests" => wanted.digests = Some(number()?),
-            "--histories" => wanted.histories = number()?,
-            "--broken" => {
-                wanted.broken = usize::try_from(number()?).map_err(|error| error.to_string())?;
-            }
-            "--cores" => {
-                wanted.cores = usize::try_from(number()?).map_err(|error| error.to_string())?
-            }
-            "--edition" => {
-                wanted.edition = u32::try_from(number()?).map_err(|error| error.to_string())?;
-            }
-            "--log" => wanted.log = Some(value.clone()),
-            "--trace" => wanted.trace = Some(value.clone()),
-            _ => return Err(USAGE.to_owned()),
-        }
+impl Options {
+    fn time_limit(&self) -> Duration {
+        Duration::from_secs(self.minutes.map_or(self.seconds, |minutes| 60 * minutes))
     }
-    Ok(wanted)
+}
+
+fn available_cores() -> usize {
+    std::thread::available_parallelism().map_or(1, usize::from)
 }
 
 /// What all histories came to.
@@ -192,33 +171,33 @@ fn new_seed() -> u64 {
     now.map_or(1, |now| now.as_secs()) * 1_000_000
 }
 
-fn run_many(wanted: &Wanted, from: u64) -> Sum {
+fn run_many(options: &Options, from: u64) -> Sum {
     let began = Instant::now();
     let next = AtomicU64::new(0);
     let stop = AtomicBool::new(false);
     let sum = Mutex::new(Sum::default());
-    let under_way = UnderWay::watched(wanted.edition);
+    let under_way = UnderWay::watched(options.edition);
     std::thread::scope(|scope| {
-        for _ in 0..wanted.cores {
+        for _ in 0..options.cores {
             scope.spawn(|| {
-                while began.elapsed() < wanted.time && !stop.load(Ordering::Relaxed) {
+                while began.elapsed() < options.time_limit() && !stop.load(Ordering::Relaxed) {
                     let number = next.fetch_add(1, Ordering::Relaxed);
-                    if number >= wanted.histories {
+                    if options.histories.is_some_and(|limit| number >= limit) {
                         return;
                     }
-                    let seed = from + number * wanted.step;
+                    let seed = from + number * options.step.max(1);
                     under_way.begin(seed);
-                    let outcome = run_caught(&Plan::of_edition(wanted.edition, seed), false);
+                    let outcome = run_caught(&Plan::of_edition(options.edition, seed), false);
                     under_way.end(seed);
                     let mut sum = sum.lock().unwrap_or_else(PoisonError::into_inner);
                     if let Some(line) = outcome.violations.first() {
                         println!(
                             "BROKEN seed {seed}: {line}\n  again: {}",
-                            command(wanted.edition, seed)
+                            command(options.edition, seed)
                         );
                     }
                     sum.add(seed, outcome);
-                    if sum.broken.len() >= wanted.broken {
+                    if sum.broken.len() >= options.broken {
                         stop.store(true, Ordering::Relaxed);
                     }
                 }
@@ -229,19 +208,19 @@ fn run_many(wanted: &Wanted, from: u64) -> Sum {
 }
 
 /// Prints a line for each seed, in order: what happened in its history, as a digest.
-fn print_digests(wanted: &Wanted, count: u64) {
-    let from = wanted.from.unwrap_or(1);
+fn print_digests(options: &Options, count: u64) {
+    let from = options.from.unwrap_or(1);
     let next = AtomicU64::new(from);
     let digests = Mutex::new(BTreeMap::new());
     std::thread::scope(|scope| {
-        for _ in 0..wanted.cores {
+        for _ in 0..options.cores {
             scope.spawn(|| {
                 loop {
                     let seed = next.fetch_add(1, Ordering::Relaxed);
                     if seed - from >= count {
                         return;
                     }
-                    let outcome = run_caught(&Plan::of_edition(wanted.edition, seed), false);
+                    let outcome = run_caught(&Plan::of_edition(options.edition, seed), false);
                     let line = format!("{} events {:016x}", outcome.events, outcome.digest);
                     let mut digests = digests.lock().unwrap_or_else(PoisonError::into_inner);
                     digests.insert(seed, line);
@@ -251,14 +230,12 @@ fn print_digests(wanted: &Wanted, count: u64) {
     });
     let digests = digests.into_inner().unwrap_or_else(PoisonError::into_inner);
     for (seed, line) in digests {
-        println!("edition {} seed {seed}: {line}", wanted.edition);
+        println!("edition {} seed {seed}: {line}", options.edition);
     }
 }
 
 /// A run as long as this has to reach everything.
 const LONG: Duration = Duration::from_secs(600);
-/// So many broken histories are enough.
-const BROKEN_MAX: usize = 20;
 
 fn median(numbers: &mut [u64]) -> u64 {
     numbers.sort_unstable();
@@ -336,35 +313,36 @@ fn run_one(edition: u32, seed: u64, trace: Option<&str>) -> Result<(), String> {
     Err(lines.join("\n"))
 }
 
-/// Does what the command line says.
+fn execute(options: &Options) -> Result<(), String> {
+    logging::install(options.log.as_deref());
+    if let Some(seed) = options.seed {
+        return run_one(options.edition, seed, options.trace.as_deref());
+    }
+    if let Some(count) = options.digests {
+        print_digests(options, count);
+        return Ok(());
+    }
+    let from = options.from.unwrap_or_else(new_seed);
+    println!("from seed {from}");
+    let began = Instant::now();
+    let mut sum = run_many(options, from);
+    let never = report(&mut sum, options.edition, began.elapsed());
+    match sum.broken.len() {
+        0 if options.time_limit() >= LONG && !never.is_empty() => {
+            Err(format!("no history had these: {}", never.join(", ")))
+        }
+        0 => {
+            println!("{} histories, none broke a promise", sum.histories);
+            Ok(())
+        }
+        count => Err(format!("{count} histories broke a promise")),
+    }
+}
+
+/// The entry point of the `sim` binary.
 #[must_use]
-pub fn main(arguments: &[String]) -> ExitCode {
-    let result = parse(arguments).and_then(|wanted| {
-        crate::logging::install(wanted.log.as_deref());
-        if let Some(seed) = wanted.seed {
-            return run_one(wanted.edition, seed, wanted.trace.as_deref());
-        }
-        if let Some(count) = wanted.digests {
-            print_digests(&wanted, count);
-            return Ok(());
-        }
-        let from = wanted.from.unwrap_or_else(new_seed);
-        println!("from seed {from}");
-        let began = Instant::now();
-        let mut sum = run_many(&wanted, from);
-        let never = report(&mut sum, wanted.edition, began.elapsed());
-        match sum.broken.len() {
-            0 if wanted.time >= LONG && !never.is_empty() => {
-                Err(format!("no history had these: {}", never.join(", ")))
-            }
-            0 => {
-                println!("{} histories, none broke a promise", sum.histories);
-                Ok(())
-            }
-            count => Err(format!("{count} histories broke a promise")),
-        }
-    });
-    match result {
+pub fn main() -> ExitCode {
+    match execute(&Options::parse()) {
         Ok(()) => ExitCode::SUCCESS,
         Err(message) => {
             eprintln!("{message}");

@@ -33,6 +33,44 @@ const QUIET_BYTES: u64 = 1 << 20;
 /// Longest wait until everything is clean.
 const CLEAN_LIMIT: Duration = Duration::from_secs(600);
 
+#[derive(clap::Args)]
+#[command(subcommand_precedence_over_arg = true)]
+pub(crate) struct Options {
+    /// The load [default: 10000000 100000 40000 1000]
+    #[arg(num_args = 4, value_names = ["UPDATES", "KEYS", "PER_SECOND", "VALUE_BYTES"])]
+    load: Vec<u64>,
+    #[command(subcommand)]
+    only: Option<Implementation>,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, clap::Subcommand)]
+enum Implementation {
+    /// Measure only Highwater
+    Highwater,
+    /// Measure only Kafka
+    Kafka,
+}
+
+impl Options {
+    fn load(&self) -> Result<Load, Failure> {
+        match self.load[..] {
+            [] => Ok(Load {
+                updates: 10_000_000,
+                keys: 100_000,
+                rate: 40_000,
+                value_bytes: 1000,
+            }),
+            [updates, keys, rate @ (1..), value_bytes @ (8..)] => Ok(Load {
+                updates,
+                keys,
+                rate,
+                value_bytes,
+            }),
+            _ => Err("PER_SECOND must be at least 1, and VALUE_BYTES at least 8".to_owned()),
+        }
+    }
+}
+
 /// What is written.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Load {
@@ -71,12 +109,13 @@ impl Measured {
 ///
 /// # Errors
 /// A broker does not come up or refuses something, or a goal is not reached.
-pub(crate) fn run(load: &Load, only: Option<&str>) -> Result<(), Failure> {
+pub(crate) fn run(options: &Options) -> Result<(), Failure> {
+    let load = &options.load()?;
     let mut all = Vec::new();
-    if only != Some("kafka") {
+    if options.only != Some(Implementation::Kafka) {
         all.push(measure(highwater(), load)?);
     }
-    if only != Some("highwater") {
+    if options.only != Some(Implementation::Highwater) {
         all.push(measure(kafka()?, load)?);
     }
     println!(

@@ -42,19 +42,23 @@ struct Measured {
     kafka: Vec<Sample>,
 }
 
+#[derive(clap::Args)]
+pub(crate) struct Options {
+    /// Measure one pair per row and leave the manual unchanged
+    #[arg(long)]
+    quick: bool,
+    /// The rows to measure [default: all]
+    #[arg(value_name = "ROW", value_parser = ROWS.map(|row| row.name))]
+    rows: Vec<String>,
+}
+
 /// Measures the named rows, or all. A full run of all rows rewrites its part of the manual.
-pub(crate) fn run(words: &[&str]) -> Result<(), Failure> {
-    let (effort, names) = match words {
-        ["--quick", names @ ..] => (QUICK, names),
-        names => (FULL, names),
-    };
-    let known = ROWS.map(|row| row.name);
-    if let Some(name) = names.iter().find(|name| !known.contains(name)) {
-        return Err(format!("{name} is none of the rows: {}", known.join(" ")));
-    }
+pub(crate) fn run(options: &Options) -> Result<(), Failure> {
+    let effort = if options.quick { QUICK } else { FULL };
+    let names = &options.rows;
     let rows = ROWS
         .into_iter()
-        .filter(|row| names.is_empty() || names.contains(&row.name));
+        .filter(|row| names.is_empty() || names.iter().any(|name| name == row.name));
     let all = compare(rows, effort)?;
     let text = page::tables(&all, &floor_costs(effort.pairs_with_goal)?);
     println!("{text}");

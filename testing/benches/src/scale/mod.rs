@@ -9,20 +9,31 @@ use std::time::{Duration, Instant};
 use conformance::Failure;
 use conformance::cluster::{Cluster, Node};
 
-use crate::USAGE;
 use crate::measure::resident_megabytes;
 
 /// Longest time of a step.
 const LIMIT: Duration = Duration::from_secs(300);
 
-pub(crate) fn run(words: &[&str]) -> Result<(), Failure> {
-    let count = |word: &str| word.parse().map_err(|_| USAGE.to_owned());
-    match words {
-        ["one", word] => partitions::on_one_broker(count(word)?),
-        ["three", word] => partitions::on_three_brokers(count(word)?),
-        ["clients"] => clients::run(),
-        ["terabyte"] => large_log::run(),
-        [] => {
+#[derive(clap::Subcommand)]
+pub(crate) enum Scenario {
+    /// Many partitions on one broker
+    One { partitions: i32 },
+    /// Many partitions on three brokers
+    Three { partitions: i32 },
+    /// Many connections and groups
+    Clients,
+    /// A large log
+    Terabyte,
+}
+
+/// Runs one scenario, or all of them.
+pub(crate) fn run(scenario: Option<Scenario>) -> Result<(), Failure> {
+    match scenario {
+        Some(Scenario::One { partitions }) => partitions::on_one_broker(partitions),
+        Some(Scenario::Three { partitions }) => partitions::on_three_brokers(partitions),
+        Some(Scenario::Clients) => clients::run(),
+        Some(Scenario::Terabyte) => large_log::run(),
+        None => {
             [10_000, 50_000, 100_000]
                 .into_iter()
                 .try_for_each(partitions::on_one_broker)?;
@@ -32,7 +43,6 @@ pub(crate) fn run(words: &[&str]) -> Result<(), Failure> {
             clients::run()?;
             large_log::run()
         }
-        _ => Err(USAGE.to_owned()),
     }
 }
 
