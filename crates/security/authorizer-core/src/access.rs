@@ -1,4 +1,4 @@
-//! What one requester may do.
+//! Permission checks for a single requester.
 
 use metadata::AccessControl;
 
@@ -10,26 +10,26 @@ use crate::resource::{Operation, Resource, ResourceType};
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Denied;
 
-/// What one requester may do, by the entries of one image.
+/// A requester's permissions under the ACLs of one metadata image.
 #[derive(Clone, Copy, Debug)]
 pub struct Access<'a> {
     entries: &'a AccessControl,
-    /// None where no permission is needed.
+    /// `None` if the requester needs no permissions.
     checked: Option<(Authorizer<'a>, &'a CheckedRequest)>,
 }
 
 impl<'a> Access<'a> {
-    /// For who needs no permission.
+    /// Creates an `Access` that allows everything.
     #[must_use]
     pub fn trusted(entries: &'a AccessControl) -> Self {
         let checked = None;
         Self { entries, checked }
     }
 
-    /// For a requester, whom a node with this authorizer has made.
+    /// Creates the `Access` of `requester`.
     ///
     /// # Panics
-    /// When a client is to be checked and there is no authorizer.
+    /// Panics if the requester needs permissions but `authorizer` is `None`.
     #[must_use]
     pub fn new(
         authorizer: Option<Authorizer<'a>>,
@@ -44,10 +44,8 @@ impl<'a> Access<'a> {
         Self { entries, checked }
     }
 
-    /// Authorizes an operation that the client requested. A denial is recorded, once per request and resource.
-    ///
-    /// # Errors
-    /// Returns [`Denied`] if the requester lacks the permission.
+    /// Authorizes an operation that the client requested. A denial is recorded once per request and
+    /// resource.
     pub fn check(self, operation: Operation, resource: Resource<'_>) -> Result<(), Denied> {
         let Some((authorizer, request)) = self.checked else {
             return Ok(());
@@ -75,7 +73,7 @@ impl<'a> Access<'a> {
         })
     }
 
-    /// Whether the requester may do something with at least one resource of a type.
+    /// Returns whether `operation` is allowed on at least one resource of a type.
     #[must_use]
     pub fn may_any(self, operation: Operation, resource_type: ResourceType) -> bool {
         self.checked.is_none_or(|(authorizer, request)| {
@@ -88,15 +86,18 @@ impl<'a> Access<'a> {
         })
     }
 
-    /// What the requester may do with a resource, as a set of bits: bit n stands for the operation that Kafka numbers n.
+    /// Returns the allowed operations on a resource as a bit set, indexed by Kafka's operation
+    /// codes.
     #[must_use]
+    // RENAME operations authorized_operations
     pub fn operations(self, resource: Resource<'_>) -> i32 {
         let operations = resource.resource_type.operations().iter();
         let allowed = operations.filter(|operation| self.may(**operation, resource));
         allowed.fold(0, |bits, operation| bits | 1 << operation.number())
     }
 
-    /// As [`Access::operations`] of the cluster, which shows none to who may not describe it.
+    /// Returns [`Access::authorized_operations`] for the cluster, or 0 without permission to
+    /// describe it.
     #[must_use]
     pub fn cluster_operations(self) -> i32 {
         match self.may(Operation::Describe, Resource::CLUSTER) {

@@ -1,4 +1,4 @@
-//! Lines of the audit log, as JSON.
+//! Formats audit log lines as JSON.
 
 use std::fmt::{self, Display, Write as _};
 
@@ -6,18 +6,19 @@ use types::{Escaping, is_unsafe_in_log};
 
 use crate::requester::Client;
 
-/// The target of log lines that belong into the audit log.
+/// The `tracing` target of audit log lines.
 pub const AUDIT: &str = "audit";
 /// Maximum number of bytes of one value before escaping.
 const VALUE_BYTES_MAX: usize = 1_024;
 
-/// Something that a client did, or was refused. It never holds what a request sets: that may be a secret.
+/// One audit event. It never contains a value that a request sets, because that may be a secret.
 pub struct AuditLine<'a> {
-    /// What happened.
+    /// The event type, such as `denied`.
     pub event: &'static str,
-    /// Who did it.
+    /// The client that caused the event.
     pub client: &'a Client,
-    /// What else there is to say, by name.
+    /// Additional named fields.
+    // RENAME more fields
     pub more: &'a [(&'static str, &'a dyn Display)],
 }
 
@@ -62,7 +63,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn nothing_that_a_client_sends_ends_its_line_or_its_string() {
+    fn client_text_cannot_break_out_of_line_or_string() {
         let client = Client {
             principal: Arc::new(Principal::user("a\"b\\")),
             host: "10.0.0.1".into(),

@@ -1,4 +1,4 @@
-//! The decision.
+//! Evaluates ACLs.
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -11,40 +11,40 @@ use types::Principal;
 use crate::requester::Client;
 use crate::resource::{Operation, PatternType, Permission, Resource, ResourceType};
 
-/// Kafka asks for a name that nobody has, to see who may do something with every resource.
+/// The placeholder name that Kafka uses to test for access to every resource of a type.
+// RENAME NO_NAME PLACEHOLDER_NAME
 const NO_NAME: &str = "hardcode";
 
-/// Everybody, as entries name them.
+/// `User:*`, which matches every principal.
+// RENAME EVERYBODY WILDCARD_PRINCIPAL
 static EVERYBODY: LazyLock<Principal> = LazyLock::new(|| Principal::user("*"));
 
-/// What holds whatever the entries say.
+/// Evaluates ACLs under the node's authorizer settings.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Authorizer<'a> {
-    /// They may do everything.
+    /// Principals that may do everything.
     super_users: &'a BTreeSet<Principal>,
-    /// Whether everybody may do everything with a resource that no entry is about.
+    /// Whether a resource without ACLs is open to everyone.
     allow_if_no_entry: bool,
 }
 
-/// Whether somebody may do something, and why.
+/// The result of an authorization check.
 #[derive(Clone, Copy, PartialEq, Debug)]
 pub struct Decision<'a> {
-    /// Whether it is allowed.
     pub is_allowed: bool,
-    /// What decided.
     pub rule: Rule<'a>,
 }
 
-/// What can decide.
+/// The reason for a decision.
 #[derive(Clone, Copy, PartialEq, Debug)]
 pub enum Rule<'a> {
     /// The client is in `super.users`.
     SuperUser,
-    /// An access control entry.
+    /// A matching ACL.
     Entry(&'a AccessControlEntryRecord),
-    /// No entry is about the resource: `allow.everyone.if.no.acl.found` decides.
+    /// The resource has no ACLs, so `allow.everyone.if.no.acl.found` applies.
     NoEntryForResource,
-    /// Entries are about the resource, and none of them allows it.
+    /// The resource has ACLs, but none allows the operation.
     NoEntryAllows,
 }
 
@@ -74,7 +74,7 @@ fn write_entry(entry: &AccessControlEntryRecord, f: &mut fmt::Formatter<'_>) -> 
 }
 
 impl<'s> Authorizer<'s> {
-    /// One with these `super.users` and this `allow.everyone.if.no.acl.found`.
+    /// Creates an authorizer from `super.users` and `allow.everyone.if.no.acl.found`.
     #[must_use]
     pub fn new(super_users: &'s BTreeSet<Principal>, allow_if_no_entry: bool) -> Self {
         Self {
@@ -83,7 +83,8 @@ impl<'s> Authorizer<'s> {
         }
     }
 
-    /// The same where the entries are not known yet: nobody is let in because there is none.
+    /// Returns an authorizer for use before the ACLs are loaded. It never allows access because a
+    /// resource has no ACLs.
     #[must_use]
     pub fn without_entries(self) -> Self {
         Self {
@@ -92,7 +93,7 @@ impl<'s> Authorizer<'s> {
         }
     }
 
-    /// Decides as Kafka does: an entry that forbids beats all that allow.
+    /// Authorizes an operation. As in Kafka, a DENY entry overrides all ALLOW entries.
     #[must_use]
     pub fn decide<'a>(
         self,
@@ -125,7 +126,7 @@ impl<'s> Authorizer<'s> {
         }
     }
 
-    /// Whether a client may do something with at least one resource of a type, whatever its name.
+    /// Returns whether `operation` is allowed on at least one resource of a type.
     #[must_use]
     pub fn allows_any(
         self,
@@ -174,7 +175,8 @@ impl<'s> Authorizer<'s> {
     }
 }
 
-/// The entries of a pattern that hold for a client.
+/// Returns the entries of a pattern that match the client's principal and host.
+// RENAME of_client entries_for_client
 fn of_client<'a, 'c>(
     pattern: &'a EntriesOfPattern,
     client: &'c Client,
@@ -187,8 +189,9 @@ fn of_client<'a, 'c>(
         .filter(|entry| entry.hosts.contains(&client.host))
 }
 
-/// What an entry says about an operation. A principal that may read, write, delete or alter may describe too; one that may not need not be
-/// kept from describing.
+/// Returns the permission that an entry gives for `operation`, if it applies. Allowing READ, WRITE,
+/// DELETE or ALTER implies DESCRIBE, but denying them does not deny it.
+// RENAME says permission_for
 fn says(entry: &AccessControlEntryRecord, operation: Operation) -> Option<Permission> {
     let permission = Permission::from_number(entry.permission_type)?;
     let own = Operation::from_number(entry.operation)?;

@@ -1,7 +1,6 @@
-//! Changes of access control entries: as in every decision, records come out and nothing is changed.
+//! Validates ACL changes and turns them into metadata records.
 
 use std::collections::BTreeSet;
-use std::fmt;
 use std::sync::Arc;
 
 use metadata::records::{AccessControlEntryRecord, RemoveAccessControlEntryRecord};
@@ -11,94 +10,59 @@ use types::{Principal, Uuid};
 use crate::filter::AclFilter;
 use crate::resource::{CLUSTER_NAME, Operation, PatternType, Permission, ResourceType};
 
-/// So many entries go with one request.
+/// Maximum number of ACLs that one request may delete.
 pub const DELETED_ACLS_MAX: usize = 10_000;
-/// The first level of `metadata.version` at which hosts may be ranges of addresses.
+/// First `metadata.version` level that allows address ranges as hosts.
 const RANGES_LEVEL: i16 = 32;
 
-/// Why an entry is not created.
-#[derive(Clone, PartialEq, Eq, Debug)]
+/// The reason why an ACL cannot be created.
+#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum CreateAclError {
-    /// The type of resource stands for nothing that an entry can be about.
+    /// The resource type is not valid in an ACL.
+    #[error("An ACL cannot have resource type {0}.")]
     ResourceType(i8),
     /// The pattern is neither literal nor prefixed.
+    #[error("An ACL cannot have pattern type {0}: LITERAL and PREFIXED are possible.")]
     PatternType(i8),
-    /// The operation stands for nothing that an entry can be about.
+    /// The operation is not valid in an ACL.
+    #[error("An ACL cannot have operation {0}.")]
     Operation(i8),
-    /// It neither allows nor forbids.
+    /// The permission is neither ALLOW nor DENY.
+    #[error("An ACL cannot have permission type {0}: ALLOW and DENY are possible.")]
     PermissionType(i8),
-    /// It names no resource.
+    #[error("The resource name is empty.")]
     NoResourceName,
-    /// It is about another cluster.
+    /// The cluster resource is not named `kafka-cluster`.
+    #[error("The resource CLUSTER is called {CLUSTER_NAME}, and not {0}.")]
     OtherCluster(String),
-    /// The principal is no type and name.
+    /// The principal is not of the form `TYPE:NAME`.
+    #[error("The principal {0} has no type: write it as User:{0}.")]
     Principal(String),
-    /// It names no host.
+    #[error("The host is empty: name an address, or * for all of them.")]
     NoHost,
-    /// The host has a slash and is no range of addresses.
+    /// The host contains a slash but is not a valid address range.
+    #[error("The host {0} is not a range of addresses: {1}.")]
     Range(String, NotARange),
-    /// Brokers of earlier releases would not understand a range of addresses.
+    /// The metadata version still allows brokers that do not understand address ranges.
+    #[error(
+        "Ranges of addresses need metadata.version {RANGES_LEVEL}, the cluster has {0}: upgrade all brokers, then run kafka-features upgrade."
+    )]
     RangesNeedLevel(i16),
 }
 
-impl fmt::Display for CreateAclError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::ResourceType(number) => write!(f, "An ACL cannot have resource type {number}."),
-            Self::PatternType(number) => write!(
-                f,
-                "An ACL cannot have pattern type {number}: LITERAL and PREFIXED are possible."
-            ),
-            Self::Operation(number) => write!(f, "An ACL cannot have operation {number}."),
-            Self::PermissionType(number) => write!(
-                f,
-                "An ACL cannot have permission type {number}: ALLOW and DENY are possible."
-            ),
-            Self::NoResourceName => f.write_str("The resource name is empty."),
-            Self::OtherCluster(name) => write!(
-                f,
-                "The resource CLUSTER is called {CLUSTER_NAME}, and not {name}."
-            ),
-            Self::Principal(text) => write!(
-                f,
-                "The principal {text} has no type: write it as User:{text}."
-            ),
-            Self::NoHost => {
-                f.write_str("The host is empty: name an address, or * for all of them.")
-            }
-            Self::Range(host, why) => {
-                write!(f, "The host {host} is not a range of addresses: {why}.")
-            }
-            Self::RangesNeedLevel(level) => write!(
-                f,
-                "Ranges of addresses need metadata.version {RANGES_LEVEL}, the cluster has {level}: upgrade all brokers, then run \
-                 kafka-features upgrade."
-            ),
-        }
-    }
-}
-
-impl std::error::Error for CreateAclError {}
-
-/// More entries match than may go with one request.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+/// The filters match more ACLs than one request may delete.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
+#[error(
+    "The filters match more than {DELETED_ACLS_MAX} ACLs, the most that one request deletes: use narrower filters."
+)]
 pub struct TooManyAcls;
 
-impl fmt::Display for TooManyAcls {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(
-            f,
-            "The filters match more than {DELETED_ACLS_MAX} ACLs, the most that one request deletes: use narrower filters."
-        )
-    }
-}
-
-impl std::error::Error for TooManyAcls {}
-
-/// Creates entries. One that exists already succeeds and changes nothing. An entry has the id that it gets if it is new.
+/// Returns the records that create the given ACLs, and one result per ACL. A duplicate succeeds
+/// without a record. Each input carries the ID to use if it is new.
 #[must_use]
 pub fn decide_create_acls(
     image: &Image,
+    // RENAME asked entries
     asked: &[AccessControlEntryRecord],
 ) -> (Vec<Record>, Vec<Result<(), CreateAclError>>) {
     let known = &image.security_and_quotas().access_control;
@@ -120,7 +84,7 @@ pub fn decide_create_acls(
     (records, outcome)
 }
 
-/// All of an entry but its id.
+/// Returns all fields except the ID.
 fn content(entry: &AccessControlEntryRecord) -> (i8, i8, i8, i8, &str, &str, &str) {
     (
         entry.resource_type,
@@ -172,13 +136,11 @@ fn check_host(image: &Image, host: &str) -> Result<(), CreateAclError> {
     }
 }
 
-/// The records that delete entries, and the entries that passed each filter.
+/// The records that delete ACLs, and the ACLs that matched each filter.
 pub type Deletion = (Vec<Record>, Vec<Vec<Arc<AccessControlEntryRecord>>>);
 
-/// Deletes the entries that pass each filter, and names them.
-///
-/// # Errors
-/// When more match than may go with one request. Nothing is deleted then.
+/// Deletes the ACLs that match any filter. Fails without deleting any if more than
+/// [`DELETED_ACLS_MAX`] match.
 pub fn decide_delete_acls(
     image: &Image,
     filters: &[AclFilter<'_>],

@@ -1,72 +1,54 @@
-//! Which access control entries somebody wants to see or to delete.
+//! Filters that select ACLs to describe or delete.
 
 use std::collections::BTreeMap;
-use std::fmt;
 
 use metadata::records::AccessControlEntryRecord;
 
 use crate::resource::{Operation, PatternType, Permission, ResourceType};
 
-/// Kafka's number for "all" in filters.
+/// Kafka's code for `ANY` in filters.
 const ANY: i8 = 1;
-/// Kafka's number for "all patterns that a name belongs to".
+/// Kafka's code for the pattern type `MATCH`.
 const MATCH: i8 = 2;
 
-/// A filter has a number that stands for nothing.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+/// A filter contains an unknown code.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum UnknownFilter {
-    /// The type of the resource or of the pattern.
+    /// The resource type or pattern type is unknown.
+    #[error("The filter has an unknown type of resource or pattern.")]
     Pattern,
-    /// The operation or the permission.
+    /// The operation or permission type is unknown.
+    #[error("The filter has an unknown operation or permission type.")]
     Entry,
 }
 
-impl fmt::Display for UnknownFilter {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match self {
-            Self::Pattern => "The filter has an unknown type of resource or pattern.",
-            Self::Entry => "The filter has an unknown operation or permission type.",
-        })
-    }
-}
-
-impl std::error::Error for UnknownFilter {}
-
-/// Which patterns.
+/// Selects ACLs by pattern type.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum PatternFilter {
-    /// All.
     Any,
-    /// All that the name belongs to.
+    /// Every literal, wildcard or prefixed pattern that applies to the name.
     Match,
-    /// Those of one type.
+    /// Only patterns of this type.
+    // RENAME Of Exactly
     Of(PatternType),
 }
 
-/// What is none filters nothing.
+/// Selects ACLs. A `None` field matches every value.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct AclFilter<'a> {
-    /// The type of the resource.
     pub resource_type: Option<ResourceType>,
-    /// The type of the pattern.
     pub pattern_type: PatternFilter,
-    /// The name of the resource or pattern.
+    /// The resource name or prefix.
     pub name: Option<&'a str>,
-    /// Whom the entry names.
     pub principal: Option<&'a str>,
-    /// The host as the entry has it.
+    /// Compared literally with the ACL's host, without expanding wildcards or ranges.
     pub host: Option<&'a str>,
-    /// The operation.
     pub operation: Option<Operation>,
-    /// Whether it allows or forbids.
     pub permission: Option<Permission>,
 }
 
 impl<'a> AclFilter<'a> {
-    /// Reads the numbers of a request: of the types of resource and pattern, of operation and permission.
-    ///
-    /// # Errors
-    /// When one of them stands for nothing.
+    /// Creates a filter from the codes in a request. Fails if a code is unknown.
     pub fn from_numbers(
         (resource_type, pattern_type): (i8, i8),
         (operation, permission): (i8, i8),
@@ -103,8 +85,9 @@ impl<'a> AclFilter<'a> {
         })
     }
 
-    /// The entries that pass, by the pattern that they are about: type of resource, type of pattern and name.
+    /// Returns the matching entries, grouped by resource type, pattern type and name.
     #[must_use]
+    // RENAME patterns group_by_pattern
     pub fn patterns<'e>(
         &self,
         entries: impl Iterator<Item = &'e AccessControlEntryRecord>,
@@ -118,7 +101,6 @@ impl<'a> AclFilter<'a> {
         patterns
     }
 
-    /// Whether an entry passes.
     #[must_use]
     pub fn matches(&self, entry: &AccessControlEntryRecord) -> bool {
         fn same<T: PartialEq + ?Sized>(wanted: Option<&T>, is: &T) -> bool {
@@ -171,7 +153,7 @@ mod tests {
     }
 
     #[test]
-    fn a_filter_passes_what_it_names() {
+    fn filter_matches_by_pattern_type_and_rejects_unknown_codes() {
         use PatternType::{Literal, Prefixed};
         let entries = [
             entry(Literal, "orders"),

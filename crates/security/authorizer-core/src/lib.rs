@@ -1,7 +1,9 @@
-//! Who may do what: decides as Kafka's `StandardAuthorizer` does, and names the rule that decided.
+//! ACL authorization, compatible with Kafka's `StandardAuthorizer`. Each decision also reports the
+//! rule that caused it.
 //!
-//! Pure: the access control entries come with the image of the cluster, super users and the default from the settings.
-//! Denials and administrative changes are emitted as `tracing` events; the binary adds the time and writes them.
+//! The crate does no I/O. ACLs come from the metadata image; super users and the default come from
+//! the settings. Denials and administrative changes are emitted as `tracing` events, which the
+//! binary timestamps and writes.
 
 mod access;
 mod audit;

@@ -7,11 +7,11 @@ use crate::authorizer::Rule;
 use crate::requester::Origin;
 use crate::resource::{Operation, Resource};
 
-/// The target of denials in the node's log.
+/// The `tracing` target of denials in the node's log.
 pub const DENIALS: &str = "authorizer";
-/// The target of administrative changes in the node's log.
+/// The `tracing` target of administrative changes in the node's log.
 const CHANGES: &str = "admin";
-/// Maximum number of changes of one request in the node's log. The audit log has all of them.
+/// Maximum number of changes per request in the node's log. The audit log has all of them.
 const LOGGED_CHANGES_MAX: usize = 1_000;
 
 /// One administrative change. Never contains the value of a setting or a secret.

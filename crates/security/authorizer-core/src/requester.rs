@@ -11,16 +11,14 @@ use crate::resource::{Operation, Resource, ResourceType};
 /// An authenticated client.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Client {
-    /// The principal that it authenticated as.
     pub principal: Arc<Principal>,
-    /// Its address.
+    /// The client's IP address.
     pub host: Arc<str>,
 }
 
 /// The client and the request that a denial or a change is attributed to.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Origin {
-    /// The sender.
     pub client: Client,
     /// The name of the API, such as `DeleteTopics`.
     pub request: &'static str,
@@ -59,7 +57,6 @@ impl Requester {
 /// A request that is subject to authorization.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct CheckedRequest {
-    /// Its sender and API.
     pub origin: Origin,
     /// The denials recorded so far. Handlers check a topic once per partition, and again after a wait.
     denied: RefCell<BTreeSet<(Operation, ResourceType, String)>>,

@@ -1,8 +1,8 @@
-//! What permissions are about: operations on resources, by Kafka's names and numbers.
+//! Operations, resources and permissions, with Kafka's names and codes.
 
 use std::fmt;
 
-/// The name of the one cluster that there is.
+/// The fixed name of the cluster resource.
 pub const CLUSTER_NAME: &str = "kafka-cluster";
 
 macro_rules! numbered {
@@ -14,22 +14,21 @@ macro_rules! numbered {
         }
 
         impl $name {
-            /// All of them, by their numbers.
+            /// All values, in the order of their codes.
             pub const ALL: &'static [Self] = &[$(Self::$variant),*];
 
-            /// Kafka's number.
+            /// Returns Kafka's code.
             #[must_use]
             pub fn number(self) -> i8 {
                 self as i8
             }
 
-            /// The one with a number.
             #[must_use]
             pub fn from_number(number: i8) -> Option<Self> {
                 Self::ALL.iter().copied().find(|known| known.number() == number)
             }
 
-            /// Kafka's name.
+            /// Returns Kafka's name.
             #[must_use]
             pub fn name(self) -> &'static str {
                 match self {
@@ -37,7 +36,8 @@ macro_rules! numbered {
                 }
             }
 
-            /// The one with a name, as people write it: `DescribeConfigs`, `describe-configs` or `DESCRIBE_CONFIGS`.
+            /// Parses a name leniently: `DescribeConfigs`, `describe-configs` or
+            /// `DESCRIBE_CONFIGS`.
             #[must_use]
             pub fn from_name(name: &str) -> Option<Self> {
                 let letters = |text: &str| text.to_lowercase().replace(['-', '_'], "");
@@ -55,11 +55,11 @@ macro_rules! numbered {
 }
 
 numbered! {
-    /// What a client wants to do.
+    /// An operation on a resource.
     Operation {
-        /// Everything. Only entries have it.
+        /// Matches every operation. Only valid in ACLs.
         All = 2 "ALL",
-        /// Read records or offsets, take part in a group.
+        /// Read records or offsets, or join a group.
         Read = 3 "READ",
         /// Write records.
         Write = 4 "WRITE",
@@ -69,65 +69,61 @@ numbered! {
         Delete = 6 "DELETE",
         /// Change partitions, replicas, users or permissions.
         Alter = 7 "ALTER",
-        /// See that something exists, and its state.
+        /// See that a resource exists, and its state.
         Describe = 8 "DESCRIBE",
         /// Act as a broker or controller.
         ClusterAction = 9 "CLUSTER_ACTION",
-        /// See settings.
+        /// Read settings.
         DescribeConfigs = 10 "DESCRIBE_CONFIGS",
         /// Change settings.
         AlterConfigs = 11 "ALTER_CONFIGS",
-        /// Write with a producer id.
+        /// Write with a producer ID.
         IdempotentWrite = 12 "IDEMPOTENT_WRITE",
         /// Create delegation tokens for another user.
         CreateTokens = 13 "CREATE_TOKENS",
         /// See delegation tokens of another user.
         DescribeTokens = 14 "DESCRIBE_TOKENS",
-        /// Prepare transactions that others end.
+        /// Prepare transactions that an external coordinator completes.
         TwoPhaseCommit = 15 "TWO_PHASE_COMMIT",
     }
 }
 
 numbered! {
-    /// What kind of thing it is about.
+    /// The type of a resource.
     ResourceType {
-        /// A topic.
         Topic = 2 "TOPIC",
-        /// A group of consumers.
+        /// A consumer group.
         Group = 3 "GROUP",
-        /// The cluster.
         Cluster = 4 "CLUSTER",
-        /// The transactional id of producers.
+        /// A producer's transactional ID.
         TransactionalId = 5 "TRANSACTIONAL_ID",
-        /// A delegation token.
         DelegationToken = 6 "DELEGATION_TOKEN",
-        /// A user, for whom others ask for tokens.
+        /// A user on whose behalf others manage delegation tokens.
         User = 7 "USER",
     }
 }
 
 numbered! {
-    /// How the name of an entry is meant.
+    /// How an ACL's resource name is matched.
     PatternType {
-        /// The whole name; `*` is every name.
+        /// Matches the exact name. `*` matches every name.
         Literal = 3 "LITERAL",
-        /// The beginning of names.
+        /// Matches names with this prefix.
         Prefixed = 4 "PREFIXED",
     }
 }
 
 numbered! {
-    /// What an entry says.
+    /// Whether an ACL allows or denies.
     Permission {
-        /// It forbids, whatever others allow.
+        /// Overrides every ALLOW entry.
         Deny = 2 "DENY",
-        /// It allows.
         Allow = 3 "ALLOW",
     }
 }
 
 impl ResourceType {
-    /// What can be done with such a resource.
+    /// Returns the operations that apply to this resource type.
     #[must_use]
     pub fn operations(self) -> &'static [Operation] {
         use Operation::{
@@ -162,23 +158,19 @@ impl ResourceType {
     }
 }
 
-/// One thing that somebody wants to do something with.
+/// A resource that ACLs protect, such as a topic or group.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Resource<'a> {
-    /// Its kind.
     pub resource_type: ResourceType,
-    /// Its name.
     pub name: &'a str,
 }
 
 impl<'a> Resource<'a> {
-    /// The cluster.
     pub const CLUSTER: Resource<'static> = Resource {
         resource_type: ResourceType::Cluster,
         name: CLUSTER_NAME,
     };
 
-    /// A topic.
     #[must_use]
     pub fn topic(name: &'a str) -> Self {
         let resource_type = ResourceType::Topic;
@@ -188,7 +180,6 @@ impl<'a> Resource<'a> {
         }
     }
 
-    /// A group.
     #[must_use]
     pub fn group(name: &'a str) -> Self {
         let resource_type = ResourceType::Group;
@@ -198,7 +189,6 @@ impl<'a> Resource<'a> {
         }
     }
 
-    /// A delegation token.
     #[must_use]
     pub fn delegation_token(name: &'a str) -> Self {
         let resource_type = ResourceType::DelegationToken;
@@ -208,7 +198,7 @@ impl<'a> Resource<'a> {
         }
     }
 
-    /// A user, such as `User:alice`, for whom others make tokens.
+    /// Creates a user resource, such as `User:alice`, for delegation token permissions.
     #[must_use]
     pub fn user(name: &'a str) -> Self {
         let resource_type = ResourceType::User;
@@ -218,7 +208,6 @@ impl<'a> Resource<'a> {
         }
     }
 
-    /// A transactional id.
     #[must_use]
     pub fn transactional_id(name: &'a str) -> Self {
         let resource_type = ResourceType::TransactionalId;
@@ -240,7 +229,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn names_are_found_however_people_write_them() {
+    fn names_parse_in_any_case_and_separator_style() {
         for name in ["DescribeConfigs", "describe-configs", "DESCRIBE_CONFIGS"] {
             let found = Operation::from_name(name);
             assert_eq!(found, Some(Operation::DescribeConfigs), "{name}");

@@ -1,4 +1,4 @@
-//! Access control entries are created once, refused with the reason, and deleted by filters.
+//! Creation, validation and deletion of ACLs.
 
 use authorizer_core::{AclFilter, CreateAclError, decide_create_acls, decide_delete_acls};
 use metadata::records::{AccessControlEntryRecord, FeatureLevelRecord};
@@ -18,6 +18,7 @@ fn entry(id: u8) -> AccessControlEntryRecord {
     }
 }
 
+// RENAME after apply_records
 fn after(image: &Image, records: &[Record]) -> Image {
     let offset = image.position().offset.next();
     let written = replay(image, offset, ControllerEpoch(1), records);
@@ -25,7 +26,7 @@ fn after(image: &Image, records: &[Record]) -> Image {
 }
 
 #[test]
-fn an_entry_is_created_once_and_deleted_by_a_filter() {
+fn acl_is_created_once_and_deleted_by_filter() {
     let image = Image::empty();
     let (records, outcome) = decide_create_acls(&image, &[entry(1), entry(2)]);
     assert_eq!(outcome, [Ok(()), Ok(())]);
@@ -54,7 +55,7 @@ fn an_entry_is_created_once_and_deleted_by_a_filter() {
 }
 
 #[test]
-fn an_entry_that_means_nothing_is_refused_with_the_reason() {
+fn invalid_acl_is_rejected_with_reason() {
     let level = |feature_level| -> Record {
         FeatureLevelRecord {
             name: METADATA_VERSION.into(),

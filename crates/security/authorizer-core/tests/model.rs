@@ -1,4 +1,4 @@
-//! Random entries and questions: the index answers as a look at every entry does, in which the rules are written down plainly.
+//! Compares the indexed authorizer with a simple linear scan, on random ACLs and requests.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -15,6 +15,7 @@ fn super_users() -> BTreeSet<Principal> {
 }
 
 /// A small linear congruential generator: the test needs variety, not quality.
+// RENAME Dice Rng
 struct Dice(u64);
 
 impl Dice {
@@ -45,12 +46,13 @@ fn entry(dice: &mut Dice, id: u128) -> AccessControlEntryRecord {
         principal: dice.pick(&PRINCIPALS).into(),
         host: dice.pick(&HOSTS).into(),
         operation: dice.pick(&Operation::ALL[..9]).number(),
-        // Fewer that forbid, so that some are allowed.
+        // Make DENY entries rare, so that some requests are allowed.
         permission_type: if dice.roll(4) == 0 { 2 } else { 3 },
     }
 }
 
-/// Kafka's documented rules, one after the other over all entries.
+/// The reference model: applies Kafka's documented rules to all entries.
+// RENAME by_rules is_allowed_by_model
 fn by_rules(
     entries: &[AccessControlEntryRecord],
     client: &Client,
@@ -101,7 +103,7 @@ fn by_rules(
 }
 
 #[test]
-fn the_index_answers_as_a_look_at_every_entry() {
+fn indexed_authorizer_agrees_with_linear_scan() {
     for seed in 0..400 {
         let mut dice = Dice(seed);
         let mut image = Image::empty();
@@ -152,7 +154,7 @@ fn the_index_answers_as_a_look_at_every_entry() {
                 assert_eq!(entry.permission_type == 3, decision.is_allowed);
             }
         }
-        // A snapshot has the same entries.
+        // The ACLs survive a snapshot round trip.
         let position = image.position();
         let loaded = Image::from_snapshot(position, image.to_records()).expect("a snapshot");
         assert_eq!(&loaded.security_and_quotas().access_control, access);
@@ -174,7 +176,7 @@ fn rule(principal: &str, operation: Operation, permission: Permission, name: &st
 }
 
 #[test]
-fn super_users_may_do_what_an_entry_forbids() {
+fn super_users_bypass_deny_acls() {
     let denied = rule("User:*", Operation::All, Permission::Deny, "*");
     let (image, _) =
         replay(&Image::empty(), Offset(0), ControllerEpoch(1), &[denied]).expect("replayed");
@@ -201,7 +203,7 @@ fn super_users_may_do_what_an_entry_forbids() {
 }
 
 #[test]
-fn a_principal_that_may_write_to_one_topic_may_write_somewhere() {
+fn allows_any_needs_one_allowed_topic_that_is_not_denied() {
     let client = Client {
         principal: Arc::new(Principal::user("a")),
         host: "10.0.0.1".into(),

@@ -26,7 +26,7 @@ const EXTENSIONS: Tag = Tag::ContextSpecific {
     constructed: true,
     number: TagNumber(3),
 };
-/// The encoded integer that stands for version 3.
+/// The DER encoding of the version field's value for X.509 version 3.
 const VERSION_3: [u8; 3] = [2, 1, 2];
 
 const BASIC_CONSTRAINTS: ObjectIdentifier = ObjectIdentifier::new_unwrap("2.5.29.19");
@@ -38,6 +38,7 @@ const POLICY_EXTENSIONS: [ObjectIdentifier; 3] = [
 ];
 
 /// A certificate that a peer presented.
+// RENAME Presented PeerCertificate
 pub(crate) struct Presented<'a> {
     pub(crate) certificate: X509Certificate<'a>,
     pub(crate) signed: Signed,
@@ -47,8 +48,16 @@ pub(crate) struct Presented<'a> {
 }
 
 impl<'a> Presented<'a> {
+    pub(crate) fn end_entity(der: &'a [u8]) -> Option<Self> {
+        Self::new(der, true)
+    }
+
+    pub(crate) fn intermediate(der: &'a [u8]) -> Option<Self> {
+        Self::new(der, false)
+    }
+
     /// Returns `None` if the certificate is malformed.
-    pub(crate) fn new(der: &'a [u8], is_end_entity: bool) -> Option<Self> {
+    fn new(der: &'a [u8], is_end_entity: bool) -> Option<Self> {
         let signed = Signed::from_der(der).ok()?;
         let content = adapt_content(&signed.content, is_end_entity).ok()?;
         let adapted_content = content.to_der().ok()?;

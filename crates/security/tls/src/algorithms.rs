@@ -44,8 +44,9 @@ static ECDSA_SCHEMES: [(SignatureScheme, &[Algorithm]); 3] = [
     ),
 ];
 
-/// The algorithms for certificates, and the schemes for handshakes in order of preference.
+/// Returns the algorithms for certificates, and the handshake schemes in order of preference.
 pub(crate) fn supported() -> WebPkiSupportedAlgorithms {
+    // RENAME of_ring ring_algorithms
     fn of_ring() -> WebPkiSupportedAlgorithms {
         rustls::crypto::ring::default_provider().signature_verification_algorithms
     }
@@ -75,12 +76,11 @@ fn candidates(signed: &Signed) -> impl Iterator<Item = Algorithm> {
     all.filter(|algorithm| *algorithm.signature_alg_id() == *signed.algorithm.value())
 }
 
-/// Whether the signature algorithm is supported.
 pub(crate) fn is_supported(signed: &Signed) -> bool {
     candidates(signed).next().is_some()
 }
 
-/// Whether the signature was made with `key`, an encoded `SubjectPublicKeyInfo`.
+/// Returns whether the signature was made with `key`, an encoded `SubjectPublicKeyInfo`.
 pub(crate) fn verify(signed: &Signed, key: &[u8]) -> bool {
     verify_any(
         candidates(signed),
@@ -90,7 +90,7 @@ pub(crate) fn verify(signed: &Signed, key: &[u8]) -> bool {
     )
 }
 
-/// Whether the signature is valid under the algorithm that fits the type of `key`.
+/// Returns whether the signature is valid under the algorithm that matches the type of `key`.
 pub(crate) fn verify_any(
     mut algorithms: impl Iterator<Item = Algorithm>,
     key: &[u8],
@@ -102,7 +102,8 @@ pub(crate) fn verify_any(
     })
 }
 
-/// Describes an unsupported signature algorithm, as the predicate of a sentence.
+/// Describes an unsupported signature algorithm. The text continues a sentence about the signed
+/// object.
 pub(crate) fn describe_signature(algorithm: &x509_parser::x509::AlgorithmIdentifier<'_>) -> String {
     let oid = algorithm.algorithm.to_id_string();
     let name = match oid.as_str() {
@@ -119,7 +120,8 @@ pub(crate) fn describe_signature(algorithm: &x509_parser::x509::AlgorithmIdentif
     )
 }
 
-/// Rejects a weak or unsupported public key. The error is the predicate of a sentence about the certificate.
+/// Rejects a weak or unsupported public key. The error text continues a sentence about the
+/// certificate.
 pub(crate) fn check_key(certificate: &X509Certificate<'_>) -> Result<(), String> {
     let key = certificate.public_key();
     let oid = key.algorithm.algorithm.to_id_string();

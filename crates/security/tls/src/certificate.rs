@@ -13,27 +13,28 @@ pub(crate) fn parse(der: &[u8]) -> Option<X509Certificate<'_>> {
     rest.is_empty().then_some(certificate)
 }
 
-/// When a certificate expires, in seconds since 1970; `None` if it is malformed.
+/// Returns a certificate's expiration in Unix seconds, or `None` if it is malformed.
 #[must_use]
 pub fn expires_at(certificate: &CertificateDer<'_>) -> Option<u64> {
     let not_after = parse(certificate)?.validity().not_after;
     not_after.timestamp().try_into().ok()
 }
 
-/// A time in the unit of X.509 timestamps.
+/// Converts a time to Unix seconds, the unit of X.509 timestamps.
 pub(crate) fn timestamp(time: UnixTime) -> i64 {
     time.as_secs().try_into().unwrap_or(i64::MAX)
 }
 
-/// Whether the issuer and the subject have the same name.
+/// Returns whether the issuer and the subject have the same name.
 pub(crate) fn is_self_issued(certificate: &X509Certificate<'_>) -> bool {
     certificate.issuer().as_raw() == certificate.subject().as_raw()
 }
 
-/// Whether a certificate may sign others.
+/// Returns whether a certificate may sign others.
 ///
-/// Version 3 needs `CA:TRUE` and, if it has a key usage, `keyCertSign`. Older versions have no extensions. Java treats all of them as
-/// CAs if they are trusted. Only self-signed ones count here, because the others are the end entities that `openssl x509 -req` issues.
+/// Version 3 needs `CA:TRUE` and, if it has a key usage, `keyCertSign`. Older versions have no
+/// extensions, and Java treats any that is trusted as a CA. Here they must also be self-signed,
+/// because the others are end entities issued by `openssl x509 -req`.
 pub(crate) fn is_ca(certificate: &X509Certificate<'_>) -> bool {
     if certificate.version() != X509Version::V3 {
         return is_issued_by(certificate, certificate);
@@ -43,8 +44,8 @@ pub(crate) fn is_ca(certificate: &X509Certificate<'_>) -> bool {
         && key_usage.is_ok_and(|usage| usage.is_none_or(|it| it.value.key_cert_sign()))
 }
 
-/// Whether `issuer` signed `certificate`. The names alone decide for algorithms that cannot be verified here, such as the SHA-1 of
-/// old roots, so this must not be used to validate a path.
+/// Returns whether `issuer` signed `certificate`. For algorithms that cannot be verified here, such
+/// as SHA-1 in old roots, only the names are compared. Never use this to validate a path.
 pub(crate) fn is_issued_by(
     certificate: &X509Certificate<'_>,
     issuer: &X509Certificate<'_>,
@@ -58,6 +59,7 @@ pub(crate) fn is_issued_by(
 
 /// The outer structure of a certificate or a revocation list.
 #[derive(Debug)]
+// RENAME Signed SignedData
 pub(crate) struct Signed {
     /// The encoded `tbsCertificate` or `tbsCertList`.
     pub(crate) content: Vec<u8>,

@@ -1,4 +1,4 @@
-//! The end of a connection that connects.
+//! TLS configuration for outgoing connections.
 
 use std::sync::Arc;
 
@@ -11,30 +11,27 @@ use crate::trust::TrustStore;
 use crate::verify::ServerVerifier;
 use crate::{Identity, RevocationLists, keys};
 
-/// What a client needs for TLS.
+/// A client's TLS settings.
 #[derive(Debug)]
 pub struct ClientTls {
-    /// Certificates that sign those of servers.
+    /// The certificates that servers are verified against.
     pub trusted: Vec<CertificateDer<'static>>,
-    /// Revocation lists for the certificates of servers; `None` disables revocation checks.
+    /// Revocation lists for server certificates. `None` disables revocation checks.
     pub revocation_lists: Option<Arc<RevocationLists>>,
-    /// Its own key and certificates, for servers that ask for them.
+    /// The key and certificate chain for servers that request client authentication.
     pub identity: Option<Identity>,
     /// Whether a server's certificate must name the host that was connected to.
     pub verifies_host: bool,
-    /// Versions and cipher suites.
     pub offered: Offered,
 }
 
-/// Puts it in the form that the TLS library uses.
-///
-/// # Errors
-/// What does not fit together, such as a key and the certificate of another.
+/// Builds the rustls configuration. Fails if the settings are inconsistent, such as a key that does
+/// not match its certificate.
 pub fn client_config(tls: ClientTls) -> Result<Arc<ClientConfig>, String> {
     let provider = tls.offered.provider()?;
     let builder = ClientConfig::builder_with_provider(provider)
         .with_protocol_versions(&tls.offered.versions())
-        .map_err(|error| format!("the cipher suites and versions of TLS do not fit: {error}"))?;
+        .map_err(|error| format!("the TLS cipher suites and versions are incompatible: {error}"))?;
     let checks_revocation = tls.revocation_lists.is_some();
     let verifier = ServerVerifier {
         trust: TrustStore::new(tls.trusted, tls.revocation_lists),

@@ -1,4 +1,4 @@
-//! Why a handshake failed: which side ended it, and what to change.
+//! Explains failed handshakes: which side aborted, and what to change.
 
 use std::io;
 
@@ -6,7 +6,8 @@ use rustls::{AlertDescription, CertificateError, Error, PeerIncompatible};
 
 use crate::rejection::Rejection;
 
-/// Whether the other end hung up instead of answering.
+/// Returns whether the peer closed the connection without responding.
+// RENAME is_hang_up is_disconnect
 fn is_hang_up(error: &io::Error) -> bool {
     matches!(
         error.kind(),
@@ -17,7 +18,8 @@ fn is_hang_up(error: &io::Error) -> bool {
     )
 }
 
-/// Explains why this end rejected the certificate of `peer`, which is "client" or "server".
+/// Explains why the certificate of `peer`, which is "client" or "server", was rejected.
+// RENAME why_rejected explain_rejection
 fn why_rejected(peer: &str, error: &CertificateError) -> String {
     match (Rejection::from_error(error), error) {
         (Some(rejection), _) => {
@@ -40,13 +42,14 @@ fn cause(error: &io::Error) -> Option<&Error> {
     error.get_ref().and_then(|cause| cause.downcast_ref())
 }
 
-/// Whether the other end refused this one, for example because of its certificate.
+/// Returns whether the peer aborted with a TLS alert, for example after rejecting a certificate.
 #[must_use]
+// RENAME is_refusal is_rejected_by_peer
 pub fn is_refusal(error: &io::Error) -> bool {
     matches!(cause(error), Some(Error::AlertReceived(_)))
 }
 
-/// Whether a server did not let a client in because of its certificate, or because it has none.
+/// Returns whether a server rejected a client for an invalid or missing certificate.
 #[must_use]
 pub fn is_untrusted_client(error: &io::Error) -> bool {
     matches!(
@@ -55,8 +58,9 @@ pub fn is_untrusted_client(error: &io::Error) -> bool {
     )
 }
 
-/// For the log of a server whose client did not come in.
+/// Explains a client's failed handshake, for the server's log.
 #[must_use]
+// RENAME why_client_failed explain_client_failure
 pub fn why_client_failed(error: &io::Error) -> String {
     let Some(cause) = cause(error) else {
         return match is_hang_up(error) {
@@ -103,8 +107,9 @@ pub fn why_client_failed(error: &io::Error) -> String {
     format!("{advice} ({cause})")
 }
 
-/// For who connected to a server and did not come in.
+/// Explains a failed handshake with a server, for the client's user.
 #[must_use]
+// RENAME why_server_failed explain_server_failure
 pub fn why_server_failed(error: &io::Error) -> String {
     let Some(cause) = cause(error) else {
         return match is_hang_up(error) {

@@ -7,7 +7,8 @@ use x509_parser::prelude::{GeneralName, X509Certificate};
 /// Maximum number of a certificate's names that an error lists.
 const LISTED_NAMES_MAX: usize = 10;
 
-/// Requires the host among the alternative names. As in Java, the common name is the host name if there are no DNS names.
+/// Checks that the host is among the subject alternative names. As in Java, the common name is used
+/// if there are no DNS names.
 pub(crate) fn check_host(
     certificate: &X509Certificate<'_>,
     host: &ServerName<'_>,
@@ -54,7 +55,8 @@ pub(crate) fn check_host(
     })
 }
 
-/// The subject alternative names of a certificate, in lower case and without control characters.
+/// Returns a certificate's subject alternative names, in lower case and with control characters
+/// escaped.
 #[must_use]
 pub fn alternative_names(certificate: &CertificateDer<'_>) -> Vec<String> {
     let certificate = crate::certificate::parse(certificate);
@@ -78,7 +80,7 @@ fn address(bytes: &[u8]) -> Option<String> {
     Some(address.ok()?.to_string())
 }
 
-/// Whether `name` begins with `*.`, which stands for exactly one label, and matches the host.
+/// Returns whether `name` is a wildcard that matches `host`. `*.` matches exactly one label.
 fn matches_wildcard(name: &str, host: &str) -> bool {
     let both = name.strip_prefix("*.").zip(host.split_once('.'));
     both.is_some_and(|(domain, (_, rest))| rest.eq_ignore_ascii_case(domain))
@@ -91,6 +93,7 @@ mod tests {
     use super::*;
 
     /// The common name zk1.example, and no alternative names.
+    // RENAME ONE COMMON_NAME_ONLY
     const ONE: &str = "\
 -----BEGIN CERTIFICATE-----
 MIIBLjCB1KADAgECAhRpaojOGqLlqBMvZTakhD5SU2PtSDAKBggqhkjOPQQDAjAW
@@ -102,6 +105,7 @@ uU88V3gMI/nea2oICTmgKiqoQG9PgY5xjO3bI5OFggIhAJyVBUcx2u8iqYWaT8O+
 /l+zRb5BkMV6jA4IVZTayQyc
 -----END CERTIFICATE-----";
     /// The common name *.example, and no alternative names.
+    // RENAME ANY WILDCARD
     const ANY: &str = "\
 -----BEGIN CERTIFICATE-----
 MIIBKTCB0KADAgECAhQPwY8/BYofWc8DN+n2cIElyp33/TAKBggqhkjOPQQDAjAU
@@ -125,7 +129,7 @@ kBxr86hOwx/iEBkCIQDHhmuWepkfenA5SKFm0YYM6i8V/i8LJjyHTmu6RNY4eQ==
 -----END CERTIFICATE-----";
 
     #[test]
-    fn the_common_name_counts_if_there_are_no_alternative_names() {
+    fn common_name_is_used_only_without_alternative_names() {
         let cases = [
             (ONE, "zk1.example", true),
             (ONE, "ZK1.example", true),

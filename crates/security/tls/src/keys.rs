@@ -1,4 +1,4 @@
-//! Loads the private key with which this end of a connection authenticates.
+//! Loads the private key that the local side authenticates with.
 
 use std::sync::Arc;
 

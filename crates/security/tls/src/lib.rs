@@ -1,4 +1,8 @@
-//! Keys, certificates and rules of TLS connections, for both ends. Nothing here reads files or owns sockets.
+//! TLS configuration for clients and servers: key stores, trust stores and certificate validation.
+//!
+//! The crate reads Java's store formats and accepts the certificates that Java accepts, so Kafka's
+//! TLS setups keep working. rustls runs the handshake and `webpki` validates paths. The crate opens
+//! no files or sockets.
 
 mod adapter;
 mod algorithms;

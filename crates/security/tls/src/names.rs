@@ -9,7 +9,7 @@ use crate::certificate::parse;
 /// Maximum number of characters of a name in a message.
 const QUOTED_CHARS_MAX: usize = 200;
 
-/// Parts of a name that have a keyword. The others are shown by number.
+/// Attribute types that have a keyword. Others are shown by OID.
 const KEYWORDS: [(&str, &str); 9] = [
     ("2.5.4.3", "CN"),
     ("2.5.4.6", "C"),
@@ -22,13 +22,15 @@ const KEYWORDS: [(&str, &str); 9] = [
     ("0.9.2342.19200300.100.1.1", "UID"),
 ];
 
-/// The subject of a certificate, such as `CN=alice,OU=payments,O=Example`; `None` if the certificate is malformed.
+/// Returns a certificate's subject, such as `CN=alice,OU=payments,O=Example`, or `None` if the
+/// certificate is malformed.
 #[must_use]
 pub fn subject(certificate: &CertificateDer<'_>) -> Option<String> {
     Some(distinguished_name(parse(certificate)?.subject()))
 }
 
-/// A name for a message: quoted, truncated and without control characters, because an unauthenticated peer may have chosen it.
+/// Quotes, truncates and escapes a name for a message, because an unauthenticated peer may have
+/// chosen it.
 pub(crate) fn quoted(name: &X509Name<'_>) -> String {
     let name = format!("{:.QUOTED_CHARS_MAX$}", distinguished_name(name));
     format!("\"{}\"", name.escape_debug())
@@ -59,7 +61,7 @@ fn value(attribute: &AttributeTypeAndValue<'_>) -> String {
     }
 }
 
-/// The text of an attribute value; `None` if it is not a string.
+/// Returns an attribute value as text, or `None` if it is not a string.
 pub(crate) fn text(value: &Any<'_>) -> Option<String> {
     let is_text = value.class() == Class::Universal
         && matches!(
@@ -115,7 +117,7 @@ qr3AFHJSrqL4FAIgUJUPrtxoIAYpDOKn0UmgvruO7+Bnnmek8elQ+Qztc0Y=
 -----END CERTIFICATE-----";
 
     #[test]
-    fn a_name_is_written_as_java_writes_it() {
+    fn subject_is_formatted_as_in_java() {
         let certificate = CertificateDer::from_pem_slice(CERTIFICATE.as_bytes()).expect("PEM");
         assert_eq!(
             subject(&certificate).as_deref(),

@@ -1,6 +1,6 @@
-//! The reasons for rejecting a certificate. The diagnosis only selects the message: the chain is already rejected.
+//! Reasons for rejecting a certificate. Diagnosis runs after a chain is rejected and only selects
+//! the message.
 
-use std::fmt;
 use std::sync::Arc;
 
 use rustls::{CertificateError, OtherError};
@@ -26,17 +26,25 @@ const SUPPORTED_EXTENSIONS: [&str; 9] = [
     "2.5.29.54",
 ];
 
-/// Why a certificate is rejected. The variants without a message have a TLS alert of their own.
-#[derive(Clone, PartialEq, Eq, Debug)]
+/// The reason for rejecting a certificate. Each variant without a message has its own TLS alert.
+#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 pub(crate) enum Rejection {
     /// No trusted certificate has the name of any issuer in the chain.
+    #[error(
+        "its issuer is unknown. Add the certificate that signs it to ssl.truststore.location. If that is an intermediate CA of a trusted root, add it to the chain in the peer's key store instead"
+    )]
     UnknownIssuer,
+    #[error("it has expired, or a CA certificate in its chain has. Replace it")]
     Expired,
+    #[error("it is not valid yet, or a CA certificate in its chain is not. Check the clocks")]
     NotYetValid,
+    #[error("highwater.ssl.crl.location revokes it or a CA certificate in its chain")]
     Revoked,
     /// Another trust store or other revocation lists might accept the chain.
+    #[error("{0}")]
     Untrusted(String),
     /// The chain itself is unacceptable.
+    #[error("{0}")]
     Invalid(String),
 }
 
@@ -77,23 +85,6 @@ impl From<Rejection> for rustls::Error {
         })
     }
 }
-
-impl fmt::Display for Rejection {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match self {
-            Self::UnknownIssuer => {
-                "its issuer is unknown. Add the certificate that signs it to ssl.truststore.location. If that is an intermediate CA of a \
-                 trusted root, add it to the chain in the peer's key store instead"
-            }
-            Self::Expired => "it has expired, or a CA certificate in its chain has. Replace it",
-            Self::NotYetValid => "it is not valid yet, or a CA certificate in its chain is not. Check the clocks",
-            Self::Revoked => "highwater.ssl.crl.location revokes it or a CA certificate in its chain",
-            Self::Untrusted(reason) | Self::Invalid(reason) => reason,
-        })
-    }
-}
-
-impl std::error::Error for Rejection {}
 
 /// Rejects a weak or unsupported public key.
 pub(crate) fn check_key(certificate: &X509Certificate<'_>) -> Result<(), Rejection> {

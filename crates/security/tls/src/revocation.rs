@@ -36,7 +36,7 @@ struct List {
     serial_numbers: HashSet<Vec<u8>>,
 }
 
-/// The certificates of its issuer that a list covers.
+/// The subset of its issuer's certificates that a list covers.
 #[derive(Debug, Default)]
 struct Scope {
     only_end_entities: bool,
@@ -46,10 +46,8 @@ struct Scope {
 }
 
 impl RevocationLists {
-    /// Parses one or more lists in PEM or DER.
-    ///
-    /// # Errors
-    /// The file has no list, or one of its lists is corrupt or unsupported.
+    /// Parses one or more lists in PEM or DER. Fails if there is none, or if any is corrupt or
+    /// unsupported.
     pub fn parse(bytes: &[u8]) -> Result<Self, String> {
         let der = stores::revocation_lists(bytes).map_err(|error| error.to_string())?;
         let mut by_issuer: HashMap<_, Vec<_>> = HashMap::new();
@@ -71,7 +69,7 @@ impl RevocationLists {
         }
     }
 
-    /// The quoted names of the CAs whose lists have all expired.
+    /// Returns the quoted names of the CAs whose lists have all expired.
     #[must_use]
     pub fn expired_issuers(&self, now: UnixTime) -> Vec<&str> {
         let expired = self
@@ -83,20 +81,23 @@ impl RevocationLists {
             .collect()
     }
 
+    // RENAME of_issuer lists_for
     fn of_issuer(&self, certificate: &X509Certificate<'_>) -> &[List] {
         self.by_issuer
             .get(certificate.issuer().as_raw())
             .map_or(&[], Vec::as_slice)
     }
 
-    /// Whether a list with the issuer's name contains the certificate. The signature of the list is not verified.
+    /// Returns whether a list with the issuer's name contains the certificate. Does not verify the
+    /// list's signature.
     pub(crate) fn contains(&self, certificate: &X509Certificate<'_>) -> bool {
         self.of_issuer(certificate)
             .iter()
             .any(|list| list.contains(certificate))
     }
 
-    /// Requires that `issuer` has a current list for the certificate, and that none of its lists contains it.
+    /// Checks that `issuer` has a current list that covers the certificate, and that none of its
+    /// lists revokes it.
     pub(crate) fn check(
         &self,
         certificate: &X509Certificate<'_>,
@@ -127,7 +128,7 @@ impl RevocationLists {
 }
 
 impl List {
-    /// The error is the predicate of a sentence about the list.
+    /// The error text continues a sentence about the list.
     fn new(list: &CertificateRevocationList<'_>) -> Result<Self, String> {
         let signed =
             Signed::from_der(list.as_raw()).map_err(|error| format!("is corrupt: {error}"))?;
@@ -224,7 +225,7 @@ impl Scope {
     }
 }
 
-/// The names of a distribution point, in a form that is only compared.
+/// Returns the names of a distribution point, in a form meant only for comparison.
 fn point_names(point: &DistributionPointName<'_>) -> Vec<String> {
     match point {
         DistributionPointName::FullName(names) => names.iter().map(ToString::to_string).collect(),

@@ -1,4 +1,4 @@
-//! The end of a connection that was connected to.
+//! TLS configuration for listeners.
 
 use std::sync::Arc;
 
@@ -11,25 +11,24 @@ use crate::trust::TrustStore;
 use crate::verify::ClientVerifier;
 use crate::{Identity, RevocationLists, keys};
 
-/// What a listener needs for TLS.
+/// A listener's TLS settings.
 #[derive(Debug)]
 pub struct ServerTls {
-    /// Its key and certificates.
     pub identity: Identity,
-    /// Certificates that sign those of clients; empty if clients are not asked for one.
+    /// The certificates that clients are verified against. Empty if client certificates are not
+    /// requested.
     pub trusted: Vec<CertificateDer<'static>>,
-    /// Revocation lists for the certificates of clients; `None` disables revocation checks.
+    /// Revocation lists for client certificates. `None` disables revocation checks.
     pub revocation_lists: Option<Arc<RevocationLists>>,
-    /// Whether a client without a certificate is refused.
+    /// Whether a client without a certificate is rejected.
     pub requires_certificate: bool,
-    /// Versions and cipher suites.
     pub offered: Offered,
 }
 
-/// Builds the rustls configuration. It has its own session cache, so sessions of an earlier configuration cannot be resumed.
+/// Builds the rustls configuration. It has its own session cache, so sessions of an earlier
+/// configuration cannot be resumed.
 ///
-/// # Errors
-/// What does not fit together, such as a key and the certificate of another.
+/// Fails if the settings are inconsistent, such as a key that does not match its certificate.
 pub fn server_config(tls: ServerTls) -> Result<Arc<ServerConfig>, String> {
     if tls.requires_certificate && tls.trusted.is_empty() {
         return Err("clients need a certificate, and none is trusted".to_owned());
@@ -38,7 +37,7 @@ pub fn server_config(tls: ServerTls) -> Result<Arc<ServerConfig>, String> {
     let builder = ServerConfig::builder_with_provider(provider)
         .with_protocol_versions(&tls.offered.versions())
         .map_err(|error| {
-            format!("ssl.cipher.suites and ssl.enabled.protocols do not fit: {error}")
+            format!("ssl.cipher.suites and ssl.enabled.protocols are incompatible: {error}")
         })?;
     let checks_revocation = tls.revocation_lists.is_some() && !tls.trusted.is_empty();
     let builder = if tls.trusted.is_empty() {

@@ -1,18 +1,17 @@
-//! Versions and cipher suites, by the names that Java and IANA give them.
+//! TLS versions and cipher suites, under their Java and IANA names.
 
 use std::sync::Arc;
 
 use rustls::crypto::{CryptoProvider, ring};
 use rustls::{SupportedCipherSuite, SupportedProtocolVersion, version};
 
-/// What both ends may choose from.
+/// The enabled TLS versions and cipher suites.
 #[derive(Clone, Debug)]
+// RENAME Offered EnabledProtocols
 pub struct Offered {
-    /// TLS 1.2 is offered.
     pub tls_1_2: bool,
-    /// TLS 1.3 is offered.
     pub tls_1_3: bool,
-    /// Names of the cipher suites that are offered; empty for all.
+    /// Names of the enabled cipher suites. Empty enables all.
     pub cipher_suites: Vec<String>,
 }
 
@@ -32,7 +31,7 @@ fn standard_name(suite: &SupportedCipherSuite) -> String {
 }
 
 impl Offered {
-    /// Whether both have a cipher suite in common, in a version that both allow.
+    /// Returns whether both allow a common cipher suite under a common TLS version.
     #[must_use]
     pub fn overlaps(&self, other: &Self) -> bool {
         let suites = ring::default_provider().cipher_suites;

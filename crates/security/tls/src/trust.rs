@@ -20,21 +20,17 @@ use crate::{Identity, RevocationLists, algorithms};
 /// Maximum number of certificates that a peer may present; Java's default.
 const CHAIN_LENGTH_MAX: usize = 10;
 
-/// The end of a connection that a certificate authenticates.
+/// The side of a connection that a certificate authenticates.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Role {
-    /// The end that connects.
     Client,
-    /// The end that accepts.
     Server,
 }
 
-/// Checks that peers can accept a node's own certificate in `role`: its validity period, extended key usage and algorithms.
+/// Checks the validity period, extended key usage and algorithms of a node's own certificate for
+/// `role`. The error says why peers would reject it.
 ///
 /// The signer need not be in `trusted`, because peers may have other trust stores.
-///
-/// # Errors
-/// The reason why peers would reject the certificate.
 pub fn check_own_certificate(
     identity: &Identity,
     trusted: Vec<CertificateDer<'static>>,
@@ -47,10 +43,8 @@ pub fn check_own_certificate(
     }
 }
 
-/// Checks that a peer with these trusted certificates and revocation lists accepts `identity` in `role`. The host name is not checked.
-///
-/// # Errors
-/// The reason why that peer would reject the certificate.
+/// Checks that a peer with these trusted certificates and revocation lists would accept `identity`
+/// in `role`. The host name is not checked.
 pub fn check_trusted(
     identity: &Identity,
     trusted: Vec<CertificateDer<'static>>,
@@ -144,13 +138,13 @@ impl TrustStore {
                 "its chain has {length} certificates, and the limit is {CHAIN_LENGTH_MAX}. Remove the unrelated ones"
             )));
         }
-        let leaf = Presented::new(end_entity, true).ok_or_else(Rejection::malformed)?;
+        let leaf = Presented::end_entity(end_entity).ok_or_else(Rejection::malformed)?;
         check_key(&leaf.certificate)?;
         let mut chain = vec![leaf];
         chain.extend(
             intermediates
                 .iter()
-                .filter_map(|der| Presented::new(der, false)),
+                .filter_map(|der| Presented::intermediate(der)),
         );
         let leaf = &chain[0].certificate;
         if self.trusted.contains(end_entity) {
@@ -177,7 +171,8 @@ impl TrustStore {
             .iter()
             .map(|it| CertificateDer::from(&*it.adapted))
             .collect();
-        // The callback can only return an error of `webpki`, which then tries other paths.
+        // The callback can only return a `webpki` error, after which `webpki` tries other paths, so
+        // save the real reason here.
         let rejection = Cell::new(None);
         let check_path = |path: &VerifiedPath<'_>| {
             self.check_path(chain, path, now).map_err(|reason| {
@@ -239,8 +234,8 @@ impl TrustStore {
             .try_for_each(|pair| lists.check(pair[0], pair[1], now))
     }
 
-    /// A certificate in the trust store needs no revocation list, but a list can still revoke it or a CA above it. Those CAs are
-    /// searched in the trust store and in the presented chain.
+    /// Checks that no list revokes a trusted certificate or a CA above it. Such a certificate does
+    /// not need a list. Its CAs are looked up in the trust store and in the presented chain.
     fn check_not_listed(
         &self,
         trusted: &X509Certificate<'_>,
@@ -266,7 +261,7 @@ impl TrustStore {
     }
 }
 
-/// Every supported cipher suite authenticates a peer by a signature.
+/// Requires `digitalSignature`, because every supported cipher suite authenticates by signature.
 fn check_key_usage(certificate: &X509Certificate<'_>) -> Result<(), Rejection> {
     let usage = certificate
         .key_usage()

@@ -1,4 +1,4 @@
-//! The verifiers through which rustls checks the certificate and the handshake signature of a peer.
+//! rustls verifiers for a peer's certificate and handshake signature.
 
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
 use rustls::crypto::verify_tls13_signature_with_raw_key;
@@ -15,7 +15,6 @@ use crate::trust::{Role, TrustStore};
 /// Maximum encoded size of the subjects in a certificate request. Java rejects handshake messages above 32 KiB.
 const SUBJECTS_BYTES_MAX: usize = 32_000;
 
-/// Verifies the certificates of servers.
 #[derive(Debug)]
 pub(crate) struct ServerVerifier {
     pub(crate) trust: TrustStore,
@@ -63,7 +62,6 @@ impl ServerCertVerifier for ServerVerifier {
     }
 }
 
-/// Verifies the certificates of clients.
 #[derive(Debug)]
 pub(crate) struct ClientVerifier {
     trust: TrustStore,

@@ -1,4 +1,4 @@
-//! Which certificates clients and servers accept, and the reason they report for the others.
+//! Certificate validation in clients and servers, and the reasons reported for rejections.
 
 mod handshake;
 
@@ -13,7 +13,8 @@ use tls::{Identity, Offered, StoreError, client_config, server_config};
 /// The advice for a certificate whose signer is not in the trust store.
 const ADD_SIGNER: &str = "Add the certificate that signs it";
 
-/// Two pairs: in the first the client presents `peer` to a server that trusts `trusted`, and in the second the roles are reversed.
+/// Returns two pairs. In the first, the client presents `peer` to a server that trusts `trusted`.
+/// In the second, the roles are reversed.
 fn pairs(peer: &Identity, trusted: &[CertificateDer<'static>], tls_1_3: bool) -> [Pair; 2] {
     let pair = |mut client: tls::ClientTls, server| {
         client.offered = Offered {
@@ -43,7 +44,8 @@ fn assert_accepted(peer: &Identity, trusted: &[CertificateDer<'static>]) {
     }
 }
 
-/// Why a server and a client reject a peer that presents `presented` and signs with `shared.key`, whether or not that is its key.
+/// Returns why servers and clients reject a peer that presents `presented` and signs with
+/// `shared.key`, which need not match it.
 fn rejections(
     presented: &[CertificateDer<'static>],
     trusted: &[CertificateDer<'static>],
@@ -141,7 +143,7 @@ fn ec_key_from_keytool_is_usable() {
 }
 
 #[test]
-fn rejection_names_the_real_reason() {
+fn rejection_reports_actual_cause() {
     for (name, reason) in [
         ("expired", "has expired"),
         ("sha1", "SHA-1"),
@@ -184,7 +186,7 @@ fn key_usage_must_allow_signatures() {
 }
 
 #[test]
-fn trust_store_with_more_subjects_than_a_handshake_holds_is_usable() {
+fn oversized_subject_list_does_not_break_handshake() {
     let trusted = vec![chain("root").remove(0); 4_000];
     assert_accepted(&identity("plain"), &trusted);
 }
@@ -248,7 +250,7 @@ fn overlong_chain_is_rejected() {
 }
 
 #[test]
-fn common_name_is_the_host_name_if_there_are_no_dns_names() {
+fn common_name_is_host_name_without_dns_names() {
     for (name, host, is_accepted) in [
         ("v1", "v1", true),
         ("v1", "other", false),
@@ -336,7 +338,7 @@ fn own_certificate_is_rejected_only_if_no_trust_store_would_help() {
 }
 
 #[test]
-fn end_entity_is_an_anchor_only_for_its_own_host() {
+fn end_entity_is_trust_anchor_only_for_its_own_host() {
     let trusted = [chain("root"), chain("not-ca"), chain("ip-only")].concat();
     let anchors = |host| tls::anchors_for_host(trusted.clone(), host);
     assert_eq!(anchors("login.example"), chain("root"));

@@ -1,4 +1,4 @@
-//! Certificate revocation lists, for clients and for servers.
+//! Revocation checks in clients and servers.
 
 mod handshake;
 
@@ -106,7 +106,7 @@ fn trusted_end_entity_needs_no_list_but_can_be_revoked() {
 }
 
 #[test]
-fn every_ca_in_the_path_needs_a_list_that_it_signed() {
+fn every_ca_in_path_needs_its_own_revocation_list() {
     assert_outcome("by-intermediate", &["root"], &["root"], Err(NO_LIST));
     assert_outcome(
         "by-intermediate",
@@ -146,7 +146,7 @@ fn partial_list_covers_only_its_scope() {
 }
 
 #[test]
-fn invalid_file_is_an_error() {
+fn invalid_revocation_list_file_is_rejected() {
     let truncated = |names| {
         let mut bytes = contents(names);
         bytes.truncate(bytes.len() - 40);

@@ -1,4 +1,4 @@
-//! Stores that OpenSSL and Java's keytool wrote; `tests/data/make.sh` writes them again.
+//! Reads stores written by OpenSSL and keytool. `tests/data/make.sh` regenerates them.
 
 use std::path::Path;
 
@@ -13,7 +13,7 @@ fn read(name: &str) -> Vec<u8> {
     std::fs::read(folder.join(name)).expect("a store")
 }
 
-/// The certificates that all key stores hold: the node's, then the one that signs it.
+/// Returns the chain in every test key store: the node's certificate, then its issuer's.
 fn expected_chain() -> Vec<Vec<u8>> {
     let found = trusted(&read("node.pem"), None).expect("certificates");
     found.iter().map(|der| der.to_vec()).collect()
@@ -24,7 +24,7 @@ fn chain_of(identity: &Identity) -> Vec<Vec<u8>> {
 }
 
 #[test]
-fn every_key_store_holds_the_same_key_and_certificates() {
+fn all_key_store_formats_yield_same_key_and_chain() {
     let expected = identity(&read("node.pem"), None, None).expect("an identity");
     assert_eq!(chain_of(&expected), expected_chain());
     assert_eq!(expected.chain.len(), 2);
@@ -43,13 +43,13 @@ fn every_key_store_holds_the_same_key_and_certificates() {
     }
     let encrypted = identity(&read("node-encrypted.pem"), None, PASSWORD).expect("an identity");
     assert_eq!(encrypted.key.secret_der(), expected.key.secret_der());
-    // The older format of keys holds the same certificates and another form of the key.
+    // The SEC1 file has the same certificates but encodes the key differently.
     let older = identity(&read("node-sec1.pem"), None, None).expect("an identity");
     assert_eq!(chain_of(&older), expected_chain());
 }
 
 #[test]
-fn every_trust_store_holds_the_same_certificate() {
+fn all_trust_store_formats_yield_same_certificate() {
     let expected = trusted(&read("ca.pem"), None).expect("a certificate");
     assert_eq!(expected.len(), 1);
     for name in ["openssl-trust.p12", "java-trust.p12", "java-trust.jks"] {
@@ -59,12 +59,12 @@ fn every_trust_store_holds_the_same_certificate() {
             "{name}"
         );
     }
-    // As in Java, whose JKS files can be read without a check.
+    // As in Java, a JKS file can be read without a password, which skips the integrity check.
     assert_eq!(trusted(&read("java-trust.jks"), None), Ok(expected.clone()));
 }
 
 #[test]
-fn a_key_store_used_as_a_trust_store_trusts_its_own_certificate_only() {
+fn key_store_used_as_trust_store_trusts_only_its_leaf() {
     let own = expected_chain().into_iter().take(1).collect::<Vec<_>>();
     for name in ["openssl.p12", "java.p12", "java.jks"] {
         let found = trusted(&read(name), PASSWORD).expect("certificates");
@@ -74,7 +74,7 @@ fn a_key_store_used_as_a_trust_store_trusts_its_own_certificate_only() {
 }
 
 #[test]
-fn texts_of_a_properties_file_may_have_lost_their_line_breaks() {
+fn pem_without_line_breaks_is_accepted() {
     let text = String::from_utf8(read("node.pem")).expect("text");
     let joined = text.replace('\n', " ");
     let found = identity_of_texts(&joined, &joined, None).expect("an identity");
@@ -82,7 +82,7 @@ fn texts_of_a_properties_file_may_have_lost_their_line_breaks() {
 }
 
 #[test]
-fn what_cannot_be_used_says_why() {
+fn unusable_store_reports_specific_error() {
     let refused = |bytes: &[u8], store, key| identity(bytes, store, key).expect_err("refused");
     for name in ["openssl.p12", "java.p12", "java-8.p12", "java.jks"] {
         let wrong = refused(&read(name), Some("wrong"), None);
@@ -111,9 +111,9 @@ fn what_cannot_be_used_says_why() {
     );
 }
 
-/// Cut or changed anywhere, a store is an error or still readable, but nothing panics.
+/// Truncating or modifying a store at any position must never cause a panic.
 #[test]
-fn damaged_stores_are_refused() {
+fn corrupt_stores_are_rejected_without_panic() {
     for name in ["java.jks", "java-trust.jks", "openssl.p12", "node.pem"] {
         let whole = read(name);
         for cut in (0..whole.len()).step_by(7) {
@@ -128,7 +128,7 @@ fn damaged_stores_are_refused() {
 }
 
 #[test]
-fn a_listener_that_requires_certificates_trusts_some() {
+fn requiring_client_certificates_needs_trust_store() {
     let config = server_config(ServerTls {
         identity: identity(&read("node.pem"), None, None).expect("an identity"),
         trusted: Vec::new(),

@@ -1,46 +1,32 @@
-//! Why a store cannot be used.
+//! Errors of key stores and trust stores.
 
-use std::fmt;
-
-/// Why a store cannot be used. Says nothing of what is in it.
-#[derive(Clone, PartialEq, Eq, Debug)]
+/// The reason why a store cannot be used. Never includes the store's contents.
+#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum StoreError {
-    /// It has no bytes.
+    #[error("the file is empty")]
     Empty,
-    /// Its first bytes are those of no format that is supported.
+    /// The first bytes match no supported format.
+    #[error("it is neither PEM nor PKCS12 nor JKS")]
     UnknownFormat,
-    /// A store of Java's cryptography extension, which holds secrets.
+    /// The store is in the JCEKS format, which is meant for secret keys.
+    #[error(
+        "JCEKS is not supported. Convert it with keytool -importkeystore -deststoretype PKCS12"
+    )]
     Jceks,
-    /// It has no private key.
+    #[error("it has no private key")]
     NoKey,
-    /// It has no certificate, or none for its key.
+    /// The store has no certificate, or none for its key.
+    #[error("it has no certificate that can be used")]
     NoCertificate,
-    /// A password is needed and none is set.
+    #[error("it is encrypted, and no password is set")]
     PasswordMissing,
-    /// The password is wrong, or the file is damaged: a store cannot tell the two apart.
+    /// The password is wrong or the file is corrupt. The two cases are indistinguishable.
+    #[error("the password is wrong, or the file is corrupt")]
     PasswordWrong,
-    /// It uses an unsupported kind of key or encryption. The text includes the remedy.
+    /// The key type or encryption is not supported. The text includes the remedy.
+    #[error("{0}")]
     Unsupported(String),
-    /// What it holds cannot be read.
+    #[error("it is corrupt: {0}")]
+    // RENAME Damaged Corrupt
     Damaged(String),
 }
-
-impl fmt::Display for StoreError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Empty => f.write_str("the file is empty"),
-            Self::UnknownFormat => f.write_str("it is neither PEM nor PKCS12 nor JKS"),
-            Self::Jceks => f.write_str(
-                "JCEKS is not supported. Convert it with keytool -importkeystore -deststoretype PKCS12",
-            ),
-            Self::NoKey => f.write_str("it has no private key"),
-            Self::NoCertificate => f.write_str("it has no certificate that can be used"),
-            Self::PasswordMissing => f.write_str("it is encrypted, and no password is set"),
-            Self::PasswordWrong => f.write_str("the password is wrong, or the file is damaged"),
-            Self::Unsupported(why) => f.write_str(why),
-            Self::Damaged(why) => write!(f, "it is damaged: {why}"),
-        }
-    }
-}
-
-impl std::error::Error for StoreError {}

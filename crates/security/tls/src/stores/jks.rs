@@ -1,7 +1,8 @@
-//! JKS: Java's own format, the default of keytool until Java 9.
+//! JKS: Java's proprietary format, and keytool's default before Java 9.
 //!
-//! Numbers are big-endian. After the magic number come a version and a number of entries; each has a tag, a name, a time and its
-//! content. At the end stands a SHA-1 digest of the password and everything before.
+//! Integers are big-endian. The magic number is followed by a version, an entry count and the
+//! entries, each with a tag, an alias, a timestamp and its content. The file ends with a SHA-1
+//! digest of the password and all preceding bytes.
 
 use pkcs8::der::asn1::OctetStringRef;
 use pkcs8::der::{Decode as _, Reader as _, SliceReader};
@@ -13,36 +14,38 @@ use super::{Identity, StoreError};
 
 const PRIVATE_KEY: u32 = 1;
 const TRUSTED_CERTIFICATE: u32 = 2;
-/// Part of the digest since the first Java.
+/// A fixed string that Java includes in the digest.
 const WHITENER: &[u8] = b"Mighty Aphrodite";
-/// The algorithm that protects keys: Sun's own.
+/// OID of Sun's proprietary key protection algorithm.
 const KEY_PROTECTOR: &str = "1.3.6.1.4.1.42.2.17.1.1";
 const DIGEST_BYTES: usize = 20;
 
-/// A private key as it is stored, with its certificates.
+/// An encrypted private key and its certificate chain.
+// RENAME Protected KeyEntry
 struct Protected<'a> {
     key: &'a [u8],
     chain: Vec<&'a [u8]>,
 }
 
-/// What a store holds.
 #[derive(Default)]
 struct Entries<'a> {
     keys: Vec<Protected<'a>>,
     trusted: Vec<&'a [u8]>,
 }
 
-/// Takes pieces from the front. Nothing is reserved for what a length only claims.
+/// A cursor over the unread bytes. It never allocates based on an untrusted length.
+// RENAME Rest Cursor
 struct Rest<'a>(&'a [u8]);
 
 impl<'a> Rest<'a> {
     fn take(&mut self, len: usize) -> Result<&'a [u8], StoreError> {
-        let short = || StoreError::Damaged("it ends too early".to_owned());
+        let short = || StoreError::Damaged("the file is truncated".to_owned());
         let (taken, rest) = self.0.split_at_checked(len).ok_or_else(short)?;
         self.0 = rest;
         Ok(taken)
     }
 
+    // RENAME number read_u32
     fn number(&mut self) -> Result<u32, StoreError> {
         let bytes = self.take(4)?;
         Ok(bytes
@@ -76,7 +79,7 @@ fn utf16(password: &str) -> Vec<u8> {
 }
 
 fn read<'a>(bytes: &'a [u8], password: Option<&str>) -> Result<Entries<'a>, StoreError> {
-    let short = || StoreError::Damaged("it ends too early".to_owned());
+    let short = || StoreError::Damaged("the file is truncated".to_owned());
     let end = bytes.len().checked_sub(DIGEST_BYTES).ok_or_else(short)?;
     let (content, digest) = bytes.split_at(end);
     if let Some(password) = password {
@@ -123,7 +126,9 @@ fn read<'a>(bytes: &'a [u8], password: Option<&str>) -> Result<Entries<'a>, Stor
     Ok(entries)
 }
 
-/// Takes the protection from a key: it is combined with digests that begin with a salt, and followed by a digest of itself.
+/// Decrypts a key. It is XORed with a chain of SHA-1 digests seeded by the salt, and followed by a
+/// checksum of the plaintext.
+// RENAME unprotected decrypt_key
 fn unprotected(key: &[u8], password: &str) -> Result<Vec<u8>, StoreError> {
     let damaged =
         |error: pkcs8::der::Error| StoreError::Damaged(format!("its private key: {error}"));
@@ -182,7 +187,7 @@ pub(crate) fn identity(
     })
 }
 
-/// What Java trusts: trusted certificates, and the own one of each key.
+/// Returns the certificates that Java trusts: trusted entries and the leaf certificate of each key.
 pub(crate) fn trusted(
     bytes: &[u8],
     password: Option<&str>,

@@ -1,7 +1,7 @@
-//! Reads key stores and trust stores as Java and OpenSSL write them: PEM, PKCS12 and JKS.
+//! Parses key stores and trust stores in the formats of Java and OpenSSL: PEM, PKCS12 and JKS.
 //!
-//! The format is recognised by the first bytes, because `ssl.keystore.type` is often wrong: Java reads PKCS12 under the name of
-//! JKS. Nothing here reads files.
+//! The format is detected from the first bytes, because `ssl.keystore.type` is often wrong: Java
+//! also accepts PKCS12 when the type is JKS.
 
 mod encrypted_key;
 mod error;
@@ -13,10 +13,10 @@ use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 
 pub use error::StoreError;
 
-/// A private key, and the certificates that prove it: its own first, then those that sign it.
+/// A private key and its certificate chain, leaf first.
 #[derive(Debug)]
 pub struct Identity {
-    /// The key, in PKCS#8 or the older formats of PEM files.
+    /// The key, in PKCS#8, PKCS#1 or SEC1 format.
     pub key: PrivateKeyDer<'static>,
     /// Never empty.
     pub chain: Vec<CertificateDer<'static>>,
@@ -31,7 +31,6 @@ impl Clone for Identity {
     }
 }
 
-/// A format of stores.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 enum Format {
     Pem,
@@ -40,6 +39,7 @@ enum Format {
 }
 
 impl Format {
+    // RENAME of detect
     fn of(bytes: &[u8]) -> Result<Self, StoreError> {
         match bytes {
             [] => Err(StoreError::Empty),
@@ -53,10 +53,10 @@ impl Format {
     }
 }
 
-/// Reads the private key of a key store with its certificates. `key_password` is that of the key where it has its own.
+/// Reads a key store's private key and certificate chain. `key_password` is needed only if the key
+/// has its own password.
 ///
-/// # Errors
-/// The store has no key with a certificate, is damaged, or the passwords do not fit.
+/// Fails if the store is corrupt, has no key with a certificate, or a password is wrong.
 pub fn identity(
     bytes: &[u8],
     store_password: Option<&str>,
@@ -74,11 +74,9 @@ pub fn identity(
     }
 }
 
-/// Reads a private key and its certificates that are two texts in PEM, as in `ssl.keystore.key` and
+/// Reads a private key and its chain from PEM strings, as in `ssl.keystore.key` and
 /// `ssl.keystore.certificate.chain`.
-///
-/// # Errors
-/// As for [`identity`].
+// RENAME identity_of_texts identity_from_pem
 pub fn identity_of_texts(
     key: &str,
     chain: &str,
@@ -87,10 +85,10 @@ pub fn identity_of_texts(
     pem::identity(key.as_bytes(), chain.as_bytes(), key_password)
 }
 
-/// Reads the certificates that a trust store trusts. Without a password the integrity of a JKS file is not checked, as in Java.
+/// Reads a trust store's certificates. As in Java, the integrity of a JKS file is not checked
+/// without a password.
 ///
-/// # Errors
-/// The store has no such certificate, is damaged, or the password does not fit.
+/// Fails if the store is corrupt, has no trusted certificate, or the password is wrong.
 pub fn trusted(
     bytes: &[u8],
     store_password: Option<&str>,
@@ -115,7 +113,7 @@ pub fn trusted(
     }
 }
 
-/// The revocation lists of a file in PEM or DER, as concatenated DER.
+/// Returns the revocation lists of a PEM or DER file as concatenated DER.
 pub(crate) fn revocation_lists(bytes: &[u8]) -> Result<Vec<u8>, StoreError> {
     match pem::is_pem(bytes) {
         true => pem::revocation_lists(bytes),

@@ -1,6 +1,7 @@
-//! PEM: certificates and keys as text between lines of dashes.
+//! PEM: Base64 sections between `BEGIN` and `END` lines.
 //!
-//! People keep notes between the sections, and a properties file joins the lines of a text, so line breaks have no meaning here.
+//! Text between sections is ignored. So are line breaks, because a properties file joins
+//! continuation lines.
 
 use base64ct::{Base64, Encoding as _};
 use rustls::pki_types::{
@@ -14,13 +15,13 @@ const BEGIN: &str = "-----BEGIN ";
 const END: &str = "-----END ";
 const DASHES: &str = "-----";
 
-/// Whether there is a section anywhere.
+/// Returns whether the input contains a `BEGIN` marker.
 pub(crate) fn is_pem(bytes: &[u8]) -> bool {
     let begin = BEGIN.as_bytes();
     bytes.windows(begin.len()).any(|window| window == begin)
 }
 
-/// A section: its name, and what it holds.
+/// A section's label and decoded content.
 type Section = (String, Vec<u8>);
 
 fn sections(bytes: &[u8]) -> Result<Vec<Section>, StoreError> {
@@ -102,7 +103,7 @@ pub(crate) fn identity(
     Err(StoreError::NoKey)
 }
 
-/// The revocation lists, as concatenated DER.
+/// Returns the revocation lists as concatenated DER.
 pub(crate) fn revocation_lists(bytes: &[u8]) -> Result<Vec<u8>, StoreError> {
     let lists = sections(bytes)?
         .into_iter()

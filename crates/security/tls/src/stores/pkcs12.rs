@@ -1,4 +1,4 @@
-//! PKCS12: the default of Java's keytool and of OpenSSL.
+//! PKCS12: the default format of keytool and OpenSSL.
 
 use p12_keystore::error::Error;
 use p12_keystore::{Certificate, KeyStore, Pkcs12Archive, Pkcs12ImportPolicy};
@@ -6,6 +6,7 @@ use rustls::pki_types::{CertificateDer, PrivatePkcs8KeyDer};
 
 use super::{Identity, StoreError};
 
+// RENAME refused to_store_error
 fn refused(error: Error, password: Option<&str>) -> StoreError {
     match error {
         Error::MacError(_) | Error::UnpadError | Error::Pkcs5Error(_) if password.is_none() => {
@@ -38,8 +39,9 @@ pub(crate) fn identity(bytes: &[u8], password: Option<&str>) -> Result<Identity,
     })
 }
 
-/// What Java trusts: certificates that are marked so, and the own one of each key. A store without any key and mark, as OpenSSL
-/// writes it, can only be meant as a whole.
+/// Returns the certificates that Java trusts: those marked as trusted, and the leaf certificate of
+/// each key. If a store has neither keys nor marks, as OpenSSL writes it, all its certificates are
+/// trusted.
 pub(crate) fn trusted(
     bytes: &[u8],
     password: Option<&str>,

@@ -31,7 +31,7 @@ pub(crate) fn file(name: &str) -> Vec<u8> {
     std::fs::read(path(name)).expect(name)
 }
 
-/// The certificate `name` followed by its chain.
+/// Returns the certificate `name` followed by its chain.
 pub(crate) fn chain(name: &str) -> Vec<CertificateDer<'static>> {
     tls::trusted(&file(&format!("{name}.crt")), None).expect(name)
 }
@@ -46,7 +46,7 @@ pub(crate) fn identity(name: &str) -> Identity {
     tls::identity(&store, None, None).expect(name)
 }
 
-/// A listener that requires client certificates.
+/// Returns the settings of a listener that requires client certificates.
 pub(crate) fn server(identity: Identity, trusted: Vec<CertificateDer<'static>>) -> ServerTls {
     ServerTls {
         identity,
@@ -57,7 +57,7 @@ pub(crate) fn server(identity: Identity, trusted: Vec<CertificateDer<'static>>) 
     }
 }
 
-/// A client that accepts any host name.
+/// Returns the settings of a client that accepts any host name.
 pub(crate) fn client(identity: Identity, trusted: Vec<CertificateDer<'static>>) -> ClientTls {
     ClientTls {
         trusted,
@@ -83,7 +83,7 @@ impl Pair {
         Self { client, server }
     }
 
-    /// Returns the kind of the handshake, or the log message of the end that failed it.
+    /// Returns the kind of handshake, or the log message of the side that aborted it.
     pub(crate) fn connect(&self, host: &str) -> Result<HandshakeKind, String> {
         let host = ServerName::try_from(host.to_owned()).expect("a host name");
         let client = ClientConnection::new(Arc::new(self.client.clone()), host);
