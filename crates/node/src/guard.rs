@@ -10,7 +10,7 @@ use authorizer_core::{AUDIT, AuditLine, Client};
 use broker::{Broker, ListenerSecurity};
 use controller::Controller;
 use environment::Node;
-use logins::{Guard, Knows, LoginReport};
+use logins::{Guard, Knows, LoginReport, Readiness};
 use metadata::Image;
 use peers::NodeLogins;
 use settings::{BrokerConfig, SaslConfig, Secret, SigningKeys};
@@ -158,7 +158,12 @@ pub fn guard_broker(node: Arc<dyn Node>, broker: &Arc<Broker>, ports: &Ports) ->
         return node;
     }
     let knows = OfBroker(Arc::clone(broker), Arc::clone(&ports.key_servers));
-    Arc::new(Guard::new(node, Arc::clone(&ports.entropy), true, knows))
+    Arc::new(Guard::new(
+        node,
+        Arc::clone(&ports.entropy),
+        Readiness::Announced,
+        knows,
+    ))
 }
 
 /// Wraps a controller in a SASL guard if any of its own listeners needs one. `broker` is the broker
@@ -185,7 +190,7 @@ pub fn guard_controller(
     Arc::new(Guard::new(
         controller,
         Arc::clone(&ports.entropy),
-        false,
+        Readiness::Immediate,
         knows,
     ))
 }

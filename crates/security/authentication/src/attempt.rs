@@ -1,32 +1,25 @@
-//! The end of a connection that proves who it is.
-
-use std::fmt;
+//! The client side of SASL authentication.
 
 use crate::scram::ScramClient;
 use crate::{Mechanism, Secret, oauth, plain};
 
-/// With what somebody logs in.
+/// The credentials that a client authenticates with.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Credentials {
-    /// How.
     pub mechanism: Mechanism,
-    /// The name, or the id of a delegation token.
+    /// The user name, or the ID of a delegation token.
     pub user: String,
-    /// The password, the key of the delegation token, or for OAUTHBEARER the token itself.
+    /// The password, the delegation token's HMAC, or the OAUTHBEARER token.
     pub password: Secret,
-    /// Whether it is a delegation token.
+    /// Whether these are delegation token credentials.
     pub is_token: bool,
 }
 
-/// Why the other end cannot be trusted, or did not understand: the end of a sentence.
-#[derive(Clone, PartialEq, Eq, Debug)]
+/// The server's response was invalid or did not authenticate the server. Holds the reason.
+#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
+#[error("{0}")]
+// RENAME Failed SaslClientError
 pub struct Failed(pub String);
-
-impl fmt::Display for Failed {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.0)
-    }
-}
 
 #[derive(Debug)]
 enum State {
@@ -35,15 +28,17 @@ enum State {
     Oauth(Secret),
 }
 
-/// One attempt to log in.
+/// The client's state during one SASL authentication.
 #[derive(Debug)]
+// RENAME Attempt SaslClient
 pub struct Attempt {
     mechanism: Mechanism,
     state: State,
 }
 
 impl Attempt {
-    /// Begins. `nonce` is as for [`crate::Exchange::new`].
+    /// Starts an authentication. `nonce` has the same requirements as in
+    /// [`crate::SaslServer::new`].
     #[must_use]
     pub fn new(credentials: &Credentials, nonce: String) -> Self {
         let Credentials {
@@ -58,8 +53,7 @@ impl Attempt {
                 password: password.clone(),
             },
             Mechanism::Scram(hash) => {
-                let credentials = (user.as_str(), password.clone());
-                let client = ScramClient::new(*hash, credentials, *is_token, nonce);
+                let client = ScramClient::new(*hash, user, password.clone(), *is_token, nonce);
                 State::Scram(Box::new(client))
             }
             Mechanism::OauthBearer => State::Oauth(password.clone()),
@@ -70,14 +64,14 @@ impl Attempt {
         }
     }
 
-    /// How.
     #[must_use]
     pub fn mechanism(&self) -> Mechanism {
         self.mechanism
     }
 
-    /// The first message.
+    /// Returns the client's initial message.
     #[must_use]
+    // RENAME first initial_response
     pub fn first(&self) -> Vec<u8> {
         match &self.state {
             State::Plain { user, password } => plain::message(user, &password.0),
@@ -86,15 +80,14 @@ impl Attempt {
         }
     }
 
-    /// Takes in an answer of the other end. The next message; none when nothing is left to say, and this end is let in.
-    ///
-    /// # Errors
-    /// When the other end does not prove what it has to.
+    /// Handles a server message. Returns the next message to send, or `None` once authentication is
+    /// complete. Fails if the server's message is invalid.
+    // RENAME next evaluate_challenge
     pub fn next(&mut self, answer: &[u8]) -> Result<Option<Vec<u8>>, Failed> {
         match &mut self.state {
             State::Plain { .. } => Ok(None),
             State::Scram(client) => client.next(answer),
-            // An answer says why the token was refused, and the other end waits for a word before it ends the login.
+            // A non-empty challenge reports a rejected token, which the client must acknowledge.
             State::Oauth(_) => Ok((!answer.is_empty()).then(|| vec![1])),
         }
     }

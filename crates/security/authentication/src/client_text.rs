@@ -1,4 +1,4 @@
-//! Text from clients, made safe for logs.
+//! Escapes and truncates client-supplied text for logs.
 
 use std::fmt::{self, Display};
 

@@ -1,4 +1,4 @@
-//! Delegation tokens: passwords that the cluster makes for users who have logged in, and that hold for a time.
+//! Delegation tokens: temporary passwords that the cluster issues to authenticated users.
 
 use base64ct::{Base64, Encoding as _};
 use ring::hmac;
@@ -6,45 +6,44 @@ use types::Timestamp;
 
 use crate::{ScramKeys, Secret};
 
-/// Makes the passwords of delegation tokens. Nodes with the same `delegation.token.secret.key` make the same ones.
+/// Derives token passwords. Nodes with the same `delegation.token.secret.key` derive the same ones.
 #[derive(Clone, Debug)]
 pub struct DelegationTokenKey(hmac::Key);
 
 impl DelegationTokenKey {
-    /// Of the setting.
+    /// Creates the key from `delegation.token.secret.key`.
     #[must_use]
     pub fn new(secret: &Secret) -> Self {
         Self(hmac::Key::new(hmac::HMAC_SHA512, secret.0.as_bytes()))
     }
 
-    /// The HMAC of a token, by which requests name it.
+    /// Returns a token's HMAC, which identifies it in renew and expire requests.
     #[must_use]
     pub fn hmac(&self, token_id: &str) -> Vec<u8> {
         let signed = hmac::sign(&self.0, token_id.as_bytes());
         signed.as_ref().to_vec()
     }
 
-    /// Whether this is the HMAC of a token. The time that this takes does not tell where they differ.
+    /// Checks a token's HMAC in constant time.
     #[must_use]
     pub fn is_hmac_of(&self, token_id: &str, given: &[u8]) -> bool {
         hmac::verify(&self.0, token_id.as_bytes(), given).is_ok()
     }
 
-    /// The password with which the holder of a token logs in.
+    /// Returns a token's SCRAM password: its HMAC in Base64.
     #[must_use]
     pub fn password(&self, token_id: &str) -> Secret {
         Secret(Base64::encode_string(&self.hmac(token_id)))
     }
 }
 
-/// What is known of a delegation token with which somebody logs in.
+/// The server's view of a delegation token during authentication.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct DelegationToken {
-    /// What is kept of its password.
+    /// SCRAM keys derived from the token's password.
     pub keys: ScramKeys,
-    /// The user for whom it was made.
+    /// The user that the token authenticates.
     pub owner: String,
-    /// When it expires.
     pub expires: Timestamp,
 }
 
@@ -53,7 +52,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_hmac_is_that_of_kafka() {
+    fn hmac_matches_kafka() {
         // Printed by `openssl dgst -sha512 -hmac secret` for the text `token`.
         let expected = "a4866aa82ef1dbfa87a90605";
         let key = DelegationTokenKey::new(&Secret("secret".to_owned()));

@@ -1,4 +1,4 @@
-//! The end of a connection that asks who the other is.
+//! The server side of SASL authentication.
 
 use types::{Principal, Timestamp};
 
@@ -7,56 +7,63 @@ use crate::oauth::{Bearer, OauthServer};
 use crate::scram::{ScramKeys, ScramServer};
 use crate::{Hash, Mechanism, plain};
 
-/// What the asking end knows of those who may come in.
+/// Verifies or looks up credentials for a [`SaslServer`].
+// RENAME Users CredentialStore
 pub trait Users {
-    /// Whether this is the password of a user. It must not take longer or shorter for a password that is nearly right.
+    /// Checks a user's password. Implementations must compare in constant time.
     fn has_password(&self, user: &str, password: &str) -> bool;
 
-    /// What is kept of a user's password for SCRAM.
+    /// Returns a user's stored SCRAM keys.
+    // RENAME scram scram_keys
     fn scram(&self, hash: Hash, user: &str) -> Option<ScramKeys>;
 
-    /// The keys of a second valid password of `user`, derived with the salt and iteration count of `first`.
+    /// Returns the keys of a second valid password of `user`, derived with the salt and iteration
+    /// count of `first`.
+    // RENAME second_scram second_scram_keys
     fn second_scram(&self, _hash: Hash, _user: &str, _first: &ScramKeys) -> Option<ScramKeys> {
         None
     }
 
-    /// A delegation token that has not expired.
+    /// Returns a delegation token unless it is unknown or has expired.
     fn delegation_token(&self, hash: Hash, id: &str) -> Option<DelegationToken>;
 
-    /// Whose token this is.
-    ///
-    /// # Errors
-    /// Why it is not accepted: the end of a sentence.
+    /// Validates an OAUTHBEARER token. The error is the reason for rejecting it.
+    // RENAME bearer validate_bearer_token
     fn bearer(&self, token: &str) -> Result<Bearer, String>;
 }
 
-/// Who the other end is.
+/// The identity of an authenticated client.
 #[derive(Clone, PartialEq, Eq, Debug)]
+// RENAME Proven Authenticated
 pub struct Proven {
-    /// Its name.
     pub principal: Principal,
-    /// When the proof ends; none if it never does.
+    /// When the credential expires, or `None` if it never does.
+    // RENAME until expires
     pub until: Option<Timestamp>,
-    /// The id of the delegation token, if the client used one.
+    /// The ID of the delegation token, if the client used one.
     pub token_id: Option<String>,
 }
 
-/// Why an exchange failed.
+/// The reason for a failed authentication.
 #[derive(Clone, PartialEq, Eq, Debug)]
+// RENAME Refusal AuthenticationFailure
 pub struct Refusal {
-    /// What the other end learns, if that is more than that its credentials are invalid.
+    /// The error message for the client. `None` for the generic "invalid credentials".
+    // RENAME reported client_message
     pub reported: Option<String>,
-    /// What the log of this end says.
+    /// The reason to log.
+    // RENAME why reason
     pub why: String,
-    /// The name that the other end gave, if it got so far.
+    /// The user name that the client sent, if any.
     pub user: Option<String>,
-    /// Whether `user` is the id of a delegation token.
+    /// Whether `user` is the ID of a delegation token.
     pub is_token: bool,
 }
 
 impl Refusal {
-    /// A rejection whose reason may be sent to the client.
+    /// Creates a failure whose reason may be sent to the client.
     #[must_use]
+    // RENAME open public
     pub fn open(reported: &str) -> Self {
         Self {
             reported: Some(reported.to_owned()),
@@ -66,7 +73,8 @@ impl Refusal {
         }
     }
 
-    /// The same of somebody who has given this name.
+    /// Adds the user name that the client sent.
+    // RENAME of with_user
     pub(crate) fn of(self, user: &str) -> Self {
         Self {
             user: Some(user.to_owned()),
@@ -75,14 +83,15 @@ impl Refusal {
     }
 }
 
-/// What follows from a message of the other end.
+/// The result of handling one client message.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Step {
-    /// It gets this answer, and another message is to come.
+    /// Send this challenge and wait for the next message.
     Continue(Vec<u8>),
-    /// It gets this answer, and has proven who it is.
+    /// The client is authenticated. Send this final message.
     Done(Vec<u8>, Proven),
-    /// It has proven nothing. The exchange is over.
+    /// Authentication has failed.
+    // RENAME Refused Failed
     Refused(Refusal),
 }
 
@@ -94,12 +103,13 @@ enum State {
     Over,
 }
 
-/// One attempt of the other end to prove who it is.
+/// The server's state during one SASL authentication.
 #[derive(Debug)]
+// RENAME Exchange SaslServer
 pub struct Exchange(State);
 
 impl Exchange {
-    /// Begins. `nonce` is a text that nobody can foresee and that never comes again: letters and digits.
+    /// Starts an authentication. `nonce` must be alphanumeric, unpredictable and never reused.
     #[must_use]
     pub fn new(mechanism: Mechanism, nonce: String) -> Self {
         Self(match mechanism {
@@ -109,8 +119,10 @@ impl Exchange {
         })
     }
 
-    /// The rejection that the next message will cause, if it is already decided. The client may disconnect instead of sending it.
+    /// Returns the failure that the next message will cause, if it is already decided. The client
+    /// may disconnect instead of sending that message.
     #[must_use]
+    // RENAME pending_refusal pending_failure
     pub fn pending_refusal(&self) -> Option<&Refusal> {
         match &self.0 {
             State::Oauth(server) => server.refused.as_ref(),
@@ -118,7 +130,8 @@ impl Exchange {
         }
     }
 
-    /// Takes in a message of the other end.
+    /// Handles a client message.
+    // RENAME next evaluate_response
     pub fn next(&mut self, message: &[u8], users: &dyn Users) -> Step {
         let step = match &mut self.0 {
             State::Plain => plain::check(message, users),

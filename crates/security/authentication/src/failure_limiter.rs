@@ -7,12 +7,14 @@ use std::time::Duration;
 use types::Instant;
 
 const WINDOW: Duration = Duration::from_secs(60);
-/// Lines in one window for one host, so that a flood from one host does not hide the failures of others.
+/// Maximum lines per window and host, so that a flood from one host does not hide the failures of
+/// others.
 const HOST_LINES_MAX: u32 = 60;
-/// Lines in one window for all hosts. This also bounds the number of hosts in memory.
+/// Maximum lines per window for all hosts. This also bounds the number of hosts in memory.
 const LINES_MAX: u32 = 300;
 
-/// Decides which authentication failures are logged, and counts the others. A leaf lock.
+/// Decides which authentication failures are logged, and counts the others. Its mutex is a leaf
+/// lock.
 #[derive(Debug, Default)]
 pub struct FailureLimiter(Mutex<State>);
 
@@ -44,7 +46,7 @@ impl FailureLimiter {
         Some(std::mem::take(&mut state.suppressed))
     }
 
-    /// The end of the current window, if failures were suppressed since the last line.
+    /// Returns the end of the current window if failures were suppressed since the last line.
     pub fn summary_due(&self) -> Option<Instant> {
         let state = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         (state.suppressed > 0).then_some(state.window_end)

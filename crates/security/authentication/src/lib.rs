@@ -1,11 +1,14 @@
-//! The mechanisms of SASL, for both ends of a connection: state machines over bytes.
+//! Client and server sides of the SASL mechanisms PLAIN, SCRAM and OAUTHBEARER.
 //!
-//! [`Exchange`] is the end that asks who the other is, and [`Attempt`] the one that proves it. Neither has a clock, a socket
-//! or randomness: the caller brings a nonce.
+//! [`SaslServer`] and [`SaslClient`] are state machines over byte messages. They use no clock,
+//! socket or random number generator (the caller supplies the nonce), so they also run in the
+//! simulator.
 
+// RENAME attempt client
 mod attempt;
 mod client_text;
 mod delegation;
+// RENAME exchange server
 mod exchange;
 mod failure_limiter;
 mod mechanism;
@@ -26,7 +29,7 @@ pub use oauth::{Bearer, KeySet, KeySetError, TokenRules, token_expiry};
 pub use scram::{Hash, ITERATIONS_MAX, ITERATIONS_MIN, ScramKeys};
 pub use secret::Secret;
 
-/// The text of a nonce. `random` has to be unpredictable.
+/// Formats a nonce. `random` must be cryptographically random.
 #[must_use]
 pub fn nonce(random: &[u8; 18]) -> String {
     random.iter().map(|byte| format!("{byte:02x}")).collect()

@@ -1,22 +1,22 @@
-//! The mechanisms by their names.
+//! The supported SASL mechanisms and their names.
 
 use std::fmt;
 
 use crate::scram::Hash;
 
-/// How somebody proves who it is.
+/// A SASL mechanism.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Mechanism {
-    /// Name and password as they are (RFC 4616).
+    /// A user name and password in clear text (RFC 4616).
     Plain,
-    /// Both ends prove that they know the password, and neither sends it (RFC 5802).
+    /// Mutual proof of a password that is never sent (RFC 5802).
     Scram(Hash),
-    /// A token that somebody else has signed (RFC 7628).
+    /// A token signed by an authorization server (RFC 7628).
     OauthBearer,
 }
 
 impl Mechanism {
-    /// All that are supported.
+    /// All supported mechanisms.
     pub const ALL: [Self; 4] = [
         Self::Plain,
         Self::Scram(Hash::Sha256),
@@ -24,14 +24,14 @@ impl Mechanism {
         Self::OauthBearer,
     ];
 
-    /// Those for which a name and a password are enough.
+    /// The mechanisms that use a user name and password.
     pub const WITH_PASSWORD: [Self; 3] = [
         Self::Plain,
         Self::Scram(Hash::Sha256),
         Self::Scram(Hash::Sha512),
     ];
 
-    /// Its name in Kafka's protocol and settings.
+    /// Returns the name used in Kafka's protocol and settings.
     #[must_use]
     pub fn name(self) -> &'static str {
         match self {
@@ -42,8 +42,8 @@ impl Mechanism {
         }
     }
 
-    /// The mechanism of this name, if it is supported.
     #[must_use]
+    // RENAME of from_name
     pub fn of(name: &str) -> Option<Self> {
         Self::ALL.into_iter().find(|it| it.name() == name)
     }

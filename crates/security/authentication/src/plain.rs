@@ -1,11 +1,12 @@
-//! PLAIN (RFC 4616): a name and a password as they are.
+//! SASL/PLAIN (RFC 4616): a user name and password in clear text.
 
 use types::Principal;
 
 use crate::ClientText;
 use crate::exchange::{Proven, Refusal, Step, Users};
 
-/// The only message: whom to act as, a name, and a password, with a zero byte between them.
+/// Builds the client's only message: an empty authorization ID, the user name and the password,
+/// separated by NUL bytes.
 pub(crate) fn message(user: &str, password: &str) -> Vec<u8> {
     format!("\0{user}\0{password}").into_bytes()
 }
@@ -84,7 +85,7 @@ mod tests {
     }
 
     #[test]
-    fn only_the_right_password_opens() {
+    fn plain_accepts_only_correct_password() {
         let login = |message: &[u8]| match Exchange::new(Mechanism::Plain, String::new())
             .next(message, &Alice)
         {

@@ -1,16 +1,17 @@
-//! Texts that are never shown.
+//! Strings that must never be logged.
 
 use std::fmt;
 
 use ring::hmac;
 
-/// A password or a private key: its debug output says that there is one, and nothing else.
+/// A password or private key. Its `Debug` output hides the value.
 #[derive(Clone, PartialEq, Eq, Default)]
 pub struct Secret(pub String);
 
 impl Secret {
-    /// Whether a text is the same. The time that this takes does not tell where they differ.
+    /// Compares with `given` in constant time.
     #[must_use]
+    // RENAME is matches
     pub fn is(&self, given: &str) -> bool {
         are_same(self.0.as_bytes(), given.as_bytes())
     }
@@ -22,7 +23,8 @@ impl fmt::Debug for Secret {
     }
 }
 
-/// Whether two texts are the same, in a time that does not tell where they differ.
+/// Compares two byte strings in constant time.
+// RENAME are_same constant_time_eq
 pub(crate) fn are_same(expected: &[u8], given: &[u8]) -> bool {
     let key = hmac::Key::new(hmac::HMAC_SHA256, b"comparison");
     hmac::verify(&key, given, hmac::sign(&key, expected).as_ref()).is_ok()

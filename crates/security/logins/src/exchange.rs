@@ -1,4 +1,5 @@
-//! One login: the requests SaslHandshake and SaslAuthenticate, or bare messages as old clients send them.
+//! One SASL exchange: SaslHandshake, then SaslAuthenticate requests or the raw messages of old
+//! clients.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -17,23 +18,28 @@ use crate::logins::Asked;
 use crate::registered::Registered;
 use crate::report::LoginReport;
 
-/// A login that has begun.
+/// An authentication in progress.
+// RENAME Open SaslExchange
 pub(crate) struct Open {
     settings: SaslConfig,
     mechanism: Mechanism,
     exchange: Exchange,
-    /// Whether messages come in SaslAuthenticate. Clients that choose version 0 of the handshake send them bare.
+    /// Whether messages arrive in SaslAuthenticate requests. After SaslHandshake version 0 they are
+    /// sent raw.
     is_wrapped: bool,
-    /// Who the client was, if it logs in again, and by which mechanism.
+    /// The previous principal and mechanism, during re-authentication.
+    // RENAME before previous
     before: Option<(Arc<Principal>, &'static str)>,
 }
 
 impl Open {
-    /// Answers the handshake. The login, unless it ends here.
+    /// Handles SaslHandshake. Returns the reply, and the new exchange unless the handshake failed.
     pub(crate) fn begin(
+        // RENAME asked context
         asked: &Asked<'_>,
         settings: SaslConfig,
-        (header, reader): (&RequestHeader, Reader),
+        header: &RequestHeader,
+        reader: Reader,
         nonce: String,
     ) -> (Reply, Option<Self>) {
         let request = match decode_request::<SaslHandshakeRequest>(header, reader) {
@@ -80,7 +86,7 @@ impl Open {
             is_wrapped: header.api_version > 0,
             before,
         };
-        // Who logs in again can do nothing else until that is done.
+        // A re-authenticating client may send no other requests until it is done.
         let reply = match principal {
             Some(principal) => Reply::Identified(frame, principal, LoginState::Missing),
             None => Reply::Now(frame),
@@ -88,7 +94,9 @@ impl Open {
         (reply, Some(open))
     }
 
-    /// Takes in the next message of the client.
+    /// Handles the client's next message.
+    // RENAME next handle_message
+    // RENAME asked context
     pub(crate) fn next(&mut self, asked: &Asked<'_>, request: Bytes) -> Reply {
         if !self.is_wrapped {
             return self.next_bare(asked, &request);
@@ -128,6 +136,8 @@ impl Open {
         }
     }
 
+    // RENAME next_bare handle_raw_message
+    // RENAME asked context
     fn next_bare(&mut self, asked: &Asked<'_>, message: &[u8]) -> Reply {
         let frame = |answer: Vec<u8>| Frame::from(Bytes::from(answer));
         match self.step(asked, message) {
@@ -141,6 +151,7 @@ impl Open {
     }
 
     /// Evaluates a message, and reports a rejection as soon as it is decided.
+    // RENAME asked context
     fn step(&mut self, asked: &Asked<'_>, message: &[u8]) -> Step {
         let is_reported = self.exchange.pending_refusal().is_some();
         let step = self.evaluate(asked, message);
@@ -154,6 +165,7 @@ impl Open {
         step
     }
 
+    // RENAME asked context
     fn evaluate(&mut self, asked: &Asked<'_>, message: &[u8]) -> Step {
         let refuse = |reported: String| Step::Refused(Refusal::open(&reported));
         let (mechanism, before) = (self.mechanism.name(), &self.before);
@@ -176,7 +188,9 @@ impl Open {
         }
     }
 
-    /// The error message for the client, which is the same for an unknown user and a wrong password.
+    /// Returns the error message for the client, which is the same for an unknown user and a wrong
+    /// password.
+    // RENAME reported client_message
     fn reported(&self, refusal: &Refusal) -> String {
         let what = match self.before {
             Some(_) => "re-authentication",
@@ -188,7 +202,10 @@ impl Open {
         })
     }
 
-    /// How long the login is valid: no longer than a token; none if it never ends.
+    /// Returns the session lifetime: the shorter of `connections.max.reauth.ms` and the token's
+    /// remaining time. `None` if neither applies.
+    // RENAME valid_for session_lifetime
+    // RENAME asked context
     fn valid_for(&self, asked: &Asked<'_>, proven: &Proven) -> Option<Duration> {
         let limit = self.settings.valid_for.get(&self.mechanism).copied();
         let left = proven.until.map(|until| {
@@ -198,8 +215,10 @@ impl Open {
         limit.into_iter().chain(left).min()
     }
 
+    // RENAME identified complete
     fn identified(
         &self,
+        // RENAME asked context
         asked: &Asked<'_>,
         frame: Frame,
         proven: Proven,
@@ -221,14 +240,16 @@ impl Open {
     }
 }
 
+// RENAME unreadable close_on_decode_error
 fn unreadable(error: &dyn std::fmt::Display) -> Reply {
-    Reply::Close(format!("a message of a login cannot be read: {error}"))
+    Reply::Close(format!("cannot decode a SASL request: {error}"))
 }
 
+// RENAME encoded encode
 fn encoded<M: Message>(header: &RequestHeader, response: &M) -> Result<Frame, Reply> {
     let Some(api) = protocol::ApiKey::from_code(header.api_key) else {
         return Err(Reply::Close("unknown API key".to_owned()));
     };
     encode_response(api, header.api_version, header.correlation_id, response)
-        .map_err(|error| Reply::Close(format!("the answer to a login cannot be sent: {error}")))
+        .map_err(|error| Reply::Close(format!("cannot encode a SASL response: {error}")))
 }

@@ -1,4 +1,4 @@
-//! Reports rejected logins at a limited rate.
+//! Rate-limited reporting of authentication failures.
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
@@ -9,10 +9,10 @@ use types::{Instant, Principal};
 use crate::guard::Knows;
 use crate::report::LoginReport;
 
-/// Maximum length of the reason in a report.
+/// Maximum length of the reason in a report, in bytes.
 const REASON_BYTES_MAX: usize = 768;
 
-/// A rejected login.
+/// A failed authentication.
 pub(crate) struct Failure {
     pub(crate) from: ConnectionInfo,
     pub(crate) mechanism: String,
@@ -20,6 +20,7 @@ pub(crate) struct Failure {
 }
 
 impl Failure {
+    // RENAME knows source
     fn report(&self, knows: &dyn Knows, suppressed: u64) {
         let user = self.refusal.user.as_ref();
         let user = user.map(|user| ClientText::new(user).to_string());
@@ -35,8 +36,10 @@ impl Failure {
     }
 }
 
-/// When a window of the rate limit ends, the last suppressed failure is reported with the number of the others.
+/// Reports failures. When a rate limit window ends, the last suppressed failure is reported with a
+/// count of the others.
 #[derive(Default)]
+// RENAME Failures FailureReporter
 pub(crate) struct Failures {
     limiter: FailureLimiter,
     last_suppressed: Mutex<Option<Failure>>,
@@ -48,6 +51,7 @@ impl Failures {
         last.unwrap_or_else(PoisonError::into_inner)
     }
 
+    // RENAME knows source
     pub(crate) fn report(&self, now: Instant, knows: &dyn Knows, failure: Failure) {
         let mut last = self.lock();
         let Some(suppressed) = self.limiter.admit(now, &failure.from.host) else {
@@ -59,6 +63,7 @@ impl Failures {
     }
 
     /// Reports the suppressed failures if their window has ended, and otherwise schedules a tick for that time.
+    // RENAME knows source
     pub(crate) fn tick(&self, now: Instant, knows: &dyn Knows, out: &mut Vec<Output>) {
         if self.limiter.summary_due().is_some_and(|due| due <= now) {
             self.flush(knows);
@@ -72,6 +77,7 @@ impl Failures {
     }
 
     /// Reports the suppressed failures now.
+    // RENAME knows source
     pub(crate) fn flush(&self, knows: &dyn Knows) {
         let mut last = self.lock();
         let (failure, count) = (last.take(), self.limiter.take_suppressed());

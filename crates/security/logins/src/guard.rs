@@ -1,4 +1,4 @@
-//! Stands before a node whose listeners have SASL.
+//! Wraps a node whose listeners use SASL.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -17,57 +17,69 @@ use crate::provisional::{Admission, HeldRequest, ProvisionalLogin, ProvisionalLo
 use crate::registered::KnownKeys;
 use crate::report::LoginReport;
 
-/// Where a node knows from who may log in.
+/// Supplies the credentials and settings for SASL authentication.
+// RENAME Knows CredentialSource
 pub trait Knows: Send + Sync {
-    /// The settings of a listener as they hold now. Asked for once in a login.
+    /// Returns a listener's current SASL settings. Called once per authentication.
     fn sasl(&self, listener: &str) -> Option<SaslConfig>;
 
-    /// The metadata: the users of SCRAM are there.
+    /// Returns the metadata image, which holds SCRAM credentials and delegation tokens.
     fn image(&self) -> Image;
 
-    /// Whether the listeners are controller listeners.
+    /// Returns whether the listeners are controller listeners.
     fn is_controller(&self) -> bool;
 
-    /// Whether [`Knows::image`] is known to be current. Not called again after it has returned true.
+    /// Returns whether [`CredentialSource::image`] is known to be current. Not called again after
+    /// it has returned `true`.
     fn is_caught_up(&self) -> bool;
 
-    /// The cached public keys that verify OAuth tokens.
-    ///
-    /// # Errors
-    /// Why there are none.
+    /// Returns the cached public keys that verify OAuth tokens, or the reason why there are none.
     fn signing_keys(&self, keys: &SigningKeys) -> Result<Arc<KeySet>, String>;
 
-    /// A token names a key that is not among [`Knows::signing_keys`]: there may be new ones.
+    /// Called when a token names a key missing from [`CredentialSource::signing_keys`], which may
+    /// need a refresh.
     fn on_unknown_key(&self, keys: &SigningKeys);
 
-    /// `delegation.token.secret.key`; none where the node has no delegation tokens.
+    /// Returns `delegation.token.secret.key`, or `None` if delegation tokens are disabled.
     fn token_secret(&self) -> Option<Secret>;
 
-    /// A login ended.
+    /// Called when an authentication succeeds or fails.
     fn on_login(&self, report: LoginReport<'_>);
 }
 
-/// A node that only those reach who have logged in, where a listener asks for it.
+/// When a node can start authenticating clients.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Readiness {
+    /// From the start, like a controller.
+    Immediate,
+    /// Once it emits [`Output::Ready`], like a broker.
+    Announced,
+}
+
+/// A [`Node`] wrapper that requires authentication on SASL listeners.
+// RENAME Guard SaslGuard
 pub struct Guard {
     node: Arc<dyn Node>,
     logins: Logins,
     keys: KnownKeys,
     failures: Failures,
     provisional: ProvisionalLogins,
+    // RENAME knows source
     knows: Box<dyn Knows>,
-    /// False until the node serves clients: before that it may not know its users.
+    /// False until the node serves clients, because it may not have loaded its users before then.
     is_ready: AtomicBool,
-    /// What came before that.
+    /// Requests that arrived before the node was ready.
+    // RENAME early early_requests
     early: Mutex<Vec<HeldRequest>>,
 }
 
 impl Guard {
-    /// Before a node. A broker says when it is ready, and a controller does not.
+    /// Wraps `node`.
     #[must_use]
     pub fn new(
         node: Arc<dyn Node>,
         entropy: Arc<dyn Entropy>,
-        says_ready: bool,
+        readiness: Readiness,
         knows: impl Knows + 'static,
     ) -> Self {
         let mut salt = [0; 18];
@@ -79,11 +91,12 @@ impl Guard {
             provisional: ProvisionalLogins::new(knows.is_caught_up()),
             logins: Logins::new(entropy),
             knows: Box::new(knows),
-            is_ready: AtomicBool::new(!says_ready),
+            is_ready: AtomicBool::new(readiness == Readiness::Immediate),
             early: Mutex::default(),
         }
     }
 
+    // RENAME early lock_early_requests
     fn early(&self) -> MutexGuard<'_, Vec<HeldRequest>> {
         self.early.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -99,7 +112,7 @@ impl Guard {
         }
     }
 
-    /// Returns the request if it is for the node, and otherwise the reply.
+    /// Returns the request if the wrapped node should handle it, or else the reply.
     fn admit(
         &self,
         now: Now,
@@ -117,7 +130,7 @@ impl Guard {
         self.logins.admit(&self.context(now, from), request)
     }
 
-    /// Confirms a provisional login, or closes its connection.
+    /// Confirms a provisional authentication, or closes its connection.
     fn verify(
         &self,
         now: Now,
@@ -147,7 +160,8 @@ impl Guard {
         }
     }
 
-    /// Keeps a message of a login until the node is ready; gives it back if that is now.
+    /// Holds a request until the node is ready. Returns it if it need not wait.
+    // RENAME keep hold_until_ready
     fn keep(&self, from: &ConnectionInfo, id: RequestId, request: Bytes) -> Option<Bytes> {
         if self.is_ready.load(Ordering::Acquire) || api(&request) == Some(ApiKey::ApiVersions) {
             return Some(request);
@@ -160,7 +174,9 @@ impl Guard {
         None
     }
 
-    /// Enters the node; when it says that it is ready, the logins go on that wait for it.
+    /// Calls the wrapped node, then resumes held requests if the node has become ready or has
+    /// caught up.
+    // RENAME enter call_node
     fn enter<T>(
         &self,
         now: Now,

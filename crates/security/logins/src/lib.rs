@@ -1,18 +1,21 @@
-//! Who may come in: the logins of a node's connections by SASL.
+//! SASL authentication of a node's incoming connections.
 //!
-//! A [`Guard`] stands before a broker or a controller. What comes from somebody who has not logged in ends there, but for the
-//! question which versions the node has. The node behind it never hears of a login: it learns who sends each request.
+//! A [`SaslGuard`] wraps a broker or controller. It handles SaslHandshake and SaslAuthenticate
+//! itself, and lets only ApiVersions through on unauthenticated connections. The wrapped node never
+//! sees the SASL exchange, only the principal of each request.
 
 mod exchange;
 mod failures;
 mod guard;
+// RENAME logins authenticator
 mod logins;
 mod node_user;
 mod provisional;
+// RENAME registered credentials
 mod registered;
 mod report;
 
-pub use guard::{Guard, Knows};
+pub use guard::{Guard, Knows, Readiness};
 pub use node_user::reject_node_user_deletion;
 pub use report::LoginReport;
 

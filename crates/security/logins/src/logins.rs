@@ -1,4 +1,4 @@
-//! The logins that are under way, and what a connection may send meanwhile.
+//! Tracks SASL exchanges in progress, and decides which requests a connection may send.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -15,10 +15,12 @@ use crate::guard::Knows;
 use crate::provisional::ProvisionalLogins;
 use crate::registered::KnownKeys;
 
-/// A request, and what the node knows.
+/// The connection and node state that one request is authenticated with.
+// RENAME Asked AuthContext
 pub(crate) struct Asked<'a> {
     pub(crate) now: Now,
     pub(crate) from: &'a ConnectionInfo,
+    // RENAME knows source
     pub(crate) knows: &'a dyn Knows,
     pub(crate) keys: &'a KnownKeys,
     pub(crate) failures: &'a Failures,
@@ -26,7 +28,8 @@ pub(crate) struct Asked<'a> {
 }
 
 impl Asked<'_> {
-    /// Reports a rejected login, unless the rate limit suppresses it.
+    /// Reports a failed authentication, unless the rate limit suppresses it.
+    // RENAME report_refusal report_failure
     pub(crate) fn report_refusal(&self, mechanism: &str, refusal: &Refusal) {
         let failure = Failure {
             from: self.from.clone(),
@@ -37,13 +40,16 @@ impl Asked<'_> {
     }
 }
 
-/// The logins that are under way. A leaf lock, which only logins take.
+/// The SASL exchanges in progress. Its mutex is a leaf lock that only authentication takes.
+// RENAME Logins Authenticator
 pub(crate) struct Logins {
     entropy: Arc<dyn Entropy>,
+    // RENAME open exchanges
     open: Mutex<BTreeMap<ConnectionId, Open>>,
 }
 
-/// The API of a request, if it has one.
+/// Returns the request's API key, if it is valid.
+// RENAME api api_key
 pub(crate) fn api(request: &Bytes) -> Option<ApiKey> {
     let key = request.first_chunk().map(|key| i16::from_be_bytes(*key));
     key.and_then(ApiKey::from_code)
@@ -61,8 +67,9 @@ impl Logins {
         self.open.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Gives the request back if its sender may make it. If not, what is done instead: the answer to a message of a login, or the end
-    /// of the connection.
+    /// Returns the request if its sender may send it. Otherwise returns a SASL response, or a reply
+    /// that closes the connection.
+    // RENAME asked context
     pub(crate) fn admit(&self, asked: &Asked<'_>, request: Bytes) -> Result<Bytes, Reply> {
         match asked.from.login {
             LoginState::NotNeeded | LoginState::OwnProcess => Ok(request),
@@ -77,11 +84,13 @@ impl Logins {
         }
     }
 
-    /// A connection ended.
+    /// Discards the exchange of a closed connection.
     pub(crate) fn forget(&self, connection: ConnectionId) {
         self.lock().remove(&connection);
     }
 
+    // RENAME without_login admit_unauthenticated
+    // RENAME asked context
     fn without_login(&self, asked: &Asked<'_>, request: Bytes) -> Result<Bytes, Reply> {
         let open = self.lock().remove(&asked.from.id);
         if let Some(mut open) = open {
@@ -108,7 +117,8 @@ impl Logins {
         }
     }
 
-    /// The client names its mechanism.
+    /// Handles SaslHandshake, in which the client selects a mechanism.
+    // RENAME asked context
     fn begin(&self, asked: &Asked<'_>, request: Bytes) -> Reply {
         let (header, reader) = match decode_request_header(request) {
             Ok(decoded) => decoded,
@@ -121,7 +131,7 @@ impl Logins {
         let mut random = [0; 18];
         self.entropy.fill(&mut random);
         let nonce = authentication::nonce(&random);
-        let (reply, open) = Open::begin(asked, settings, (&header, reader), nonce);
+        let (reply, open) = Open::begin(asked, settings, &header, reader, nonce);
         if let Some(open) = open {
             self.lock().insert(asked.from.id, open);
         }

@@ -1,8 +1,10 @@
-//! Logins that a controller accepts before it has caught up with the metadata log.
+//! Authentication on a controller that has not yet caught up with the metadata log.
 //!
-//! After a restart a controller has only its last snapshot, which may contain credentials that were revoked since. It cannot reject
-//! them all, because the other voters may authenticate with them. Such a login is provisional: it allows only the requests that form
-//! a quorum. Other requests wait until the controller has caught up and has verified that the credential is unchanged.
+//! After a restart a controller has only its last snapshot, which may contain credentials that have
+//! since been revoked. It cannot reject them all, because the other voters may authenticate with
+//! them. Such an authentication is provisional: it allows only the requests needed to form a
+//! quorum. Other requests wait until the controller has caught up and verified that the credential
+//! is unchanged.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -16,8 +18,8 @@ use protocol::ApiKey;
 
 use crate::logins::api;
 
-/// A credential in the metadata.
-#[derive(Clone)]
+/// Identifies a SCRAM user or a delegation token.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Credential {
     User(String, Hash),
     Token(String),
@@ -31,7 +33,7 @@ pub(crate) struct ProvisionalLogin {
 }
 
 impl ProvisionalLogin {
-    /// Whether the credential is still valid in `current`.
+    /// Returns whether the credential is still valid in `current`.
     pub(crate) fn is_valid_in(&self, current: &Image) -> bool {
         let (old, new) = (
             self.image.security_and_quotas(),
@@ -68,14 +70,14 @@ impl ProvisionalLogin {
     }
 }
 
-/// A request that was left with [`environment::Reply::Later`].
+/// A request that was deferred with [`environment::Reply::Later`].
 pub(crate) type HeldRequest = (ConnectionInfo, RequestId, Bytes);
 
-/// What to do with a request of an authenticated connection.
+/// The verdict on a request from an authenticated connection.
 pub(crate) enum Admission {
     Allowed,
     Held,
-    /// The controller has caught up, and this login must be verified first.
+    /// The controller has caught up, so the credential must be verified first.
     Verify(ProvisionalLogin),
 }
 
@@ -84,7 +86,7 @@ struct Connection {
     held: Vec<HeldRequest>,
 }
 
-/// The connections with a provisional login. A leaf lock.
+/// The provisionally authenticated connections. Its mutex is a leaf lock.
 pub(crate) struct ProvisionalLogins {
     /// Changes only once, under the lock.
     is_caught_up: AtomicBool,
@@ -111,7 +113,8 @@ impl ProvisionalLogins {
         self.is_caught_up.load(Ordering::Acquire)
     }
 
-    /// Keeps an earlier login of the connection, so that starting to reauthenticate as another user cannot replace it.
+    /// Marks a connection as provisional. An earlier entry is kept, so that starting to
+    /// re-authenticate as another user cannot replace it.
     pub(crate) fn add(&self, connection: ConnectionId, login: ProvisionalLogin) {
         let held = Vec::new();
         let mut connections = self.lock();
@@ -138,7 +141,7 @@ impl ProvisionalLogins {
         }
     }
 
-    /// Notes that the controller has caught up, and returns the held requests with their logins.
+    /// Marks the controller as caught up, and returns the held requests with their credentials.
     pub(crate) fn release(&self) -> Vec<(ProvisionalLogin, HeldRequest)> {
         let mut connections = self.lock();
         self.is_caught_up.store(true, Ordering::Release);

@@ -1,4 +1,4 @@
-//! Who is known to a listener.
+//! Looks up the credentials that a listener accepts.
 
 use std::collections::BTreeMap;
 use std::num::NonZeroU32;
@@ -15,12 +15,15 @@ use crate::logins::Asked;
 use crate::node_user;
 use crate::provisional::{Credential, ProvisionalLogin};
 
-/// Passwords whose keys are kept.
+/// Maximum number of entries in the SCRAM key cache.
 const KEYS_MAX: usize = 10_000;
 
-/// PLAIN users are in the configuration. SCRAM users are in the metadata, except for the [`node_user`].
+/// A listener's credentials. PLAIN users are in the configuration. SCRAM users are in the metadata,
+/// except for the [`node_user`].
+// RENAME Registered ListenerCredentials
 pub(crate) struct Registered<'a> {
     settings: &'a SaslConfig,
+    // RENAME asked context
     asked: &'a Asked<'a>,
     image: Image,
     /// Whether `image` may lack committed changes.
@@ -28,8 +31,9 @@ pub(crate) struct Registered<'a> {
 }
 
 impl<'a> Registered<'a> {
+    // RENAME asked context
     pub(crate) fn new(settings: &'a SaslConfig, asked: &'a Asked<'a>) -> Self {
-        // Read before the image, so that an old image is never taken for current.
+        // Read this before the image, so that a stale image is never mistaken for a current one.
         let is_stale = !asked.provisional.is_caught_up();
         Self {
             settings,
@@ -39,7 +43,7 @@ impl<'a> Registered<'a> {
         }
     }
 
-    /// Makes the login provisional if the metadata may be stale.
+    /// Makes the authentication provisional if the metadata may be stale.
     fn note_use(&self, credential: Credential) {
         if self.is_stale {
             let image = self.image.clone();
@@ -61,7 +65,11 @@ impl Users for Registered<'_> {
         let configured = node_user::password(self.settings, user, hash);
         let stored = credentials.get(&key);
         let Some(record) = stored.filter(|_| configured.is_none() || !self.is_stale) else {
-            return Some(self.asked.keys.of((user, false), configured?, hash));
+            return Some(self.asked.keys.of(
+                Credential::User(user.to_owned(), hash),
+                configured?,
+                hash,
+            ));
         };
         self.note_use(Credential::User(user.to_owned(), hash));
         Some(ScramKeys {
@@ -76,11 +84,12 @@ impl Users for Registered<'_> {
         let password = node_user::password(self.settings, user, hash);
         let password = password.filter(|_| self.asked.knows.is_controller())?;
         let salting = (first.salt.as_slice(), NonZeroU32::new(first.iterations)?);
-        Some(
-            self.asked
-                .keys
-                .derive((user, false), password, hash, salting),
-        )
+        Some(self.asked.keys.derive(
+            Credential::User(user.to_owned(), hash),
+            password,
+            hash,
+            salting,
+        ))
     }
 
     fn delegation_token(&self, hash: Hash, id: &str) -> Option<DelegationToken> {
@@ -95,13 +104,16 @@ impl Users for Registered<'_> {
         self.note_use(Credential::Token(id.to_owned()));
         let password = DelegationTokenKey::new(&secret).password(id);
         Some(DelegationToken {
-            keys: self.asked.keys.of((id, true), &password, hash),
+            keys: self
+                .asked
+                .keys
+                .of(Credential::Token(id.to_owned()), &password, hash),
             owner: owner.name.to_string(),
             expires,
         })
     }
 
-    /// The keys may change at any time.
+    /// Fetches the signing keys on every call, because they can be rotated at any time.
     fn bearer(&self, token: &str) -> Result<Bearer, String> {
         let tokens = self.settings.tokens.as_ref();
         let tokens = tokens.ok_or("the listener takes none")?;
@@ -116,13 +128,16 @@ impl Users for Registered<'_> {
     }
 }
 
-/// Passwords with their keys, by name and whether that is a token's.
-type Computed = BTreeMap<(String, bool, Hash), (Secret, ScramKeys)>;
+/// Passwords and their derived keys.
+// RENAME Computed CacheEntries
+type Computed = BTreeMap<(Credential, Hash), (Secret, ScramKeys)>;
 
-/// Keys of passwords that a node knows: of the nodes' own user and of delegation tokens. They take time to compute, and strangers
-/// may ask for them.
+/// Caches the SCRAM keys of the node user and of delegation tokens. Deriving them is expensive, and
+/// unauthenticated clients can trigger it.
+// RENAME KnownKeys ScramKeyCache
 pub(crate) struct KnownKeys {
     salt: [u8; 18],
+    // RENAME computed entries
     computed: Mutex<Computed>,
 }
 
@@ -138,19 +153,20 @@ impl KnownKeys {
         self.computed.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn of(&self, name: (&str, bool), password: &Secret, hash: Hash) -> ScramKeys {
+    // RENAME of derive_with_defaults
+    fn of(&self, credential: Credential, password: &Secret, hash: Hash) -> ScramKeys {
         let iterations = NonZeroU32::new(ITERATIONS_MIN).unwrap_or(NonZeroU32::MIN);
-        self.derive(name, password, hash, (&self.salt, iterations))
+        self.derive(credential, password, hash, (&self.salt, iterations))
     }
 
     fn derive(
         &self,
-        (name, is_token): (&str, bool),
+        credential: Credential,
         password: &Secret,
         hash: Hash,
         (salt, iterations): (&[u8], NonZeroU32),
     ) -> ScramKeys {
-        let name = (name.to_owned(), is_token, hash);
+        let name = (credential, hash);
         if let Some((known, keys)) = self.lock().get(&name)
             && known == password
             && keys.salt == salt

@@ -1,21 +1,23 @@
-//! The outcome of a login, for the audit log.
+//! The outcome of an authentication, for the audit log.
 
 use environment::ConnectionInfo;
 use types::Principal;
 
-/// The outcome of a login. It never contains a secret, and text from a rejected client is escaped and truncated.
+/// The outcome of an authentication. It never contains a secret, and text from a rejected client is
+/// escaped and truncated.
 #[derive(Clone, Copy, Debug)]
 pub struct LoginReport<'a> {
-    /// The connection before the login.
+    /// The connection's state before authentication.
     pub from: &'a ConnectionInfo,
-    /// The authenticated principal. For a rejected login, the name that the client gave, or anonymous.
+    /// The authenticated principal. On failure, the name that the client sent, or anonymous.
     pub principal: &'a Principal,
-    /// The mechanism as the client named it; empty if it named none.
+    /// The mechanism that the client requested. Empty if it sent no handshake.
     pub mechanism: &'a str,
-    /// The id of the delegation token, if the client used one.
+    /// The ID of the delegation token, if the client used one.
     pub token_id: Option<&'a str>,
-    /// Why the login was rejected; `None` if it succeeded.
+    /// The reason for the failure, or `None` on success.
+    // RENAME refused failure_reason
     pub refused: Option<&'a str>,
-    /// The number of rejected logins before this one that were not reported because of the rate limit.
+    /// Number of earlier failures that the rate limit suppressed.
     pub suppressed: u64,
 }

@@ -1,4 +1,4 @@
-//! Connections as they log in, request by request, before a node that tells who asks.
+//! Drives SASL exchanges, request by request, against a guarded node that echoes the principal.
 
 use std::num::NonZeroU32;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -39,7 +39,7 @@ const SETTINGS: &str = "listeners=CLIENTS://:9092,INSIDE://:9094\n\
     sasl.oauthbearer.jwks.endpoint.url=file:///keys.json\n\
     sasl.oauthbearer.expected.audience=kafka\nsasl.oauthbearer.expected.issuer=https://login\n";
 
-/// What an authorization server made for alice, valid for 45 seconds.
+/// The authorization server's key set. `TOKEN` is for alice and valid for 45 seconds.
 const KEYS: &str = concat!(
     r#"{"keys":[{"kty":"EC","x":"lEWwN3iBTG7IRmPBEDGsWWiOyyFv3_MIimJXFOMogog","#,
     r#""y":"lLmI78udE-EUXRqvZ4CYF3xUFl0QqItQzKRNWepurSs","crv":"P-256","kid":"one"}]}"#
@@ -48,7 +48,8 @@ const TOKEN: &str = "eyJhbGciOiJFUzI1NiIsImtpZCI6Im9uZSJ9.\
     eyJzdWIiOiJhbGljZSIsImlzcyI6Imh0dHBzOi8vbG9naW4iLCJhdWQiOiJrYWZrYSIsImlhdCI6MTY5OTk5OTk5MCwiZXhwIjoxNzAwMDAwMDQ1fQ.\
     T9oJtWAPdc1MQGyRJ9mrmKqcy6Hn0fTx1K7pMx3BBLDaFs-7DzHJYBO7fe0Jem0KAmNnUJ2KPKPAKc_IyDyKiA";
 
-/// Answers everybody with their name.
+/// Responds to every request with the sender's principal.
+// RENAME Tells EchoPrincipal
 struct Tells;
 
 impl Node for Tells {
@@ -74,14 +75,15 @@ impl Node for Tells {
 }
 
 #[derive(Clone)]
+// RENAME Memory FakeSource
 struct Memory {
-    /// The keys of an authorization server.
+    /// The JSON Web Key Set.
     keys: &'static str,
     sasl: SaslConfig,
     image: Arc<Mutex<Image>>,
     is_controller: bool,
     is_caught_up: Arc<AtomicBool>,
-    /// What was reported of logins.
+    /// The authentication reports received so far.
     reports: Arc<Mutex<Vec<String>>>,
 }
 
@@ -134,6 +136,7 @@ fn token_secret() -> Secret {
     Secret("made with this".to_owned())
 }
 
+// RENAME Counting CountingEntropy
 struct Counting(Mutex<u8>);
 
 impl Entropy for Counting {
@@ -144,28 +147,31 @@ impl Entropy for Counting {
     }
 }
 
+// RENAME Bench Fixture
 struct Bench {
     guard: Guard,
+    // RENAME knows source
     knows: Memory,
     from: ConnectionInfo,
     now: Now,
 }
 
-/// What became of a request.
+/// The result of sending a request.
 #[derive(Debug, PartialEq)]
 enum Outcome {
+    // RENAME Answer Response
     Answer(Bytes),
     Refused(Bytes, String),
     Closed(String),
 }
 
 impl Bench {
-    fn new(says_ready: bool) -> Self {
-        Self::with_settings(SETTINGS, says_ready)
+    fn new(readiness: Readiness) -> Self {
+        Self::with_settings(SETTINGS, readiness)
     }
 
     /// Connects to the listener CLIENTS of a node with these settings.
-    fn with_settings(settings: &str, says_ready: bool) -> Self {
+    fn with_settings(settings: &str, readiness: Readiness) -> Self {
         let properties = Properties::parse(settings).expect("properties");
         let (config, _) = BrokerConfig::from_properties(&properties, "box").expect("settings");
         let knows = Memory {
@@ -182,7 +188,7 @@ impl Bench {
             ..ConnectionInfo::anonymous(ConnectionId(1), "CLIENTS".into(), false, "h".into())
         };
         Self {
-            guard: Guard::new(Arc::new(Tells), entropy, says_ready, knows.clone()),
+            guard: Guard::new(Arc::new(Tells), entropy, readiness, knows.clone()),
             knows,
             from,
             now: Now {
@@ -192,6 +198,7 @@ impl Bench {
         }
     }
 
+    // RENAME records apply_records
     fn records(&self, records: &[Record]) {
         let mut image = self.knows.image.lock().expect("sound");
         let next = Offset(image.position().offset.0 + 1);
@@ -200,7 +207,8 @@ impl Bench {
             .0;
     }
 
-    /// As the driver does: what an answer says of the other end holds from then on.
+    /// Applies a reply as the driver does: a new principal stays with the connection.
+    // RENAME take apply_reply
     fn take(&mut self, reply: Reply) -> Outcome {
         let bytes = |frame: Frame| frame.into_bytes().expect("in memory");
         match reply {
@@ -229,6 +237,7 @@ impl Bench {
         self.take(reply)
     }
 
+    // RENAME ask call
     fn ask<R: Request>(&mut self, version: i16, request: &R) -> Outcome {
         self.send(encoded(version, request))
     }
@@ -246,7 +255,7 @@ impl Bench {
             .1
     }
 
-    /// Why a login failed at the client; nothing if it did not.
+    /// Sends SaslAuthenticate. The error is the failure that the client sees.
     fn authenticate(&mut self, message: Vec<u8>) -> Result<SaslAuthenticateResponse, String> {
         let request = SaslAuthenticateRequest {
             auth_bytes: message.into(),
@@ -283,7 +292,8 @@ impl Bench {
         }
     }
 
-    /// Who the node behind says that this is.
+    /// Returns the principal that the wrapped node sees.
+    // RENAME name principal
     fn name(&mut self) -> Result<String, String> {
         match self.ask(9, &MetadataRequest::default()) {
             Outcome::Answer(name) => Ok(String::from_utf8(name.to_vec()).expect("text")),
@@ -325,8 +335,8 @@ fn scram_user(name: &str, password: &str) -> Record {
 }
 
 #[test]
-fn before_the_login_only_versions_and_the_handshake_are_allowed() {
-    let mut bench = Bench::new(false);
+fn only_api_versions_and_handshake_are_allowed_before_authentication() {
+    let mut bench = Bench::new(Readiness::Immediate);
     let versions = bench.ask(3, &ApiVersionsRequest::default());
     assert!(matches!(versions, Outcome::Answer(_)), "{versions:?}");
     let refused = bench.name().expect_err("no login");
@@ -345,12 +355,12 @@ fn before_the_login_only_versions_and_the_handshake_are_allowed() {
     assert_eq!(names, ["PLAIN", "SCRAM-SHA-256", "OAUTHBEARER"]);
     assert!(bench.name().is_err());
     bench.handshake(1, "PLAIN");
-    assert!(bench.name().is_err(), "a login is under way");
+    assert!(bench.name().is_err(), "authentication is in progress");
 }
 
 #[test]
-fn the_right_password_gives_a_connection_its_name() {
-    let mut bench = Bench::new(false);
+fn correct_password_sets_connection_principal() {
+    let mut bench = Bench::new(Readiness::Immediate);
     let plain = |user, password| credentials(Mechanism::Plain, user, password);
     let reported = bench
         .log_in(&plain("alice", "Secret"))
@@ -366,22 +376,22 @@ fn the_right_password_gives_a_connection_its_name() {
 }
 
 #[test]
-fn old_clients_send_their_messages_bare() {
-    let mut bench = Bench::new(false);
+fn handshake_v0_is_followed_by_raw_sasl_messages() {
+    let mut bench = Bench::new(Readiness::Immediate);
     bench.handshake(0, "PLAIN");
     let answer = bench.send(Bytes::from_static(b"\0alice\0secret"));
     assert_eq!(answer, Outcome::Answer(Bytes::new()));
     assert_eq!(bench.name(), Ok("User:alice".to_owned()));
 
-    let mut bench = Bench::new(false);
+    let mut bench = Bench::new(Readiness::Immediate);
     bench.handshake(0, "PLAIN");
     let answer = bench.send(Bytes::from_static(b"\0alice\0"));
     assert!(matches!(answer, Outcome::Closed(_)), "{answer:?}");
 }
 
 #[test]
-fn users_of_scram_are_in_the_metadata_and_a_removed_one_stays_until_it_logs_in_again() {
-    let mut bench = Bench::new(false);
+fn deleted_scram_user_stays_connected_until_reauthentication() {
+    let mut bench = Bench::new(Readiness::Immediate);
     let carol = credentials(SCRAM, "carol", "secret");
     let reported = bench.log_in(&carol).expect_err("unknown");
     let invalid = "Authentication failed during authentication due to invalid credentials with SASL mechanism SCRAM-SHA-256";
@@ -403,34 +413,36 @@ fn users_of_scram_are_in_the_metadata_and_a_removed_one_stays_until_it_logs_in_a
 }
 
 #[test]
-fn a_login_ends_unless_the_same_user_renews_it() {
-    let mut bench = Bench::new(false);
+fn session_expires_unless_same_user_reauthenticates() {
+    let mut bench = Bench::new(Readiness::Immediate);
     let plain = |user| credentials(Mechanism::Plain, user, "secret");
     bench.log_in(&plain("alice")).expect("let in");
     bench.now.instant = bench.now.instant + Duration::from_secs(50);
     bench.handshake(1, "PLAIN");
     assert!(bench.name().is_err(), "nothing else until it is done");
-    let mut bench = Bench::new(false);
+    let mut bench = Bench::new(Readiness::Immediate);
     bench.log_in(&plain("alice")).expect("let in");
     bench.now.instant = bench.now.instant + Duration::from_secs(50);
     bench.log_in(&plain("alice")).expect("let in again");
     bench.now.instant = bench.now.instant + Duration::from_secs(50);
     assert_eq!(bench.name(), Ok("User:alice".to_owned()));
-    let reported = bench.log_in(&plain("bob")).expect_err("somebody else");
+    let reported = bench
+        .log_in(&plain("bob"))
+        .expect_err("a different principal");
     assert!(reported.contains("Cannot change principals"), "{reported}");
 
-    let mut bench = Bench::new(false);
+    let mut bench = Bench::new(Readiness::Immediate);
     bench.log_in(&plain("alice")).expect("let in");
     bench.records(&[scram_user("alice", "secret")]);
     let reported = bench
         .log_in(&credentials(SCRAM, "alice", "secret"))
-        .expect_err("another way");
+        .expect_err("a different mechanism");
     assert!(
         reported.contains("not supported for re-authentication"),
         "{reported}"
     );
 
-    let mut bench = Bench::new(false);
+    let mut bench = Bench::new(Readiness::Immediate);
     bench.log_in(&plain("alice")).expect("let in");
     bench.now.instant = bench.now.instant + Duration::from_secs(61);
     let why = bench.name().expect_err("too late");
@@ -438,8 +450,8 @@ fn a_login_ends_unless_the_same_user_renews_it() {
 }
 
 #[test]
-fn a_token_says_who_a_client_is_for_as_long_as_it_is_valid() {
-    let mut bench = Bench::new(false);
+fn oauth_session_lasts_until_token_expires() {
+    let mut bench = Bench::new(Readiness::Immediate);
     let token = |token: &str| credentials(Mechanism::OauthBearer, "", token);
     let forged = TOKEN.replace("T9oJ", "T9oK");
     let reported = bench.log_in(&token(&forged)).expect_err("not signed by it");
@@ -452,16 +464,21 @@ fn a_token_says_who_a_client_is_for_as_long_as_it_is_valid() {
     let why = bench.name().expect_err("too late");
     assert!(why.contains("expired"), "{why}");
 
-    let mut bench = Bench::new(false);
+    let mut bench = Bench::new(Readiness::Immediate);
     bench.knows.keys = "{}";
     let entropy = Arc::new(Counting(Mutex::new(0)));
-    bench.guard = Guard::new(Arc::new(Tells), entropy, false, bench.knows.clone());
+    bench.guard = Guard::new(
+        Arc::new(Tells),
+        entropy,
+        Readiness::Immediate,
+        bench.knows.clone(),
+    );
     assert!(bench.log_in(&token(TOKEN)).is_err(), "no keys, no logins");
 }
 
 #[test]
-fn who_has_a_delegation_token_comes_in_as_its_owner_until_it_expires() {
-    let mut bench = Bench::new(false);
+fn delegation_token_authenticates_as_owner_until_expiry() {
+    let mut bench = Bench::new(Readiness::Immediate);
     let now = bench.now.wall.0;
     let token = |owner: &str, id: &str, left_ms: i64| DelegationTokenRecord {
         owner: owner.into(),
@@ -489,12 +506,15 @@ fn who_has_a_delegation_token_comes_in_as_its_owner_until_it_expires() {
     assert_eq!(answer.session_lifetime_ms, 30_000);
     assert_eq!(bench.name(), Ok("User:alice".to_owned()));
     assert!(bench.from.principal.token_authenticated);
-    assert!(!bench.from.may_ask_for_tokens(), "one token makes no other");
+    assert!(
+        !bench.from.may_ask_for_tokens(),
+        "a token cannot create another token"
+    );
 }
 
 #[test]
-fn every_login_is_reported_without_its_secret() {
-    let mut bench = Bench::new(false);
+fn every_authentication_is_reported_without_secrets() {
+    let mut bench = Bench::new(Readiness::Immediate);
     let plain = |password| credentials(Mechanism::Plain, "alice", password);
     assert!(bench.name().is_err());
     bench.handshake(1, "GSSAPI");
@@ -512,8 +532,8 @@ fn every_login_is_reported_without_its_secret() {
 }
 
 #[test]
-fn logins_wait_until_a_broker_knows_its_users() {
-    let mut bench = Bench::new(true);
+fn authentication_waits_until_broker_is_ready() {
+    let mut bench = Bench::new(Readiness::Announced);
     let request = SaslHandshakeRequest {
         mechanism: "PLAIN".into(),
     };
@@ -527,7 +547,7 @@ fn logins_wait_until_a_broker_knows_its_users() {
         .guard
         .handle(bench.now, &bench.from, id, frame, &mut out);
     assert!(matches!(reply, Reply::Later));
-    // The node behind says that it is ready.
+    // The stub node reports `Ready` when it receives `Stop`.
     bench.guard.on(bench.now, Event::Stop, &mut out);
     let answered = out.pop().expect("an answer");
     let Output::Reply(to, reply) = answered else {

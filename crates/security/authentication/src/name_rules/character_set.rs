@@ -82,7 +82,8 @@ impl<'a> Scanner<'a> {
         set
     }
 
-    /// The characters that a range matches. Without the flag `u`, only ASCII letters are case-insensitive.
+    /// Returns the characters that a range matches. Without the flag `u`, only ASCII letters are
+    /// case-insensitive.
     pub(super) fn range(&self, first: char, last: char) -> ClassUnicode {
         let mut set = ClassUnicode::new([ClassUnicodeRange::new(first, last)]);
         if self.flags.ignore_case && self.flags.unicode_case {
@@ -217,7 +218,8 @@ impl<'a> Scanner<'a> {
         taken
     }
 
-    /// The set of `\p{name}`: a POSIX class, a Unicode category, or a script or property with the prefix `Is`.
+    /// Returns the set for `\p{name}`: a POSIX class, a Unicode category, or a script or property
+    /// with the prefix `Is`.
     fn named_set(&self, name: &str) -> Result<ClassUnicode, String> {
         let unprefixed = name.strip_prefix("Is").unwrap_or(name);
         let has_case =
@@ -253,7 +255,7 @@ fn negated_if(is_negated: bool, mut set: ClassUnicode) -> ClassUnicode {
     set
 }
 
-/// An escape that means the same in Java and in `fancy_regex`.
+/// Returns an escape that means the same in Java and in `fancy_regex`.
 pub(super) fn hex_escape(character: char) -> String {
     format!(r"\x{{{:x}}}", u32::from(character))
 }

@@ -4,8 +4,6 @@ mod character_set;
 mod pattern;
 mod replacement;
 
-use std::fmt;
-
 pub use pattern::JavaPattern;
 use replacement::Replacement;
 
@@ -38,16 +36,9 @@ enum Case {
 }
 
 /// The rules are invalid, or give no name for a subject.
-#[derive(Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
+#[error("{0}")]
 pub struct NameRulesError(String);
-
-impl fmt::Display for NameRulesError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.0)
-    }
-}
-
-impl std::error::Error for NameRulesError {}
 
 impl PartialEq for NameRules {
     fn eq(&self, other: &Self) -> bool {
@@ -68,11 +59,11 @@ impl Default for NameRules {
 }
 
 impl NameRules {
-    /// Parses a comma-separated list of `DEFAULT` and `RULE:PATTERN/REPLACEMENT/`. A trailing `L` or `U` converts the result to lower or
-    /// upper case. Patterns and replacements have Java's syntax.
+    /// Parses a comma-separated list of `DEFAULT` and `RULE:PATTERN/REPLACEMENT/`. A trailing `L`
+    /// or `U` converts the result to lower or upper case. Patterns and replacements use Java's
+    /// syntax.
     ///
-    /// # Errors
-    /// If a rule is malformed or its pattern is not supported.
+    /// Fails if a rule is malformed or its pattern is not supported.
     pub fn parse(text: &str) -> Result<Self, NameRulesError> {
         if text.trim().is_empty() {
             return Ok(Self::default());
@@ -99,8 +90,8 @@ impl NameRules {
 
     /// Returns the name that the first matching rule produces.
     ///
-    /// # Errors
-    /// If no rule matches, or a limit is exceeded. Later rules are not tried then, and the client must be rejected.
+    /// Fails if no rule matches or a limit is exceeded. In the latter case no further rule is
+    /// tried. Either way the client must be rejected.
     pub fn apply(&self, subject: &str) -> Result<String, NameRulesError> {
         let mut names = self.rules.iter().map(|rule| rule.apply(subject));
         names.find_map(Result::transpose).unwrap_or_else(|| {

@@ -51,10 +51,7 @@ pub(super) fn take_group_number(text: &str, count: usize) -> Option<(usize, &str
 }
 
 impl JavaPattern {
-    /// Compiles a pattern.
-    ///
-    /// # Errors
-    /// If it is invalid or uses an unsupported construct.
+    /// Compiles a pattern. Fails if it is invalid or uses an unsupported construct.
     pub fn compile(java: &str) -> Result<Self, String> {
         let unquoted = escape_quotations(java);
         let mut translator = Translator {
@@ -79,7 +76,7 @@ impl JavaPattern {
             let mut builder = RegexBuilder::new(pattern);
             let built = builder.backtrack_limit(BACKTRACKING_STEPS_MAX).build();
             built.map_err(|error| match error {
-                // The position refers to the translation.
+                // Omit the position, which refers to the translated pattern.
                 fancy_regex::Error::ParseError(_, reason) => reason.to_string(),
                 other => other.to_string(),
             })

@@ -6,7 +6,7 @@ use super::*;
 const KAFKA: &str = include_str!("kafka-3.9.1.txt");
 
 #[test]
-fn rules_give_the_same_names_as_in_kafka() {
+fn rules_produce_same_names_as_kafka() {
     let differences = KAFKA.lines().filter_map(|line| {
         let fields: Vec<&str> = line.split('\t').collect();
         let [rules, subject, expected] = fields[..] else {
@@ -49,7 +49,7 @@ fn errors_name_the_unsupported_construct() {
 }
 
 #[test]
-fn exceeding_a_limit_rejects_the_client_instead_of_trying_the_next_rule() {
+fn exceeding_limit_rejects_client_without_trying_next_rule() {
     let rules = NameRules::parse(r"RULE:CN=((?=a)a|a)+\1b/x/,DEFAULT").expect("valid");
     for (length, reason) in [(60, "Simplify the pattern"), (5000, "at most 4096")] {
         let subject = format!("CN={}cb", "a".repeat(length));

@@ -1,6 +1,5 @@
-//! The public keys of who signs tokens: a JSON Web Key Set (RFC 7517).
+//! The authorization server's public keys, as a JSON Web Key Set (RFC 7517).
 
-use std::fmt;
 use std::ops::RangeInclusive;
 
 use base64ct::{Base64UrlUnpadded, Encoding as _};
@@ -11,7 +10,7 @@ use serde_json::Value;
 /// The key sizes that [`rsa_parameters`] support.
 pub(super) const RSA_BITS: RangeInclusive<usize> = 2048..=8192;
 
-/// The keys, as they were last received.
+/// The signing keys of a JSON Web Key Set.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct KeySet(Vec<Key>);
 
@@ -34,23 +33,13 @@ enum Material {
     Ed25519(Vec<u8>),
 }
 
-/// A text that is no set of keys.
-#[derive(Clone, PartialEq, Eq, Debug)]
+/// The input is not a usable key set.
+#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
+#[error("{0}")]
 pub struct KeySetError(String);
 
-impl fmt::Display for KeySetError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.0)
-    }
-}
-
-impl std::error::Error for KeySetError {}
-
 impl KeySet {
-    /// Reads the keys that can verify signatures. Others are left out.
-    ///
-    /// # Errors
-    /// When there are none.
+    /// Parses the keys that can verify signatures and skips the others. Fails if there are none.
     pub fn parse(text: &[u8]) -> Result<Self, KeySetError> {
         let set: Value = serde_json::from_slice(text)
             .map_err(|error| KeySetError(format!("it is not JSON: {error}")))?;
@@ -64,7 +53,8 @@ impl KeySet {
         }
     }
 
-    /// Whether a token names a key that is not among these: who signs tokens may have new ones.
+    /// Returns whether the token names an unknown key ID, which suggests that the keys have been
+    /// rotated.
     #[must_use]
     pub fn lacks_key_of(&self, token: &str) -> bool {
         let header = token.split('.').next().and_then(super::token::json);
@@ -72,10 +62,11 @@ impl KeySet {
         id.is_some_and(|id| self.0.iter().all(|key| key.id.as_deref() != Some(id)))
     }
 
-    /// Whether one of the keys has signed a message by an algorithm.
+    /// Returns whether one of the keys verifies `signature` under `algorithm`.
     pub(crate) fn verifies(
         &self,
-        (id, algorithm): (Option<&str>, &str),
+        id: Option<&str>,
+        algorithm: &str,
         message: &[u8],
         signature: &[u8],
     ) -> bool {
@@ -83,7 +74,8 @@ impl KeySet {
             .any(|key| key.verifies(algorithm, message, signature))
     }
 
-    /// The size of a key that matches `id`, if all matching keys are RSA keys of an unsupported size.
+    /// Returns the size of a key that matches `id`, if all matching keys are RSA keys of an
+    /// unsupported size.
     pub(super) fn unsupported_rsa_bits(&self, id: Option<&str>) -> Option<usize> {
         let sizes = self.candidates(id).map(|key| {
             let Material::Rsa { modulus, .. } = &key.material else {
@@ -96,7 +88,7 @@ impl KeySet {
         sizes.min()?
     }
 
-    /// The keys that may have signed a token with this key id.
+    /// Returns the keys that may have signed a token with this key ID.
     fn candidates(&self, id: Option<&str>) -> impl Iterator<Item = &Key> {
         let matches = move |key: &&Key| id.is_none() || key.id.is_none() || key.id.as_deref() == id;
         self.0.iter().filter(matches)
@@ -105,6 +97,7 @@ impl KeySet {
 
 impl Key {
     /// Returns `None` for a key that is malformed, has an unsupported type, or is not meant for signatures.
+    // RENAME of from_json
     fn of(key: &Value) -> Option<Self> {
         let text = |name: &str| key.get(name).and_then(Value::as_str);
         let is_signing = |operation: &Value| operation == "verify" || operation == "sign";

@@ -1,4 +1,4 @@
-//! OAUTHBEARER (RFC 7628): a token that somebody else has signed says who the client is.
+//! SASL/OAUTHBEARER (RFC 7628): authentication with a token signed by an authorization server.
 
 mod keys;
 mod token;
@@ -11,12 +11,13 @@ use crate::exchange::{Proven, Refusal, Step, Users};
 pub use keys::{KeySet, KeySetError};
 pub use token::{Bearer, TokenRules, token_expiry};
 
-/// The answer to a token that is not accepted. The client has to acknowledge it before the exchange ends.
+/// The challenge for a rejected token. The client must acknowledge it before the exchange ends.
 const INVALID: &str = "{\"status\":\"invalid_token\"}";
 
 #[derive(Debug, Default)]
 pub(crate) struct OauthServer {
     /// Set from the rejection of the token until the client acknowledges it.
+    // RENAME refused pending_failure
     pub(crate) refused: Option<Refusal>,
 }
 
@@ -57,12 +58,13 @@ impl OauthServer {
     }
 }
 
-/// The message of a client.
+/// Builds the client's initial message.
 pub(crate) fn message(token: &str) -> Vec<u8> {
     format!("n,,\u{1}auth=Bearer {token}\u{1}\u{1}").into_bytes()
 }
 
-/// Whom the client wants to act as, and its token: `n,a=NAME,^Aauth=Bearer TOKEN^A^A`.
+/// Parses the authorization ID and the token from `n,a=NAME,^Aauth=Bearer TOKEN^A^A`.
+// RENAME read parse_message
 fn read(message: &[u8]) -> Option<(&str, &str)> {
     let message = std::str::from_utf8(message).ok()?;
     let (act_as, pairs) = message.strip_prefix("n,")?.split_once(",\u{1}")?;

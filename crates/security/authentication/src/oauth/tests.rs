@@ -1,4 +1,4 @@
-//! Tokens as an authorization server makes them, and as others forge them.
+//! Validation of genuine and forged OAUTHBEARER tokens.
 
 use ring::rand::SystemRandom;
 use ring::signature::{ECDSA_P256_SHA256_FIXED_SIGNING, EcdsaKeyPair, KeyPair as _};
@@ -50,7 +50,7 @@ fn rules() -> TokenRules {
 const HEADER: &str = r#"{"alg":"ES256","kid":"one"}"#;
 
 #[test]
-fn a_token_is_accepted_if_a_known_key_signed_it_and_it_says_what_it_has_to() {
+fn token_needs_known_key_and_valid_claims() {
     let server = Server::new();
     let keys = KeySet::parse(server.keys().as_bytes()).expect("a set of keys");
     let check = |token: &str| rules().check(token, &keys, NOW);
@@ -90,7 +90,7 @@ fn a_token_is_accepted_if_a_known_key_signed_it_and_it_says_what_it_has_to() {
 }
 
 #[test]
-fn a_token_that_no_known_key_signed_is_never_accepted() {
+fn token_without_valid_signature_is_rejected() {
     let server = Server::new();
     let keys = KeySet::parse(server.keys().as_bytes()).expect("a set of keys");
     let good = server.token(HEADER, CLAIMS);
@@ -174,7 +174,7 @@ impl Users for OneToken {
 }
 
 #[test]
-fn a_client_comes_in_with_its_token_and_acknowledges_a_refusal() {
+fn client_authenticates_with_valid_token_and_acknowledges_rejection() {
     let exchange = || Exchange::new(Mechanism::OauthBearer, String::new());
     let attempt = |token: &str| {
         let credentials = Credentials {
@@ -198,7 +198,7 @@ fn a_client_comes_in_with_its_token_and_acknowledges_a_refusal() {
 
     let (mut exchange, mut client) = (exchange(), attempt("bad"));
     let Step::Continue(answer) = exchange.next(&client.first(), &OneToken) else {
-        panic!("refused without a word");
+        panic!("expected an error challenge");
     };
     let acknowledged = client
         .next(&answer)

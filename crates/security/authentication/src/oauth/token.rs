@@ -1,4 +1,4 @@
-//! A signed token (RFC 7519), and what has to be in it.
+//! Validation of JSON Web Tokens (RFC 7519).
 
 use std::time::Duration;
 
@@ -10,34 +10,37 @@ use super::KeySet;
 use super::keys::RSA_BITS;
 use crate::ClientText;
 
-/// What a token must say.
+/// Requirements for a token's claims.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct TokenRules {
-    /// `sasl.oauthbearer.expected.audience`: one of them; empty for any.
+    /// `sasl.oauthbearer.expected.audience`. A token must name one of these, unless the list is
+    /// empty.
     pub audiences: Vec<String>,
-    /// `sasl.oauthbearer.expected.issuer`; none for any.
+    /// `sasl.oauthbearer.expected.issuer`. `None` accepts any issuer.
     pub issuer: Option<String>,
     /// `sasl.oauthbearer.clock.skew.seconds`.
     pub clock_skew: Duration,
-    /// `sasl.oauthbearer.sub.claim.name`: where the name of the client is.
+    /// `sasl.oauthbearer.sub.claim.name`: the claim that holds the user name.
     pub name_claim: String,
 }
 
-/// Whom a token is for.
+/// The subject of a valid token.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Bearer {
-    /// The client.
     pub name: String,
-    /// When the token expires. For a token that is accepted only because of the clock skew, when that allowance ends.
+    /// When the token expires. If it is accepted only because of the clock skew allowance, when
+    /// that allowance ends.
     pub expires: Timestamp,
 }
 
+// RENAME json decode_json
 pub(super) fn json(part: &str) -> Option<Value> {
     let bytes = Base64UrlUnpadded::decode_vec(part).ok()?;
     serde_json::from_slice(&bytes).ok()
 }
 
-/// When a token ends, by its own words: for who uses it, not for who is to trust it.
+/// Returns a token's expiration time without verifying the token. Only for use by the token's
+/// holder.
 #[must_use]
 pub fn token_expiry(token: &str) -> Option<Timestamp> {
     let seconds = json(token.split('.').nth(1)?)?.get("exp")?.as_f64()?;
@@ -46,10 +49,8 @@ pub fn token_expiry(token: &str) -> Option<Timestamp> {
 }
 
 impl TokenRules {
-    /// Reads a token that one of the keys has signed. One without a signature is never accepted.
-    ///
-    /// # Errors
-    /// Why it is not accepted: the end of a sentence.
+    /// Verifies a token's signature and claims. Unsigned tokens are never accepted. The error is
+    /// the reason for rejecting the token.
     pub fn check(&self, token: &str, keys: &KeySet, now: Timestamp) -> Result<Bearer, String> {
         let parts = token.rsplit_once('.').and_then(|(signed, signature)| {
             let (header, claims) = signed.split_once('.')?;
@@ -59,7 +60,7 @@ impl TokenRules {
         let (signed, header, claims, signature) = parts.ok_or("it is not a signed JWT")?;
         let text = |name: &str| header.get(name).and_then(Value::as_str);
         let algorithm = text("alg").unwrap_or("none");
-        if !keys.verifies((text("kid"), algorithm), signed.as_bytes(), &signature) {
+        if !keys.verifies(text("kid"), algorithm, signed.as_bytes(), &signature) {
             if let Some(bits) = keys.unsupported_rsa_bits(text("kid")) {
                 let (min, max) = (RSA_BITS.start(), RSA_BITS.end());
                 return Err(format!(
@@ -73,7 +74,7 @@ impl TokenRules {
     }
 
     fn check_claims(&self, claims: &Value, now: Timestamp) -> Result<Bearer, String> {
-        // Seconds, which may have a fraction.
+        // Time claims are in seconds and may have a fractional part.
         let time = |name: &str| {
             let Some(Value::Number(seconds)) = claims.get(name) else {
                 return None;

@@ -1,4 +1,4 @@
-//! SCRAM at the end that proves who it is.
+//! The client side of SCRAM.
 
 use std::num::NonZeroU32;
 
@@ -7,7 +7,9 @@ use super::messages::{ClientFinal, ClientFirst, ServerFirst, base64, server_sign
 use crate::attempt::Failed;
 use crate::secret::{Secret, are_same};
 
-/// Most iterations that a server may ask for: they cost this end time. Far above what Kafka allows.
+/// Maximum iteration count accepted from a server, which bounds the client's CPU time. Far above
+/// Kafka's limit.
+// RENAME ITERATIONS_ASKED_MAX SERVER_ITERATIONS_MAX
 const ITERATIONS_ASKED_MAX: u32 = 1_000_000;
 
 #[derive(Debug)]
@@ -15,16 +17,17 @@ pub(crate) struct ScramClient {
     hash: Hash,
     password: Secret,
     nonce: String,
-    /// The first message, as it is signed.
+    /// The client-first message without its GS2 header, as it is signed.
     first: String,
-    /// What the server has to send at the end.
+    /// The expected server signature, once the proof has been sent.
     expected: Option<Vec<u8>>,
 }
 
 impl ScramClient {
     pub(crate) fn new(
         hash: Hash,
-        (user, password): (&str, Secret),
+        user: &str,
+        password: Secret,
         is_token: bool,
         nonce: String,
     ) -> Self {
@@ -41,7 +44,7 @@ impl ScramClient {
         format!("n,,{}", self.first).into_bytes()
     }
 
-    /// The next message; none when the server has proven that it knows the password too.
+    /// Returns the next message, or `None` once the server's signature is verified.
     pub(crate) fn next(&mut self, message: &[u8]) -> Result<Option<Vec<u8>>, Failed> {
         let message = std::str::from_utf8(message)
             .map_err(|_| Failed("the server does not speak SCRAM".to_owned()))?;
@@ -52,7 +55,7 @@ impl ScramClient {
                 match are_same(expected, &signature) {
                     true => Ok(None),
                     false => Err(Failed(
-                        "the server does not know the password: it is not the one that is meant"
+                        "the server signature is invalid: the server does not know the password"
                             .to_owned(),
                     )),
                 }
@@ -68,14 +71,14 @@ impl ScramClient {
             server.nonce.len() > self.nonce.len() && server.nonce.starts_with(&self.nonce);
         if !is_ours {
             return Err(Failed(
-                "the answer of the server is for another login".to_owned(),
+                "the server nonce does not match the client nonce".to_owned(),
             ));
         }
         let allowed = ITERATIONS_MIN..=ITERATIONS_ASKED_MAX;
         let iterations = NonZeroU32::new(server.iterations);
         let Some(iterations) = iterations.filter(|count| allowed.contains(&count.get())) else {
             return Err(Failed(format!(
-                "the server asks for {} iterations, and {ITERATIONS_MIN} to {ITERATIONS_ASKED_MAX} are allowed",
+                "the server requires {} iterations, but only {ITERATIONS_MIN} to {ITERATIONS_ASKED_MAX} are allowed",
                 server.iterations
             )));
         };

@@ -1,4 +1,4 @@
-//! What is computed from a password, and what a server keeps of it.
+//! SCRAM key derivation and proofs.
 
 use std::fmt;
 use std::num::NonZeroU32;
@@ -7,22 +7,21 @@ use ring::{digest, hmac, pbkdf2};
 
 use crate::secret::are_same;
 
-/// Fewest iterations that either end accepts, as in Kafka.
+/// Minimum iteration count on both client and server, as in Kafka.
 pub const ITERATIONS_MIN: u32 = 4096;
-/// Most iterations that a user may have, as in Kafka: they cost the client time.
+/// Maximum iteration count of a stored credential, as in Kafka. Iterations cost the client CPU
+/// time.
 pub const ITERATIONS_MAX: u32 = 16_384;
 
 /// The hash function of a SCRAM mechanism.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Hash {
-    /// SHA-256.
     Sha256,
-    /// SHA-512.
     Sha512,
 }
 
 impl Hash {
-    /// Its mechanism's number in Kafka's records and requests.
+    /// Returns the mechanism's number in Kafka's records and requests.
     #[must_use]
     pub fn number(self) -> i8 {
         match self {
@@ -31,8 +30,8 @@ impl Hash {
         }
     }
 
-    /// The hash of the mechanism with this number.
     #[must_use]
+    // RENAME of from_number
     pub fn of(number: i8) -> Option<Self> {
         let all = [Self::Sha256, Self::Sha512];
         all.into_iter().find(|hash| hash.number() == number)
@@ -61,8 +60,9 @@ impl Hash {
         hmac::sign(&key, bytes).as_ref().to_vec()
     }
 
-    /// The password after all iterations.
+    /// Derives `SaltedPassword` with PBKDF2.
     #[must_use]
+    // RENAME salted salt_password
     pub fn salted(self, password: &str, salt: &[u8], iterations: NonZeroU32) -> Vec<u8> {
         let algorithm = match self {
             Self::Sha256 => pbkdf2::PBKDF2_HMAC_SHA256,
@@ -84,17 +84,16 @@ impl Hash {
     }
 }
 
-/// What a server keeps of a password: it proves the server to the client, and lets it check the client, and nobody can log in
-/// with it.
+/// A stored SCRAM credential. It lets the server verify a client and prove its own identity, but is
+/// not enough to authenticate as the client.
 #[derive(Clone, PartialEq, Eq)]
 pub struct ScramKeys {
-    /// What was added to the password.
     pub salt: Vec<u8>,
-    /// The hash of the client's key.
+    /// The hash of the client key.
     pub stored_key: Vec<u8>,
-    /// The key of the server.
+    /// The key for the server's signature.
     pub server_key: Vec<u8>,
-    /// How often the password was hashed.
+    /// The PBKDF2 iteration count.
     pub iterations: u32,
 }
 
@@ -105,8 +104,9 @@ impl fmt::Debug for ScramKeys {
 }
 
 impl ScramKeys {
-    /// Of a salted password.
+    /// Derives the keys from a salted password.
     #[must_use]
+    // RENAME of_salted from_salted_password
     pub fn of_salted(hash: Hash, salted: &[u8], salt: Vec<u8>, iterations: u32) -> Self {
         Self {
             salt,
@@ -116,7 +116,7 @@ impl ScramKeys {
         }
     }
 
-    /// Whether a client that sent `proof` for `messages` knows the password.
+    /// Returns whether `proof` is a valid client proof for `messages`.
     pub(crate) fn accepts(&self, hash: Hash, messages: &[u8], proof: &[u8]) -> bool {
         let signature = hash.sign(&self.stored_key, messages);
         let client_key = combined(&signature, proof);
@@ -124,13 +124,14 @@ impl ScramKeys {
     }
 }
 
-/// What a client sends to prove that it knows the password.
+/// Computes the client proof for `messages`.
 pub(crate) fn proof(hash: Hash, salted: &[u8], messages: &[u8]) -> Vec<u8> {
     let client_key = hash.client_key(salted);
     let signature = hash.sign(&hash.hash(&client_key), messages);
     combined(&client_key, &signature)
 }
 
+// RENAME combined xor
 fn combined(one: &[u8], other: &[u8]) -> Vec<u8> {
     one.iter().zip(other).map(|(a, b)| a ^ b).collect()
 }

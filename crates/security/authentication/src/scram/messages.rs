@@ -1,21 +1,23 @@
-//! The four messages of SCRAM as text.
+//! Parsing and formatting of the four SCRAM messages.
 
 use base64ct::{Base64, Encoding as _};
 
-/// The client's first message: who it is.
+/// The client-first message, which names the user.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct ClientFirst<'a> {
-    /// Whom the client wants to act as; empty for itself.
+    /// The authorization ID. Empty if the client acts as itself.
+    // RENAME act_as authorization_id
     pub(super) act_as: String,
     pub(super) user: String,
     pub(super) nonce: &'a str,
-    /// `tokenauth=true`: the user is a delegation token.
+    /// Set by `tokenauth=true`: `user` is a delegation token ID.
     pub(super) is_token: bool,
-    /// What both ends sign of it.
+    /// The signed part of the message.
     pub(super) bare: &'a str,
 }
 
-/// A name in a message: `=2C` stands for a comma, and `=3D` for an equals sign.
+/// Unescapes a name: `=2C` is a comma and `=3D` an equals sign.
+// RENAME name unescape_name
 fn name(text: &str) -> Option<String> {
     let mut parts = text.split('=');
     let mut name = parts.next()?.to_owned();
@@ -31,7 +33,7 @@ fn name(text: &str) -> Option<String> {
     (!name.is_empty()).then_some(name)
 }
 
-/// A name as it is written into a message.
+// RENAME written escape_name
 fn written(name: &str) -> String {
     name.replace('=', "=3D").replace(',', "=2C")
 }
@@ -47,7 +49,8 @@ fn nonce(part: &str) -> Option<&str> {
 }
 
 impl<'a> ClientFirst<'a> {
-    /// Reads `n,[a=ACT AS],n=USER,r=NONCE[,EXTENSIONS]`. Channels cannot be bound, as in Kafka.
+    /// Parses `n,[a=AUTHZID],n=USER,r=NONCE[,EXTENSIONS]`. As in Kafka, channel binding is not
+    /// supported.
     pub(super) fn read(message: &'a str) -> Option<Self> {
         let (act_as, bare) = message.strip_prefix("n,")?.split_once(',')?;
         let act_as = match act_as {
@@ -68,14 +71,14 @@ impl<'a> ClientFirst<'a> {
         })
     }
 
-    /// What both ends sign of it; the message is this behind `n,,`.
+    /// Formats the signed part. The full message has the prefix `n,,`.
     pub(super) fn write(user: &str, nonce: &str, is_token: bool) -> String {
         let extension = if is_token { ",tokenauth=true" } else { "" };
         format!("n={},r={nonce}{extension}", written(user))
     }
 }
 
-/// The server's first message: what to hash the password with.
+/// The server-first message, with the parameters for salting the password.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct ServerFirst<'a> {
     pub(super) nonce: &'a str,
@@ -101,17 +104,17 @@ impl<'a> ServerFirst<'a> {
     }
 }
 
-/// The client's last message: its proof.
+/// The client-final message, with the client's proof.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct ClientFinal<'a> {
     pub(super) nonce: &'a str,
     pub(super) proof: Vec<u8>,
-    /// What both ends sign of it.
+    /// The signed part of the message.
     pub(super) without_proof: &'a str,
 }
 
 impl<'a> ClientFinal<'a> {
-    /// Reads `c=CHANNEL,r=NONCE[,EXTENSIONS],p=PROOF`.
+    /// Parses `c=CHANNEL,r=NONCE[,EXTENSIONS],p=PROOF`.
     pub(super) fn read(message: &'a str) -> Option<Self> {
         let (without_proof, proof) = message.rsplit_once(",p=")?;
         let mut parts = without_proof.split(',');
@@ -124,13 +127,13 @@ impl<'a> ClientFinal<'a> {
         })
     }
 
-    /// What both ends sign of it: `n,,` is the channel.
+    /// Formats the signed part. The channel binding is the GS2 header `n,,`.
     pub(super) fn write(nonce: &str) -> String {
         format!("c={},r={nonce}", base64(b"n,,"))
     }
 }
 
-/// The signature in the server's last message, or the error that it names instead.
+/// Parses the server-final message into its signature or its error.
 pub(super) fn server_signature(message: &str) -> Result<Vec<u8>, String> {
     let first = message.split(',').next().unwrap_or_default();
     if let Some(error) = first.strip_prefix("e=") {
@@ -139,7 +142,7 @@ pub(super) fn server_signature(message: &str) -> Result<Vec<u8>, String> {
     let signature = first.strip_prefix("v=").map(Base64::decode_vec);
     match signature {
         Some(Ok(signature)) => Ok(signature),
-        _ => Err("its last message cannot be read".to_owned()),
+        _ => Err("the final SCRAM message of the server is malformed".to_owned()),
     }
 }
 
@@ -148,7 +151,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn names_keep_their_commas_and_equals_signs() {
+    fn commas_and_equals_signs_in_names_round_trip() {
         let bare = ClientFirst::write("a,b=c", "xyz", true);
         assert_eq!(bare, "n=a=2Cb=3Dc,r=xyz,tokenauth=true");
         let message = format!("n,a=me,{bare}");
@@ -161,7 +164,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_message_is_refused() {
+    fn malformed_messages_are_rejected() {
         for message in [
             "",
             "n",

@@ -1,4 +1,4 @@
-//! SCRAM (RFC 5802): both ends prove that they know a password, and neither sends it.
+//! SASL/SCRAM (RFC 5802): client and server prove knowledge of a password without sending it.
 
 mod client;
 mod keys;

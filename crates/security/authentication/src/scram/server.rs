@@ -7,7 +7,8 @@ use super::messages::{ClientFinal, ClientFirst, ServerFirst, base64};
 use crate::exchange::{Proven, Refusal, Step, Users};
 use crate::{ClientText, Mechanism};
 
-/// Logged length of an unknown token id. Ids are shorter, and an HMAC that a client sends in place of the id is much longer.
+/// Maximum logged length of an unknown token ID. Real IDs are shorter, but an HMAC sent in place of
+/// the ID is much longer and must not be logged in full.
 const TOKEN_ID_BYTES_MAX: usize = 36;
 
 #[derive(Debug)]
@@ -22,11 +23,12 @@ pub(crate) struct ScramServer {
 #[derive(Debug)]
 struct Challenge {
     keys: ScramKeys,
-    /// See [`Users::second_scram`].
+    /// See [`CredentialStore::second_scram_keys`].
     second_keys: Option<ScramKeys>,
-    /// The user name, or the id of a delegation token.
+    /// The user name, or the ID of a delegation token.
     user: String,
     /// The client's identity if its proof is valid.
+    // RENAME proven identity
     proven: Proven,
     client_nonce: String,
     /// The client's nonce followed by the server's.
@@ -111,7 +113,8 @@ impl ScramServer {
         Ok(Step::Continue(response.into_bytes()))
     }
 
-    /// A delegation token authenticates its owner until it expires.
+    /// Looks up the keys and identity of a user or delegation token. A token authenticates its
+    /// owner until it expires.
     fn find(&self, name: &str, is_token: bool, users: &dyn Users) -> Option<(ScramKeys, Proven)> {
         if !is_token {
             let proven = Proven {
@@ -155,7 +158,7 @@ impl Challenge {
     }
 }
 
-/// A rejection whose reason is logged but not sent to the client.
+/// Creates a failure whose reason is logged but not sent to the client.
 fn invalid_credentials(why: &str) -> Refusal {
     Refusal {
         reported: None,

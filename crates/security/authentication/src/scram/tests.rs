@@ -1,4 +1,4 @@
-//! Whole logins, with the messages of RFC 7677 among them.
+//! Complete SCRAM exchanges, including the example from RFC 7677.
 
 use std::num::NonZeroU32;
 
@@ -6,7 +6,8 @@ use super::*;
 use crate::{Attempt, Credentials, DelegationToken, Exchange, Mechanism, Secret, Step, Users};
 use types::Timestamp;
 
-/// The only user and its keys.
+/// A credential store with a single user.
+// RENAME One SingleUser
 struct One(&'static str, Hash, ScramKeys);
 
 impl Users for One {
@@ -32,6 +33,7 @@ impl Users for One {
     }
 }
 
+// RENAME one single_user
 fn one(user: &'static str, hash: Hash, password: &str) -> One {
     let salt = b"[m\x99h\x9d\x125\x8e\xec\xa0K\x14\x126\xfa\x81".to_vec();
     let iterations = NonZeroU32::new(ITERATIONS_MIN).expect("some");
@@ -52,7 +54,7 @@ fn credentials(user: &str, password: &str, hash: Hash) -> Credentials {
     }
 }
 
-/// Lets both ends talk until one is done: who came in, or why not.
+/// Runs an exchange to its end. Returns the principal or the failure reason.
 fn login(credentials: &Credentials, users: &One) -> Result<String, String> {
     let mut client = Attempt::new(credentials, "client".to_owned());
     let mut server = Exchange::new(credentials.mechanism, "server".to_owned());
@@ -75,7 +77,7 @@ fn login(credentials: &Credentials, users: &One) -> Result<String, String> {
 }
 
 #[test]
-fn the_messages_are_those_of_the_standard() {
+fn messages_match_rfc_7677_example() {
     let nonce = "rOprNGfwEbeRWgbNEkqO";
     let mut client = Attempt::new(
         &credentials("user", "pencil", Hash::Sha256),
@@ -116,7 +118,7 @@ fn the_messages_are_those_of_the_standard() {
 }
 
 #[test]
-fn who_knows_the_password_comes_in_and_nobody_else() {
+fn scram_accepts_only_correct_password() {
     for hash in [Hash::Sha256, Hash::Sha512] {
         let users = one("al,ice=", hash, "secret");
         let with = |user, password| login(&credentials(user, password, hash), &users);
@@ -129,7 +131,7 @@ fn who_knows_the_password_comes_in_and_nobody_else() {
 }
 
 #[test]
-fn a_delegation_token_lets_its_owner_in_until_it_expires() {
+fn delegation_token_authenticates_its_owner_until_expiry() {
     let users = one("bob", Hash::Sha512, "secret");
     let log_in = |user: &str, is_token: bool| {
         let credentials = credentials(user, "secret", Hash::Sha512);
@@ -154,12 +156,12 @@ fn a_delegation_token_lets_its_owner_in_until_it_expires() {
     assert_eq!(proven.principal.to_string(), "User:alice");
     assert!(proven.principal.token_authenticated);
     assert_eq!(proven.until, Some(Timestamp(7)));
-    assert_eq!(log_in("token", false), None, "a token is no user");
-    assert_eq!(log_in("bob", true), None, "a user is no token");
+    assert_eq!(log_in("token", false), None, "a token is not a user");
+    assert_eq!(log_in("bob", true), None, "a user is not a token");
 }
 
 #[test]
-fn a_recorded_login_proves_nothing() {
+fn replayed_exchange_is_rejected() {
     let users = one("alice", Hash::Sha256, "secret");
     let mut client = Attempt::new(
         &credentials("alice", "secret", Hash::Sha256),
@@ -177,18 +179,18 @@ fn a_recorded_login_proves_nothing() {
     let mut later = Exchange::new(mechanism, "two".to_owned());
     assert!(matches!(later.next(&first, &users), Step::Continue(_)));
     let Step::Refused(refusal) = later.next(&last, &users) else {
-        panic!("a replay came in");
+        panic!("a replay was accepted");
     };
     assert!(refusal.why.contains("nonce"), "{refusal:?}");
 }
 
 #[test]
-fn a_client_trusts_only_who_knows_its_password() {
+fn client_rejects_invalid_server_messages() {
     let known = credentials("alice", "secret", Hash::Sha256);
     let attempt = || Attempt::new(&known, "client".to_owned());
     for (answer, why) in [
-        ("r=other,s=YWJj,i=4096", "another login"),
-        ("r=client,s=YWJj,i=4096", "another login"),
+        ("r=other,s=YWJj,i=4096", "nonce does not match"),
+        ("r=client,s=YWJj,i=4096", "nonce does not match"),
         ("r=clientserver,s=YWJj,i=1", "iterations"),
         ("r=clientserver,s=YWJj,i=4000000000", "iterations"),
         ("hello", "SCRAM"),
@@ -206,7 +208,7 @@ fn a_client_trusts_only_who_knows_its_password() {
 }
 
 #[test]
-fn secrets_are_not_shown() {
+fn debug_output_hides_secrets() {
     let users = one("alice", Hash::Sha256, "hunter2");
     let known = credentials("alice", "hunter2", Hash::Sha256);
     let plain = Credentials {
@@ -222,7 +224,7 @@ fn secrets_are_not_shown() {
 }
 
 #[test]
-fn client_nonce_repeated_by_older_librdkafka_is_accepted_with_the_right_password_only() {
+fn repeated_nonce_of_old_librdkafka_is_accepted_with_correct_password() {
     let users = one("alice", Hash::Sha256, "secret");
     let is_accepted = |nonce: &str, password: &str| {
         let mut server = Exchange::new(Mechanism::Scram(Hash::Sha256), "server".to_owned());

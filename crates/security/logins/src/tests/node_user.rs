@@ -1,4 +1,4 @@
-//! The listeners that accept the SCRAM user from a node's configuration.
+//! Tests which listeners accept the SCRAM user from a node's configuration.
 
 use super::*;
 
@@ -14,7 +14,7 @@ pub(super) fn node(controller_listeners: &str) -> Bench {
          sasl.mechanism.controller.protocol=SCRAM-SHA-256\nsasl.mechanism.inter.broker.protocol=SCRAM-SHA-256\n\
          listener.name.clients.scram-sha-256.{module}\nlistener.name.clients.scram-sha-512.{module}\n"
     );
-    Bench::with_settings(&settings, false)
+    Bench::with_settings(&settings, Readiness::Immediate)
 }
 
 #[test]
@@ -35,7 +35,7 @@ fn client_listener_rejects_the_user_of_its_login_module() {
 }
 
 #[test]
-fn credentials_in_the_metadata_replace_the_configured_password() {
+fn metadata_credentials_replace_configured_password() {
     let mut bench = node("CONTROLLER,CLIENTS");
     bench.records(&[scram_user("node", "new")]);
     assert!(bench.log_in(&credentials(SCRAM, "node", "secret")).is_err());

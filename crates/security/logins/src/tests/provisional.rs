@@ -1,4 +1,4 @@
-//! Logins at a controller that has only its snapshot.
+//! Authentication on a controller that has loaded only its snapshot.
 
 use protocol::messages::create_acls::CreateAclsRequest;
 use protocol::messages::vote::VoteRequest;
@@ -16,7 +16,12 @@ fn restarted_controller(snapshot: &[Record]) -> Bench {
     bench.knows.is_controller = true;
     bench.knows.is_caught_up.store(false, Ordering::Relaxed);
     let entropy = Arc::new(Counting(Mutex::new(0)));
-    bench.guard = Guard::new(Arc::new(Tells), entropy, false, bench.knows.clone());
+    bench.guard = Guard::new(
+        Arc::new(Tells),
+        entropy,
+        Readiness::Immediate,
+        bench.knows.clone(),
+    );
     bench
 }
 
@@ -46,7 +51,7 @@ fn removal(user: &str) -> Record {
 }
 
 #[test]
-fn snapshot_user_may_vote_and_its_other_requests_wait_for_verification() {
+fn snapshot_user_may_vote_but_other_requests_await_verification() {
     for (change, is_valid) in [
         (scram_user("bob", "unrelated"), true),
         (scram_user("alice", "changed"), false),
@@ -67,7 +72,7 @@ fn snapshot_user_may_vote_and_its_other_requests_wait_for_verification() {
 }
 
 #[test]
-fn login_that_ends_after_catching_up_is_verified_too() {
+fn authentication_completed_after_catch_up_is_verified() {
     let mut bench = restarted_controller(&[scram_user("alice", "secret")]);
     bench.handshake(1, SCRAM.name());
     let mut client = Attempt::new(&credentials(SCRAM, "alice", "secret"), "client".to_owned());
@@ -81,7 +86,7 @@ fn login_that_ends_after_catching_up_is_verified_too() {
 }
 
 #[test]
-fn delegation_token_in_the_snapshot_allows_nothing_if_it_was_expired_since() {
+fn token_expired_since_snapshot_allows_no_requests() {
     let token = |expiration_timestamp| DelegationTokenRecord {
         owner: "User:alice".into(),
         token_id: "id".into(),
@@ -102,7 +107,7 @@ fn delegation_token_in_the_snapshot_allows_nothing_if_it_was_expired_since() {
 }
 
 #[test]
-fn configured_password_replaces_the_snapshot_and_stays_valid_after_catching_up() {
+fn configured_password_overrides_snapshot_and_survives_catch_up() {
     let mut bench = restarted_controller(&[scram_user("node", "stale")]);
     let with = |password| credentials(SCRAM, "node", password);
     assert!(bench.log_in(&with("stale")).is_err());

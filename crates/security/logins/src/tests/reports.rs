@@ -1,4 +1,4 @@
-//! The content and the rate of login reports.
+//! Content and rate limiting of authentication reports.
 
 use super::*;
 
@@ -8,7 +8,7 @@ fn take_reports(bench: &Bench) -> Vec<String> {
 
 #[test]
 fn client_text_is_escaped_and_truncated() {
-    let mut bench = Bench::new(false);
+    let mut bench = Bench::new(Readiness::Immediate);
     let long = format!("a\nb{}", "c".repeat(20_000));
     bench.handshake(1, &long);
     for mechanism in [Mechanism::Plain, SCRAM] {
@@ -27,7 +27,7 @@ fn client_text_is_escaped_and_truncated() {
 
 #[test]
 fn failures_are_rate_limited_and_successes_are_not() {
-    let mut bench = Bench::new(false);
+    let mut bench = Bench::new(Readiness::Immediate);
     let wrong = credentials(Mechanism::Plain, "alice", "wrong");
     for _ in 0..100 {
         assert!(bench.log_in(&wrong).is_err());
@@ -42,8 +42,8 @@ fn failures_are_rate_limited_and_successes_are_not() {
 }
 
 #[test]
-fn delegation_token_is_reported_by_its_id_and_never_its_hmac() {
-    let mut bench = Bench::new(false);
+fn delegation_token_is_reported_by_id_without_hmac() {
+    let mut bench = Bench::new(Readiness::Immediate);
     let expires = bench.now.wall.0 + 100_000;
     let token = DelegationTokenRecord {
         owner: "User:alice".into(),
@@ -68,8 +68,8 @@ fn delegation_token_is_reported_by_its_id_and_never_its_hmac() {
 }
 
 #[test]
-fn rejected_oauth_token_is_reported_once_and_before_the_client_acknowledges() {
-    let mut bench = Bench::new(false);
+fn rejected_oauth_token_is_reported_once_before_acknowledgement() {
+    let mut bench = Bench::new(Readiness::Immediate);
     bench.now.wall.0 += 3_600_000;
     bench.handshake(1, "OAUTHBEARER");
     let expired = credentials(Mechanism::OauthBearer, "", TOKEN);
@@ -82,19 +82,19 @@ fn rejected_oauth_token_is_reported_once_and_before_the_client_acknowledges() {
 }
 
 #[test]
-fn oauth_token_that_expired_within_the_clock_skew_is_valid_for_the_rest_of_it() {
-    let mut bench = Bench::new(false);
+fn expired_oauth_token_is_valid_for_remaining_clock_skew() {
+    let mut bench = Bench::new(Readiness::Immediate);
     bench.now.wall.0 += 55_000;
     let response = bench.log_in(&credentials(Mechanism::OauthBearer, "", TOKEN));
     assert_eq!(response.expect("authenticated").session_lifetime_ms, 20_000);
 }
 
 #[test]
-fn rsa_key_that_is_too_short_is_reported_with_its_size() {
+fn short_rsa_key_is_reported_with_its_size() {
     let modulus = format!("{}8", "_".repeat(170));
     let keys = format!(r#"{{"keys":[{{"kty":"RSA","n":"{modulus}","e":"AQAB"}}]}}"#);
     let keys = KeySet::parse(keys.as_bytes()).expect("a key set");
-    let bench = Bench::new(false);
+    let bench = Bench::new(Readiness::Immediate);
     let rules = &bench.knows.sasl.tokens.as_ref().expect("OAuth").rules;
     // The header is {"alg":"RS256"}.
     let checked = rules.check("eyJhbGciOiJSUzI1NiJ9.e30.AAAA", &keys, bench.now.wall);
@@ -103,8 +103,8 @@ fn rsa_key_that_is_too_short_is_reported_with_its_size() {
 }
 
 #[test]
-fn suppressed_failures_are_reported_when_the_window_ends_and_at_shutdown() {
-    let mut bench = Bench::new(false);
+fn suppressed_failures_are_reported_at_window_end_and_shutdown() {
+    let mut bench = Bench::new(Readiness::Immediate);
     let wrong = credentials(Mechanism::Plain, "alice", "wrong");
     for is_stopping in [false, true] {
         for _ in 0..100 {
