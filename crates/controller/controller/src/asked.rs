@@ -1,15 +1,16 @@
-//! Which requests of a listener that brokers share with controllers are for the controller.
+//! Selects the controller's requests on a listener that a broker and a controller share.
 
 use bytes::Bytes;
 use codec::DecodeError;
 use metadata::internal_topics::CLUSTER_METADATA_ID;
 use protocol::{ApiKey, RequestHeader, decode_request_header};
 
-/// The endpoint type of controllers in DescribeCluster (KIP-919).
+/// The DescribeCluster endpoint type for controllers (KIP-919).
 const CONTROLLERS: i8 = 2;
 
-/// Whether a request is for a controller and not for the broker behind the same listener: what only controllers answer,
-/// fetches of the metadata log, and questions about controllers. What cannot be read is nobody's.
+/// Returns whether a request is for the controller rather than the broker on the same listener.
+/// This covers controller-only APIs, metadata log fetches and DescribeCluster for controllers.
+/// Returns `false` if the request cannot be decoded.
 #[must_use]
 pub fn is_for_controller(request: &Bytes) -> bool {
     let Some(code) = request.first_chunk().copied().map(i16::from_be_bytes) else {
@@ -38,8 +39,10 @@ pub fn creates_topics(request: &Bytes) -> bool {
     request.starts_with(&ApiKey::CreateTopics.code().to_be_bytes())
 }
 
+// RENAME is request_matches
 fn is(
     request: &Bytes,
+    // RENAME look predicate
     look: fn(&RequestHeader, codec::Reader) -> Result<bool, DecodeError>,
 ) -> bool {
     decode_request_header(request.clone())
@@ -48,12 +51,12 @@ fn is(
         .unwrap_or(false)
 }
 
-/// Looks at the first topic alone: a fetch of records may be long.
+/// Decodes only up to the first topic, because an ordinary fetch request can be large.
 fn fetches_metadata(
     header: &RequestHeader,
     mut reader: codec::Reader,
 ) -> Result<bool, DecodeError> {
-    // Topics have ids from version 13 on, and no earlier one is spoken by a broker that knows this log.
+    // Topic IDs exist since version 13, and brokers never fetch metadata with an older version.
     if header.api_version < 13 {
         return Ok(false);
     }
@@ -66,13 +69,14 @@ fn fetches_metadata(
     reader.i8("IsolationLevel")?;
     reader.i32("SessionId")?;
     reader.i32("SessionEpoch")?;
-    // The length of the list and one: none, or an empty one, has no topic.
+    // A compact array stores its length plus one: 0 is null and 1 is empty.
     if reader.uvarint("Topics")? < 2 {
         return Ok(false);
     }
     Ok(reader.uuid("TopicId")? == CLUSTER_METADATA_ID)
 }
 
+// RENAME asks_for_controllers describes_controllers
 fn asks_for_controllers(
     header: &RequestHeader,
     mut reader: codec::Reader,
@@ -95,6 +99,7 @@ mod tests {
 
     use super::*;
 
+    // RENAME asks routing_by_version
     fn asks<R: Request>(request: &R) -> Vec<bool> {
         let versions = R::KEY.versions();
         let frames = (versions.lowest..=versions.highest).map(|version| {
@@ -117,7 +122,7 @@ mod tests {
     }
 
     #[test]
-    fn fetches_of_the_metadata_log_are_reported_from_fetches_of_records() {
+    fn only_metadata_fetches_go_to_controller() {
         let asked = asks(&fetch(&[CLUSTER_METADATA_ID]));
         assert!(asked.iter().rev().take(5).all(|asked| *asked), "{asked:?}");
         for other in [vec![], vec![Uuid::from_u128(77)]] {
@@ -126,7 +131,7 @@ mod tests {
     }
 
     #[test]
-    fn a_broker_answers_clients_and_a_controller_brokers() {
+    fn broker_requests_go_to_controller_and_client_requests_do_not() {
         assert!(
             asks(&BrokerHeartbeatRequest::default())
                 .iter()

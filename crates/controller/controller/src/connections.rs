@@ -1,4 +1,4 @@
-//! The limits of connections to a controller follow the settings that change while it runs, as those of a broker do.
+//! Applies dynamic changes of the connection limits to a controller, as on a broker.
 
 use environment::Output;
 use metadata::{ConfigResource, Image};
@@ -11,12 +11,13 @@ const KEYS: [&str; 3] = [
     "max.connections.per.ip.overrides",
 ];
 
-/// What was set at run time at the last update of the driver. It starts with the limits of the file.
+/// The dynamic values of `KEYS` last sent to the driver, which starts with the static limits.
 #[derive(Debug, Default)]
 pub(crate) struct ConnectionLimits([Option<String>; 3]);
 
 impl ConnectionLimits {
-    /// Has the driver follow the limits, if they have changed.
+    /// Sends the limits to the driver if they have changed.
+    // RENAME follow update
     pub(crate) fn follow(
         &mut self,
         node: BrokerId,

@@ -1,4 +1,4 @@
-//! What a controller counts as it replays, and what it tells of the cluster when it is asked.
+//! Controller metrics: election counters and gauges derived from the metadata image.
 
 use metadata::{Image, Record};
 use metrics::{Exposition, metric};
@@ -7,8 +7,9 @@ use types::PartitionIndex;
 use crate::settings::ControllerStore;
 use crate::state::State;
 
-/// Elections since the start.
+/// Partition leader elections since startup.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+// RENAME Counters ElectionCounters
 pub(crate) struct Counters {
     elections: u64,
     from_eligible: u64,
@@ -16,7 +17,8 @@ pub(crate) struct Counters {
 }
 
 impl Counters {
-    /// Counts the elections among records that lead from one image to the other.
+    /// Counts the elections in `records`, which turn the image `before` into `after`.
+    // RENAME replayed count_elections
     pub(crate) fn replayed(&mut self, before: &Image, after: &Image, records: &[Record]) {
         for record in records {
             let Record::PartitionChange(change) = record else {
@@ -44,7 +46,7 @@ impl Counters {
 }
 
 impl State {
-    /// Writes down how the cluster is, as far as it is known here.
+    /// Writes the controller metrics, based on this node's metadata image.
     pub(crate) fn expose(&self, text: &mut Exposition) {
         let image = self.image();
         let partitions = || image.topics().iter().flat_map(|it| it.partitions.iter());
@@ -94,6 +96,7 @@ mod tests {
 
     const TOPIC: Uuid = Uuid::from_u128(7);
 
+    // RENAME made initial_image
     fn made() -> Image {
         let topic = TopicRecord {
             name: "t".into(),
@@ -115,6 +118,7 @@ mod tests {
         replayed.expect("valid records").0
     }
 
+    // RENAME changed change_leader
     fn changed(counters: &mut Counters, before: &Image, leader: i32) -> Image {
         let change = PartitionChangeRecord {
             partition_id: 0,
@@ -131,11 +135,11 @@ mod tests {
     }
 
     #[test]
-    fn elections_are_counted_by_what_the_new_leader_was() {
+    fn elections_are_counted_as_clean_elr_or_unclean() {
         let mut counters = Counters::default();
         let image = changed(&mut counters, &made(), 2);
         assert_eq!((counters.elections, counters.unclean), (1, 0));
-        // Nobody leads: that is no election.
+        // Losing the leader is not an election.
         let image = changed(&mut counters, &image, -1);
         assert_eq!(counters.elections, 1);
         let image = changed(&mut counters, &image, 3);

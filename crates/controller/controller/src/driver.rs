@@ -1,7 +1,7 @@
-//! The store driver: one commit under way, everything else waits its turn and then goes together.
+//! Runs queued jobs and commits their records, with at most one commit in flight.
 //!
-//! What comes while a commit is under way is decided when it has ended, on the image that it left, and all of it becomes the
-//! next batch: each decision sees those before it in the batch as if they were committed.
+//! Jobs that arrive during a commit wait until it ends and then form the next batch. Each decision
+//! sees the earlier decisions of its batch as if they were committed.
 
 use std::collections::VecDeque;
 use std::mem;
@@ -16,16 +16,18 @@ use types::{ControllerEpoch, Instant, Now, Offset};
 use crate::changes::PendingChanges;
 use crate::job::{After, Decided, DecisionContext, DecisionInputs, Job, Taken};
 
-/// A batch is closed when it holds this many records; one decision may be larger.
+/// A batch is closed once it has this many records. A single decision may exceed the limit.
 const RECORDS_PER_BATCH: usize = 5_000;
 
 #[derive(Debug)]
+// RENAME Waiting QueuedJob
 struct Waiting {
     job: Box<dyn Job>,
     since: Instant,
 }
 
-/// One decision within the batch under way.
+/// One decision of the in-flight batch.
+// RENAME Part BatchEntry
 struct Part {
     waiting: Waiting,
     records: usize,
@@ -52,6 +54,7 @@ impl std::fmt::Debug for Part {
 }
 
 #[derive(Debug)]
+// RENAME Foreseen ExpectedImage
 struct Foreseen {
     epoch: ControllerEpoch,
     base_offset: Offset,
@@ -62,8 +65,10 @@ struct Foreseen {
 #[derive(Debug, Default)]
 pub(crate) struct StoreDriver {
     queue: VecDeque<Waiting>,
+    // RENAME under_way in_flight
     under_way: Option<(Ticket, Vec<Part>)>,
-    /// What replaying the batch under way comes to, as its decisions saw it.
+    /// The image that will result from the in-flight batch.
+    // RENAME foreseen expected_image
     foreseen: Option<Foreseen>,
     next_ticket: u64,
 }
@@ -73,17 +78,18 @@ impl StoreDriver {
         self.queue.push_back(Waiting { job, since: now });
     }
 
-    /// Before all others: what a new controller does first.
+    /// Queues a job ahead of all others. Used to activate a new controller.
     pub(crate) fn push_first(&mut self, job: Box<dyn Job>, now: Instant) {
         self.queue.push_front(Waiting { job, since: now });
     }
 
-    /// Whether something waits and nothing is under way.
+    /// Returns whether a job is queued and no commit is in flight.
     pub(crate) fn is_ready(&self) -> bool {
         !self.queue.is_empty() && self.under_way.is_none()
     }
 
-    /// Decides what waits and commits it, unless a commit is under way. Returns what is to be remembered now.
+    /// Decides the queued jobs and commits their records, unless a commit is in flight. Returns the
+    /// follow-ups of the jobs that completed without a commit.
     pub(crate) fn drive(
         &mut self,
         now: Now,
@@ -111,7 +117,7 @@ impl StoreDriver {
             let own = mem::take(&mut decided.records);
             let own = image.level().restrict_all(own);
             if own.is_empty() && records.is_empty() {
-                // It rests on nothing that is not committed.
+                // The response does not depend on any uncommitted record.
                 answer(&waiting, decided.reply, effects);
                 done.push((decided.after, image.position().offset));
                 continue;
@@ -154,7 +160,8 @@ impl StoreDriver {
         done
     }
 
-    /// The image after a batch that was decided here: replayed once, before it was committed.
+    /// Returns the image after `batch` if this node decided it, which avoids a second replay.
+    // RENAME foreseen take_expected_image
     pub(crate) fn foreseen(&mut self, batch: &CommittedBatch) -> Option<Image> {
         let foreseen = self.foreseen.take()?;
         let same = foreseen.epoch == batch.epoch
@@ -163,7 +170,7 @@ impl StoreDriver {
         same.then_some(foreseen.image)
     }
 
-    /// All of a commit is there and replayed.
+    /// Completes the jobs of a batch that is fully committed and replayed.
     pub(crate) fn on_committed(
         &mut self,
         ticket: Ticket,
@@ -182,7 +189,8 @@ impl StoreDriver {
         done
     }
 
-    /// Only the first records of a commit are there: what they do not complete is decided again.
+    /// Handles a commit of only the first `kept` records. Incomplete jobs are queued again.
+    // RENAME on_cut on_partial_commit
     pub(crate) fn on_cut(
         &mut self,
         ticket: Ticket,
@@ -213,8 +221,9 @@ impl StoreDriver {
         done
     }
 
-    /// The outcome of a commit is unknown: clients must look for themselves. Decisions without a client are made again, from the
-    /// metadata at that time.
+    /// Handles a commit with an unknown outcome. Clients get `NOT_CONTROLLER` and must check the
+    /// result themselves. Internal jobs are queued again and decided on the then current metadata.
+    // RENAME on_unknown on_unknown_outcome
     pub(crate) fn on_unknown(&mut self, ticket: Ticket, effects: &mut Effects) {
         let mut again = Vec::new();
         for part in self.take(ticket).unwrap_or_default() {
@@ -225,7 +234,7 @@ impl StoreDriver {
                 again.push(part.waiting);
                 continue;
             }
-            let refusal = part.waiting.job.refuse(ErrorCode::NotController);
+            let refusal = part.waiting.job.error_reply(ErrorCode::NotController);
             answer(&part.waiting, refusal, effects);
         }
         for waiting in again.into_iter().rev() {
@@ -233,15 +242,17 @@ impl StoreDriver {
         }
     }
 
-    /// Nothing is decided here any more.
+    /// Rejects all queued jobs with `error`.
+    // RENAME refuse_all reject_all
     pub(crate) fn refuse_all(&mut self, error: ErrorCode, effects: &mut Effects) {
         for waiting in mem::take(&mut self.queue) {
-            let refusal = waiting.job.refuse(error);
+            let refusal = waiting.job.error_reply(error);
             answer(&waiting, refusal, effects);
         }
     }
 
-    /// Refuses what has waited since before `moment`; when the next has.
+    /// Rejects the jobs that were queued at or before `moment`.
+    // RENAME refuse_older reject_older_than
     pub(crate) fn refuse_older(
         &mut self,
         moment: Instant,
@@ -254,17 +265,18 @@ impl StoreDriver {
             .is_some_and(|waiting| waiting.since <= moment)
         {
             if let Some(waiting) = self.queue.pop_front() {
-                let refusal = waiting.job.refuse(error);
+                let refusal = waiting.job.error_reply(error);
                 answer(&waiting, refusal, effects);
             }
         }
     }
 
-    /// Since when the oldest job waits.
+    /// Returns when the first job in the queue was added.
     pub(crate) fn oldest(&self) -> Option<Instant> {
         self.queue.front().map(|waiting| waiting.since)
     }
 
+    // RENAME take take_in_flight
     fn take(&mut self, ticket: Ticket) -> Option<Vec<Part>> {
         match self.under_way.take() {
             Some((known, parts)) if known == ticket => Some(parts),
@@ -282,10 +294,11 @@ fn reject_contradiction(waiting: &Waiting, error: &ReplayError, effects: &mut Ef
         "a decision contradicts the metadata: {error}. This is a bug in Highwater; the request was {:?}",
         waiting.job
     );
-    let refusal = waiting.job.refuse(ErrorCode::UnknownServerError);
+    let refusal = waiting.job.error_reply(ErrorCode::UnknownServerError);
     answer(waiting, refusal, effects);
 }
 
+// RENAME answer send_reply
 fn answer(waiting: &Waiting, reply: Option<environment::Reply>, effects: &mut Effects) {
     if let (Some(to), Some(reply)) = (waiting.job.reply_to(), reply) {
         let output: Output = to.output(reply);

@@ -1,4 +1,4 @@
-//! From what was decided to Kafka's error codes: the only place in this crate that knows both.
+//! Maps the errors of controller decisions to Kafka error codes.
 
 use authorizer_core::CreateAclError;
 use controller_core::{
@@ -8,7 +8,6 @@ use controller_core::{
 };
 use protocol::ErrorCode;
 
-/// Kafka's code for a typed outcome.
 pub(crate) trait ToErrorCode {
     fn error_code(&self) -> ErrorCode;
 }

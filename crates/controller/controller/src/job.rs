@@ -1,4 +1,4 @@
-//! Jobs: whatever needs a decision, whether a request asks for it or the passage of time.
+//! Jobs: units of work that need a controller decision, triggered by a request or a timer.
 
 use std::fmt::Debug;
 use std::sync::{Arc, LazyLock};
@@ -9,7 +9,7 @@ use environment::{Entropy, Reply};
 use metadata::{Image, Record};
 use metadata_store::Store;
 use protocol::{ErrorCode, Request, Text};
-use quota_core::{ClientName, MutationQuota};
+use quota_core::{ClientName, Enforcement, MutationQuota};
 use settings::BrokerConfig;
 use types::{BrokerId, Instant, Now, Offset, Principal};
 
@@ -18,13 +18,14 @@ use crate::mutations::RefusedTopics;
 use crate::reply::ReplyTo;
 use crate::sessions::BrokerSessions;
 
-/// Who wants what no request asks for.
+/// The principal of internal jobs.
+// RENAME NOBODY ANONYMOUS
 static NOBODY: LazyLock<Principal> = LazyLock::new(Principal::anonymous);
 
-/// What all decisions of one call have in common.
+/// Inputs shared by all decisions of one batch.
 #[derive(Clone, Copy)]
 pub(crate) struct DecisionInputs<'a> {
-    /// Everything that is committed.
+    /// The committed metadata.
     pub(crate) image: &'a Image,
     pub(crate) settings: &'a ClusterSettings,
     pub(crate) node: Option<&'a BrokerConfig>,
@@ -36,29 +37,28 @@ pub(crate) struct DecisionInputs<'a> {
     pub(crate) node_id: BrokerId,
 }
 
-/// What a decision may look at.
+/// Read-only state available to a decision.
 #[derive(Clone, Copy)]
 pub(crate) struct DecisionContext<'a> {
-    /// Everything that is committed or decided before.
+    /// The committed metadata plus all earlier decisions.
     pub(crate) image: &'a Image,
     pub(crate) settings: &'a ClusterSettings,
-    /// The settings of this node.
+    /// This node's configuration.
     pub(crate) node: Option<&'a BrokerConfig>,
-    /// Where the first record of the decision will be.
+    /// Offset that the decision's first record will get.
     pub(crate) next_offset: Offset,
     pub(crate) sessions: &'a BrokerSessions,
     pub(crate) recoveries: &'a Recoveries,
-    /// None where everybody may do everything.
+    /// `None` if authorization is disabled.
     pub(crate) authorizer: Option<Authorizer<'a>>,
-    /// What the requester may do.
+    /// The requester's permissions.
     pub(crate) access: Access<'a>,
-    /// What clients may change; none where that does not matter.
+    /// The controller mutation quota. `None` if it does not apply.
     pub(crate) mutations: Option<&'a MutationQuota>,
-    /// Who the requester is.
     pub(crate) principal: &'a Principal,
     /// Whether a broker forwarded the request in an envelope.
     pub(crate) is_forwarded: bool,
-    /// To be asked for its own sessions of brokers.
+    /// Needed for stores that track broker sessions themselves.
     pub(crate) store: &'a dyn Store,
     pub(crate) entropy: &'a dyn Entropy,
     pub(crate) now: Now,
@@ -66,7 +66,7 @@ pub(crate) struct DecisionContext<'a> {
 }
 
 impl<'a> DecisionContext<'a> {
-    /// A decision on an image, whose first record will be at an offset.
+    /// Creates the context for a decision on `image` whose records start at `next_offset`.
     pub(crate) fn new<'g: 'a>(
         inputs: DecisionInputs<'g>,
         image: &'a Image,
@@ -94,7 +94,8 @@ impl<'a> DecisionContext<'a> {
 }
 
 impl<'a> DecisionContext<'a> {
-    /// The same, where clients may only change what their quotas allow.
+    /// Returns this context with the mutation quota enforced.
+    // RENAME within with_quota
     pub(crate) fn within(self, mutations: &'a MutationQuota) -> Self {
         let mutations = Some(mutations);
         Self { mutations, ..self }
@@ -107,8 +108,8 @@ impl<'a> DecisionContext<'a> {
         }
     }
 
-    /// Which brokers cannot reach each other. Reports are confirmed after a session, or sooner if
-    /// the leader would otherwise shrink the ISR first.
+    /// Returns which brokers cannot reach each other. Reports are confirmed after one session
+    /// timeout, or sooner if the leader would otherwise shrink the ISR first.
     pub(crate) fn connectivity(&self) -> Connectivity {
         let session = self.sessions.timeout();
         let window = self
@@ -117,7 +118,6 @@ impl<'a> DecisionContext<'a> {
         self.sessions.connectivity(window, self.now.instant)
     }
 
-    /// Eight unpredictable bytes.
     pub(crate) fn random(&self) -> u64 {
         let mut bytes = [0; 8];
         self.entropy.fill(&mut bytes);
@@ -125,27 +125,29 @@ impl<'a> DecisionContext<'a> {
     }
 }
 
-/// What the controller remembers once a decision is committed.
+/// An update of the controller's in-memory state, applied once a decision is committed.
 #[derive(Clone, PartialEq, Eq, Debug)]
+// RENAME After FollowUp
 pub(crate) enum After {
     Nothing,
-    /// A broker registered.
     Registered(BrokerId),
-    /// A broker was not registered.
+    // RENAME RegistrationRefused RegistrationRejected
     RegistrationRefused(BrokerId, RegistrationError),
-    /// A broker was answered that it may stop.
+    /// The broker was told that it may shut down.
+    // RENAME MayStop ShutdownApproved
     MayStop(BrokerId),
-    /// A broker's leaderships were moved away.
+    /// The broker's leaderships were transferred for a controlled shutdown.
+    // RENAME HandedOver LeadershipTransferred
     HandedOver(BrokerId),
-    /// Brokers were fenced.
     Fenced(Vec<BrokerId>),
-    /// There is more of the same to decide.
+    /// The sweep has more partitions to process.
+    // RENAME Again ContinueSweep
     Again(Sweep),
-    /// The controller's own first records are there.
+    /// The controller's activation records are committed.
     Activated,
 }
 
-/// What is done for all partitions, a part at a time.
+/// A pass over all partitions that elects leaders in batches.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Sweep {
     Leaderless,
@@ -153,23 +155,28 @@ pub(crate) enum Sweep {
     Recoveries,
 }
 
-/// A decision, with the answer that leaves when it is committed.
+/// The records of a job, and the response to send once they are committed.
+// RENAME Decided JobResult
 pub(crate) struct Decided {
     pub(crate) records: Vec<Record>,
     pub(crate) reply: Option<Reply>,
     pub(crate) after: After,
-    /// What it takes of the quota of a client.
+    /// The charge against the client's mutation quota.
+    // RENAME taken quota_charge
     pub(crate) taken: Option<Taken>,
 }
 
-/// Partitions that a client created or deleted.
+/// The number of partitions that a client created or deleted.
+// RENAME Taken QuotaCharge
 pub(crate) struct Taken {
     pub(crate) client: QuotaClient,
     pub(crate) count: f64,
 }
 
 impl Taken {
-    /// What is decided again after a cut commit counts twice: that is rare, and only slows the client.
+    /// Charges the quota. A job that is decided again after a partial commit is charged twice,
+    /// which is rare and only slows the client down.
+    // RENAME take_from apply
     pub(crate) fn take_from(quota: &mut MutationQuota, taken: Option<Self>, now: Instant) {
         if let Some(Self { client, count }) = taken {
             quota.take(client.name(), count, now);
@@ -177,7 +184,7 @@ impl Taken {
     }
 }
 
-/// A client as quotas distinguish it: its principal and its client id.
+/// The principal and client ID that identify a client for quotas.
 #[derive(Clone, Debug)]
 pub(crate) struct QuotaClient(pub(crate) Arc<Principal>, pub(crate) Option<Text>);
 
@@ -196,7 +203,8 @@ impl QuotaClient {
 }
 
 impl Decided {
-    /// Records that nobody waits for.
+    /// Creates a result without a response.
+    // RENAME silent without_reply
     pub(crate) fn silent(records: Vec<Record>, after: After) -> Self {
         Self {
             records,
@@ -207,7 +215,7 @@ impl Decided {
     }
 }
 
-/// Something to decide. It may be decided more than once: what a cut left out is decided again.
+/// Work that needs a decision. A job may be decided more than once, such as after a partial commit.
 pub(crate) trait Job: Send + Debug {
     fn decide(&self, context: &DecisionContext<'_>) -> Decided;
 
@@ -216,14 +224,14 @@ pub(crate) trait Job: Send + Debug {
         None
     }
 
-    /// Whom to answer.
+    /// Returns where to send the response. `None` for internal jobs.
     fn reply_to(&self) -> Option<ReplyTo>;
 
-    /// The answer when nothing can be decided here.
-    fn refuse(&self, error: ErrorCode) -> Option<Reply>;
+    /// Returns the error response for a job that cannot be decided.
+    fn error_reply(&self, error: ErrorCode) -> Option<Reply>;
 }
 
-/// What a decision on a request comes to.
+/// The result of deciding a request.
 pub(crate) struct Outcome<R> {
     pub(crate) records: Vec<Record>,
     pub(crate) response: R,
@@ -239,31 +247,36 @@ impl<R> Outcome<R> {
         }
     }
 
+    // RENAME answer without_records
     pub(crate) fn answer(response: R) -> Self {
         Self::new(Vec::new(), response)
     }
 }
 
-/// The permission that a request needs.
+/// The permission that a request requires.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+// RENAME Needs RequiredPermission
 pub(crate) enum Needs {
-    /// One for all of it: an operation on the cluster.
+    /// A single operation on the cluster resource.
     Cluster(Operation),
-    /// One for each resource that it names, which the decision looks after.
+    /// One permission per resource in the request, checked by the decision itself.
     EachResource,
 }
 
-/// A request that only the active controller answers, by a decision.
+/// A request that needs a decision by the active controller.
 pub(crate) trait Decide: Request + Send + Debug {
-    /// What the requester has to be allowed. Whatever does not say so changes the cluster.
+    /// The permission that the requester must have. Defaults to `ALTER` on the cluster.
     const NEEDS: Needs = Needs::Cluster(Operation::Alter);
 
     fn decide(&self, version: i16, context: &DecisionContext<'_>) -> Outcome<Self::Response>;
 
-    /// Since which version clients know that a quota refuses a change. None for requests that no quota limits.
+    /// First version that supports `THROTTLING_QUOTA_EXCEEDED`. `None` if the mutation quota does
+    /// not apply to the API.
+    // RENAME QUOTA_REFUSES_SINCE STRICT_QUOTA_VERSION
     const QUOTA_REFUSES_SINCE: Option<i16> = None;
 
-    /// Answers that a quota has refused changes, and for how many milliseconds the client is throttled.
+    /// Adds the topics rejected by the quota, and the throttle time, to the response.
+    // RENAME note_quota add_quota_result
     fn note_quota(
         _response: &mut Self::Response,
         _refused: &RefusedTopics,
@@ -271,12 +284,13 @@ pub(crate) trait Decide: Request + Send + Debug {
     ) {
     }
 
-    /// The same error for all that was asked.
-    fn refuse(&self, error: ErrorCode) -> Self::Response;
+    /// Returns a response that reports `error` for every item of the request.
+    fn error_response(&self, error: ErrorCode) -> Self::Response;
 }
 
-/// A [`Decide`] on its way.
+/// The job for a [`Decide`] request.
 #[derive(Debug)]
+// RENAME Requested RequestJob
 pub(crate) struct Requested<R> {
     pub(crate) request: R,
     pub(crate) to: ReplyTo,
@@ -286,15 +300,21 @@ pub(crate) struct Requested<R> {
 }
 
 impl<R: Decide> Requested<R> {
-    /// Takes out of a decision what the client has no quota for.
+    /// Drops topics that exceed the client's mutation quota.
+    // RENAME keep_to_quota enforce_quota
     fn keep_to_quota(
         &self,
         context: &DecisionContext<'_>,
         outcome: &mut Outcome<R::Response>,
     ) -> Option<Taken> {
         let (since, quota) = (R::QUOTA_REFUSES_SINCE?, context.mutations?);
-        let (refuses, client) = (self.to.version >= since, self.client.clone());
-        let mut allowance = quota.allowance(client.name(), refuses, context.now.instant);
+        let enforcement = if self.to.version >= since {
+            Enforcement::Strict
+        } else {
+            Enforcement::Permissive
+        };
+        let client = self.client.clone();
+        let mut allowance = quota.allowance(client.name(), enforcement, context.now.instant);
         let refused = RefusedTopics::take_out(context.image, &mut outcome.records, &mut allowance);
         let time = allowance.throttle_time().as_millis();
         let time = i32::try_from(time).unwrap_or(i32::MAX);
@@ -303,7 +323,7 @@ impl<R: Decide> Requested<R> {
         Some(Taken { client, count })
     }
 
-    /// Looks at the permissions that hold when the decision is made: one that was removed before does not count any more.
+    /// Checks the ACLs as of the decision, so an ACL deleted by an earlier job no longer applies.
     fn is_allowed(&self, access: Access<'_>) -> bool {
         let Needs::Cluster(operation) = R::NEEDS else {
             return true;
@@ -317,7 +337,9 @@ impl<R: Decide> Job for Requested<R> {
         let entries = &context.image.security_and_quotas().access_control;
         let access = Access::new(context.authorizer, &self.requester, entries);
         if !self.is_allowed(access) {
-            let refusal = self.request.refuse(ErrorCode::ClusterAuthorizationFailed);
+            let refusal = self
+                .request
+                .error_response(ErrorCode::ClusterAuthorizationFailed);
             return Decided {
                 records: Vec::new(),
                 reply: Some(self.to.reply(&refusal)),
@@ -340,7 +362,7 @@ impl<R: Decide> Job for Requested<R> {
         } = outcome;
         if let Some(why) = context.store.cannot_store(&records) {
             tracing::error!("{} cannot be carried out: {why}", R::KEY);
-            let refusal = self.request.refuse(ErrorCode::UnknownServerError);
+            let refusal = self.request.error_response(ErrorCode::UnknownServerError);
             return Decided {
                 records: Vec::new(),
                 reply: Some(self.to.reply(&refusal)),
@@ -364,8 +386,8 @@ impl<R: Decide> Job for Requested<R> {
         Some(self.to)
     }
 
-    fn refuse(&self, error: ErrorCode) -> Option<Reply> {
-        let response = self.request.refuse(error);
+    fn error_reply(&self, error: ErrorCode) -> Option<Reply> {
+        let response = self.request.error_response(error);
         Some(match error {
             ErrorCode::NotController => self.to.not_controller(&response),
             _ => self.to.reply(&response),

@@ -1,18 +1,22 @@
-//! A controller: it contests, keeps the brokers' sessions, decides, and serves the metadata log.
+//! The controller node: tracks broker sessions, applies metadata changes and serves the metadata
+//! log.
 //!
-//! One [`Controller`] is one node of the quorum (or of another store). Whether it is the active one is for the store to say;
-//! all follow the log and replay it, only the active one decides. It decides nothing here either: requests, sessions and
-//! time become *jobs*, `controller-core` turns a job and the image into records, the store commits them, replay makes them
-//! true, and then the answer leaves.
+//! A [`Controller`] is one member of the metadata quorum (or of another metadata store). The store
+//! elects the active controller. Every controller replays the log, but only the active one changes
+//! it. Requests, session expirations and timers become *jobs*. `controller-core` turns a job and
+//! the metadata image into records, the store commits them, and the response is sent once they are
+//! replayed.
 //!
 //! Invariants:
-//! * a decision is made on the image after everything that was committed or is about to be, in one order;
-//! * an answer that reports a change leaves after the change is committed and replayed;
-//! * a broker's session is touched when its heartbeat arrives, not when its turn comes.
+//! - Decisions are serialized, and each sees the records of all earlier ones, committed or not.
+//! - A response that reports a change is sent only after the change is committed and replayed.
+//! - A heartbeat renews its broker's session on arrival, not when it leaves the job queue.
 
+// RENAME asked routing
 mod asked;
 mod changes;
 mod connections;
+// RENAME counting controller_metrics
 mod counting;
 mod driver;
 mod error_map;

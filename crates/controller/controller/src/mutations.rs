@@ -1,4 +1,4 @@
-//! The quotas of partitions that clients create and delete (KIP-599).
+//! The controller mutation quota, which limits partition creations and deletions (KIP-599).
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -9,11 +9,13 @@ use quota_core::{Allowance, ClientLimits, MutationQuota, QuotaType, Windows};
 use settings::BrokerConfig;
 use types::TopicId;
 
-/// The quotas, as the metadata say, and what clients have used.
+/// The configured mutation quotas and each client's usage.
 #[derive(Debug, Default)]
+// RENAME Mutations MutationQuotas
 pub(crate) struct Mutations {
     pub(crate) quota: MutationQuota,
-    /// What the limits were taken from.
+    /// The quota metadata that the current limits were built from.
+    // RENAME known applied_quotas
     known: SortedMap<(QuotaEntity, Arc<str>), f64>,
 }
 
@@ -29,7 +31,8 @@ impl Mutations {
         }
     }
 
-    /// Takes the quotas of new metadata.
+    /// Updates the limits if the quotas in `image` have changed.
+    // RENAME follow update
     pub(crate) fn follow(&mut self, image: &Image) {
         let quotas = image.security_and_quotas();
         if quotas.client_quotas.is_same(&self.known) {
@@ -41,14 +44,16 @@ impl Mutations {
     }
 }
 
-/// Topics that a quota does not let a client change now.
+/// Topics whose changes were rejected because the client exceeded its quota.
 #[derive(Debug, Default)]
+// RENAME RefusedTopics ThrottledTopics
 pub(crate) struct RefusedTopics {
     ids: BTreeSet<TopicId>,
     names: BTreeSet<String>,
 }
 
-/// What a decision changes in one topic.
+/// The number of partitions that a decision creates or deletes in one topic.
+// RENAME Change TopicMutation
 struct Change {
     id: TopicId,
     name: String,
@@ -56,8 +61,9 @@ struct Change {
 }
 
 impl RefusedTopics {
-    /// Takes tokens for each topic that records change, and takes those records out for which there are none. What is decided
-    /// about one topic does not depend on the others.
+    /// Charges `allowance` for each changed topic and removes the records of the topics that exceed
+    /// it. This is safe because the decisions about different topics are independent.
+    // RENAME take_out remove_over_quota
     pub(crate) fn take_out(
         image: &Image,
         records: &mut Vec<Record>,
@@ -89,7 +95,7 @@ impl RefusedTopics {
         }
     }
 
-    /// The error of a topic in an answer, and what is said of it. None if the topic was not refused.
+    /// Returns the error code and message for a topic, or `None` if it was not rejected.
     pub(crate) fn error(&self, name: &str) -> Option<(i16, Option<Text>)> {
         const WHY: &str = "The client has used its quota of partitions that it may create and delete \
             (controller_mutation_rate). Try again after the throttle time.";
@@ -98,7 +104,8 @@ impl RefusedTopics {
     }
 }
 
-/// The topics that records change. All records of a topic are next to each other.
+/// Groups `records` by topic. The records of one topic must be adjacent.
+// RENAME changes topic_mutations
 fn changes(image: &Image, records: &[Record]) -> Vec<Change> {
     let name = |id: TopicId| {
         let topic = image.topics().by_id(id);

@@ -1,4 +1,4 @@
-//! The controller as its driver sees it.
+//! The controller's public interface and its [`Node`] implementation.
 
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -15,19 +15,18 @@ use crate::connections::ConnectionLimits;
 use crate::settings::{ControllerError, ControllerSettings, ControllerStore};
 use crate::state::{State, registration};
 
-/// A controller. One lock guards all of it: nothing here is on the way of a record.
+/// A controller node. One lock guards all state, because none of it is on the data path.
 #[derive(Debug)]
 pub struct Controller {
     state: Mutex<State>,
-    /// A leaf lock, under that of the state.
+    /// A leaf lock, acquired while holding `state`.
     limits: Mutex<ConnectionLimits>,
 }
 
 impl Controller {
-    /// A controller on a quorum of the controllers. `log` is the metadata log, opened from the node's directory.
+    /// Creates a controller for the embedded KRaft quorum. `log` is the node's opened metadata log.
     ///
-    /// # Errors
-    /// When what the directory holds is damaged, incomplete or another cluster's.
+    /// Fails if the metadata directory is corrupt or incomplete, or belongs to another cluster.
     pub fn embedded(
         settings: ControllerSettings,
         disk: Arc<dyn Disk>,
@@ -58,10 +57,7 @@ impl Controller {
         Self::start(settings, store, entropy, effects, now, out)
     }
 
-    /// A controller on the znodes of an ensemble.
-    ///
-    /// # Errors
-    /// As [`Controller::embedded`].
+    /// Creates a controller that stores its metadata in ZooKeeper.
     pub fn on_zookeeper(
         settings: ControllerSettings,
         store: ZookeeperSettings,
@@ -73,10 +69,7 @@ impl Controller {
         Self::start(settings, store, entropy, Effects::default(), now, out)
     }
 
-    /// A controller on the reference store.
-    ///
-    /// # Errors
-    /// As [`Controller::embedded`].
+    /// Creates a controller on the in-memory reference store.
     pub fn in_memory(
         settings: ControllerSettings,
         store: Memory,
@@ -114,7 +107,9 @@ impl Controller {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Enters the state; then the driver follows the limits of connections. Where a broker shares the listeners, it sees to that.
+    /// Runs `call` on the locked state, then updates the driver's connection limits. If a broker
+    /// shares the listeners, it updates the limits instead.
+    // RENAME enter with_state
     fn enter<T>(
         &self,
         out: &mut Vec<Output>,
@@ -130,51 +125,56 @@ impl Controller {
         result
     }
 
-    /// Has the log directories of this node know its sessions with ZooKeeper. To be called before the first tick.
+    /// Persists this node's ZooKeeper sessions in its log directories. Must be called before the
+    /// first tick.
+    // RENAME keep_sessions persist_sessions
     pub fn keep_sessions(&self, disk: Arc<dyn Disk>, directories: Vec<PathBuf>) {
         if let Some(store) = self.lock().store.zookeeper() {
             store.keep_sessions(disk, directories);
         }
     }
 
-    /// The cluster's id, once it is known here.
+    /// Returns the cluster ID, once known.
     #[must_use]
     pub fn cluster_id(&self) -> Option<String> {
         self.lock().cluster_id()
     }
 
-    /// The newest epoch, and the active controller of it where that is known here.
+    /// Returns the latest epoch and its active controller, if known.
     #[must_use]
     pub fn leader(&self) -> (ControllerEpoch, Option<BrokerId>) {
         self.lock().leader()
     }
 
-    /// The newest epoch, and the active controller of it with where it is reached, where that is known here.
+    /// Returns the latest epoch and its active controller with that node's endpoint, if known.
     #[must_use]
     pub fn active(&self) -> (ControllerEpoch, Option<(BrokerId, Endpoint)>) {
         self.lock().active_endpoint()
     }
 
-    /// Whether a broker with a session uses this listener between brokers.
+    /// Returns whether a broker with a session uses `listener` as its inter-broker listener.
     #[must_use]
+    // RENAME is_for_brokers is_inter_broker_listener
     pub fn is_for_brokers(&self, listener: &str) -> bool {
         self.lock().is_for_brokers(listener)
     }
 
-    /// Whether a call was made by a controller, and not by a broker behind the same listeners. A controller whose store makes
-    /// calls of its own shares its listeners with nobody.
+    /// Returns whether a call was made by the controller rather than by a broker that shares its
+    /// listeners. Controllers whose store makes its own calls never share listeners.
     #[must_use]
+    // RENAME made owns_call
     pub fn made(call: CallId) -> bool {
         call >= CallId(registration::FIRST_CALL)
     }
 
-    /// Whether this is the active controller, as far as it knows.
+    /// Returns whether this node believes that it is the active controller.
     #[must_use]
     pub fn is_active(&self) -> bool {
         self.lock().is_active()
     }
 
-    /// Whether [`Controller::image`] is known to be current. After a restart it is the last snapshot until the quorum has a leader.
+    /// Returns whether [`Controller::image`] is known to be current. After a restart the image is
+    /// the last snapshot until the quorum has a leader.
     #[must_use]
     pub fn is_caught_up(&self) -> bool {
         let state = self.lock();
@@ -184,24 +184,24 @@ impl Controller {
         }
     }
 
-    /// Writes down what this controller has counted, and how the cluster is as far as it knows.
+    /// Writes the controller metrics.
     pub fn expose(&self, text: &mut metrics::Exposition) {
         self.lock().expose(text);
     }
 
-    /// How far this controller has replayed the metadata log.
+    /// Returns the position up to which the metadata log has been replayed.
     #[must_use]
     pub fn position(&self) -> metadata::Position {
         self.lock().image().position()
     }
 
-    /// The cluster as this controller has replayed it.
+    /// Returns the current metadata image.
     #[must_use]
     pub fn image(&self) -> metadata::Image {
         self.lock().image().clone()
     }
 
-    /// `delegation.token.secret.key`, where tokens are made.
+    /// Returns `delegation.token.secret.key` if delegation tokens are enabled.
     #[must_use]
     pub fn token_secret(&self) -> Option<::settings::Secret> {
         let state = self.lock();

@@ -1,4 +1,4 @@
-//! The metadata publisher: fetches of the metadata log that wait for records.
+//! Parks metadata log fetches until there is something to return.
 
 use std::collections::BTreeMap;
 
@@ -11,13 +11,14 @@ use types::{BrokerId, Instant, Offset};
 
 use crate::reply::ReplyTo;
 
-/// Parked fetches at once; one more is answered empty.
+/// Maximum number of parked fetches. Further fetches get an immediate empty response.
 const PARKED_MAX: usize = 10_000;
 
-/// A fetch that waits.
 #[derive(Clone, Debug)]
+// RENAME Parked ParkedFetch
 pub(crate) struct Parked {
     pub(crate) to: ReplyTo,
+    // RENAME asked request
     pub(crate) asked: AskedLog,
     deadline: Instant,
 }
@@ -41,7 +42,7 @@ pub(crate) struct Publisher {
 }
 
 impl Publisher {
-    /// Whether the answer is to be sent now rather than when there is more.
+    /// Returns whether to respond now instead of waiting for more records.
     pub(crate) fn is_due(&self, parked: &Parked, fetched: &FetchedLog, now: Instant) -> bool {
         match fetched.answer {
             FetchAnswer::Read { .. } => {
@@ -49,7 +50,7 @@ impl Publisher {
                     || parked.deadline <= now
                     || self.has_news(parked, fetched)
             }
-            // Who leads will be known soon; nobody is helped by asking again at once.
+            // A leader will be known soon, and an immediate retry would not find it any sooner.
             FetchAnswer::Refused(EpochRefusal::NotLeader) if fetched.leader.is_none() => {
                 parked.deadline <= now
             }
@@ -57,7 +58,9 @@ impl Publisher {
         }
     }
 
-    /// Whether the replica does not know yet what is committed.
+    /// Returns whether the replica has not yet been sent the current high watermark for its
+    /// records.
+    // RENAME has_news has_new_high_watermark
     fn has_news(&self, parked: &Parked, fetched: &FetchedLog) -> bool {
         let Some(replica) = parked.asked.fetch.request.replica else {
             return false;
@@ -98,7 +101,6 @@ impl Publisher {
             .unwrap_or(Instant::NEVER)
     }
 
-    /// The answer to a fetch.
     pub(crate) fn respond(
         &mut self,
         parked: &Parked,
@@ -112,7 +114,8 @@ impl Publisher {
         fetch_response(&parked.asked, fetched, voters)
     }
 
-    /// A new epoch: nothing was sent in it.
+    /// Forgets the high watermarks that were sent. Called when a new epoch starts.
+    // RENAME forget reset_high_watermarks
     pub(crate) fn forget(&mut self) {
         self.reported.clear();
     }

@@ -1,8 +1,11 @@
-//! Proof that a broker is dead, sooner than its session ends: its connection is gone and nobody listens where it registered.
+//! Detects a dead broker before its session expires: its heartbeat connection has closed and its
+//! registered endpoint refuses connections.
 //!
-//! Only refused probes prove anything, all of them, spread over some time: a process that restarts its listener, or one that is
-//! slow, unreachable or answers with anything at all, is left to its session. But it is probed again for a while as long as it
-//! gives no sign of life: the listener of a process that is being killed may outlive its connections, and accept in silence.
+//! A broker is proven dead only if every probe of a round is refused. The probes are spread over
+//! time so that a listener restart does not count. A broker that is slow, unreachable or responds
+//! at all is left to its session timeout. Without a heartbeat it is still probed for a few more
+//! rounds, because the listener of a dying process can outlive its connections and accept new ones
+//! without responding.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -13,7 +16,8 @@ use protocol::encode_request;
 use protocol::messages::api_versions::ApiVersionsRequest;
 use types::{BrokerEpoch, BrokerId, Instant};
 
-/// When the probes are made, from the first on.
+/// Time of each probe, relative to the start of the round.
+// RENAME PROBES_AT PROBE_SCHEDULE
 const PROBES_AT: [Duration; 6] = [
     Duration::ZERO,
     Duration::from_millis(2),
@@ -22,32 +26,37 @@ const PROBES_AT: [Duration; 6] = [
     Duration::from_millis(20),
     Duration::from_millis(50),
 ];
-/// How long the other side may take for anything but a refusal.
+/// Timeout of a single probe.
+// RENAME PATIENCE PROBE_TIMEOUT
 const PATIENCE: Duration = Duration::from_millis(200);
-/// An accepted connection that is closed without an answer is tried again this often.
+/// Maximum number of retries per round for connections that are closed without a response.
 const CLOSED_MAX: u32 = 10;
+// RENAME CLOSED_AGAIN_AFTER CLOSED_RETRY_BACKOFF
 const CLOSED_AGAIN_AFTER: Duration = Duration::from_millis(5);
-/// After probes that proved nothing, the next round of them begins so much later.
+/// Delay between an inconclusive round and the next.
+// RENAME NEXT_ROUND_AFTER ROUND_BACKOFF
 const NEXT_ROUND_AFTER: Duration = Duration::from_millis(100);
-/// So many rounds, of which each may last as long as the patience.
+/// Maximum number of rounds. An inconclusive one can take as long as `PROBE_TIMEOUT`.
 const ROUNDS_MAX: u32 = 10;
-/// The store counts its calls from zero; these are far above.
+/// First call ID for probes, far above the store's IDs, which start at zero.
 const FIRST_CALL: u64 = 1 << 62;
 
 #[derive(Clone, Debug)]
 struct Probe {
     epoch: BrokerEpoch,
     endpoint: Endpoint,
+    // RENAME began round_start
     began: Instant,
     refused: usize,
     closed: u32,
     rounds: u32,
     next_at: Instant,
+    // RENAME under_way in_flight
     under_way: Option<CallId>,
 }
 
 impl Probe {
-    /// The first probe of a round is made then.
+    /// Schedules a new round to start at `at`.
     fn begin_round(&mut self, at: Instant) {
         self.began = at;
         self.next_at = at;
@@ -60,18 +69,21 @@ impl Probe {
     }
 }
 
-/// Which brokers are being probed.
+/// The brokers that are being probed.
 #[derive(Debug, Default)]
 pub(crate) struct RefusalProbes {
     probes: BTreeMap<BrokerId, Probe>,
     calls: BTreeMap<CallId, BrokerId>,
     next_call: u64,
-    /// The leader of the quorum whose silence has begun an election, if it was proved dead before somebody won.
+    /// The quorum leader whose failure triggered an election, if it was proven dead before the
+    /// election ended.
+    // RENAME fallen_leader dead_leader
     fallen_leader: Option<(BrokerId, BrokerEpoch)>,
 }
 
 impl RefusalProbes {
-    /// Begins to probe, unless that is being done. What waits for its next round begins again.
+    /// Starts probing a broker unless a round is in progress. A broker that is between rounds
+    /// starts over.
     pub(crate) fn begin(
         &mut self,
         broker: BrokerId,
@@ -97,7 +109,7 @@ impl RefusalProbes {
         }
     }
 
-    /// The broker has given a sign of life, or nothing has to be proved of it any more.
+    /// Stops probing a broker that is alive or no longer of interest.
     pub(crate) fn cancel(&mut self, broker: BrokerId) {
         self.probes.remove(&broker);
     }
@@ -107,17 +119,18 @@ impl RefusalProbes {
         self.fallen_leader = None;
     }
 
-    /// A proof that came before there was a controller to act on it.
+    /// Saves a proof of death that arrived while there was no active controller to act on it.
+    // RENAME keep_for_the_next_controller save_dead_leader
     pub(crate) fn keep_for_the_next_controller(&mut self, broker: BrokerId, epoch: BrokerEpoch) {
         self.fallen_leader = Some((broker, epoch));
     }
 
-    /// The proof that was kept.
+    // RENAME take_kept take_dead_leader
     pub(crate) fn take_kept(&mut self) -> Option<(BrokerId, BrokerEpoch)> {
         self.fallen_leader.take()
     }
 
-    /// Makes the probes that are due.
+    /// Sends the probes that are due.
     pub(crate) fn probe(&mut self, now: Instant, outputs: &mut Vec<Output>) {
         for (&broker, probe) in &mut self.probes {
             if probe.under_way.is_some() || probe.next_at > now {
@@ -144,14 +157,15 @@ impl RefusalProbes {
         }
     }
 
-    /// The broker that a call probes, and its registration.
+    // RENAME probed probe_target
     pub(crate) fn probed(&self, call: CallId) -> Option<(BrokerId, BrokerEpoch)> {
         let broker = self.calls.get(&call)?;
         let probe = self.probes.get(broker)?;
         (probe.under_way == Some(call)).then_some((*broker, probe.epoch))
     }
 
-    /// Takes in how a probe ended; the broker and its registration, if it is dead.
+    /// Handles the result of a probe. Returns the broker and its epoch if it is now proven dead.
+    // RENAME on_called on_probe_result
     pub(crate) fn on_called(
         &mut self,
         call: CallId,
@@ -213,6 +227,7 @@ mod tests {
     const BROKER: BrokerId = BrokerId(4);
     const EPOCH: BrokerEpoch = BrokerEpoch(9);
 
+    // RENAME answer response
     fn answer() -> Response {
         Response {
             version: 0,
@@ -220,6 +235,7 @@ mod tests {
         }
     }
 
+    // RENAME Dialling Fixture
     struct Dialling {
         probes: RefusalProbes,
         now: Instant,
@@ -239,7 +255,9 @@ mod tests {
             }
         }
 
-        /// Waits for the next probe and lets it end so; when it was made, and what it proved.
+        /// Sends the next probe and completes it with `result`. Returns when it was sent and
+        /// whether it proved the broker dead.
+        // RENAME ends complete_probe
         fn ends(&mut self, result: Result<Response, CallError>) -> (Duration, bool) {
             self.now = self.now.max(self.probes.next_deadline());
             let mut outputs = Vec::new();
@@ -256,7 +274,7 @@ mod tests {
     }
 
     #[test]
-    fn six_refused_dials_over_fifty_milliseconds_prove_death() {
+    fn six_refused_probes_in_50_ms_prove_broker_dead() {
         let mut probing = Dialling::begin();
         let ends: Vec<_> = (0..6)
             .map(|_| probing.ends(Err(CallError::Refused)))
@@ -269,7 +287,7 @@ mod tests {
     }
 
     #[test]
-    fn an_answer_or_silence_proves_nothing_and_after_a_while_it_is_left_alone() {
+    fn response_or_timeout_proves_nothing_and_probing_stops() {
         for end in [Ok(answer()), Err(CallError::TimedOut)] {
             let mut probing = Dialling::begin();
             for _ in 0..ROUNDS_MAX {
@@ -281,12 +299,12 @@ mod tests {
     }
 
     #[test]
-    fn a_process_whose_end_accepts_in_silence_first_is_proved_dead_by_the_next_round() {
+    fn next_round_proves_broker_dead_after_probe_timeout() {
         let mut probing = Dialling::begin();
         for _ in 0..5 {
             assert!(!probing.ends(Err(CallError::Refused)).1);
         }
-        // All of a round has to be refused.
+        // Every probe of a round must be refused.
         assert!(!probing.ends(Err(CallError::TimedOut)).1);
         let ends: Vec<_> = (0..6)
             .map(|_| probing.ends(Err(CallError::Refused)))
@@ -298,7 +316,7 @@ mod tests {
     }
 
     #[test]
-    fn a_reason_to_dial_does_not_wait_for_the_next_round() {
+    fn new_trigger_starts_probing_without_backoff() {
         let mut probing = Dialling::begin();
         assert!(!probing.ends(Ok(answer())).1);
         assert_eq!(
@@ -315,7 +333,7 @@ mod tests {
     }
 
     #[test]
-    fn a_connection_that_is_accepted_and_closed_is_tried_again_but_not_for_ever() {
+    fn closed_connection_is_retried_up_to_limit() {
         let mut probing = Dialling::begin();
         for _ in 0..ROUNDS_MAX {
             for _ in 0..=CLOSED_MAX {

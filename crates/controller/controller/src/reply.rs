@@ -1,4 +1,4 @@
-//! Where an answer goes, and the frame that carries it.
+//! Addresses and encodes responses.
 
 use std::time::Duration;
 
@@ -8,14 +8,15 @@ use environment::{Output, Reply, RequestId};
 use protocol::messages::envelope::EnvelopeResponse;
 use protocol::{ApiKey, ErrorCode, RequestHeader, encode_response, raise_throttle_time};
 
-/// A request that came wrapped in another: its answer goes back wrapped too.
+/// The header fields of the Envelope request that carried a forwarded request.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+// RENAME Wrapped EnvelopeHeader
 pub(crate) struct Wrapped {
     pub(crate) version: i16,
     pub(crate) correlation_id: i32,
 }
 
-/// Whom an answer is for.
+/// The destination of a response.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) struct ReplyTo {
     pub(crate) request: RequestId,
@@ -36,7 +37,7 @@ impl ReplyTo {
         }
     }
 
-    /// The answer as it is sent.
+    /// Encodes `message`, inside an Envelope response if the request was forwarded.
     pub(crate) fn reply<M: Message>(&self, message: &M) -> Reply {
         match encode_response(self.api, self.version, self.correlation_id, message) {
             Ok(frame) => self.wrap(frame, ErrorCode::None),
@@ -53,7 +54,8 @@ impl ReplyTo {
         }
     }
 
-    /// A client that is throttled by its answer. Where the answer goes through a broker, that throttles the client.
+    /// Throttles the client by the response's throttle time. For forwarded requests the broker does
+    /// this instead.
     fn throttled(&self, mut frame: Frame) -> Reply {
         match raise_throttle_time(&mut frame, self.api, self.version, 0) {
             ..1 => Reply::Now(frame),
@@ -78,7 +80,7 @@ impl ReplyTo {
         envelope.reply(&response)
     }
 
-    /// The answer that the whole request failed here: for a wrapped one, the wrapping says so.
+    /// Encodes a `NOT_CONTROLLER` response. For a forwarded request the Envelope carries the error.
     pub(crate) fn not_controller<M: Message>(&self, message: &M) -> Reply {
         match self.envelope {
             Some(envelope) => envelope.reply(&EnvelopeResponse {
@@ -89,7 +91,7 @@ impl ReplyTo {
         }
     }
 
-    /// As an output, for an answer that comes later.
+    /// Wraps a delayed response in an output.
     pub(crate) fn output(&self, reply: Reply) -> Output {
         Output::Reply(self.request, reply)
     }

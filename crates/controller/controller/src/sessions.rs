@@ -1,7 +1,8 @@
-//! The brokers' sessions: soft state of the active controller, and the one owner of liveness.
+//! Broker sessions: the active controller's soft state and its only source of broker liveness.
 //!
-//! A session lives while heartbeats come. A new controller gives every unfenced broker a whole session; none of this is
-//! recorded, only what follows from its end.
+//! A session lasts while heartbeats arrive. A new controller gives every unfenced broker a full
+//! session. Sessions are never written to the metadata log; only the fencing that follows their
+//! expiration is.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -11,46 +12,54 @@ use environment::ConnectionId;
 use metadata::Image;
 use types::{BrokerEpoch, BrokerId, Instant, Offset};
 
-/// A session never ends before three times the interval that the broker is seen to keep.
+/// A session lasts at least this many heartbeat intervals.
+// RENAME INTERVALS MIN_HEARTBEAT_INTERVALS
 const INTERVALS: u32 = 3;
 
 #[derive(Clone, Debug)]
 pub(crate) struct Session {
     epoch: BrokerEpoch,
-    /// The last heartbeat, or when the session was given.
+    /// Time of the last heartbeat, or of the last extension of the session.
+    // RENAME touched renewed_at
     touched: Instant,
-    /// Whether a heartbeat of this registration has arrived at this controller.
+    /// Whether this controller has received a heartbeat with this broker epoch.
+    // RENAME heard has_heartbeat
     heard: bool,
-    /// The last heartbeat, or when the session began. Unlike `touched`, it is never extended.
+    /// Time of the last heartbeat or the session start. Unlike `renewed_at`, it is never extended.
+    // RENAME heard_at last_heartbeat
     heard_at: Instant,
-    /// The brokers that this one reports as unreachable, and since when it does.
+    /// The brokers that this one reports as unreachable, each with the time of the first report.
     unreachable: BTreeMap<BrokerId, Instant>,
-    /// Whether several brokers have reported this one as unreachable before it was heard.
+    /// Whether several brokers have reported this one as unreachable. Only matters before its first
+    /// heartbeat.
     is_suspected: bool,
-    /// Since when the broker reports that its metadata fetches fail.
+    /// When the broker first reported that its metadata fetches fail.
     metadata_stalled_since: Option<Instant>,
     yields_to_elr: bool,
     /// The interval between two heartbeats, as announced or else as observed; zero while unknown.
     interval: Duration,
     /// Whether the last heartbeat arrived after the session had expired.
     was_late: bool,
-    /// How far the broker has applied the metadata.
+    /// The metadata offset that the broker has applied.
     metadata_offset: Offset,
-    /// The connection that the last heartbeat came on, while it lasts.
+    /// The connection of the last heartbeat, while it is open.
     pub(crate) connection: Option<ConnectionId>,
-    /// Where the records end by which its leaderships were transferred.
+    /// Offset of the last record that transferred the broker's leaderships for a controlled
+    /// shutdown.
     shutdown_offset: Option<Offset>,
-    /// Its fencing is being decided.
+    /// Whether a fencing job is pending.
     fencing: bool,
-    /// This controller has let the session expire, and has not considered resigning because of it.
+    /// Whether the session expired here and this controller has not yet considered resigning over
+    /// it.
     has_expired: bool,
-    /// The process has ended, as far as is known: it was allowed to stop, or its endpoint refused a connection.
+    /// Whether the process is believed to have exited: its shutdown was approved, or its endpoint
+    /// refused a connection.
     has_ended: bool,
-    /// It was taken for dead because its endpoint refused.
+    /// Whether refused probes led to the broker being declared dead.
     proven_dead: bool,
-    /// How often that was wrong.
+    /// Number of times that the broker sent a heartbeat after being declared dead.
     wrong_proofs: u32,
-    /// Refusals prove nothing until then.
+    /// Refused probes are ignored until this time.
     ignores_refusals_until: Instant,
 }
 
@@ -79,6 +88,7 @@ impl Session {
         }
     }
 
+    // RENAME ends expires_at
     fn ends(&self, timeout: Duration) -> Instant {
         self.touched + self.length(timeout)
     }
@@ -104,16 +114,17 @@ pub(crate) struct BrokerReport {
 pub(crate) struct BrokerSessions {
     timeout: Duration,
     sessions: BTreeMap<BrokerId, Session>,
-    /// Sessions that expire before this time fence no broker until then.
+    /// No broker is fenced for an expired session before this time.
     fence_not_before: Instant,
 }
 
-/// The active controller hears no broker of another node.
+/// A period in which the active controller receives no heartbeats from other nodes.
 #[derive(Clone, Copy, Debug)]
+// RENAME Silence HeartbeatGap
 pub(crate) struct Silence {
-    /// The last heartbeat, or when this controller became active.
+    /// Time of the last heartbeat, or of this controller's activation.
     pub(crate) since: Instant,
-    /// Whether this controller heard any of them before.
+    /// Whether this controller has ever received a heartbeat from another node.
     pub(crate) had_contact: bool,
 }
 
@@ -126,7 +137,7 @@ impl BrokerSessions {
         }
     }
 
-    /// Begins again: every broker in service gets a whole session.
+    /// Discards all sessions and gives every unfenced broker a full new one.
     pub(crate) fn begin(&mut self, image: &Image, now: Instant) {
         self.sessions.clear();
         self.fence_not_before = now;
@@ -140,7 +151,7 @@ impl BrokerSessions {
         self.sessions.clear();
     }
 
-    /// A heartbeat has arrived from this registration.
+    /// Renews a broker's session when its heartbeat arrives.
     pub(crate) fn touch(
         &mut self,
         broker: BrokerId,
@@ -161,11 +172,12 @@ impl BrokerSessions {
         let ends_outage = !std::mem::replace(&mut session.was_late, is_late) && is_late;
         if session.heard && !ends_outage {
             let interval = now.since(session.touched);
-            // A moving mean: one heartbeat that was held up does not make the session long.
+            // A moving average, so that one delayed heartbeat barely extends the session.
             session.interval = session.interval - session.interval / 8 + interval / 8;
         }
         if std::mem::take(&mut session.proven_dead) {
-            // It lives: its endpoint and its life are two things. The longer, the more often that was mistaken.
+            // The broker is alive although its endpoint refused connections. Ignore refusals for a
+            // period that doubles with each such mistake.
             let doubled = 1 << session.wrong_proofs.min(10);
             session.ignores_refusals_until = now + self.timeout * doubled;
             session.wrong_proofs += 1;
@@ -179,8 +191,9 @@ impl BrokerSessions {
         session.connection = Some(connection);
     }
 
-    /// Ends the first session of a broker after a third of its time if two others cannot reach it. It
-    /// probably failed before this controller became active. One report may be about a single link.
+    /// Shortens a broker's first session to a third if two other brokers cannot reach it, because
+    /// it probably failed before this controller became active. A single report could be one broken
+    /// link.
     fn suspect_if_unreachable(&mut self, broker: BrokerId) {
         let reporters = self
             .sessions
@@ -209,8 +222,9 @@ impl BrokerSessions {
         }
     }
 
-    /// Whether the metadata fetches of `broker` have failed for a whole session, and most active
-    /// brokers have newer metadata. If most fail, the fault is probably at this controller.
+    /// Returns whether the metadata fetches of `broker` have failed for a whole session while most
+    /// active brokers have newer metadata. If most brokers fail, this controller is the likely
+    /// cause.
     pub(crate) fn is_left_behind(&self, broker: BrokerId, image: &Image) -> bool {
         let Some(session) = self.sessions.get(&broker) else {
             return false;
@@ -224,8 +238,9 @@ impl BrokerSessions {
         ahead.count() > active().count() / 2
     }
 
-    /// The reports of the brokers that were heard within `window`. A report is confirmed once it
-    /// has lasted that long, so a dead broker drops out before any report about it is confirmed.
+    /// Returns the reports of the brokers that sent a heartbeat within `window`. A report is
+    /// confirmed once it has lasted that long, so a dead broker drops out before any report about
+    /// it is confirmed.
     pub(crate) fn connectivity(&self, window: Duration, now: Instant) -> Connectivity {
         let is_alive = |session: &Session| session.heard && now.since(session.heard_at) < window;
         let reports = |session: &Session| {
@@ -249,12 +264,11 @@ impl BrokerSessions {
         }
     }
 
-    /// How long a session lasts without a heartbeat.
     pub(crate) fn timeout(&self) -> Duration {
         self.timeout
     }
 
-    /// A connection has ended: whose last heartbeat came on it.
+    /// Handles a closed connection. Returns the broker whose last heartbeat used it.
     pub(crate) fn disconnected(&mut self, connection: ConnectionId) -> Option<BrokerId> {
         let mut sessions = self.sessions.iter_mut();
         let (broker, session) =
@@ -263,7 +277,8 @@ impl BrokerSessions {
         Some(*broker)
     }
 
-    /// Whether a refused endpoint may count as the death of this registration.
+    /// Returns whether refused probes may currently prove this broker dead.
+    // RENAME heeds_refusals may_probe
     pub(crate) fn heeds_refusals(&self, broker: BrokerId, now: Instant) -> bool {
         self.sessions.get(&broker).is_some_and(|session| {
             session.connection.is_none()
@@ -272,7 +287,7 @@ impl BrokerSessions {
         })
     }
 
-    /// A registration is dead beyond doubt. Whether it is to be fenced now.
+    /// Marks a registration as proven dead. Returns whether the caller must fence it.
     pub(crate) fn prove_dead(&mut self, broker: BrokerId, epoch: BrokerEpoch) -> bool {
         match self.sessions.get_mut(&broker) {
             Some(session)
@@ -287,7 +302,8 @@ impl BrokerSessions {
         }
     }
 
-    /// The endpoint of a registration has refused a connection, after that of its heartbeats ended.
+    /// Records a refused probe. It counts only if the heartbeat connection has closed too.
+    // RENAME refuses on_probe_refused
     pub(crate) fn refuses(&mut self, broker: BrokerId, epoch: BrokerEpoch) {
         if let Some(session) = self.sessions.get_mut(&broker)
             && session.epoch == epoch
@@ -297,14 +313,16 @@ impl BrokerSessions {
         }
     }
 
-    /// A broker was answered that it may stop.
+    /// Records that a broker was told that it may shut down.
+    // RENAME may_stop on_shutdown_approved
     pub(crate) fn may_stop(&mut self, broker: BrokerId) {
         if let Some(session) = self.sessions.get_mut(&broker) {
             session.has_ended = true;
         }
     }
 
-    /// What is known of the process that is registered. Its connections do not matter: it keeps its id while they are gone.
+    /// Returns the state of the registered process. A lost connection alone does not release its
+    /// broker ID.
     pub(crate) fn registered_process(&self, broker: BrokerId, now: Instant) -> RegisteredProcess {
         match self.sessions.get(&broker) {
             Some(session) if session.ends(self.timeout) <= now => RegisteredProcess::WithoutSession,
@@ -314,14 +332,16 @@ impl BrokerSessions {
         }
     }
 
-    /// Whether a heartbeat of the registered process has arrived at this controller.
+    /// Returns whether this controller has received a heartbeat from the registered process.
+    // RENAME has_heard has_heartbeat
     pub(crate) fn has_heard(&self, broker: BrokerId) -> bool {
         self.sessions
             .get(&broker)
             .is_some_and(|session| session.heard)
     }
 
-    /// A registration is committed: the session of the one before it is over.
+    /// Starts the session of a committed registration, replacing that of the previous epoch.
+    // RENAME registered on_registered
     pub(crate) fn registered(&mut self, broker: BrokerId, epoch: BrokerEpoch, now: Instant) {
         match self.sessions.get(&broker) {
             Some(session) if session.epoch == epoch => {}
@@ -331,12 +351,14 @@ impl BrokerSessions {
         }
     }
 
+    // RENAME handed_over set_shutdown_offset
     pub(crate) fn handed_over(&mut self, broker: BrokerId, offset: Offset) {
         if let Some(session) = self.sessions.get_mut(&broker) {
             session.shutdown_offset = Some(offset);
         }
     }
 
+    // RENAME fenced on_fenced
     pub(crate) fn fenced(&mut self, broker: BrokerId) {
         if let Some(session) = self.sessions.get_mut(&broker) {
             session.fencing = false;
@@ -347,7 +369,8 @@ impl BrokerSessions {
         self.sessions.get(&broker)?.shutdown_offset
     }
 
-    /// How far a broker says that it has applied the metadata.
+    /// Returns the metadata offset that a broker last reported.
+    // RENAME applied applied_offset
     pub(crate) fn applied(&self, broker: BrokerId) -> Option<Offset> {
         let session = self.sessions.get(&broker).filter(|it| it.heard)?;
         Some(session.metadata_offset)
@@ -367,7 +390,9 @@ impl BrokerSessions {
             .unwrap_or(Offset::MAX)
     }
 
-    /// This controller itself was held up: heartbeats may lie unread. Every session lasts long enough to take them in.
+    /// Extends every session to last `at_least` from now. Used after this controller has stalled,
+    /// when heartbeats may be waiting unread.
+    // RENAME grant extend_all
     pub(crate) fn grant(&mut self, at_least: Duration, now: Instant) {
         for session in self.sessions.values_mut() {
             let timeout = session.length(self.timeout);
@@ -376,7 +401,8 @@ impl BrokerSessions {
     }
 
     /// Returns `Some` if at least two brokers other than `own` are unfenced, and no broker other
-    /// than `own` was heard for half a session.
+    /// than `own` has sent a heartbeat for half a session.
+    // RENAME silence heartbeat_gap
     pub(crate) fn silence(&self, image: &Image, own: BrokerId, now: Instant) -> Option<Silence> {
         let others = || self.sessions.iter().filter(|(id, _)| **id != own);
         let is_unfenced = |id| image.broker(id).is_some_and(|broker| !broker.fenced);
@@ -392,7 +418,7 @@ impl BrokerSessions {
         self.fence_not_before = until;
     }
 
-    /// Brokers in service whose session is over; each is named once.
+    /// Returns the unfenced brokers whose sessions have expired. Each is returned only once.
     pub(crate) fn take_expired(&mut self, image: &Image, now: Instant) -> Vec<BrokerId> {
         let mut expired = Vec::new();
         for (&broker, session) in &mut self.sessions {
@@ -406,14 +432,15 @@ impl BrokerSessions {
         expired
     }
 
-    /// The brokers that this controller has fenced only because it did not hear them.
+    /// Returns the brokers that this controller fenced only because their heartbeats stopped.
+    // RENAME fenced_for_silence fenced_by_timeout
     pub(crate) fn fenced_for_silence(&self) -> Vec<BrokerId> {
         let sessions = self.sessions.iter();
         let silent = sessions.filter(|(_, it)| it.has_expired && !it.fencing && !it.has_ended);
         silent.map(|(id, _)| *id).collect()
     }
 
-    /// Empties [`Self::fenced_for_silence`].
+    /// Empties [`Self::fenced_by_timeout`].
     pub(crate) fn forget_expirations(&mut self) {
         self.sessions
             .values_mut()
@@ -452,14 +479,14 @@ mod tests {
     }
 
     #[test]
-    fn outages_do_not_extend_the_session_but_a_long_heartbeat_interval_does() {
+    fn long_heartbeat_interval_extends_session_but_outage_does_not() {
         let outages = [500, 500, 60_000].repeat(5);
         assert_eq!(session_after(&outages), Duration::from_secs(3));
         assert!(session_after(&[5000; 30]) > Duration::from_secs(5));
     }
 
     #[test]
-    fn reports_of_two_brokers_shorten_only_the_session_before_the_first_heartbeat() {
+    fn unreachable_reports_shorten_session_only_before_first_heartbeat() {
         let (begin, timeout) = (Instant(0), Duration::from_secs(3));
         let mut sessions = BrokerSessions::new(timeout);
         for broker in [BROKER, BrokerId(5), BrokerId(6)] {
@@ -479,7 +506,7 @@ mod tests {
     }
 
     #[test]
-    fn a_process_has_ended_when_it_may_stop_or_refuses_and_not_when_it_is_disconnected() {
+    fn process_ends_on_shutdown_or_refused_probe_but_not_on_disconnect() {
         let (begin, connection) = (Instant(0), ConnectionId(1));
         let mut sessions = BrokerSessions::new(Duration::from_secs(3));
         let process = |sessions: &BrokerSessions| sessions.registered_process(BROKER, begin);

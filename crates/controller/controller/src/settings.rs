@@ -1,7 +1,6 @@
-//! Settings that a controller gets when it is created.
+//! The controller's startup settings and its choice of metadata store.
 
 use std::collections::BTreeMap;
-use std::fmt;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
@@ -12,28 +11,27 @@ use metadata::SecurityProtocol;
 use metadata_store::{Embedded, EmbeddedError, Memory, Store, Zookeeper};
 use types::{BrokerId, IncarnationId};
 
-/// The settings of one controller.
 #[derive(Clone, Debug)]
 pub struct ControllerSettings {
     /// `node.id`.
     pub node_id: BrokerId,
-    /// All voters and where they listen. A store that keeps sessions knows better.
+    /// The voters and their endpoints. Ignored by stores that track sessions themselves.
     pub voters: BTreeMap<BrokerId, Endpoint>,
-    /// The listener on which the controllers are reached, such as `CONTROLLER`.
+    /// Name of the controller listener, such as `CONTROLLER`.
     pub listener_name: Arc<str>,
-    /// How connections to that listener are protected.
+    /// Security protocol of the controller listener.
     pub listener_protocol: SecurityProtocol,
-    /// The cluster that this node is known to belong to, as its `meta.properties` say.
+    /// The cluster ID from this node's `meta.properties`.
     pub cluster_id: Option<String>,
-    /// The id that a fresh cluster gets if this controller is the first to lead it.
+    /// The ID that a new cluster gets if this controller is its first leader.
     pub proposed_cluster_id: String,
-    /// This run of the process.
+    /// Identifies this run of the process.
     pub incarnation_id: IncarnationId,
-    /// Where the quorum keeps its state: the directory of the metadata log, `__cluster_metadata-0`.
+    /// The metadata log directory, `__cluster_metadata-0`, which also holds the quorum state.
     pub metadata_log_directory: PathBuf,
-    /// The directory of a partition of this node, if it holds any: what was no cluster yet has none.
+    /// Any partition directory of this node. Its existence shows that the cluster is not new.
     pub partition_directory: Option<PathBuf>,
-    /// `highwater.scrub.interval.ms`, or none where it is off.
+    /// `highwater.scrub.interval.ms`. `None` if scrubbing is disabled.
     pub scrub_interval: Option<Duration>,
     /// `broker.session.timeout.ms`.
     pub broker_session_timeout: Duration,
@@ -53,9 +51,9 @@ pub struct ControllerSettings {
     pub snapshot_after_bytes: u64,
     /// `metadata.log.max.snapshot.interval.ms`.
     pub snapshot_after: Duration,
-    /// `leader.imbalance.check.interval.seconds`, or none where `auto.leader.rebalance.enable` is off.
+    /// `leader.imbalance.check.interval.seconds`. `None` if `auto.leader.rebalance.enable` is off.
     pub leader_imbalance_check_interval: Option<Duration>,
-    /// `unclean.leader.election.interval.ms`: between two looks for partitions without a leader that could have one.
+    /// `unclean.leader.election.interval.ms`: the interval between scans for leaderless partitions.
     pub leaderless_check_interval: Duration,
     /// `highwater.fence.on.refused`.
     pub fence_on_refused: bool,
@@ -69,15 +67,15 @@ pub struct ControllerSettings {
     pub unclean_leader_election_enabled: bool,
     /// `delete.topic.enable`.
     pub delete_topics: bool,
-    /// The settings of this node, which new topics have where no level above sets them; without them the answer to a new topic
-    /// names none.
+    /// This node's configuration, which supplies the defaults of topic settings. If `None`,
+    /// CreateTopics responses list no settings.
     pub node: Option<Arc<BrokerConfig>>,
-    /// Spreads elections.
+    /// Seed for the random election timeouts.
     pub seed: u64,
 }
 
 impl ControllerSettings {
-    /// Highwater's defaults for a controller of these voters.
+    /// Creates settings with Highwater's defaults.
     #[must_use]
     pub fn new(
         node_id: BrokerId,
@@ -126,38 +124,29 @@ fn first_half(id: IncarnationId) -> [u8; 8] {
     half
 }
 
-/// Why a controller cannot start.
-#[derive(Debug)]
+/// An error that prevents a controller from starting.
+#[derive(Debug, thiserror::Error)]
 pub enum ControllerError {
-    /// Its store cannot.
+    /// The metadata store cannot be opened.
+    #[error("{0}")]
     Store(EmbeddedError),
-    /// What it holds contradicts itself.
+    /// The stored metadata is inconsistent.
+    #[error("{0}")]
     Metadata(String),
 }
 
-impl fmt::Display for ControllerError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Store(error) => error.fmt(f),
-            Self::Metadata(why) => f.write_str(why),
-        }
-    }
-}
-
-impl std::error::Error for ControllerError {}
-
-/// The stores that a controller may stand on.
+/// The metadata store that a controller uses.
 #[derive(Debug)]
 pub enum ControllerStore {
-    /// A quorum of the controllers.
+    /// The embedded KRaft quorum.
     Embedded(Box<Embedded>),
-    /// The znodes of an ensemble.
     Zookeeper(Box<Zookeeper>),
-    /// The reference, for tests and simulations.
+    /// The in-memory reference store, for tests and simulations.
     Memory(Memory),
 }
 
 impl ControllerStore {
+    // RENAME port as_store_mut
     pub(crate) fn port(&mut self) -> &mut dyn Store {
         match self {
             Self::Embedded(store) => &mut **store,
@@ -166,7 +155,7 @@ impl ControllerStore {
         }
     }
 
-    /// As [`ControllerStore::port`], to look only.
+    // RENAME view as_store
     pub(crate) fn view(&self) -> &dyn Store {
         match self {
             Self::Embedded(store) => &**store,
@@ -189,7 +178,7 @@ impl ControllerStore {
         }
     }
 
-    /// The cluster's id, where the store has found it out.
+    /// Returns the cluster ID, once the store knows it.
     pub(crate) fn cluster_id(&self) -> Option<&str> {
         match self {
             Self::Embedded(store) => store.cluster_id(),

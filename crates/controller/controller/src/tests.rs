@@ -1,4 +1,4 @@
-//! A controller that is its own only voter, driven by hand on a real disk.
+//! Tests of a single-voter controller on a real disk, driven without a network.
 
 mod delegation_tokens;
 mod guards;
@@ -37,20 +37,21 @@ use crate::{Controller, ControllerSettings};
 
 const CLUSTER: &str = "abcdefghijklmnopqrstuv";
 
+// RENAME Bench Fixture
 struct Bench {
     controller: Controller,
     now: Now,
     out: Vec<Output>,
     replies: BTreeMap<u64, Bytes>,
     sent: u64,
-    /// Kept: it holds the directory's lock.
+    /// Holds the directory lock.
     _directory: LogDirectory,
 }
 
 fn bytes(reply: Reply) -> Bytes {
     match reply {
         Reply::Now(frame) => frame.into_bytes().expect("in memory or on disk"),
-        other => panic!("no answer but {other:?}"),
+        other => panic!("expected a response, got {other:?}"),
     }
 }
 
@@ -110,7 +111,8 @@ impl Bench {
         bench
     }
 
-    /// Carries out flushes and collects answers until nothing is left.
+    /// Runs disk jobs and collects responses until no output is left.
+    // RENAME carry_out process_outputs
     fn carry_out(&mut self) {
         while !self.out.is_empty() {
             for output in std::mem::take(&mut self.out) {
@@ -134,13 +136,14 @@ impl Bench {
         }
     }
 
+    // RENAME pass advance
     fn pass(&mut self, time: Duration) {
         self.now.instant = self.now.instant + time;
         self.controller.tick(self.now, &mut self.out);
         self.carry_out();
     }
 
-    /// Sends a request; the answer may follow later.
+    /// Sends a request and returns its sequence number. The response may arrive later.
     fn send<R: Request>(&mut self, version: i16, request: &R) -> u64 {
         let from = ConnectionInfo::anonymous(
             ConnectionId(1),
@@ -169,6 +172,7 @@ impl Bench {
         sequence
     }
 
+    // RENAME answer take_response
     fn answer<R: Request>(&mut self, version: i16, sequence: u64) -> Option<R::Response> {
         let frame = self.replies.remove(&sequence)?;
         let (correlation, response) = decode_response::<R>(version, frame).expect("a response");
@@ -176,6 +180,7 @@ impl Bench {
         Some(response)
     }
 
+    // RENAME ask call
     fn ask<R: Request>(&mut self, version: i16, request: &R) -> R::Response {
         let sequence = self.send(version, request);
         self.answer::<R>(version, sequence)
@@ -254,6 +259,7 @@ impl Bench {
         )
     }
 
+    // RENAME fetched take_fetch_response
     fn fetched(&mut self, sequence: u64) -> Option<FetchResponse> {
         self.answer::<FetchRequest>(17, sequence)
     }
@@ -286,7 +292,7 @@ fn end_of(response: &FetchResponse) -> (i64, i64) {
 }
 
 #[test]
-fn a_lone_controller_is_active_before_it_is_asked_anything() {
+fn single_voter_becomes_active_on_first_tick() {
     let directory = tempfile::tempdir().expect("a directory");
     let bench = Bench::start(directory.path(), 0);
     assert!(bench.controller.is_active());
@@ -298,7 +304,7 @@ fn a_lone_controller_is_active_before_it_is_asked_anything() {
 }
 
 #[test]
-fn a_broker_registers_comes_into_service_and_gets_a_topic() {
+fn registered_broker_is_unfenced_and_leads_new_topic() {
     let directory = tempfile::tempdir().expect("a directory");
     let mut bench = Bench::start(directory.path(), 0);
     let registered = bench.register(3);
@@ -333,7 +339,7 @@ fn a_broker_registers_comes_into_service_and_gets_a_topic() {
 }
 
 #[test]
-fn metadata_is_fetched_below_the_high_watermark_and_a_commit_wakes_who_waits() {
+fn metadata_fetch_stops_at_high_watermark_and_wakes_on_commit() {
     let directory = tempfile::tempdir().expect("a directory");
     let mut bench = Bench::start(directory.path(), 0);
     let sequence = bench.fetch(0, 0);
@@ -355,13 +361,13 @@ fn metadata_is_fetched_below_the_high_watermark_and_a_commit_wakes_who_waits() {
     let waiting = bench.fetch(end_of(&news).0, 1);
     bench.pass(Duration::from_millis(500));
     assert_eq!(
-        end_of(&bench.fetched(waiting).expect("its time is over")).0,
+        end_of(&bench.fetched(waiting).expect("the fetch has timed out")).0,
         -1
     );
 }
 
 #[test]
-fn a_session_that_ends_fences_and_a_heartbeat_brings_back() {
+fn expired_session_fences_broker_and_heartbeat_unfences_it() {
     let directory = tempfile::tempdir().expect("a directory");
     let mut bench = Bench::start(directory.path(), 0);
     let epoch = bench.register(3).broker_epoch;
@@ -390,22 +396,22 @@ fn a_session_that_ends_fences_and_a_heartbeat_brings_back() {
 }
 
 #[test]
-fn a_controller_that_was_held_up_itself_fences_nobody_for_it() {
+fn stalled_controller_extends_sessions_before_fencing() {
     let directory = tempfile::tempdir().expect("a directory");
     let mut bench = Bench::start(directory.path(), 0);
     let epoch = bench.register(3).broker_epoch;
     bench.heartbeat(epoch);
     bench.pass(Duration::from_secs(10));
     let in_service = |bench: &Bench| bench.controller.image().is_active(BrokerId(1));
-    assert!(in_service(&bench), "its heartbeats may lie unread");
+    assert!(in_service(&bench), "heartbeats may be waiting unread");
     bench.pass(Duration::from_millis(999));
     assert!(in_service(&bench));
     bench.pass(Duration::from_millis(1));
-    assert!(!in_service(&bench), "there were none");
+    assert!(!in_service(&bench), "no heartbeat arrived");
 }
 
 #[test]
-fn what_was_committed_is_there_after_a_restart_and_the_own_broker_need_not_wait() {
+fn restart_keeps_metadata_and_local_broker_registers_immediately() {
     let directory = tempfile::tempdir().expect("a directory");
     let id = {
         let mut bench = Bench::start(directory.path(), 0);
@@ -428,14 +434,14 @@ fn what_was_committed_is_there_after_a_restart_and_the_own_broker_need_not_wait(
     assert_eq!(
         bench.register(4).error_code,
         0,
-        "its former run is certainly over"
+        "the previous incarnation has exited"
     );
     let refused = bench.heartbeat(3);
     assert_eq!(refused.error_code, ErrorCode::StaleBrokerEpoch.code());
 }
 
 #[test]
-fn a_wrapped_request_gets_a_wrapped_answer() {
+fn forwarded_request_gets_envelope_response() {
     let directory = tempfile::tempdir().expect("a directory");
     let mut bench = Bench::start(directory.path(), 0);
     let request = DescribeQuorumRequest {
@@ -484,7 +490,7 @@ fn a_wrapped_request_gets_a_wrapped_answer() {
 }
 
 #[test]
-fn several_requests_share_a_commit_and_each_gets_its_own_answer() {
+fn batched_requests_get_separate_responses() {
     let directory = tempfile::tempdir().expect("a directory");
     let mut bench = Bench::start(directory.path(), 0);
     let epoch = bench.register(3).broker_epoch;
@@ -536,9 +542,9 @@ fn several_requests_share_a_commit_and_each_gets_its_own_answer() {
     assert!(bench.ask(2, &request).responses.is_empty());
 }
 
-/// What the metadata directory holds; with `HIGHWATER_METADATA_DIR` set it stays there, for Kafka's own tools to read.
+/// Set `HIGHWATER_METADATA_DIR` to keep the directory for inspection with Kafka's tools.
 #[test]
-fn a_log_and_a_snapshot_are_kept_under_kafka_s_names() {
+fn log_and_snapshot_use_kafka_file_names() {
     let temporary = tempfile::tempdir().expect("a directory");
     let named = std::env::var_os("HIGHWATER_METADATA_DIR");
     let path = named.map_or_else(|| temporary.path().to_owned(), std::path::PathBuf::from);

@@ -1,4 +1,4 @@
-//! Controllers that come and go, over a network and disks that fail, from one seed.
+//! Simulated controller quorums under crashes, pauses and network partitions.
 
 mod cluster;
 
@@ -12,6 +12,7 @@ fn ms(ms: u64) -> Duration {
     Duration::from_millis(ms)
 }
 
+// RENAME running start_cluster
 fn running(seed: u64) -> Cluster {
     let mut cluster = Cluster::new(seed);
     cluster.start_all();
@@ -27,7 +28,7 @@ fn in_service(cluster: &Cluster, broker: BrokerId) -> bool {
 }
 
 #[test]
-fn a_dead_active_controller_is_replaced_at_once_and_nothing_acknowledged_is_lost() {
+fn controller_failover_is_fast_and_keeps_acknowledged_topics() {
     let mut cluster = running(1);
     let active = cluster.active().expect("one");
     cluster.run_until("brokers are in service", ms(2_000), |cluster| {
@@ -61,7 +62,7 @@ fn a_dead_active_controller_is_replaced_at_once_and_nothing_acknowledged_is_lost
 }
 
 #[test]
-fn a_broker_whose_process_ended_is_fenced_at_once_and_one_that_hangs_after_its_session() {
+fn crashed_broker_is_fenced_immediately_and_hung_broker_after_timeout() {
     let mut cluster = running(2);
     let [_, dies, hangs] = broker_ids();
     cluster.run_until("brokers are in service", ms(2_000), |cluster| {
@@ -85,7 +86,7 @@ fn a_broker_whose_process_ended_is_fenced_at_once_and_one_that_hangs_after_its_s
 }
 
 #[test]
-fn a_broker_that_died_together_with_the_active_controller_is_fenced_by_the_next_one() {
+fn new_controller_fences_broker_that_crashed_with_its_predecessor() {
     let mut cluster = running(3);
     let dies = broker_ids()[2];
     cluster.run_until("it is in service", ms(2_000), |cluster| {
@@ -104,7 +105,7 @@ fn a_broker_that_died_together_with_the_active_controller_is_fenced_by_the_next_
 }
 
 #[test]
-fn an_active_controller_that_is_asked_to_stop_transfers_leadership() {
+fn active_controller_transfers_leadership_on_shutdown() {
     let mut cluster = running(4);
     let active = cluster.active().expect("one");
     let process = cluster.process(active);
@@ -160,7 +161,7 @@ fn history(seed: u64) {
 }
 
 #[test]
-fn histories() {
+fn controllers_converge_after_random_faults() {
     for seed in 100..125 {
         history(seed);
     }

@@ -1,8 +1,7 @@
-//! Changes of quotas: as in every decision, records come out and nothing is changed.
+//! Validates quota changes and turns them into metadata records.
 
 use core::net::IpAddr;
 use std::collections::{BTreeMap, BTreeSet};
-use std::fmt;
 use std::sync::Arc;
 
 use metadata::records::ClientQuotaRecord;
@@ -11,97 +10,67 @@ use metadata::{Image, QuotaEntity, Record};
 
 use crate::quota_type::{CLIENT_ID, IP, QuotaType, USER};
 
-/// So many quotas change with one request.
+/// Maximum number of quota values that one request may change.
 pub const QUOTA_CHANGES_MAX: usize = 10_000;
-/// What Kafka takes for a whole number.
+/// Largest fractional part that Kafka accepts in an integer quota.
 const FRACTION_MAX: f64 = 1e-6;
 
-/// A change of the quotas of one entity.
 #[derive(Clone, PartialEq, Debug)]
 pub struct QuotaAlteration {
-    /// Whose quotas they are, sorted by kind.
+    /// The entity's components, sorted by type.
     pub entity: QuotaEntity,
-    /// Names of quotas and their new values; a quota without one is removed.
+    /// Quota keys and their new values. `None` removes the quota.
     pub values: Vec<(Arc<str>, Option<f64>)>,
 }
 
-/// Why the quotas of an entity stay as they are.
-#[derive(Clone, PartialEq, Eq, Debug)]
+/// The reason why an entity's quotas cannot be changed.
+#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum AlterQuotaError {
-    /// The request names the entity twice. The first change counts.
+    /// The request names the entity twice. The first change is still applied.
+    #[error("The request names this entity twice. Only its first change counts.")]
+    // RENAME EntityTwice DuplicateEntity
     EntityTwice,
-    /// The request names the quota twice.
+    /// The request names a quota key twice for one entity.
+    #[error("The request names {0} twice for this entity.")]
+    // RENAME KeyTwice DuplicateKey
     KeyTwice(Arc<str>),
-    /// It names neither user, client id nor address.
+    #[error("A quota needs an entity: a user, a client-id or an ip.")]
     NoEntity,
-    /// There are no quotas for this kind of entity.
+    #[error("There are no quotas for {0}: use user, client-id or ip.")]
+    // RENAME UnknownKind UnknownEntityType
     UnknownKind(Arc<str>),
-    /// The name of this kind is empty.
+    #[error("The name of the {0} is empty.")]
+    // RENAME NoName EmptyName
     NoName(Arc<str>),
-    /// An address and a user or client id.
+    /// The entity combines an IP address with a user or client ID.
+    #[error("A quota is for an ip, or for a user and a client-id, but not for both.")]
     AddressWithClient,
-    /// The address is none.
+    #[error("{0} is not an IP address. Quotas cannot be set for host names.")]
     NotAnAddress(Arc<str>),
-    /// There is no such quota for this kind of entity.
+    #[error("There is no quota {0} for this kind of entity.")]
     UnknownKey(Arc<str>),
-    /// The value is infinite or no number.
+    #[error("{0} must be a finite number.")]
     NotFinite(Arc<str>),
-    /// The value is zero or less.
+    #[error("{0} must be greater than 0. To have no limit, remove the quota.")]
     NotPositive(Arc<str>),
-    /// The value is higher than possible.
+    #[error("The value of {0} is too high.")]
     TooHigh(Arc<str>),
-    /// The value has to be a whole number.
+    /// The quota requires an integer.
+    #[error("{0} must be a whole number.")]
     Fraction(Arc<str>),
     /// The request changes more than [`QUOTA_CHANGES_MAX`] quotas.
+    #[error(
+        "The request changes {0} quotas, and one request may change {QUOTA_CHANGES_MAX}. Send several requests."
+    )]
     TooMany(usize),
 }
 
-impl fmt::Display for AlterQuotaError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::EntityTwice => {
-                f.write_str("The request names this entity twice. Only its first change counts.")
-            }
-            Self::KeyTwice(key) => write!(f, "The request names {key} twice for this entity."),
-            Self::NoEntity => f.write_str("A quota needs an entity: a user, a client-id or an ip."),
-            Self::UnknownKind(kind) => {
-                write!(
-                    f,
-                    "There are no quotas for {kind}: use user, client-id or ip."
-                )
-            }
-            Self::NoName(kind) => write!(f, "The name of the {kind} is empty."),
-            Self::AddressWithClient => f.write_str(
-                "A quota is for an ip, or for a user and a client-id, but not for both.",
-            ),
-            Self::NotAnAddress(name) => write!(
-                f,
-                "{name} is not an IP address. Quotas cannot be set for host names."
-            ),
-            Self::UnknownKey(key) => {
-                write!(f, "There is no quota {key} for this kind of entity.")
-            }
-            Self::NotFinite(key) => write!(f, "{key} must be a finite number."),
-            Self::NotPositive(key) => write!(
-                f,
-                "{key} must be greater than 0. To have no limit, remove the quota."
-            ),
-            Self::TooHigh(key) => write!(f, "The value of {key} is too high."),
-            Self::Fraction(key) => write!(f, "{key} must be a whole number."),
-            Self::TooMany(count) => write!(
-                f,
-                "The request changes {count} quotas, and one request may change {QUOTA_CHANGES_MAX}. Send several requests."
-            ),
-        }
-    }
-}
-
-impl std::error::Error for AlterQuotaError {}
-
-/// What became of each entity, in the order of the request.
+/// The result for each entity, in request order.
+// RENAME AlterQuotaAnswers AlterQuotaResults
 pub type AlterQuotaAnswers = Vec<(QuotaEntity, Result<(), AlterQuotaError>)>;
 
-/// Changes quotas, all or none of an entity. A value that is set already, or removed and not there, succeeds without a record.
+/// Returns the records that change the quotas, and the results. Each entity's changes are atomic. A
+/// change that has no effect succeeds without a record.
 #[must_use]
 pub fn decide_alter_client_quotas(
     image: &Image,
@@ -129,6 +98,7 @@ pub fn decide_alter_client_quotas(
     (records, answers)
 }
 
+// RENAME changes alteration_records
 fn changes(image: &Image, alteration: &QuotaAlteration) -> Result<Vec<Record>, AlterQuotaError> {
     let QuotaAlteration { entity, values } = alteration;
     let mut seen = BTreeSet::new();
@@ -150,7 +120,7 @@ fn changes(image: &Image, alteration: &QuotaAlteration) -> Result<Vec<Record>, A
     Ok(records)
 }
 
-/// Whether the quotas of an entity are those for addresses.
+/// Validates an entity, and returns whether it is an IP entity.
 fn check_entity(entity: &QuotaEntity) -> Result<bool, AlterQuotaError> {
     for (kind, name) in entity {
         if ![USER, CLIENT_ID, IP].contains(&&**kind) {

@@ -1,4 +1,4 @@
-//! Quotas of new connections: to a node, to one of its listeners, and from an address.
+//! Connection creation rate limits per node, listener and IP address.
 
 use core::net::IpAddr;
 use std::collections::BTreeMap;
@@ -9,21 +9,22 @@ use types::Instant;
 use crate::limits::AddressLimits;
 use crate::rate::{Rate, Windows};
 
-/// How often addresses are forgotten that opened no connection lately.
+/// Interval between removals of idle addresses.
+// RENAME TIDY_INTERVAL CLEANUP_INTERVAL
 const TIDY_INTERVAL: Duration = Duration::from_secs(10);
 
-/// How many connections may be opened in a second; none for no limit.
+/// Maximum new connections per second. `None` means unlimited.
 #[derive(Clone, PartialEq, Debug, Default)]
 pub struct ConnectionLimits {
-    /// To all listeners together, without one that only brokers use.
+    /// Limit for all listeners together, except a dedicated inter-broker listener.
     pub all: Option<f64>,
-    /// To single listeners.
+    /// Limits per listener.
     pub listeners: BTreeMap<String, f64>,
-    /// From one address.
+    /// Limits per IP address.
     pub addresses: AddressLimits,
 }
 
-/// The limits, and the connections that came lately.
+/// Connection rate limits and the measured rates.
 #[derive(Clone, Debug, Default)]
 pub struct ConnectionQuota {
     windows: Windows,
@@ -31,17 +32,19 @@ pub struct ConnectionQuota {
     all: Rate,
     listeners: BTreeMap<String, Rate>,
     addresses: BTreeMap<IpAddr, Rate>,
+    // RENAME tidy_at next_cleanup
     tidy_at: Instant,
 }
 
 impl ConnectionQuota {
-    /// Replaces the limits. Connections that came before stay known.
+    /// Replaces the limits and keeps the measured rates.
     pub fn set_limits(&mut self, windows: Windows, limits: ConnectionLimits) {
         self.windows = windows;
         self.limits = limits;
     }
 
-    /// Notes a connection to a listener, and says for how long that waits before it takes the connection in: one window at most.
+    /// Records a new connection, and returns how long the listener must wait before accepting it.
+    /// The delay is at most one window.
     pub fn delay(&mut self, listener: &str, is_for_brokers: bool, now: Instant) -> Duration {
         self.count(listener, is_for_brokers, 1.0, now);
         let windows = self.windows;
@@ -66,8 +69,9 @@ impl ConnectionQuota {
         }
     }
 
-    /// After which time a connection is closed because its address opens them too fast; none if it may stay. One that is closed
-    /// does not count.
+    /// Records a connection from `address`. If the address exceeds its quota, returns the delay
+    /// after which to close the connection, which then does not count toward any rate.
+    // RENAME refusal check_address
     pub fn refusal(
         &mut self,
         listener: &str,

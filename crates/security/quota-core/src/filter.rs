@@ -1,73 +1,55 @@
-//! Which quotas somebody wants to see.
+//! Filters for DescribeClientQuotas.
 
 use std::collections::BTreeMap;
-use std::fmt;
 
 use metadata::QuotaEntity;
 
 use crate::quota_type::{CLIENT_ID, IP, USER};
 
-/// What an entity has to be called.
+/// A condition on the name of one entity component.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum EntityMatch {
-    /// This.
+    /// Matches exactly this name.
     Name(String),
-    /// It is the default of its kind.
+    /// Matches the default entity.
     Default,
-    /// Anything.
+    /// Matches any name, including the default.
     Any,
 }
 
-/// Why a filter means nothing.
-#[derive(Clone, PartialEq, Eq, Debug)]
+/// The reason why a filter is invalid.
+#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum QuotaFilterError {
-    /// A component names no kind of entity.
+    #[error("A component of the filter has no entity type.")]
+    // RENAME NoKind EmptyEntityType
     NoKind,
-    /// Two components name this kind.
+    #[error("The filter names the entity type {0} twice.")]
+    // RENAME KindTwice DuplicateEntityType
     KindTwice(String),
-    /// There are no quotas for this kind of entity.
+    #[error("There are no quotas for the entity type {0}: use user, client-id or ip.")]
+    // RENAME UnknownKind UnknownEntityType
     UnknownKind(String),
-    /// The number stands for no way to match.
+    #[error("There is no match type {0}.")]
     UnknownMatch(i8),
-    /// A component that asks for a name has none.
+    #[error("An exact match needs a name.")]
     NoName,
-    /// A component that asks for no name has one.
+    #[error("Only an exact match may have a name.")]
     UnexpectedName,
-    /// An address and a user or client id.
+    /// The filter combines an IP address with a user or client ID.
+    #[error("A filter is for ip, or for user and client-id, but not for both.")]
     AddressWithClient,
 }
 
-impl fmt::Display for QuotaFilterError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::NoKind => f.write_str("A component of the filter has no entity type."),
-            Self::KindTwice(kind) => write!(f, "The filter names the entity type {kind} twice."),
-            Self::UnknownKind(kind) => write!(
-                f,
-                "There are no quotas for the entity type {kind}: use user, client-id or ip."
-            ),
-            Self::UnknownMatch(number) => write!(f, "There is no match type {number}."),
-            Self::NoName => f.write_str("An exact match needs a name."),
-            Self::UnexpectedName => f.write_str("Only an exact match may have a name."),
-            Self::AddressWithClient => {
-                f.write_str("A filter is for ip, or for user and client-id, but not for both.")
-            }
-        }
-    }
-}
-
-impl std::error::Error for QuotaFilterError {}
-
-/// Which entities to show.
+/// Selects quota entities.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct QuotaFilter {
     components: BTreeMap<&'static str, EntityMatch>,
-    /// Whether an entity may have no other kinds.
+    /// Whether to exclude entities that have components of other types.
     strict: bool,
 }
 
 impl QuotaFilter {
-    /// A filter that shows everything until components are added.
+    /// Creates a filter without components.
     #[must_use]
     pub fn new(strict: bool) -> Self {
         Self {
@@ -76,10 +58,8 @@ impl QuotaFilter {
         }
     }
 
-    /// Adds a component, with Kafka's number for the way to match.
-    ///
-    /// # Errors
-    /// It means nothing, or contradicts an earlier one.
+    /// Adds a component. `match_type` is Kafka's code. Fails if the component is invalid or repeats
+    /// an entity type.
     pub fn add(
         &mut self,
         kind: &str,
@@ -108,10 +88,7 @@ impl QuotaFilter {
         Ok(())
     }
 
-    /// Checks the components together, once all are there.
-    ///
-    /// # Errors
-    /// They contradict each other.
+    /// Checks that the components can be combined. Call it after adding all of them.
     pub fn check(&self) -> Result<(), QuotaFilterError> {
         match self.components.contains_key(IP) && self.components.len() > 1 {
             true => Err(QuotaFilterError::AddressWithClient),
@@ -119,7 +96,6 @@ impl QuotaFilter {
         }
     }
 
-    /// Whether it shows an entity.
     #[must_use]
     pub fn matches(&self, entity: &QuotaEntity) -> bool {
         if self.strict && entity.len() != self.components.len() {

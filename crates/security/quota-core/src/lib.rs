@@ -1,6 +1,10 @@
-//! Quotas: who may use how much, and for how long a client that uses more is throttled.
+//! Client, connection, replication and controller mutation quotas.
 //!
-//! Pure: the limits come with the image of the cluster, the time with each use. Limits, windows and throttle times are Kafka's.
+//! Usage is measured as a rate over a sliding set of windows, or with a token bucket for mutations.
+//! A client above its quota is throttled for as long as its rate needs to return to the limit.
+//! Precedence rules, windows and throttle times match Kafka's.
+//!
+//! The crate does no I/O: limits come from the metadata image, and callers pass in the time.
 
 mod change;
 mod connections;
@@ -21,7 +25,7 @@ pub use change::{
 pub use connections::{ConnectionLimits, ConnectionQuota};
 pub use filter::{EntityMatch, QuotaFilter, QuotaFilterError};
 pub use limits::{AddressLimits, ClientLimits, ClientName, Limit};
-pub use mutations::{Allowance, MutationQuota};
+pub use mutations::{Allowance, Enforcement, MutationQuota};
 pub use quota_type::{CLIENT_ID, IP, QuotaType, USER};
 pub use rate::{Rate, Windows};
 pub use rates::{RateQuota, Usage};

@@ -1,4 +1,4 @@
-//! Which quota applies to a client: the most specific one, as Kafka searches for it.
+//! Finds the most specific quota for a client, using Kafka's precedence rules.
 
 use core::net::IpAddr;
 use std::collections::BTreeMap;
@@ -8,26 +8,27 @@ use metadata::SecurityAndQuotas;
 
 use crate::quota_type::{CLIENT_ID, IP, QuotaType, USER};
 
-/// A client as quotas distinguish it.
+/// The user and client ID that identify a client for quotas.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct ClientName<'a> {
-    /// The name of its principal, without the type.
+    /// The principal's name, without its type.
     pub user: &'a str,
-    /// The client id of the request; empty if it has none.
+    /// The request's client ID. Empty if it has none.
     pub client_id: &'a str,
 }
 
-/// The quota that applies to a client, and who shares it.
+/// The quota that applies to a client, and the clients that share it.
 #[derive(Clone, Copy, PartialEq, Debug)]
 pub struct Limit<'a> {
-    /// How much per second.
+    /// The allowed amount per second.
     pub rate: f64,
-    /// Whose use counts together: an empty name stands for all.
+    /// The clients whose usage is added up. An empty field matches all.
     pub shared_by: ClientName<'a>,
 }
 
-/// What is set for names of one kind, and for all others.
+/// Values by name, with a default for all other names.
 #[derive(Clone, PartialEq, Debug)]
+// RENAME Named ByName
 struct Named<T> {
     names: BTreeMap<Arc<str>, T>,
     default: Option<T>,
@@ -57,14 +58,14 @@ impl<T: Default> Named<T> {
     }
 }
 
-/// The quotas of one user, or of all users without their own.
+/// The quotas of one user, or of the default user.
 #[derive(Clone, PartialEq, Debug, Default)]
 struct UserLimits {
     all_clients: Option<f64>,
     clients: Named<f64>,
 }
 
-/// The quotas of one type for users and client ids, ready to be searched for each request.
+/// The user and client ID quotas of one type, indexed for lookup on every request.
 #[derive(Clone, PartialEq, Debug, Default)]
 pub struct ClientLimits {
     users: Named<UserLimits>,
@@ -72,13 +73,14 @@ pub struct ClientLimits {
 }
 
 impl ClientLimits {
-    /// The quotas of a type that are set.
+    /// Collects the configured quotas of one type.
     #[must_use]
+    // RENAME of from_metadata
     pub fn of(quotas: &SecurityAndQuotas, quota_type: QuotaType) -> Self {
         let mut limits = Self::default();
         let all = quotas.client_quotas.iter();
         for ((entity, _), rate) in all.filter(|((_, key), _)| &**key == quota_type.key()) {
-            // Kinds are sorted by their names.
+            // An entity's components are sorted by type name.
             match entity.as_slice() {
                 [(user, name)] if &**user == USER => {
                     limits.users.entry(name.as_ref()).all_clients = Some(*rate);
@@ -96,14 +98,14 @@ impl ClientLimits {
         limits
     }
 
-    /// Whether nobody has a quota.
+    /// Returns whether no quota is configured.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         *self == Self::default()
     }
 
-    /// The quota that applies to a client: that of its user and client id before that of its user alone, what names the user
-    /// before what is for all users, and quotas of client ids last.
+    /// Returns the quota for a client. User and client ID together take precedence over the user
+    /// alone, a named user over the default user, and all of these over client ID quotas.
     #[must_use]
     pub fn find<'a>(&self, client: ClientName<'a>) -> Option<Limit<'a>> {
         let ClientName { user, client_id } = client;
@@ -131,18 +133,19 @@ impl ClientLimits {
     }
 }
 
-/// How many connections addresses may open per second.
+/// Maximum new connections per second and IP address.
 #[derive(Clone, PartialEq, Debug, Default)]
 pub struct AddressLimits {
-    /// Those of single addresses.
+    /// Limits of specific addresses.
     pub addresses: BTreeMap<IpAddr, f64>,
-    /// That of each other address; none for no limit.
+    /// Limit of each other address. `None` means unlimited.
     pub default: Option<f64>,
 }
 
 impl AddressLimits {
-    /// The quotas that are set.
+    /// Collects the configured IP quotas.
     #[must_use]
+    // RENAME of from_metadata
     pub fn of(quotas: &SecurityAndQuotas) -> Self {
         let mut limits = Self::default();
         let all = quotas.client_quotas.iter();
@@ -163,7 +166,6 @@ impl AddressLimits {
         limits
     }
 
-    /// The limit of an address.
     #[must_use]
     pub fn find(&self, address: IpAddr) -> Option<f64> {
         self.addresses.get(&address).copied().or(self.default)

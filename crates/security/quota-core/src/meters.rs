@@ -1,4 +1,4 @@
-//! What clients use, by those who share a quota.
+//! Usage meters, keyed by user and client ID.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -8,13 +8,15 @@ use types::Instant;
 
 use crate::limits::ClientName;
 
-/// How often entries that are as new are removed.
+/// Interval between removals of idle meters.
+// RENAME TIDY_INTERVAL CLEANUP_INTERVAL
 const TIDY_INTERVAL: Duration = Duration::from_secs(10);
 
-/// One meter for all who share a quota.
+/// One meter for each group of clients that shares a quota.
 #[derive(Clone, Debug)]
 pub(crate) struct Meters<M> {
     by_user: BTreeMap<Arc<str>, BTreeMap<Arc<str>, M>>,
+    // RENAME tidy_at next_cleanup
     tidy_at: Instant,
 }
 
@@ -36,12 +38,14 @@ impl<M> Meters<M> {
         self.by_user.get_mut(name.user)?.get_mut(name.client_id)
     }
 
-    /// Adds a meter, and removes at times those that are as new: client ids may be random.
+    /// Adds a meter. Periodically removes idle meters, because random client IDs would otherwise
+    /// grow the map without bound.
     pub(crate) fn insert(
         &mut self,
         name: ClientName<'_>,
         meter: M,
         now: Instant,
+        // RENAME is_new is_idle
         is_new: impl Fn(&M) -> bool,
     ) {
         if now >= self.tidy_at {
@@ -59,7 +63,7 @@ impl<M> Meters<M> {
         self.by_user.clear();
     }
 
-    /// All of them, sorted by name.
+    /// Iterates over the meters in name order.
     pub(crate) fn iter_mut(&mut self) -> impl Iterator<Item = (ClientName<'_>, &mut M)> {
         self.by_user.iter_mut().flat_map(|(user, clients)| {
             let clients = clients.iter_mut();

@@ -1,4 +1,4 @@
-//! Quotas of changes that the controller makes: partitions that clients create and delete.
+//! The controller mutation quota, which limits partition creations and deletions.
 
 use std::time::Duration;
 
@@ -9,7 +9,7 @@ use crate::meters::Meters;
 use crate::rate::Windows;
 use crate::tokens::{TokenBucket, time_to_refill};
 
-/// The quotas, and what clients have used.
+/// Mutation limits and each client's token bucket.
 #[derive(Clone, Debug, Default)]
 pub struct MutationQuota {
     windows: Windows,
@@ -17,26 +17,36 @@ pub struct MutationQuota {
     buckets: Meters<TokenBucket>,
 }
 
-/// What one request may change.
-///
-/// Who knows the error `THROTTLING_QUOTA_EXCEEDED` is refused all that comes when no token is left. Others get what they ask for,
-/// and are throttled after it.
+/// How the quota treats a request that exceeds it.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub enum Enforcement {
+    /// Rejects every change once the tokens are used up.
+    Strict,
+    /// Allows all changes and throttles afterwards, for clients that are too old for
+    /// `THROTTLING_QUOTA_EXCEEDED`.
+    #[default]
+    Permissive,
+}
+
+/// The mutation budget of one request.
 #[derive(Clone, Copy, PartialEq, Debug, Default)]
 pub struct Allowance {
-    /// Tokens when the request came, and how many come back per second; none without a limit.
+    /// Tokens available at the start of the request, and the refill rate per second. `None` if
+    /// unlimited.
     tokens: Option<(f64, f64)>,
-    refuses: bool,
+    enforcement: Enforcement,
     taken: f64,
+    // RENAME has_refused has_rejected
     has_refused: bool,
 }
 
 impl Allowance {
-    /// Takes tokens for so many partitions, and says whether they may change.
+    /// Takes one token per partition, and returns whether the change is allowed.
     pub fn take(&mut self, partitions: usize) -> bool {
         let Some((tokens, _)) = self.tokens else {
             return true;
         };
-        if self.refuses && tokens < self.taken {
+        if self.enforcement == Enforcement::Strict && tokens < self.taken {
             self.has_refused = true;
             return false;
         }
@@ -44,18 +54,20 @@ impl Allowance {
         true
     }
 
-    /// For how long the client is to be throttled.
+    /// Returns how long the client must be throttled.
     #[must_use]
     pub fn throttle_time(&self) -> Duration {
         match self.tokens {
-            Some((tokens, rate)) if !self.refuses || self.has_refused => {
+            Some((tokens, rate))
+                if self.enforcement == Enforcement::Permissive || self.has_refused =>
+            {
                 time_to_refill(tokens - self.taken, rate)
             }
             _ => Duration::ZERO,
         }
     }
 
-    /// How many tokens were taken.
+    /// Returns the number of tokens taken.
     #[must_use]
     pub fn taken(&self) -> f64 {
         self.taken
@@ -63,7 +75,7 @@ impl Allowance {
 }
 
 impl MutationQuota {
-    /// A quota that limits nobody yet.
+    /// Creates a quota without limits.
     #[must_use]
     pub fn new(windows: Windows) -> Self {
         Self {
@@ -72,7 +84,7 @@ impl MutationQuota {
         }
     }
 
-    /// Replaces the limits. What clients have used stays known.
+    /// Replaces the limits and keeps the recorded usage.
     pub fn set_limits(&mut self, limits: ClientLimits) {
         if limits.is_empty() {
             self.buckets.clear();
@@ -80,9 +92,14 @@ impl MutationQuota {
         self.limits = limits;
     }
 
-    /// What a request may change now. `refuses` says whether the client knows the error.
+    /// Returns the budget for a request.
     #[must_use]
-    pub fn allowance(&self, client: ClientName<'_>, refuses: bool, now: Instant) -> Allowance {
+    pub fn allowance(
+        &self,
+        client: ClientName<'_>,
+        enforcement: Enforcement,
+        now: Instant,
+    ) -> Allowance {
         let tokens = self.limits.find(client).map(|limit| {
             let full = TokenBucket::full(self.windows, limit.rate, now);
             let bucket = self.buckets.get(limit.shared_by).unwrap_or(&full);
@@ -90,12 +107,12 @@ impl MutationQuota {
         });
         Allowance {
             tokens,
-            refuses,
+            enforcement,
             ..Allowance::default()
         }
     }
 
-    /// Takes the tokens that a request has used.
+    /// Charges the tokens that a request has used.
     pub fn take(&mut self, client: ClientName<'_>, count: f64, now: Instant) {
         let (windows, limits) = (self.windows, &self.limits);
         let Some(limit) = limits.find(client).filter(|_| count > 0.0) else {

@@ -1,29 +1,28 @@
-//! What quotas limit, and the names that Kafka gives it.
+//! Quota types and entity types, with Kafka's names.
 
-/// The kind of entity whose quotas are for users.
+/// Entity type of user quotas.
 pub const USER: &str = "user";
-/// The kind of entity whose quotas are for client ids.
+/// Entity type of client ID quotas.
 pub const CLIENT_ID: &str = "client-id";
-/// The kind of entity whose quotas are for addresses.
+/// Entity type of IP address quotas.
 pub const IP: &str = "ip";
 
-/// What a quota limits.
+/// The quantity that a quota limits.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum QuotaType {
-    /// Bytes that producers send, per second.
+    /// Produced bytes per second.
     Produce,
-    /// Bytes that consumers fetch, per second.
+    /// Fetched bytes per second.
     Fetch,
-    /// Time that requests take, in per cent of one thread.
+    /// Request handling time, as a percentage of one thread.
     RequestTime,
-    /// Partitions that are created and deleted, per second.
+    /// Partitions created or deleted per second.
     ControllerMutation,
-    /// Connections that an address opens, per second.
+    /// New connections per second from one address.
     ConnectionRate,
 }
 
 impl QuotaType {
-    /// All of them.
     pub const ALL: [Self; 5] = [
         Self::Produce,
         Self::Fetch,
@@ -32,7 +31,7 @@ impl QuotaType {
         Self::ConnectionRate,
     ];
 
-    /// Kafka's name of the quota.
+    /// Returns Kafka's configuration key for the quota.
     #[must_use]
     pub fn key(self) -> &'static str {
         match self {
@@ -44,22 +43,22 @@ impl QuotaType {
         }
     }
 
-    /// The quota that Kafka calls so.
     #[must_use]
     pub fn from_key(key: &str) -> Option<Self> {
         Self::ALL.into_iter().find(|known| known.key() == key)
     }
 
-    /// Whether it is for addresses, and not for users and client ids.
+    /// Returns whether the quota applies to IP addresses rather than to users and client IDs.
     #[must_use]
     pub fn is_for_addresses(self) -> bool {
         self == Self::ConnectionRate
     }
 
-    /// The highest value of a quota that has to be a whole number.
+    /// Returns the maximum value of an integer quota, or `None` if fractions are allowed.
+    // RENAME whole_max integer_max
     pub(crate) fn whole_max(self) -> Option<f64> {
         match self {
-            // 2^63, as Kafka's 2^63−1 becomes when it is compared with a value.
+            // Kafka's `Long.MAX_VALUE` rounds up to 2^63 when it is compared with a double.
             Self::Produce | Self::Fetch => Some(9_223_372_036_854_775_808.0),
             Self::ConnectionRate => Some(f64::from(i32::MAX)),
             Self::RequestTime | Self::ControllerMutation => None,

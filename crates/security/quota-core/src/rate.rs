@@ -1,19 +1,22 @@
-//! Rates over windows of time, as Kafka measures them.
+//! Windowed rates, measured as in Kafka.
+//!
+//! Usage is summed per window, and expired windows are dropped. The rate is the total divided by
+//! the time that the windows cover.
 
 use std::collections::VecDeque;
 use std::time::Duration;
 
 use types::Instant;
 
-/// The shortest time that a rate is measured over.
+/// Minimum duration that a rate is measured over.
 const TIME_MIN: Duration = Duration::from_millis(1);
 
-/// How far back rates reach.
+/// The sampling windows of a rate.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Windows {
-    /// How many windows are kept: the current one, and whole ones before it.
+    /// Number of windows, including the current one.
     pub count: u32,
-    /// How long each is.
+    /// Length of each window.
     pub span: Duration,
 }
 
@@ -28,14 +31,14 @@ impl Default for Windows {
 }
 
 impl Windows {
-    /// All of them together.
+    /// Returns the combined length of all windows.
     #[must_use]
     pub fn total(self) -> Duration {
         self.span.saturating_mul(self.count)
     }
 }
 
-/// What was used in one window.
+/// Usage within one window.
 #[derive(Clone, Copy, Debug)]
 struct Window {
     began: Instant,
@@ -43,14 +46,14 @@ struct Window {
     sum: f64,
 }
 
-/// What was used in the last windows.
+/// Usage within the most recent windows.
 #[derive(Clone, Debug, Default)]
 pub struct Rate {
     windows: VecDeque<Window>,
 }
 
 impl Rate {
-    /// Adds to what was used. A negative value takes back.
+    /// Records usage. A negative value undoes earlier usage.
     pub fn record(&mut self, windows: Windows, value: f64, now: Instant) {
         self.forget(windows, now);
         let current = self.windows.back_mut();
@@ -60,7 +63,7 @@ impl Rate {
                 window.last_use = now;
             }
             None => {
-                // One more than the count: the oldest reaches into the time that is measured.
+                // Keep one extra window, because the oldest overlaps the measured period.
                 if self.windows.len() > windows.count as usize {
                     self.windows.pop_front();
                 }
@@ -73,6 +76,7 @@ impl Rate {
         }
     }
 
+    // RENAME forget drop_expired
     fn forget(&mut self, windows: Windows, now: Instant) {
         let total = windows.total();
         self.windows
@@ -89,19 +93,22 @@ impl Rate {
         oldest.map_or(Duration::ZERO, |window| now.since(window.began))
     }
 
-    /// Whether nothing is known that a new rate does not know.
+    /// Returns whether all windows have expired.
     pub(crate) fn is_unused(&self, windows: Windows, now: Instant) -> bool {
         let mut known = self.windows.iter();
         known.all(|window| now.since(window.last_use) >= windows.total())
     }
 
-    /// The rate that client quotas limit. A client that has just begun may use in a moment what is allowed for all whole windows.
+    /// Returns the rate for client quotas. It is averaged over at least `count - 1` windows, so a
+    /// new client may use their whole budget in one burst.
     pub fn per_second(&mut self, windows: Windows, now: Instant) -> f64 {
         self.forget(windows, now);
         self.sum() / self.measured_over(windows, now).as_secs_f64()
     }
 
-    /// The rate that replication quotas limit: over the time since the first use that is known, and at least one window.
+    /// Returns the rate for replication quotas. It is averaged over the time since the oldest
+    /// retained usage, but at least one window.
+    // RENAME per_second_of_use simple_rate
     pub fn per_second_of_use(&mut self, windows: Windows, now: Instant) -> f64 {
         self.forget(windows, now);
         self.sum() / self.elapsed(now).max(windows.span).as_secs_f64()
@@ -116,7 +123,8 @@ impl Rate {
         measured.max(TIME_MIN)
     }
 
-    /// How long nothing may be used until the rate is down to a limit; zero when it is below.
+    /// Returns how long usage must pause for the rate to fall to `limit`. Zero if it is within the
+    /// limit.
     pub fn throttle_time(&mut self, windows: Windows, limit: f64, now: Instant) -> Duration {
         let excess = self.per_second(windows, now) - limit;
         if excess <= 0.0 {
@@ -128,7 +136,8 @@ impl Rate {
 }
 
 impl Rate {
-    /// How long nothing may be used until the rate that replication quotas limit is down to a limit; zero when it is below.
+    /// Like [`Self::throttle_time`], but for [`Self::simple_rate`].
+    // RENAME throttle_time_of_use simple_throttle_time
     pub(crate) fn throttle_time_of_use(
         &mut self,
         windows: Windows,
@@ -139,12 +148,12 @@ impl Rate {
             return Duration::ZERO;
         }
         let seconds = self.sum() / limit - self.elapsed(now).as_secs_f64();
-        // After all windows nothing is known any more.
+        // Waiting longer than all windows is pointless, because all usage has expired by then.
         milliseconds(seconds).clamp(TIME_MIN, windows.total().max(TIME_MIN))
     }
 }
 
-/// A time in whole milliseconds. One that is too long for the protocol is the longest there.
+/// Rounds to whole milliseconds, clamped to the protocol's range of 0 to `i32::MAX`.
 pub(crate) fn milliseconds(seconds: f64) -> Duration {
     let longest = f64::from(i32::MAX);
     let rounded = (seconds * 1000.0).round().clamp(0.0, longest);

@@ -1,4 +1,4 @@
-//! Quotas of bytes and of request time.
+//! Byte rate and request time quotas.
 
 use std::time::Duration;
 
@@ -8,35 +8,37 @@ use crate::limits::{ClientLimits, ClientName};
 use crate::meters::Meters;
 use crate::rate::{Rate, Windows};
 
-/// What those who share a quota have used of it.
+/// The usage of the clients that share a quota.
 #[derive(Clone, Debug)]
+// RENAME Used RateMeter
 struct Used {
     rate: Rate,
-    /// Their quota when they last used something.
+    /// The limit that applied at the last usage.
     limit: f64,
 }
 
-/// What clients use of a quota now.
+/// The current usage of one quota.
 #[derive(Clone, Copy, PartialEq, Debug)]
 pub struct Usage<'a> {
-    /// Whose use counts together: an empty name stands for all.
+    /// The clients whose usage is added up. An empty field matches all.
     pub shared_by: ClientName<'a>,
-    /// How much per second.
+    /// The measured amount per second.
     pub rate: f64,
-    /// For how long they are throttled.
+    /// The current throttle time.
     pub throttle_time: Duration,
 }
 
-/// One type of quota, and what clients use of it.
+/// The limits and usage of one quota type.
 #[derive(Clone, Debug, Default)]
 pub struct RateQuota {
     windows: Windows,
     limits: ClientLimits,
+    // RENAME used meters
     used: Meters<Used>,
 }
 
 impl RateQuota {
-    /// A quota that limits nobody yet.
+    /// Creates a quota without limits.
     #[must_use]
     pub fn new(windows: Windows) -> Self {
         Self {
@@ -45,7 +47,7 @@ impl RateQuota {
         }
     }
 
-    /// Replaces the limits. What clients have used stays known.
+    /// Replaces the limits and keeps the recorded usage.
     pub fn set_limits(&mut self, limits: ClientLimits) {
         if limits.is_empty() {
             self.used.clear();
@@ -53,7 +55,7 @@ impl RateQuota {
         self.limits = limits;
     }
 
-    /// Notes that a client has used something, and says for how long it is to be throttled.
+    /// Records a client's usage and returns its throttle time.
     pub fn record(&mut self, client: ClientName<'_>, value: f64, now: Instant) -> Duration {
         let (windows, limits) = (self.windows, &self.limits);
         let Some(limit) = limits.find(client) else {
@@ -76,7 +78,8 @@ impl RateQuota {
         throttle_time
     }
 
-    /// Takes back what a client was to use, because it does not get it.
+    /// Undoes recorded usage, such as for a response that is not sent.
+    // RENAME take_back unrecord
     pub fn take_back(&mut self, client: ClientName<'_>, value: f64, now: Instant) {
         let limit = self.limits.find(client);
         if let Some(used) = limit.and_then(|limit| self.used.get_mut(limit.shared_by)) {
@@ -84,7 +87,8 @@ impl RateQuota {
         }
     }
 
-    /// How much a client may use at once that has used nothing; none without a limit. More would always be throttled.
+    /// Returns the largest amount that an idle client can use at once without being throttled.
+    /// `None` if unlimited.
     #[must_use]
     pub fn value_max(&self, client: ClientName<'_>) -> Option<f64> {
         let whole = self.windows.count.saturating_sub(1);
@@ -93,7 +97,7 @@ impl RateQuota {
         Some(limit.rate * seconds)
     }
 
-    /// What all use who have a quota, sorted by name.
+    /// Returns the usage of all metered clients, sorted by name.
     pub fn usage(&mut self, now: Instant) -> impl Iterator<Item = Usage<'_>> {
         let windows = self.windows;
         let used = self.used.iter_mut();

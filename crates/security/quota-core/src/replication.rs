@@ -1,4 +1,4 @@
-//! Quotas of replication: `kafka-reassign-partitions --throttle` holds new replicas back with them.
+//! Replication quotas, as set by `kafka-reassign-partitions --throttle`.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -7,18 +7,19 @@ use types::{BrokerId, Instant, PartitionIndex, TopicId};
 
 use crate::rate::{Rate, Windows};
 
-/// The replicas of a topic on one broker that are throttled.
+/// A topic's throttled replicas on one broker.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum ThrottledReplicas {
-    /// All of them.
     All,
-    /// Those of these partitions.
+    /// Only the replicas of these partitions.
+    // RENAME Of Partitions
     Of(BTreeSet<PartitionIndex>),
 }
 
 impl ThrottledReplicas {
-    /// Reads `*`, or a list of `partition:broker`.
+    /// Parses `*` or a list of `partition:broker`, and keeps the entries for `broker`.
     #[must_use]
+    // RENAME read parse
     pub fn read(text: &str, broker: BrokerId) -> Self {
         if text.trim() == "*" {
             return Self::All;
@@ -40,7 +41,8 @@ impl ThrottledReplicas {
     }
 }
 
-/// How fast throttled replicas are replicated, all of a broker together: as leaders, or as followers.
+/// Limits the combined traffic of a broker's throttled replicas, on either the leader or the
+/// follower side.
 #[derive(Clone, Debug, Default)]
 pub struct ReplicationQuota {
     windows: Windows,
@@ -51,7 +53,7 @@ pub struct ReplicationQuota {
 }
 
 impl ReplicationQuota {
-    /// Replaces the limit, and for whom it is. What was replicated before stays known.
+    /// Replaces the limit and the throttled replicas, and keeps the measured rate.
     pub fn set(
         &mut self,
         windows: Windows,
@@ -63,20 +65,19 @@ impl ReplicationQuota {
         self.throttled = throttled;
     }
 
-    /// Whether a replica is throttled.
     #[must_use]
     pub fn is_throttled(&self, topic: TopicId, partition: PartitionIndex) -> bool {
         let of_topic = self.throttled.get(&topic);
         of_topic.is_some_and(|replicas| replicas.contains(partition))
     }
 
-    /// Notes that a throttled replica was replicated.
+    /// Records bytes transferred for a throttled replica.
     pub fn record(&mut self, bytes: u64, now: Instant) {
         #[allow(clippy::cast_precision_loss, reason = "a rate need not be exact")]
         self.rate.record(self.windows, bytes as f64, now);
     }
 
-    /// For how long no throttled replica may be replicated.
+    /// Returns how long replication of throttled replicas must pause.
     pub fn throttle_time(&mut self, now: Instant) -> Duration {
         self.rate
             .throttle_time_of_use(self.windows, self.limit, now)

@@ -1,4 +1,4 @@
-//! A bucket of tokens: what the controller lets clients change.
+//! The token bucket behind the controller mutation quota.
 
 use std::time::Duration;
 
@@ -6,17 +6,18 @@ use types::Instant;
 
 use crate::rate::{Windows, milliseconds};
 
-/// Tokens that are taken for changes, and come back at a steady rate. The last change may take more than there are.
+/// A token bucket that refills at a constant rate. The last withdrawal may overdraw it.
 #[derive(Clone, Copy, PartialEq, Debug)]
 pub struct TokenBucket {
     tokens: f64,
-    /// How many came back per second when some were last taken.
+    /// The refill rate per second at the last withdrawal.
     rate: f64,
+    // RENAME at updated_at
     at: Instant,
 }
 
 impl TokenBucket {
-    /// As full as it can be.
+    /// Creates a full bucket.
     #[must_use]
     pub fn full(windows: Windows, rate: f64, now: Instant) -> Self {
         Self {
@@ -26,14 +27,14 @@ impl TokenBucket {
         }
     }
 
-    /// How many tokens there are; less than zero when more were taken.
+    /// Returns the available tokens. Negative if the bucket is overdrawn.
     #[must_use]
     pub fn tokens(&self, windows: Windows, rate: f64, now: Instant) -> f64 {
         let refilled = rate * now.since(self.at).as_secs_f64();
         (self.tokens + refilled).min(size(windows, rate))
     }
 
-    /// Takes tokens, whether there are so many or not.
+    /// Takes `count` tokens, even if that overdraws the bucket.
     pub fn take(&mut self, windows: Windows, rate: f64, count: f64, now: Instant) {
         *self = Self {
             tokens: self.tokens(windows, rate, now) - count,
@@ -42,17 +43,17 @@ impl TokenBucket {
         };
     }
 
-    /// Whether it is as a new one.
     pub(crate) fn is_full(&self, windows: Windows, now: Instant) -> bool {
         self.tokens(windows, self.rate, now) >= size(windows, self.rate)
     }
 }
 
+// RENAME size capacity
 fn size(windows: Windows, rate: f64) -> f64 {
     rate * windows.total().as_secs_f64()
 }
 
-/// When so many tokens are none too few any more.
+/// Returns the time until a negative balance is back at zero.
 pub(crate) fn time_to_refill(tokens: f64, rate: f64) -> Duration {
     milliseconds(-tokens / rate)
 }

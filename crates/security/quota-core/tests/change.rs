@@ -1,4 +1,4 @@
-//! Quotas change as Kafka changes them, and a value that cannot hold is refused with the reason.
+//! Validation of quota changes and filters.
 
 use std::sync::Arc;
 
@@ -30,13 +30,15 @@ fn alteration(entity: QuotaEntity, values: &[(&str, Option<f64>)]) -> QuotaAlter
     }
 }
 
+// RENAME after apply_records
 fn after(image: &Image, records: &[Record]) -> Image {
     let offset = image.position().offset.next();
     let written = replay(image, offset, ControllerEpoch(1), records);
     written.expect("replayed").0
 }
 
-/// What one change comes to.
+/// Returns the result of a single alteration.
+// RENAME answer alter
 fn answer(entity: &QuotaEntity, values: &[(&str, Option<f64>)]) -> Result<(), AlterQuotaError> {
     let alteration = alteration(entity.clone(), values);
     let (records, mut answers) = decide_alter_client_quotas(&Image::empty(), &[alteration]);
@@ -79,7 +81,7 @@ fn quotas_are_set_changed_and_removed() {
 }
 
 #[test]
-fn values_that_cannot_hold_are_refused() {
+fn invalid_values_are_rejected() {
     type Refusal = fn(Arc<str>) -> AlterQuotaError;
     let cases: [(&str, f64, Refusal); 9] = [
         ("producer_byte_rate", f64::NAN, AlterQuotaError::NotFinite),
@@ -131,7 +133,7 @@ fn values_that_cannot_hold_are_refused() {
 }
 
 #[test]
-fn entities_that_mean_nothing_are_refused() {
+fn invalid_entities_are_rejected() {
     let (user, client, ip) = ("user", "client-id", "ip");
     for (parts, refusal) in [
         (&[][..], AlterQuotaError::NoEntity),
@@ -157,7 +159,7 @@ fn entities_that_mean_nothing_are_refused() {
 }
 
 #[test]
-fn what_is_named_twice_is_refused_and_the_first_change_of_an_entity_counts() {
+fn duplicates_are_rejected_but_first_entity_change_applies() {
     let key = "producer_byte_rate";
     let twice = [(key, Some(1.0)), (key, None)];
     assert_eq!(
@@ -173,7 +175,7 @@ fn what_is_named_twice_is_refused_and_the_first_change_of_an_entity_counts() {
 }
 
 #[test]
-fn one_request_changes_only_so_many_quotas() {
+fn request_with_too_many_changes_is_rejected() {
     let changes = (0..=QUOTA_CHANGES_MAX).map(|number| {
         let name = number.to_string();
         let user = entity(&[("user", Some(&name))]);
@@ -187,7 +189,7 @@ fn one_request_changes_only_so_many_quotas() {
 }
 
 #[test]
-fn a_filter_shows_what_matches_all_of_its_components() {
+fn entity_must_match_all_filter_components() {
     let both = entity(&[("client-id", None), ("user", Some("alice"))]);
     let filter = |strict, components: &[(&str, i8, Option<&str>)]| {
         let mut filter = QuotaFilter::new(strict);
@@ -212,7 +214,7 @@ fn a_filter_shows_what_matches_all_of_its_components() {
 }
 
 #[test]
-fn a_filter_that_means_nothing_is_refused() {
+fn invalid_filters_are_rejected() {
     let add = |kind, match_type, name| QuotaFilter::new(false).add(kind, match_type, name);
     assert_eq!(add("", 0, None), Err(QuotaFilterError::NoKind));
     assert_eq!(

@@ -1,12 +1,12 @@
-//! Who has which quota, and for how long a client that uses more is throttled.
+//! Quota precedence, rate measurement and throttle times.
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use metadata::SecurityAndQuotas;
 use quota_core::{
-    AddressLimits, ClientLimits, ClientName, ConnectionLimits, ConnectionQuota, MutationQuota,
-    QuotaType, Rate, RateQuota, ReplicationQuota, ThrottledReplicas, Windows,
+    AddressLimits, ClientLimits, ClientName, ConnectionLimits, ConnectionQuota, Enforcement,
+    MutationQuota, QuotaType, Rate, RateQuota, ReplicationQuota, ThrottledReplicas, Windows,
 };
 use types::{BrokerId, Instant, PartitionIndex, TopicId};
 
@@ -32,7 +32,7 @@ fn at(seconds: f64) -> Instant {
 }
 
 #[test]
-fn the_most_specific_quota_applies() {
+fn most_specific_quota_applies() {
     let (u, c) = ("user", "client-id");
     let set: [(Entity<'_>, f64); 8] = [
         (&[(c, Some("app")), (u, Some("alice"))], 1.0),
@@ -65,12 +65,12 @@ fn the_most_specific_quota_applies() {
     assert_eq!(rate("alice", "other"), Some(2.0));
     assert_eq!(rate("bob", "app"), Some(4.0));
     assert_eq!(rate("bob", "other"), Some(5.0));
-    // A request without a client id has the quota of its user.
+    // A request without a client ID gets its user's quota.
     assert_eq!((rate("alice", ""), rate("bob", "")), (Some(3.0), Some(6.0)));
 }
 
 #[test]
-fn addresses_have_their_own_quota_or_the_default() {
+fn address_uses_own_quota_or_default() {
     let set: [(Entity<'_>, f64); 2] = [(&[("ip", Some("10.1.0.7"))], 5.0), (&[("ip", None)], 10.0)];
     let limits = AddressLimits::of(&quotas(QuotaType::ConnectionRate, &set));
     let find = |address: &str| limits.find(address.parse().expect("an address"));
@@ -82,10 +82,10 @@ fn addresses_have_their_own_quota_or_the_default() {
 }
 
 #[test]
-fn a_rate_counts_what_was_used_in_the_last_windows() {
+fn rate_covers_only_recent_windows() {
     let (windows, mut rate) = (Windows::default(), Rate::default());
     rate.record(windows, 1000.0, at(0.0));
-    // All whole windows count from the beginning.
+    // Even the first sample is averaged over ten full windows.
     assert_eq!(rate.per_second(windows, at(0.0)), 100.0);
     assert_eq!(rate.per_second_of_use(windows, at(0.0)), 1000.0);
     rate.record(windows, 1000.0, at(5.0));
@@ -97,19 +97,19 @@ fn a_rate_counts_what_was_used_in_the_last_windows() {
 }
 
 #[test]
-fn a_client_above_its_quota_is_throttled_until_the_rate_is_down() {
+fn client_over_quota_is_throttled_until_rate_meets_limit() {
     let quotas = quotas(QuotaType::Produce, &[(&[("user", None)], 100.0)]);
     let mut quota = RateQuota::new(Windows::default());
     quota.set_limits(ClientLimits::of(&quotas, QuotaType::Produce));
     let (alice, bob) = (client("alice", "app"), client("bob", "app"));
     assert_eq!(quota.value_max(alice), Some(1000.0));
     assert_eq!(quota.record(alice, 1000.0, at(0.0)), Duration::ZERO);
-    // 1500 bytes are allowed in 15 s; 10 s count from the beginning.
+    // 1500 bytes take 15 s at the limit, of which 10 s count as already elapsed.
     assert_eq!(quota.record(alice, 500.0, at(0.0)), Duration::from_secs(5));
     assert_eq!(quota.record(bob, 1000.0, at(0.0)), Duration::ZERO);
     quota.take_back(alice, 500.0, at(0.0));
     assert_eq!(quota.record(alice, 0.0, at(0.0)), Duration::ZERO);
-    // Other client ids of a user share its quota.
+    // A user's other client IDs share its quota.
     assert!(quota.record(client("alice", "other"), 1.0, at(0.0)) > Duration::ZERO);
     let usage = quota.usage(at(0.0));
     let usage: Vec<_> = usage
@@ -121,7 +121,7 @@ fn a_client_above_its_quota_is_throttled_until_the_rate_is_down() {
 }
 
 #[test]
-fn who_obeys_its_throttle_time_gets_what_its_quota_allows() {
+fn client_that_honors_throttle_time_achieves_its_quota() {
     let quotas = quotas(
         QuotaType::Produce,
         &[(&[("client-id", Some("app"))], 1_000_000.0)],
@@ -142,7 +142,7 @@ fn who_obeys_its_throttle_time_gets_what_its_quota_allows() {
 }
 
 #[test]
-fn changes_are_refused_when_no_token_is_left_or_throttled_afterwards() {
+fn strict_mutation_quota_rejects_and_permissive_quota_throttles() {
     let quotas = quotas(
         QuotaType::ControllerMutation,
         &[(&[("user", Some("alice"))], 2.0)],
@@ -151,25 +151,25 @@ fn changes_are_refused_when_no_token_is_left_or_throttled_afterwards() {
     quota.set_limits(ClientLimits::of(&quotas, QuotaType::ControllerMutation));
     let alice = client("alice", "");
 
-    let mut strict = quota.allowance(alice, true, at(0.0));
-    // 22 tokens: the last change may take more than there are.
+    let mut strict = quota.allowance(alice, Enforcement::Strict, at(0.0));
+    // The bucket holds 22 tokens, and the last allowed change may overdraw it.
     assert!(strict.take(20) && strict.take(12) && !strict.take(1));
     assert_eq!(strict.throttle_time(), Duration::from_secs(5));
     quota.take(alice, strict.taken(), at(0.0));
-    assert!(!quota.allowance(alice, true, at(4.9)).take(1));
-    assert!(quota.allowance(alice, true, at(5.0)).take(1));
+    assert!(!quota.allowance(alice, Enforcement::Strict, at(4.9)).take(1));
+    assert!(quota.allowance(alice, Enforcement::Strict, at(5.0)).take(1));
 
-    let mut permissive = quota.allowance(alice, false, at(5.0));
+    let mut permissive = quota.allowance(alice, Enforcement::Permissive, at(5.0));
     assert!(permissive.take(1) && permissive.take(3));
     assert_eq!(permissive.throttle_time(), Duration::from_secs(2));
 
-    let mut unlimited = quota.allowance(client("bob", ""), true, at(0.0));
+    let mut unlimited = quota.allowance(client("bob", ""), Enforcement::Strict, at(0.0));
     assert!(unlimited.take(1_000_000));
     assert_eq!(unlimited.throttle_time(), Duration::ZERO);
 }
 
 #[test]
-fn clients_that_come_once_are_forgotten() {
+fn idle_clients_are_evicted() {
     let quotas = quotas(QuotaType::Produce, &[(&[("client-id", None)], 100.0)]);
     let mut quota = RateQuota::new(Windows::default());
     quota.set_limits(ClientLimits::of(&quotas, QuotaType::Produce));
@@ -181,7 +181,7 @@ fn clients_that_come_once_are_forgotten() {
 }
 
 #[test]
-fn connections_wait_at_their_listener_and_an_address_that_opens_too_many_is_refused() {
+fn listener_quota_delays_connections_and_ip_quota_closes_them() {
     let (mut quota, windows) = (ConnectionQuota::default(), Windows::default());
     let limits = ConnectionLimits {
         all: Some(2.0),
@@ -191,7 +191,7 @@ fn connections_wait_at_their_listener_and_an_address_that_opens_too_many_is_refu
     let delays: Vec<_> = (0..22)
         .map(|_| quota.delay("PLAINTEXT", false, at(0.0)))
         .collect();
-    // 10 s count from the beginning.
+    // The first 10 s count as already elapsed.
     assert!(delays[..20].iter().all(Duration::is_zero));
     assert_eq!(
         delays[20..],
@@ -215,7 +215,7 @@ fn connections_wait_at_their_listener_and_an_address_that_opens_too_many_is_refu
 }
 
 #[test]
-fn replicas_of_one_broker_are_throttled_together() {
+fn throttled_replicas_share_one_quota_per_broker() {
     let read = |text| ThrottledReplicas::read(text, BrokerId(2));
     assert_eq!(read("*"), ThrottledReplicas::All);
     let partitions = |indexes: &[i32]| {

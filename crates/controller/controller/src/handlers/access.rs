@@ -1,6 +1,6 @@
-//! Permissions that a request needs before anybody looks at it, and DescribeAcls (29).
+//! Authorization checks that run before a request is decoded, and DescribeAcls (29).
 //!
-//! Requests that a decision answers say in [`crate::job::Decide::NEEDS`] what they need.
+//! Requests that run as jobs declare their permission in [`crate::job::Decide::NEEDS`] instead.
 
 use std::sync::Arc;
 
@@ -48,7 +48,8 @@ impl State {
     }
 }
 
-/// The operation on the cluster that a request needs which no decision answers.
+/// Returns the cluster operation required by an API that is not authorized as a job.
+// RENAME operation required_operation
 fn operation(api: ApiKey) -> Option<Operation> {
     match api {
         ApiKey::Fetch
@@ -64,15 +65,16 @@ fn operation(api: ApiKey) -> Option<Operation> {
     }
 }
 
-/// Lets a request through, or answers it.
+/// Returns the request if it is authorized, or else the error response.
+// RENAME check authorize
 pub(super) fn check<'a>(state: &mut State, incoming: Incoming<'a>) -> Result<Incoming<'a>, Reply> {
     let Some(operation) = operation(incoming.to.api) else {
         return Ok(incoming);
     };
     let requester = state.requester(&incoming);
     let access = state.access(&requester);
-    // With ZooKeeper only the active controller has the current ACLs. A standby cannot tell whether
-    // the sender is allowed, so it sends it on to the controller that can.
+    // With ZooKeeper only the active controller has the current ACLs. A standby cannot authorize
+    // the sender, so it redirects it to the active controller.
     let is_zookeeper_standby =
         matches!(state.store, ControllerStore::Zookeeper(_)) && !state.is_active();
     if is_zookeeper_standby && !access.may(operation, Resource::CLUSTER) {
@@ -92,6 +94,7 @@ pub(super) fn check<'a>(state: &mut State, incoming: Incoming<'a>) -> Result<Inc
     Err(refuse(incoming.to, ErrorCode::ClusterAuthorizationFailed))
 }
 
+// RENAME refuse error_reply
 fn refuse(to: ReplyTo, error: ErrorCode) -> Reply {
     let error_code = error.code();
     macro_rules! answer {
@@ -119,6 +122,7 @@ fn refuse(to: ReplyTo, error: ErrorCode) -> Reply {
 
 pub(super) fn describe_acls(state: &State, incoming: Incoming<'_>) -> Reply {
     let to = incoming.to;
+    // RENAME asked request
     let asked = match read::<DescribeAclsRequest>(incoming) {
         Ok(asked) => asked,
         Err(reply) => return reply,

@@ -1,4 +1,4 @@
-//! CreateAcls (30), DeleteAcls (31) and DescribeAcls (29).
+//! CreateAcls (30) and DeleteAcls (31).
 
 use std::sync::Arc;
 
@@ -24,7 +24,7 @@ impl Decide for CreateAclsRequest {
 
     fn decide(&self, _version: i16, context: &DecisionContext<'_>) -> Outcome<CreateAclsResponse> {
         if context.authorizer.is_none() {
-            return Outcome::answer(self.refuse(ErrorCode::SecurityDisabled));
+            return Outcome::answer(self.error_response(ErrorCode::SecurityDisabled));
         }
         let entries = self.creations.iter().map(|asked| {
             let mut id = [0; 16];
@@ -76,7 +76,7 @@ impl Decide for CreateAclsRequest {
         Outcome::new(records, response)
     }
 
-    fn refuse(&self, error: ErrorCode) -> CreateAclsResponse {
+    fn error_response(&self, error: ErrorCode) -> CreateAclsResponse {
         let refused = AclCreationResult {
             error_code: error.code(),
             error_message: why(error),
@@ -88,10 +88,12 @@ impl Decide for CreateAclsRequest {
     }
 }
 
+// RENAME why error_message
 fn why(error: ErrorCode) -> Option<Text> {
     (error == ErrorCode::SecurityDisabled).then(|| NO_AUTHORIZER.into())
 }
 
+// RENAME asked request
 fn filter(asked: &DeleteAclsFilter) -> Result<AclFilter<'_>, UnknownFilter> {
     let pattern = (asked.resource_type_filter, asked.pattern_type_filter);
     let filter = AclFilter::from_numbers(pattern, (asked.operation, asked.permission_type))?;
@@ -103,6 +105,7 @@ fn filter(asked: &DeleteAclsFilter) -> Result<AclFilter<'_>, UnknownFilter> {
     })
 }
 
+// RENAME deleted matching_acl
 fn deleted(entry: &Arc<AccessControlEntryRecord>) -> DeleteAclsMatchingAcl {
     DeleteAclsMatchingAcl {
         error_code: ErrorCode::None.code(),
@@ -122,14 +125,14 @@ impl Decide for DeleteAclsRequest {
 
     fn decide(&self, _version: i16, context: &DecisionContext<'_>) -> Outcome<DeleteAclsResponse> {
         if context.authorizer.is_none() {
-            return Outcome::answer(self.refuse(ErrorCode::SecurityDisabled));
+            return Outcome::answer(self.error_response(ErrorCode::SecurityDisabled));
         }
         let filters: Vec<_> = self.filters.iter().map(filter).collect();
         let known: Vec<_> = filters.iter().flatten().cloned().collect();
         let (records, outcome) = match decide_delete_acls(context.image, &known) {
             Ok(deletion) => deletion,
             Err(error) => {
-                let mut refused = self.refuse(ErrorCode::InvalidRequest);
+                let mut refused = self.error_response(ErrorCode::InvalidRequest);
                 for result in &mut refused.filter_results {
                     result.error_message = Some(error.to_string().into());
                 }
@@ -156,7 +159,7 @@ impl Decide for DeleteAclsRequest {
         Outcome::new(records, response)
     }
 
-    fn refuse(&self, error: ErrorCode) -> DeleteAclsResponse {
+    fn error_response(&self, error: ErrorCode) -> DeleteAclsResponse {
         let refused = DeleteAclsFilterResult {
             error_code: error.code(),
             error_message: why(error),

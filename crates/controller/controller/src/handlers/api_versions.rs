@@ -11,9 +11,11 @@ use super::{Incoming, SERVED, read};
 use crate::reply::ReplyTo;
 use crate::state::State;
 
-/// Fetches of the metadata log name what they have, which versions below do not.
+/// First Fetch version with the last fetched epoch, which metadata log fetches need.
+// RENAME FETCH_LOWEST MIN_FETCH_VERSION
 const FETCH_LOWEST: i16 = 12;
 
+// RENAME served supported_apis
 fn served() -> Vec<ApiVersion> {
     let mut served = SERVED;
     served.sort_unstable();
@@ -47,7 +49,8 @@ pub(super) fn handle(state: &mut State, incoming: Incoming<'_>) -> Reply {
     }
     let image = state.image();
     let supported = supported_features();
-    // Clients refuse a range from 0 to 0, and those that speak version 3 fail on a lowest level of 0.
+    // Clients reject the range 0 to 0, and before version 4 they fail on a minimum level of 0.
+    // RENAME tells_zero allows_level_zero
     let tells_zero = to.version >= 4;
     let supported = supported
         .iter()
@@ -77,7 +80,7 @@ pub(super) fn handle(state: &mut State, incoming: Incoming<'_>) -> Reply {
     to.reply(&response)
 }
 
-/// The answer to a version that is not known, which the client can read in any case (KIP-511).
+/// Responds to an unsupported version in version 0, which every client can decode (KIP-511).
 pub(super) fn unsupported(request: RequestId, correlation_id: i32) -> Reply {
     let to = ReplyTo {
         request,

@@ -52,7 +52,7 @@ impl Decide for BrokerRegistrationRequest {
     ) -> Outcome<BrokerRegistrationResponse> {
         let broker = BrokerId(self.broker_id);
         if broker < BrokerId(0) {
-            return Outcome::answer(self.refuse(ErrorCode::InvalidRequest));
+            return Outcome::answer(self.error_response(ErrorCode::InvalidRequest));
         }
         let request = Registration {
             id: broker,
@@ -86,7 +86,7 @@ impl Decide for BrokerRegistrationRequest {
         };
         let Some(terms) = terms(&request, context) else {
             tracing::debug!("broker {broker} is not registered: it has no ZooKeeper session yet");
-            return Outcome::answer(self.refuse(ErrorCode::BrokerNotAvailable));
+            return Outcome::answer(self.error_response(ErrorCode::BrokerNotAvailable));
         };
         match decide_register_broker(context.cluster(), &request, terms) {
             Ok(decision) => {
@@ -104,13 +104,13 @@ impl Decide for BrokerRegistrationRequest {
             }
             Err(error) => Outcome {
                 records: Vec::new(),
-                response: self.refuse(error.error_code()),
+                response: self.error_response(error.error_code()),
                 after: After::RegistrationRefused(broker, error),
             },
         }
     }
 
-    fn refuse(&self, error: ErrorCode) -> BrokerRegistrationResponse {
+    fn error_response(&self, error: ErrorCode) -> BrokerRegistrationResponse {
         BrokerRegistrationResponse {
             error_code: error.code(),
             broker_epoch: -1,
@@ -119,14 +119,16 @@ impl Decide for BrokerRegistrationRequest {
     }
 }
 
-/// What a registration rests on; none where the store keeps sessions and has none of this broker.
+/// Returns the broker epoch and liveness that a registration is decided on. `None` if the store
+/// tracks sessions and this broker has none.
+// RENAME terms registration_terms
 fn terms(request: &Registration, context: &DecisionContext<'_>) -> Option<RegistrationTerms> {
     let existing = context.image.broker(request.id);
     match context.store.session_epoch(request.id) {
         SessionEpoch::Offset => {
             let sessions = context.sessions;
-            // A broker of the controller's own node runs in the controller's process, so its former run has ended. A process
-            // elsewhere with this id has other directories.
+            // A broker on the controller's own node shares its process, so its previous incarnation
+            // has exited. Another process with the same ID would have different directories.
             let is_own = request.id == context.node_id
                 && !sessions.has_heard(request.id)
                 && existing.is_some_and(|existing| {
@@ -143,7 +145,8 @@ fn terms(request: &Registration, context: &DecisionContext<'_>) -> Option<Regist
                 renews_epoch: false,
             })
         }
-        // Another run of the process has another session: with the same one it cannot be.
+        // Each incarnation has its own session, so an unchanged epoch means that the registered
+        // process may still be running.
         SessionEpoch::Session(epoch) => Some(RegistrationTerms {
             epoch,
             registered: match existing.is_some_and(|existing| existing.epoch == epoch) {
@@ -156,7 +159,9 @@ fn terms(request: &Registration, context: &DecisionContext<'_>) -> Option<Regist
     }
 }
 
-/// Whether a registration of this epoch is one of the session that the store has now; none where it has no session.
+/// Returns whether `epoch` belongs to the broker's current store session, or `None` if it has no
+/// session.
+// RENAME is_of_session matches_store_session
 fn is_of_session(broker: BrokerId, epoch: BrokerEpoch, store: &dyn Store) -> Option<bool> {
     match store.session_epoch(broker) {
         SessionEpoch::Offset => Some(true),
@@ -165,7 +170,8 @@ fn is_of_session(broker: BrokerId, epoch: BrokerEpoch, store: &dyn Store) -> Opt
     }
 }
 
-/// A heartbeat counts when it arrives. One that changes nothing is answered at once, whatever is under way.
+/// Renews the session on arrival. A heartbeat that changes no metadata gets an immediate response,
+/// even while a commit is in flight.
 pub(super) fn heartbeat(state: &mut State, incoming: Incoming<'_>) -> Reply {
     let (now, to, connection) = (incoming.now, incoming.to, incoming.from.id);
     let (requester, origin) = (state.requester(&incoming), state.origin(&incoming));
@@ -219,7 +225,7 @@ impl Decide for BrokerHeartbeatRequest {
             tracing::debug!(
                 "rejected a heartbeat of broker {broker}: it belongs to another session"
             );
-            return Outcome::answer(self.refuse(ErrorCode::StaleBrokerEpoch));
+            return Outcome::answer(self.error_response(ErrorCode::StaleBrokerEpoch));
         }
         let heartbeat = Heartbeat {
             broker,
@@ -260,12 +266,12 @@ impl Decide for BrokerHeartbeatRequest {
             }
             Err(error) => {
                 tracing::debug!("rejected a heartbeat of broker {broker}: {error}");
-                Outcome::answer(self.refuse(ErrorCode::StaleBrokerEpoch))
+                Outcome::answer(self.error_response(ErrorCode::StaleBrokerEpoch))
             }
         }
     }
 
-    fn refuse(&self, error: ErrorCode) -> BrokerHeartbeatResponse {
+    fn error_response(&self, error: ErrorCode) -> BrokerHeartbeatResponse {
         BrokerHeartbeatResponse {
             error_code: error.code(),
             is_fenced: true,
@@ -292,7 +298,7 @@ impl Decide for UnregisterBrokerRequest {
         }
     }
 
-    fn refuse(&self, error: ErrorCode) -> UnregisterBrokerResponse {
+    fn error_response(&self, error: ErrorCode) -> UnregisterBrokerResponse {
         UnregisterBrokerResponse {
             error_code: error.code(),
             ..UnregisterBrokerResponse::default()
@@ -319,7 +325,7 @@ impl Decide for UnregisterControllerRequest {
         }
     }
 
-    fn refuse(&self, error: ErrorCode) -> UnregisterControllerResponse {
+    fn error_response(&self, error: ErrorCode) -> UnregisterControllerResponse {
         UnregisterControllerResponse {
             error_code: error.code(),
             ..UnregisterControllerResponse::default()
@@ -345,11 +351,11 @@ impl Decide for AllocateProducerIdsRequest {
                 };
                 Outcome::new(decision.records, response)
             }
-            Err(error) => Outcome::answer(self.refuse(error.error_code())),
+            Err(error) => Outcome::answer(self.error_response(error.error_code())),
         }
     }
 
-    fn refuse(&self, error: ErrorCode) -> AllocateProducerIdsResponse {
+    fn error_response(&self, error: ErrorCode) -> AllocateProducerIdsResponse {
         AllocateProducerIdsResponse {
             error_code: error.code(),
             ..AllocateProducerIdsResponse::default()
@@ -394,7 +400,7 @@ impl Decide for ControllerRegistrationRequest {
         Outcome::new(decision.records, ControllerRegistrationResponse::default())
     }
 
-    fn refuse(&self, error: ErrorCode) -> ControllerRegistrationResponse {
+    fn error_response(&self, error: ErrorCode) -> ControllerRegistrationResponse {
         ControllerRegistrationResponse {
             error_code: error.code(),
             ..ControllerRegistrationResponse::default()
@@ -437,11 +443,11 @@ impl Decide for AssignReplicasToDirsRequest {
                 let response = self.answer(&mut next);
                 Outcome::new(decision.records, response)
             }
-            Err(_) => Outcome::answer(self.refuse(ErrorCode::StaleBrokerEpoch)),
+            Err(_) => Outcome::answer(self.error_response(ErrorCode::StaleBrokerEpoch)),
         }
     }
 
-    fn refuse(&self, error: ErrorCode) -> AssignReplicasToDirsResponse {
+    fn error_response(&self, error: ErrorCode) -> AssignReplicasToDirsResponse {
         AssignReplicasToDirsResponse {
             error_code: error.code(),
             ..AssignReplicasToDirsResponse::default()
@@ -449,8 +455,10 @@ impl Decide for AssignReplicasToDirsRequest {
     }
 }
 
-/// Answers in the shape of the request.
+/// Builds a response with the same directories, topics and partitions as the request.
+// RENAME InShape BuildResponse
 trait InShape {
+    // RENAME answer build_response
     fn answer(&self, next: &mut dyn FnMut() -> ErrorCode) -> AssignReplicasToDirsResponse;
 }
 

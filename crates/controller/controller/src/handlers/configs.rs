@@ -23,7 +23,9 @@ fn resource(resource_type: i8, name: &Text) -> ConfigResource {
     ConfigResource::new(ConfigResourceType(resource_type), name.as_str())
 }
 
-/// The error for who may not change the settings of a resource. Those of brokers and of client metrics belong to the cluster.
+/// Returns the error if the client may not alter the resource's settings. Broker and client metrics
+/// settings need permission on the cluster.
+// RENAME denied authorization_error
 fn denied(access: Access<'_>, resource_type: i8, name: &Text) -> Option<ErrorCode> {
     let (resource, error) = match ConfigResourceType(resource_type) {
         ConfigResourceType::TOPIC => (Resource::topic(name), ErrorCode::TopicAuthorizationFailed),
@@ -129,7 +131,7 @@ impl Decide for IncrementalAlterConfigsRequest {
         Outcome::new(decision.records, response)
     }
 
-    fn refuse(&self, error: ErrorCode) -> IncrementalAlterConfigsResponse {
+    fn error_response(&self, error: ErrorCode) -> IncrementalAlterConfigsResponse {
         use incremental_alter_configs::response::AlterConfigsResourceResponse;
         let responses = self
             .resources
@@ -203,7 +205,7 @@ impl Decide for AlterConfigsRequest {
         Outcome::new(decision.records, response)
     }
 
-    fn refuse(&self, error: ErrorCode) -> AlterConfigsResponse {
+    fn error_response(&self, error: ErrorCode) -> AlterConfigsResponse {
         use alter_configs::response::AlterConfigsResourceResponse;
         let responses = self
             .resources
@@ -236,7 +238,7 @@ impl Decide for UpdateFeaturesRequest {
                 (0, _) | (_, 1) => UpgradeType::Upgrade,
                 (_, 2) => UpgradeType::SafeDowngrade,
                 (_, 3) => UpgradeType::UnsafeDowngrade,
-                _ => return Outcome::answer(self.refuse(ErrorCode::InvalidRequest)),
+                _ => return Outcome::answer(self.error_response(ErrorCode::InvalidRequest)),
             };
             updates.push(FeatureUpdate {
                 feature: update.feature.as_str().to_owned(),
@@ -260,12 +262,12 @@ impl Decide for UpdateFeaturesRequest {
             }
             Err(error) => Outcome::answer(UpdateFeaturesResponse {
                 error_message: Some(error.to_string().into()),
-                ..self.refuse(error.error_code())
+                ..self.error_response(error.error_code())
             }),
         }
     }
 
-    fn refuse(&self, error: ErrorCode) -> UpdateFeaturesResponse {
+    fn error_response(&self, error: ErrorCode) -> UpdateFeaturesResponse {
         UpdateFeaturesResponse {
             error_code: error.code(),
             ..UpdateFeaturesResponse::default()

@@ -25,9 +25,9 @@ use crate::error_map::ToErrorCode;
 use crate::job::{Decide, DecisionContext, Needs, Outcome};
 use crate::state::State;
 
-/// What an answer has in place of a time when there is no token.
+/// The timestamp in error responses.
 const NO_TIME: i64 = -1;
-/// From this version on, answers name who requested a token.
+/// First version whose response includes the token's requester.
 const REQUESTER_VERSION: i16 = 3;
 
 impl ToErrorCode for DelegationTokenError {
@@ -43,8 +43,9 @@ impl ToErrorCode for DelegationTokenError {
     }
 }
 
-/// A request of somebody who has proven who it is, and not by a token. A broker has looked at the connection of a request that it
-/// forwards.
+/// Queues a token request if the client authenticated by something other than a token. For a
+/// forwarded request, the broker has already checked the connection.
+// RENAME submit_if_identified submit_if_authenticated
 pub(super) fn submit_if_identified<R: Decide + 'static>(
     state: &mut State,
     incoming: Incoming<'_>,
@@ -58,7 +59,9 @@ pub(super) fn submit_if_identified<R: Decide + 'static>(
         return submit::<R>(state, incoming);
     }
     match read::<R>(incoming) {
-        Ok(request) => to.reply(&request.refuse(ErrorCode::DelegationTokenRequestNotAllowed)),
+        Ok(request) => {
+            to.reply(&request.error_response(ErrorCode::DelegationTokenRequestNotAllowed))
+        }
         Err(reply) => reply,
     }
 }
@@ -74,7 +77,7 @@ fn user(kind: &str, name: &str) -> Principal {
     }
 }
 
-/// The answer without a token.
+/// Builds a response without token fields.
 fn without_token(
     error: ErrorCode,
     owner: &Principal,
@@ -155,7 +158,7 @@ impl Decide for CreateDelegationTokenRequest {
         Outcome::new(decision.records, response)
     }
 
-    fn refuse(&self, error: ErrorCode) -> CreateDelegationTokenResponse {
+    fn error_response(&self, error: ErrorCode) -> CreateDelegationTokenResponse {
         without_token(error, &Principal::anonymous(), None)
     }
 }
@@ -178,12 +181,12 @@ macro_rules! change {
                         expiry_timestamp_ms,
                         ..$response::default()
                     },
-                    Err(error) => self.refuse(error.error_code()),
+                    Err(error) => self.error_response(error.error_code()),
                 };
                 Outcome::new(decision.records, response)
             }
 
-            fn refuse(&self, error: ErrorCode) -> $response {
+            fn error_response(&self, error: ErrorCode) -> $response {
                 $response {
                     error_code: error.code(),
                     expiry_timestamp_ms: NO_TIME,

@@ -1,4 +1,4 @@
-//! DescribeCluster (60), which on this listener tells of the controllers (KIP-919).
+//! DescribeCluster (60), which lists the controllers on this listener (KIP-919).
 
 use environment::Reply;
 use protocol::ErrorCode;
@@ -8,9 +8,9 @@ use protocol::messages::describe_cluster::{DescribeClusterRequest, DescribeClust
 use super::{Incoming, read};
 use crate::state::State;
 
-/// The endpoint type of controllers in the request.
+/// The endpoint type for controllers.
 const CONTROLLERS: i8 = 2;
-/// What stands for "not asked for".
+/// Indicates that authorized operations were not requested.
 const NO_OPERATIONS: i32 = i32::MIN;
 
 pub(super) fn cluster(state: &mut State, incoming: Incoming<'_>) -> Reply {

@@ -1,4 +1,4 @@
-//! Envelope (58): a client's administrative request that a broker hands on, with the client's principal (KIP-590).
+//! Envelope (58): an admin request that a broker forwards with the client's principal (KIP-590).
 
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -13,7 +13,7 @@ use super::{Incoming, read, route};
 use crate::reply::{ReplyTo, Wrapped};
 use crate::state::State;
 
-/// What clients may ask of a controller through a broker.
+/// Returns whether brokers may forward this API for their clients.
 fn is_forwardable(api: ApiKey) -> bool {
     matches!(
         api,
@@ -66,7 +66,7 @@ pub(super) fn handle(state: &mut State, incoming: Incoming<'_>, effects: &mut Ef
             let Some(host) = address(&request.client_host_address) else {
                 return refuse(ErrorCode::InvalidRequest);
             };
-            // What is inside is the client's request, whichever broker brings it.
+            // The inner request runs with the client's identity, not the forwarding broker's.
             ConnectionInfo {
                 privileged: false,
                 host: host.to_string().into(),
@@ -95,7 +95,7 @@ pub(super) fn handle(state: &mut State, incoming: Incoming<'_>, effects: &mut Ef
         reader,
     };
     match route(state, inner, effects) {
-        // What cannot be read inside is the client's fault, not the broker's: its connection stays.
+        // A malformed inner request is the client's fault, so keep the broker's connection open.
         Reply::Close(why) => {
             tracing::debug!("rejected a forwarded request: {why}");
             refuse(ErrorCode::InvalidRequest)

@@ -1,4 +1,4 @@
-//! Jobs that nobody asks for: taking over, registering itself, fencing, sweeping.
+//! Internal jobs: activation, self-registration, fencing, token expiration and election sweeps.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -18,7 +18,7 @@ use crate::job::{After, Decided, DecisionContext, Job, Sweep};
 use crate::reply::ReplyTo;
 use crate::settings::ControllerSettings;
 
-/// Elections in one decision of a sweep.
+/// Maximum number of elections per sweep job.
 const ELECTIONS_PER_SWEEP: usize = 1_000;
 
 macro_rules! silent {
@@ -27,13 +27,13 @@ macro_rules! silent {
             None
         }
 
-        fn refuse(&self, _error: ErrorCode) -> Option<Reply> {
+        fn error_reply(&self, _error: ErrorCode) -> Option<Reply> {
             None
         }
     };
 }
 
-/// The first thing that a new active controller does.
+/// The first job of a newly active controller.
 #[derive(Debug)]
 pub(crate) struct Activation;
 
@@ -46,7 +46,7 @@ impl Job for Activation {
     silent!();
 }
 
-/// The controller makes itself known.
+/// Registers the active controller itself.
 #[derive(Debug)]
 pub(crate) struct OwnRegistration(ControllerRegistrationRequest);
 
@@ -77,7 +77,7 @@ impl Job for OwnRegistration {
     silent!();
 }
 
-/// Sessions of brokers are over.
+/// Fences brokers whose sessions have ended.
 #[derive(Debug)]
 pub(crate) struct Fencing(pub(crate) Vec<BrokerId>);
 
@@ -90,7 +90,7 @@ impl Job for Fencing {
     silent!();
 }
 
-/// A broker's session with the store has ended. One that has another by now, and is registered with it, stays.
+/// Fences a broker whose store session has ended, unless it has already registered with a new one.
 #[derive(Debug)]
 pub(crate) struct SessionEnded(pub(crate) BrokerId);
 
@@ -110,7 +110,7 @@ impl Job for SessionEnded {
     silent!();
 }
 
-/// A broker has reported leaders that it cannot reach.
+/// Handles a broker's report of leaders that it cannot reach.
 #[derive(Debug)]
 pub(crate) struct UnreachableLeaders(pub(crate) BrokerId);
 
@@ -134,7 +134,6 @@ impl Job for UnreachableLeaders {
     silent!();
 }
 
-/// Delegation tokens expire.
 #[derive(Debug)]
 pub(crate) struct RemoveExpiredTokens;
 
@@ -151,7 +150,7 @@ impl Job for RemoveExpiredTokens {
     silent!();
 }
 
-/// Elections over all partitions, some at a time.
+/// Runs the next batch of a sweep's elections.
 #[derive(Debug)]
 pub(crate) struct SweepPartitions(pub(crate) Sweep);
 

@@ -19,7 +19,7 @@ pub(super) fn fetch(state: &mut State, incoming: Incoming<'_>, effects: &mut Eff
         Err(reply) => return reply,
     };
     let Some(asked) = wire::read_fetch_request(&request, to.version) else {
-        // Only the metadata log is fetched from a controller.
+        // A controller serves only the metadata log.
         let error_code = ErrorCode::InvalidRequest.code();
         return to.reply(&FetchResponse {
             error_code,

@@ -1,4 +1,4 @@
-//! The requests of the controllers' listener: one file for each group of them.
+//! Request handlers of the controller listener.
 
 mod access;
 mod acls;
@@ -39,7 +39,7 @@ use crate::job::{Decide, QuotaClient, Requested};
 use crate::reply::ReplyTo;
 use crate::state::State;
 
-/// What is served here, by this file's `dispatch`.
+/// The APIs that `dispatch` handles.
 pub(crate) const SERVED: [ApiKey; 36] = [
     ApiKey::Fetch,
     ApiKey::SaslHandshake,
@@ -79,7 +79,8 @@ pub(crate) const SERVED: [ApiKey; 36] = [
     ApiKey::UnregisterController,
 ];
 
-/// One request on its way through the handlers.
+/// A request whose header is decoded but whose body is not.
+// RENAME Incoming IncomingRequest
 pub(crate) struct Incoming<'a> {
     pub(crate) now: Now,
     pub(crate) from: &'a ConnectionInfo,
@@ -88,7 +89,7 @@ pub(crate) struct Incoming<'a> {
     pub(crate) reader: Reader,
 }
 
-/// Reads a request and hands it to its handler.
+/// Decodes the request header and calls the handler.
 pub(crate) fn dispatch(
     state: &mut State,
     now: Now,
@@ -125,7 +126,8 @@ pub(crate) fn dispatch(
     route(state, incoming, effects)
 }
 
-/// To the handler of an API. Those that a client may ask for through a broker come here unwrapped too.
+/// Calls the handler for the request's API. Forwarded requests also pass through here once
+/// unwrapped.
 fn route(state: &mut State, incoming: Incoming<'_>, effects: &mut Effects) -> Reply {
     let incoming = match access::check(state, incoming) {
         Ok(incoming) => incoming,
@@ -198,13 +200,13 @@ fn not_supported(api: ApiKey) -> Reply {
     ))
 }
 
-/// Reads a request of this kind; closes the connection where it is none.
+/// Decodes the request body. The error closes the connection.
 fn read<R: protocol::Request>(incoming: Incoming<'_>) -> Result<R, Reply> {
     decode_request::<R>(incoming.header, incoming.reader)
         .map_err(|error| Reply::Close(format!("{} cannot be decoded: {error}", R::KEY.name())))
 }
 
-/// A request that is answered by a decision.
+/// Decodes a request and queues it as a job.
 fn submit<R: Decide + 'static>(state: &mut State, incoming: Incoming<'_>) -> Reply {
     let (now, to) = (incoming.now, incoming.to);
     let (requester, origin) = (state.requester(&incoming), state.origin(&incoming));

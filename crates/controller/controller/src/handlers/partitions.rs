@@ -84,7 +84,7 @@ impl Decide for AlterPartitionRequest {
         let (broker, epoch) = (BrokerId(self.broker_id), BrokerEpoch(self.broker_epoch));
         let decision = match decide_alter_partitions(context.cluster(), broker, epoch, &proposals) {
             Ok(decision) => decision,
-            Err(_) => return Outcome::answer(self.refuse(ErrorCode::StaleBrokerEpoch)),
+            Err(_) => return Outcome::answer(self.error_response(ErrorCode::StaleBrokerEpoch)),
         };
         let mut answers = decision.outcome.into_iter();
         let mut topics = Vec::with_capacity(self.topics.len());
@@ -127,7 +127,7 @@ impl Decide for AlterPartitionRequest {
         Outcome::new(decision.records, response)
     }
 
-    fn refuse(&self, error: ErrorCode) -> AlterPartitionResponse {
+    fn error_response(&self, error: ErrorCode) -> AlterPartitionResponse {
         AlterPartitionResponse {
             error_code: error.code(),
             ..AlterPartitionResponse::default()
@@ -142,7 +142,7 @@ impl Decide for ElectLeadersRequest {
         let election = match self.election_type {
             0 => ElectionType::Preferred,
             1 if version >= 1 => ElectionType::Unclean,
-            _ => return Outcome::answer(self.refuse(ErrorCode::InvalidRequest)),
+            _ => return Outcome::answer(self.error_response(ErrorCode::InvalidRequest)),
         };
         let partitions = match &self.topic_partitions {
             None => PartitionsToElect::All,
@@ -188,7 +188,7 @@ impl Decide for ElectLeadersRequest {
         Outcome::new(decision.records, response)
     }
 
-    fn refuse(&self, error: ErrorCode) -> ElectLeadersResponse {
+    fn error_response(&self, error: ErrorCode) -> ElectLeadersResponse {
         let message = match error {
             ErrorCode::InvalidRequest => {
                 Some("The election type is invalid: 0 selects preferred, 1 unclean.")
@@ -265,8 +265,8 @@ impl Decide for AlterPartitionReassignmentsRequest {
         Outcome::new(decision.records, response)
     }
 
-    fn refuse(&self, error: ErrorCode) -> AlterPartitionReassignmentsResponse {
-        // Java clients look for the error at each partition.
+    fn error_response(&self, error: ErrorCode) -> AlterPartitionReassignmentsResponse {
+        // Java clients read the error from each partition.
         let refused = |partition: &ReassignablePartition| ReassignablePartitionResponse {
             partition_index: partition.partition_index,
             error_code: error.code(),
@@ -325,7 +325,7 @@ impl Decide for ListPartitionReassignmentsRequest {
         })
     }
 
-    fn refuse(&self, error: ErrorCode) -> ListPartitionReassignmentsResponse {
+    fn error_response(&self, error: ErrorCode) -> ListPartitionReassignmentsResponse {
         ListPartitionReassignmentsResponse {
             error_code: error.code(),
             error_message: None,

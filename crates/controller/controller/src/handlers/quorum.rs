@@ -76,7 +76,7 @@ pub(super) fn end_epoch(state: &mut State, incoming: Incoming<'_>, effects: &mut
     }
 }
 
-/// From here on an answer says where the voters are (KIP-853).
+/// First DescribeQuorum version that includes the voters' endpoints (KIP-853).
 const NODES_VERSION: i16 = 2;
 
 pub(super) fn describe(state: &mut State, incoming: Incoming<'_>) -> Reply {
@@ -120,6 +120,7 @@ pub(super) fn describe(state: &mut State, incoming: Incoming<'_>) -> Reply {
             partition.leader_epoch = epoch.0;
         }
     }
+    // RENAME tells_nodes includes_nodes
     let tells_nodes = to.version >= NODES_VERSION;
     let nodes = voters
         .iter()
@@ -142,7 +143,8 @@ pub(super) fn describe(state: &mut State, incoming: Incoming<'_>) -> Reply {
     })
 }
 
-/// Nothing but the one partition of metadata is known here.
+/// Builds the error response for a request that names anything but the metadata partition.
+// RENAME unknown unknown_partition_response
 fn unknown(request: &DescribeQuorumRequest) -> DescribeQuorumResponse {
     let topics = request.topics.iter().map(|topic| TopicData {
         topic_name: topic.topic_name.clone(),
@@ -163,6 +165,7 @@ fn unknown(request: &DescribeQuorumRequest) -> DescribeQuorumResponse {
     }
 }
 
+// RENAME replica replica_state
 fn replica(progress: &ReplicaProgress, now: Now) -> ReplicaState {
     ReplicaState {
         replica_id: progress.replica.0,
@@ -173,7 +176,8 @@ fn replica(progress: &ReplicaProgress, now: Now) -> ReplicaState {
     }
 }
 
-/// A moment by the wall clock, as well as the time that has passed since shows it.
+/// Converts a past monotonic instant to Unix time in milliseconds, or -1 for `None`.
+// RENAME wall to_unix_ms
 fn wall(moment: Option<Instant>, now: Now) -> i64 {
     let Some(moment) = moment else { return -1 };
     let ago: Duration = now.instant.since(moment);

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use authorizer_core::Operation;
 use metadata::QuotaEntity;
-use protocol::messages::alter_client_quotas::request::EntityData as AskedPart;
+use protocol::messages::alter_client_quotas::request::EntityData as EntityComponent;
 use protocol::messages::alter_client_quotas::response::{EntityData, EntryData};
 use protocol::messages::alter_client_quotas::{
     AlterClientQuotasRequest, AlterClientQuotasResponse,
@@ -24,8 +24,9 @@ impl ToErrorCode for AlterQuotaError {
     }
 }
 
-/// As in Kafka, the last of several names of one kind counts.
-fn entity(asked: &[AskedPart]) -> QuotaEntity {
+/// As in Kafka, the last name wins if an entity type is repeated.
+// RENAME asked components
+fn entity(asked: &[EntityComponent]) -> QuotaEntity {
     let parts = asked.iter().map(|part| {
         let name = part.entity_name.as_deref().map(Into::into);
         (part.entity_type.as_str().into(), name)
@@ -34,6 +35,7 @@ fn entity(asked: &[AskedPart]) -> QuotaEntity {
     parts.into_iter().collect()
 }
 
+// RENAME answer result_entry
 fn answer(entity: &QuotaEntity, error: ErrorCode, why: Option<Text>) -> EntryData {
     let parts = entity.iter().map(|(kind, name)| EntityData {
         entity_type: (&**kind).into(),
@@ -79,12 +81,14 @@ impl Decide for AlterClientQuotasRequest {
         Outcome::new(records, response)
     }
 
-    fn refuse(&self, error: ErrorCode) -> AlterClientQuotasResponse {
+    fn error_response(&self, error: ErrorCode) -> AlterClientQuotasResponse {
         refused(self, error, error.name())
     }
 }
 
+// RENAME refused reject_all_entries
 fn refused(
+    // RENAME asked request
     asked: &AlterClientQuotasRequest,
     error: ErrorCode,
     why: &str,

@@ -1,4 +1,4 @@
-//! SaslHandshake (17) and SaslAuthenticate (36) on a listener without SASL: the error names the client's mistake.
+//! Rejects SaslHandshake (17) and SaslAuthenticate (36) on a listener without SASL.
 
 use environment::Reply;
 use protocol::ErrorCode;

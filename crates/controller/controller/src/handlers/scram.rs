@@ -70,7 +70,7 @@ impl Decide for AlterUserScramCredentialsRequest {
         Outcome::new(decision.records, response)
     }
 
-    fn refuse(&self, error: ErrorCode) -> AlterUserScramCredentialsResponse {
+    fn error_response(&self, error: ErrorCode) -> AlterUserScramCredentialsResponse {
         let deleted = self.deletions.iter().map(|asked| &asked.name);
         let users = deleted.chain(self.upsertions.iter().map(|asked| &asked.name));
         let results = users.map(|user| AlterUserScramCredentialsResult {

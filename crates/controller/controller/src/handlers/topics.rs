@@ -24,7 +24,8 @@ use crate::error_map::ToErrorCode;
 use crate::job::{Decide, DecisionContext, Needs, Outcome};
 use crate::mutations::RefusedTopics;
 
-/// How often each name is there.
+/// Counts the occurrences of each name.
+// RENAME counted count_names
 fn counted<'a>(names: impl Iterator<Item = &'a Text>) -> BTreeMap<&'a Text, usize> {
     let mut counts = BTreeMap::new();
     for name in names {
@@ -33,6 +34,7 @@ fn counted<'a>(names: impl Iterator<Item = &'a Text>) -> BTreeMap<&'a Text, usiz
     counts
 }
 
+// RENAME not_created creation_error
 fn not_created(name: &Text, error: ErrorCode, why: Option<Text>) -> CreatableTopicResult {
     CreatableTopicResult {
         name: name.clone(),
@@ -45,7 +47,8 @@ fn not_created(name: &Text, error: ErrorCode, why: Option<Text>) -> CreatableTop
     }
 }
 
-/// The answer to who created a topic and may not see its settings.
+/// Builds the result for a created topic whose settings the client may not describe.
+// RENAME created_unseen created_without_configs
 fn created_unseen(name: &Text, topic_id: TopicId) -> CreatableTopicResult {
     CreatableTopicResult {
         topic_id,
@@ -54,6 +57,7 @@ fn created_unseen(name: &Text, topic_id: TopicId) -> CreatableTopicResult {
     }
 }
 
+// RENAME asked topic
 fn new_topic(asked: &CreatableTopic, context: &DecisionContext<'_>) -> NewTopic {
     let mut id = [0; 16];
     context.entropy.fill(&mut id);
@@ -80,7 +84,8 @@ fn new_topic(asked: &CreatableTopic, context: &DecisionContext<'_>) -> NewTopic 
     }
 }
 
-/// The settings that hold for a new topic: its own, those of the brokers, and the defaults.
+/// Returns a new topic's effective settings: its overrides, then broker settings, then defaults.
+// RENAME configs effective_configs
 fn configs(created: &CreatedTopic, context: &DecisionContext<'_>) -> Vec<CreatableTopicConfigs> {
     let Some(node) = context.node else {
         return Vec::new();
@@ -205,7 +210,7 @@ impl Decide for CreateTopicsRequest {
         Outcome::new(decision.records, response)
     }
 
-    fn refuse(&self, error: ErrorCode) -> CreateTopicsResponse {
+    fn error_response(&self, error: ErrorCode) -> CreateTopicsResponse {
         let topics = self
             .topics
             .iter()
@@ -217,9 +222,11 @@ impl Decide for CreateTopicsRequest {
     }
 }
 
-/// A topic to delete, as the request names it.
+/// A topic to delete, identified by name or by ID.
+// RENAME Named TopicRef
 type Named = (Option<Text>, TopicId);
 
+// RENAME named requested_topics
 fn named(request: &DeleteTopicsRequest, version: i16) -> Vec<Named> {
     if version < 6 {
         let names = request.topic_names.iter().cloned();
@@ -231,6 +238,7 @@ fn named(request: &DeleteTopicsRequest, version: i16) -> Vec<Named> {
         .collect()
 }
 
+// RENAME not_deleted deletion_error
 fn not_deleted((name, topic_id): Named, error: ErrorCode, why: &str) -> DeletableTopicResult {
     DeletableTopicResult {
         name,
@@ -240,8 +248,11 @@ fn not_deleted((name, topic_id): Named, error: ErrorCode, why: &str) -> Deletabl
     }
 }
 
-/// The topics that are asked for clearly, each once; and what the others get, each once too.
+/// Separates the topics that the request identifies unambiguously from the rest, which get errors.
+/// Each topic appears once in the result.
+// RENAME sorted_out validate_deletions
 fn sorted_out(
+    // RENAME asked topics
     asked: Vec<Named>,
     id_of: impl Fn(&Named) -> Option<TopicId>,
 ) -> (Vec<Named>, Vec<DeletableTopicResult>) {
@@ -291,10 +302,12 @@ fn sorted_out(
     (clear, refused)
 }
 
-/// The topics that the requester may delete, and what the others get. A topic that may not be seen has no name in the answer to its
-/// id.
+/// Separates the topics that the requester may delete from the rest, which get errors. The error
+/// for a topic ID omits the name unless the requester may describe the topic.
+// RENAME allowed_to_go authorize_deletions
 fn allowed_to_go(
     context: &DecisionContext<'_>,
+    // RENAME asked topics
     asked: Vec<Named>,
 ) -> (Vec<Named>, Vec<DeletableTopicResult>) {
     let access = context.access;
@@ -310,7 +323,7 @@ fn allowed_to_go(
         };
         let resource = Resource::topic(topic);
         let sees = access.may(Operation::Describe, resource);
-        // Who sees a topic that does not exist may know that.
+        // A client that may describe a topic may learn that it does not exist.
         if sees && name.is_some() && context.image.topic(topic).is_none() {
             return true;
         }
@@ -333,7 +346,7 @@ fn allowed_to_go(
     (allowed.collect(), denied)
 }
 
-/// The answer where `delete.topic.enable` is false. Clients of versions below 3 do not know its error code.
+/// Builds the response for `delete.topic.enable=false`. `TOPIC_DELETION_DISABLED` needs version 3.
 fn deletion_disabled(request: &DeleteTopicsRequest, version: i16) -> DeleteTopicsResponse {
     let error = match version {
         ..3 => ErrorCode::InvalidRequest,
@@ -405,7 +418,7 @@ impl Decide for DeleteTopicsRequest {
         Outcome::new(decision.records, response)
     }
 
-    fn refuse(&self, error: ErrorCode) -> DeleteTopicsResponse {
+    fn error_response(&self, error: ErrorCode) -> DeleteTopicsResponse {
         let by_name = self
             .topic_names
             .iter()
@@ -500,7 +513,7 @@ impl Decide for CreatePartitionsRequest {
         Outcome::new(decision.records, response)
     }
 
-    fn refuse(&self, error: ErrorCode) -> CreatePartitionsResponse {
+    fn error_response(&self, error: ErrorCode) -> CreatePartitionsResponse {
         let results = self.topics.iter().map(|topic| CreatePartitionsTopicResult {
             name: topic.name.clone(),
             error_code: error.code(),

@@ -1,10 +1,10 @@
-//! Fences brokers whose sessions have expired, unless this controller may be the one that is cut off.
+//! Fences brokers whose sessions have expired, unless this controller may itself be isolated.
 //!
-//! When all other brokers go silent at once, a fault at the controller is the likelier cause.
-//! Fencing them would empty every ISR, or give all partitions to the broker of this node.
+//! When all other brokers go silent at once, a fault at the controller is the more likely cause.
+//! Fencing them would empty every ISR, or give all partitions to this node's broker.
 //!
-//! A single silent broker is fenced. If a partition cannot be written without it, the controller
-//! then resigns once, because its successor may hear that broker.
+//! A single silent broker is fenced. If a partition is not writable without it, the controller then
+//! resigns once, because its successor may be able to reach that broker.
 
 use std::time::Duration;
 
@@ -17,22 +17,23 @@ use crate::handlers::internal::Fencing;
 use crate::sessions::Silence;
 use crate::settings::ControllerStore;
 
-/// How long a controller that has resigned leaves the election to the others.
+/// How long a controller stays out of elections after resigning.
+// RENAME CONTEST_AGAIN_AFTER ELECTION_BACKOFF
 const CONTEST_AGAIN_AFTER: Duration = Duration::from_secs(2);
 /// Number of session timeouts for which a controller does not resign a second time.
 const SESSIONS_BETWEEN_RESIGNATIONS: u32 = 20;
 /// Number of session timeouts after which silent brokers are fenced even if none is left.
 const SESSIONS_WITHHELD_MAX: u32 = 10;
-/// How often partitions are checked while a broker is fenced for silence.
+/// Interval between partition checks while a broker is fenced for missing heartbeats.
 const REVIEW_INTERVAL: Duration = Duration::from_millis(500);
 
-/// What this controller has done about silent brokers.
+/// Tracks this controller's reaction to missing heartbeats.
 #[derive(Debug, Default)]
 pub(super) struct Isolation {
     resign_not_before: Instant,
     /// When to check next whether a partition needs a silent broker.
     pub(super) review_at: Option<Instant>,
-    /// Whether expired sessions are waiting for contact with any broker.
+    /// Whether fencing is postponed until some broker sends a heartbeat.
     pub(super) is_withholding: bool,
 }
 
@@ -66,7 +67,7 @@ impl State {
                 self.isolation.is_withholding = true;
                 self.sessions.postpone_fencing(now.instant + timeout / 3);
             }
-            // One broker is back. The others get time to reconnect too.
+            // One broker has reconnected. Give the others time to do the same.
             None if was_withholding => self.sessions.postpone_fencing(now.instant + timeout),
             Some(_) | None => {
                 let expired = self.sessions.take_expired(&self.image, now.instant);
@@ -75,9 +76,11 @@ impl State {
         }
     }
 
-    /// Resigns if a partition cannot be written without a broker that this controller does not hear.
+    /// Resigns if a partition is not writable without a broker whose heartbeats do not reach this
+    /// node.
     ///
-    /// The successor does not fence that broker again, so a broker that is really down causes one election.
+    /// The successor does not fence that broker again, so a broker that is really down causes only
+    /// one election.
     pub(super) fn review_silent_brokers(&mut self, now: Now, effects: &mut Effects) {
         if self.isolation.review_at.is_none_or(|at| at > now.instant) {
             return;
@@ -106,7 +109,7 @@ impl State {
     }
 
     fn should_resign(&self, silence: Silence, now: Instant) -> bool {
-        // Without earlier contact the brokers of a quorum may simply not have started yet.
+        // With KRaft, brokers that have never sent a heartbeat may simply not have started yet.
         let have_started =
             silence.had_contact || matches!(self.store, ControllerStore::Zookeeper(_));
         have_started && self.may_resign(now)

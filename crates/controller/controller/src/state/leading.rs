@@ -1,4 +1,5 @@
-//! Being the active controller: what begins and ends with it, what is due meanwhile, and what is remembered.
+//! Duties of the active controller: activation, periodic work, probing and the follow-ups of
+//! committed decisions.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -18,7 +19,8 @@ use crate::handlers::internal::{
 use crate::job::{After, DecisionInputs, Sweep};
 use crate::sessions::BrokerReport;
 
-/// How long a request waits for an active controller to be found before it is sent elsewhere.
+/// How long a request waits for an election before it fails with `NOT_CONTROLLER`.
+// RENAME REFUSE_AFTER ELECTION_WAIT_MAX
 pub(super) const REFUSE_AFTER: Duration = Duration::from_secs(2);
 
 impl State {
@@ -35,7 +37,7 @@ impl State {
             None => Instant::NEVER,
         };
         self.next_token_check = self.token_check_after(now.instant);
-        // A broker that died before this controller began has no connection that could end.
+        // A broker that died earlier has no connection whose closing would trigger a probe.
         let brokers = self.image.brokers().values();
         let in_service: Vec<_> = brokers.filter(|it| !it.fenced).map(|it| it.id).collect();
         if let Some((broker, epoch)) = self.probes.take_kept() {
@@ -62,6 +64,7 @@ impl State {
         self.driver.refuse_all(ErrorCode::NotController, effects);
     }
 
+    // RENAME remember apply_follow_ups
     pub(crate) fn remember(&mut self, now: Now, done: Vec<(After, Offset)>) {
         for (after, last_offset) in done {
             match after {
@@ -100,6 +103,7 @@ impl State {
         }
     }
 
+    // RENAME do_what_is_due run_due_tasks
     pub(super) fn do_what_is_due(&mut self, now: Now, effects: &mut Effects) {
         self.probes.probe(now.instant, &mut effects.outputs);
         if self.active.is_none() {
@@ -129,7 +133,7 @@ impl State {
         }
     }
 
-    /// When expired delegation tokens are removed next; never where there are none.
+    /// Returns when to next remove expired delegation tokens, or `NEVER` if tokens are disabled.
     fn token_check_after(&self, now: Instant) -> Instant {
         let node = self.settings.node.as_deref();
         let tokens = node.and_then(|node| node.delegation_tokens.as_ref());
@@ -157,15 +161,18 @@ impl State {
         self.remember(now, done);
     }
 
-    /// Dials the broker of a connection that has ended.
+    /// Probes a broker if it has no heartbeat connection.
+    // RENAME look_for_proof_of_death probe_if_disconnected
     pub(super) fn look_for_proof_of_death(&mut self, now: Now, broker: BrokerId) {
         if self.active.is_some() && self.sessions.heeds_refusals(broker, now.instant) {
             self.probe_broker(now, broker);
         }
     }
 
-    /// Who led the quorum does so no longer. Where its endpoint is found to refuse while the next is elected, the next one's
-    /// first commit fences it: the refusal that began the election stands for the end of its connection to a controller.
+    /// Probes the previous quorum leader when an election starts. If its endpoint refuses
+    /// connections, the next leader fences its broker in the first commit. The refusal that
+    /// triggered the election takes the place of a closed heartbeat connection.
+    // RENAME look_after_fallen_leader probe_previous_leader
     pub(super) fn look_after_fallen_leader(&mut self, now: Now, leader: Option<BrokerId>) {
         match (self.leader.1, leader) {
             (Some(fallen), None) => self.probe_broker(now, fallen),
@@ -177,7 +184,8 @@ impl State {
     fn probe_broker(&mut self, now: Now, broker: BrokerId) {
         let may = self.settings.fence_on_refused && broker != self.settings.node_id;
         let registered = self.image.broker(broker);
-        // One that is fenced is dialled too while it has a session: its next run asks for its id.
+        // Probe a fenced broker too while it has a session, because its next incarnation needs the
+        // ID.
         let counts = |broker: &&Arc<BrokerRegistration>| !broker.fenced || self.active.is_some();
         let Some(registered) = registered.filter(counts).filter(|_| may) else {
             return;
@@ -193,6 +201,7 @@ impl State {
             .begin(broker, registered.epoch, endpoint, now.instant);
     }
 
+    // RENAME probe_ended on_probe_result
     pub(super) fn probe_ended(
         &mut self,
         now: Now,
@@ -217,6 +226,7 @@ impl State {
         }
     }
 
+    // RENAME take_proof_of_death fence_dead_broker
     fn take_proof_of_death(&mut self, now: Now, broker: BrokerId, epoch: BrokerEpoch) {
         let registered = self.image.broker(broker);
         let in_service = registered.is_some_and(|registered| !registered.fenced);
@@ -230,8 +240,9 @@ impl State {
         }
     }
 
-    /// Another process asks for the id of a registered one, or a broker cannot work in this cluster. It asks again and again, and
-    /// the log says so now and then.
+    /// Handles a rejected registration, such as a duplicate ID or an incompatible broker. The
+    /// broker retries indefinitely, so the warning is rate-limited.
+    // RENAME registration_refused on_registration_rejected
     fn registration_refused(&mut self, now: Now, broker: BrokerId, error: RegistrationError) {
         if matches!(error, RegistrationError::DuplicateBrokerRegistration(_)) {
             self.look_for_proof_of_death(now, broker);
@@ -260,7 +271,8 @@ impl State {
         }
     }
 
-    /// A broker has reported.
+    /// Stops probing a broker that has sent a heartbeat.
+    // RENAME heard_of on_heartbeat
     pub(crate) fn heard_of(&mut self, broker: BrokerId) {
         self.probes.cancel(broker);
     }

@@ -1,4 +1,7 @@
-//! All that a controller holds, and the order in which things follow from each other.
+//! The controller's state and its event loop.
+//!
+//! Every request, event and tick ends in `settle`, which applies store events, runs due timers and
+//! decides queued jobs until no work is left.
 
 mod isolation;
 mod leading;
@@ -34,9 +37,10 @@ use crate::state::leading::REFUSE_AFTER;
 use crate::state::refusals::Refusals;
 use crate::state::registration::Registration;
 
-/// Called so much later than asked, the controller was held up itself.
+/// The controller assumes that it has stalled if it is woken this much later than it requested.
+// RENAME HELD_UP_AFTER STALL_THRESHOLD
 const HELD_UP_AFTER: Duration = Duration::from_millis(300);
-/// What a session lasts at least after that: two heartbeats, as brokers send them by default.
+/// Minimum remaining session time after a stall: two heartbeats at the default interval.
 const SESSION_AFTER_STALL: Duration = Duration::from_secs(1);
 
 pub(crate) struct State {
@@ -45,7 +49,7 @@ pub(crate) struct State {
     pub(crate) store: ControllerStore,
     entropy: Arc<dyn Entropy>,
     image: Image,
-    /// When the last record in the image was written.
+    /// Timestamp of the last record in the image.
     written_at: Timestamp,
     /// The epoch in which this controller is active.
     active: Option<ControllerEpoch>,
@@ -56,7 +60,7 @@ pub(crate) struct State {
     mutations: Mutations,
     probes: RefusalProbes,
     refusals: Refusals<BrokerId, RegistrationError>,
-    /// Requests without the permission on the cluster, by principal and host.
+    /// Recently logged denials of cluster operations, by principal and host.
     pub(crate) denials: Refusals<(Arc<Principal>, Arc<str>), ()>,
     registration: Registration,
     pub(crate) publisher: Publisher,
@@ -66,14 +70,15 @@ pub(crate) struct State {
     next_recovery_check: Instant,
     next_token_check: Instant,
     next_snapshot: Instant,
-    /// When to enter the contest for controllership; never while this node is in it.
+    /// When to start standing for election. `NEVER` while this node already takes part.
     contest_at: Instant,
     isolation: Isolation,
-    /// When the next call was asked for at the latest.
+    /// The wake-up time that was last requested.
+    // RENAME asked_for requested_wakeup
     asked_for: Instant,
     /// The time of the latest call. Metrics use it, because a scrape has no clock.
     pub(crate) last_call: Option<Now>,
-    /// Asked to stop: when to stop waiting for others to know.
+    /// During shutdown, the deadline for the leadership transfer.
     stopping: Option<Instant>,
 }
 
@@ -88,7 +93,7 @@ impl std::fmt::Debug for State {
     }
 }
 
-/// What the settings of this node say; a part of [`State`] may be changed while it is used.
+/// Builds the authorizer from the settings alone, so the rest of [`State`] can be borrowed mutably.
 pub(super) fn authorizer(settings: &ControllerSettings) -> Option<Authorizer<'_>> {
     let node = settings.node.as_deref()?;
     let settings = node.authorizer.as_ref()?;
@@ -170,8 +175,8 @@ impl State {
         Ok(())
     }
 
-    /// What comes before anything else in a call. The contest begins with the first: from then on somebody carries out what
-    /// it takes.
+    /// Runs at the start of every call. Elections begin with the first call, because only then is
+    /// there a driver to carry out their effects.
     fn begin_call(&mut self, now: Now, effects: &mut Effects) {
         self.last_call = Some(now);
         if now.instant.since(self.asked_for) > HELD_UP_AFTER {
@@ -209,12 +214,12 @@ impl State {
         &self.image
     }
 
-    /// None where everybody may do everything.
+    /// Returns `None` if authorization is disabled.
     pub(crate) fn authorizer(&self) -> Option<Authorizer<'_>> {
         authorizer(&self.settings)
     }
 
-    /// What somebody may do, as far as the metadata are known here.
+    /// Returns the requester's permissions under the ACLs that this node has replayed.
     pub(crate) fn access<'a>(&'a self, requester: &'a Requester) -> Access<'a> {
         let entries = &self.image.security_and_quotas().access_control;
         let is_known = self.image.position().offset >= Offset::ZERO;
@@ -253,7 +258,7 @@ impl State {
             }
             Event::Ran(job, result) => {
                 self.store.port().on_ran(now, job, &result, &mut effects);
-                // What was read may be damaged.
+                // The job may have found a corrupt file, which a new snapshot replaces.
                 self.keep_snapshot_when_due(now, &mut effects);
             }
             Event::Disconnected(connection) => {
@@ -280,20 +285,23 @@ impl State {
         self.settle(now, effects, out);
     }
 
-    /// A request that needs a decision. It waits while nobody knows who is to decide.
+    /// Queues a job, or rejects it if another controller is active. Jobs wait while there is no
+    /// known leader.
     pub(crate) fn submit(&mut self, now: Now, job: Box<dyn Job>) -> Reply {
         let elsewhere = self
             .leader
             .1
             .is_some_and(|leader| leader != self.settings.node_id);
         if self.active.is_none() && elsewhere {
-            return job.refuse(ErrorCode::NotController).unwrap_or(Reply::Never);
+            return job
+                .error_reply(ErrorCode::NotController)
+                .unwrap_or(Reply::Never);
         }
         self.driver.push(job, now.instant);
         Reply::Later
     }
 
-    /// What a decision would look at now.
+    /// Returns a decision context for the committed metadata.
     pub(crate) fn context(&self, now: Now) -> DecisionContext<'_> {
         let store = self.store.view();
         let inputs = DecisionInputs {
@@ -310,7 +318,8 @@ impl State {
         DecisionContext::new(inputs, &self.image, store.next_offset(), store)
     }
 
-    /// Takes in the events of the store, decides and commits what waits, and answers, until nothing is left.
+    /// Handles store events, decides and commits queued jobs, and sends responses until no work is
+    /// left.
     fn settle(&mut self, now: Now, mut effects: Effects, out: &mut Vec<Output>) {
         loop {
             for event in std::mem::take(&mut effects.events) {
@@ -336,6 +345,7 @@ impl State {
         }
     }
 
+    // RENAME take_event handle_store_event
     fn take_event(&mut self, now: Now, event: StoreEvent, effects: &mut Effects) {
         match event {
             StoreEvent::Batch(batch) => self.replay(now, batch, effects),
@@ -354,7 +364,7 @@ impl State {
                 }
                 self.next_recovery_check = now.instant;
             }
-            // Elected once more while it stops: it resigns again.
+            // Elected again during shutdown, so resign again.
             StoreEvent::Won { epoch } if self.stopping.is_some() => {
                 self.store.port().resign(now, epoch, effects);
             }
@@ -413,7 +423,8 @@ impl State {
         self.keep_snapshot_when_due(now, effects);
     }
 
-    /// What is committed contradicts itself: to go on would spread it.
+    /// Stops the process because the committed metadata is inconsistent. Continuing would spread
+    /// the corruption.
     fn exit(&mut self, error: &dyn std::fmt::Display, effects: &mut Effects) {
         let message = format!(
             "the cluster's committed metadata contradicts itself: {error}. This is a bug in Highwater, or the metadata log is corrupt"
@@ -422,7 +433,7 @@ impl State {
         effects.outputs.push(Output::Exit(message));
     }
 
-    /// Looks at every fetch that waits: it is answered if there is something for it now.
+    /// Responds to each parked fetch that has new data or has timed out.
     fn serve_parked(&mut self, now: Now, effects: &mut Effects) {
         if self.publisher.is_empty() {
             return;
@@ -444,6 +455,7 @@ impl State {
         }
     }
 
+    // RENAME keep_snapshot_when_due write_snapshot_if_due
     fn keep_snapshot_when_due(&mut self, now: Now, effects: &mut Effects) {
         let store = self.store.port();
         let bytes = store.bytes_since_snapshot();

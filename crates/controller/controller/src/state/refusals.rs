@@ -1,15 +1,17 @@
-//! Requests that were refused, so that a node that asks again and again does not fill the log.
+//! Rate-limits warnings about rejected requests, so that a retrying node does not flood the log.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
 use types::Instant;
 
-/// How long the same refusal is not logged again.
+/// Minimum interval between identical warnings.
+// RENAME SILENCE LOG_INTERVAL
 const SILENCE: Duration = Duration::from_secs(60);
 
-/// The refusal that was logged last for each sender.
+/// The last logged rejection of each sender.
 #[derive(Debug)]
+// RENAME Refusals RejectionLog
 pub(crate) struct Refusals<Sender, Reason>(BTreeMap<Sender, (Reason, Instant)>);
 
 impl<Sender, Reason> Default for Refusals<Sender, Reason> {
@@ -19,7 +21,8 @@ impl<Sender, Reason> Default for Refusals<Sender, Reason> {
 }
 
 impl<Sender: Ord, Reason: Clone + PartialEq> Refusals<Sender, Reason> {
-    /// Whether a refusal is to be logged.
+    /// Returns whether to log this rejection, and remembers it if so.
+    // RENAME is_news should_log
     pub(crate) fn is_news(&mut self, sender: Sender, reason: &Reason, now: Instant) -> bool {
         self.0
             .retain(|_, (_, logged_at)| now.since(*logged_at) < SILENCE);
@@ -39,7 +42,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_refusal_is_logged_once_a_minute_and_another_one_at_once() {
+    fn repeated_rejection_is_logged_once_per_minute() {
         let mut refusals = Refusals::default();
         let (first, second) = (BrokerId(1), BrokerId(2));
         let duplicate = RegistrationError::DuplicateBrokerRegistration(first);

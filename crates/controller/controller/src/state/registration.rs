@@ -1,4 +1,5 @@
-//! A standby makes itself known to the active controller (KIP-919), so that clients and features count it in.
+//! Registers a standby with the active controller (KIP-919), so that DescribeCluster and feature
+//! updates include it.
 
 use std::time::Duration;
 
@@ -12,15 +13,19 @@ use types::{Instant, Now};
 use super::State;
 use controller_core::supported_features;
 
+// RENAME AGAIN_AFTER RETRY_BACKOFF
 const AGAIN_AFTER: Duration = Duration::from_millis(500);
+// RENAME PATIENCE REQUEST_TIMEOUT
 const PATIENCE: Duration = Duration::from_secs(1);
-/// Keeps these calls apart from those of the store and of a broker, which count from zero, and from dials, which are above.
+/// First call ID for registrations: above the store's and the broker's, which start at zero, and
+/// below the probes'.
 pub(crate) const FIRST_CALL: u64 = 1 << 61;
 
-/// What is known of the own registration.
+/// The progress of this controller's own registration.
 #[derive(Debug)]
 pub(crate) struct Registration {
     next_at: Instant,
+    // RENAME under_way in_flight
     under_way: Option<CallId>,
     calls: u64,
 }
@@ -36,7 +41,8 @@ impl Default for Registration {
 }
 
 impl Registration {
-    /// There is another active controller: it may not know this one.
+    /// Schedules a registration, because a new active controller may not know this node.
+    // RENAME due schedule
     pub(crate) fn due(&mut self, now: Instant) {
         self.next_at = now;
         self.under_way = None;
@@ -110,6 +116,7 @@ impl State {
         }
     }
 
+    // RENAME registration_ended on_registration_result
     pub(super) fn registration_ended(
         &mut self,
         now: Now,

@@ -1,4 +1,5 @@
-//! What a store that keeps sessions adds: where the controllers are, whose session has ended, and a dead controller's end.
+//! Support for stores that track sessions (ZooKeeper): controller discovery, session expiration and
+//! takeover from a dead controller.
 
 use std::collections::BTreeMap;
 
@@ -12,7 +13,8 @@ use crate::handlers::internal::SessionEnded;
 use crate::settings::ControllerStore;
 
 impl State {
-    /// The controllers and where they are reached: of a quorum the voters, of an ensemble the nodes that have a session.
+    /// Returns the controllers' endpoints: the voters with KRaft, or all nodes that have a
+    /// ZooKeeper session.
     pub(crate) fn controllers(&self) -> BTreeMap<BrokerId, Endpoint> {
         let ControllerStore::Zookeeper(store) = &self.store else {
             return self.settings.voters.clone();
@@ -22,8 +24,9 @@ impl State {
         reached.collect()
     }
 
-    /// The newest epoch, and who leads it and where, where that is known. Nobody, as long as another process has the id of this
-    /// node: the active controller would take this node's broker for that one.
+    /// Returns the latest epoch, and its leader and endpoint if known. Reports no leader while
+    /// another process holds this node's ID, because the active controller would confuse the two
+    /// brokers.
     pub(crate) fn active_endpoint(&self) -> (ControllerEpoch, Option<(BrokerId, Endpoint)>) {
         let (epoch, leader) = self.leader();
         let has_id = match &self.store {
@@ -35,7 +38,6 @@ impl State {
         (epoch, reached)
     }
 
-    /// Where one controller is reached.
     pub(super) fn endpoint_of(&self, controller: BrokerId) -> Option<Endpoint> {
         let ControllerStore::Zookeeper(store) = &self.store else {
             return self.settings.voters.get(&controller).cloned();
@@ -43,7 +45,9 @@ impl State {
         self.endpoint(store.address(controller)?)
     }
 
-    /// Whether a broker with a session uses this listener between brokers: it is the first that the broker names.
+    /// Returns whether a broker with a session uses `listener` as its inter-broker listener, which
+    /// is the first that it advertises.
+    // RENAME is_for_brokers is_inter_broker_listener
     pub(crate) fn is_for_brokers(&self, listener: &str) -> bool {
         let ControllerStore::Zookeeper(store) = &self.store else {
             return false;
@@ -52,8 +56,8 @@ impl State {
         listeners.any(|all| all.first().is_some_and(|first| &*first.name == listener))
     }
 
-    /// Controllers are reached where brokers reach each other: by the listener that this node uses for it, which the others
-    /// accept.
+    /// Selects a controller's endpoint. Controllers are reached on the inter-broker listener, so
+    /// this prefers the one that this node uses.
     fn endpoint(&self, address: &BrokerAddress) -> Option<Endpoint> {
         let all = &address.endpoints;
         let same = all
@@ -66,8 +70,8 @@ impl State {
         })
     }
 
-    /// The controllers as if they were a quorum, for clients that describe one: those that have a session with the ensemble, and
-    /// how far their brokers say they have applied the metadata. None but from the active controller.
+    /// Describes the nodes with a ZooKeeper session as a quorum, for DescribeQuorum. Each node's
+    /// log end offset comes from its broker's heartbeats. Returns `None` on a standby.
     pub(crate) fn describe_sessions(&self) -> Option<QuorumDescription> {
         let (ControllerStore::Zookeeper(store), Some(epoch)) = (&self.store, self.active) else {
             return None;
@@ -90,7 +94,8 @@ impl State {
         })
     }
 
-    /// The store's session of a broker has begun or ended. One that begins is followed by a registration.
+    /// Handles the start or end of a broker's store session. A start needs no action, because a
+    /// registration follows.
     pub(super) fn session_changed(&mut self, now: Now, broker: BrokerId, up: bool) {
         if !up && self.active.is_some() {
             tracing::warn!("the ZooKeeper session of broker {broker} has ended");
@@ -99,8 +104,9 @@ impl State {
         }
     }
 
-    /// A broker asks here, because it has not found the active controller there: that may be dead, long before its session
-    /// with the ensemble ends.
+    /// Probes the active controller when a broker fetches from this standby instead. The active
+    /// controller may have died, and its ZooKeeper session would expire much later.
+    // RENAME look_after_silent_leader probe_active_controller
     pub(crate) fn look_after_silent_leader(&mut self, now: Now) {
         let ControllerStore::Zookeeper(store) = &self.store else {
             return;
@@ -117,7 +123,8 @@ impl State {
         }
     }
 
-    /// A node is proved dead, and nobody has taken its controllership yet.
+    /// Tries to take over from an active controller that is proven dead.
+    // RENAME usurp take_over
     pub(super) fn usurp(
         &mut self,
         now: Now,

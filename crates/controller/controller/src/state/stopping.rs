@@ -1,4 +1,4 @@
-//! The end of a controller that is asked to stop.
+//! Graceful shutdown of a controller.
 
 use std::time::Duration;
 
@@ -9,11 +9,11 @@ use types::{Instant, Now};
 use super::State;
 use crate::settings::ControllerStore;
 
-/// How long a controller that stops waits until the others know that it leads no longer.
+/// Maximum time that shutdown waits for the other controllers to learn of the resignation.
 const TRANSFER_MAX: Duration = Duration::from_millis(500);
 
 impl State {
-    /// Resigns as active controller; the rest follows when the others know.
+    /// Resigns if active. `finish_stop` completes the shutdown after the leadership transfer.
     pub(super) fn begin_stop(&mut self, now: Now, effects: &mut Effects) {
         self.stopping = Some(now.instant + TRANSFER_MAX);
         self.contest_at = Instant::NEVER;
@@ -34,7 +34,7 @@ impl State {
         }
         self.stopping = None;
         if self.active.is_some() {
-            // A store that is closed would cut whatever is decided, again and again.
+            // A closed store would commit nothing, so jobs would be retried forever.
             let mut effects = Effects::default();
             self.become_standby(&mut effects);
             out.append(&mut effects.outputs);

@@ -1,4 +1,4 @@
-//! Delegation tokens from their first day to their last, as the settings of the controller limit them.
+//! The life cycle of a delegation token under the controller's settings.
 
 use ::settings::{BrokerConfig, Properties};
 use protocol::messages::create_delegation_token::CreateDelegationTokenRequest;
@@ -11,7 +11,8 @@ const SETTINGS: &str = "delegation.token.secret.key=hunter2\ndelegation.token.ma
                         delegation.token.expiry.time.ms=40000\ndelegation.token.expiry.check.interval.ms=60000\n";
 
 impl Bench {
-    /// Sends the request of a user who has logged in at a broker.
+    /// Sends a request as a broker would forward it for an authenticated user.
+    // RENAME ask_as call_as
     fn ask_as<R: Request>(&mut self, user: &str, version: i16, request: &R) -> R::Response {
         let frame = encode_request(version, 9, Some("test"), request).expect("a request");
         let envelope = EnvelopeRequest {
@@ -24,13 +25,14 @@ impl Bench {
         decode_response::<R>(version, data).expect("a response").1
     }
 
+    // RENAME pass_on_the_wall advance_wall_clock
     fn pass_on_the_wall(&mut self, ms: i64) {
         self.now.wall.0 += ms;
     }
 }
 
 #[test]
-fn a_token_is_valid_until_nobody_renews_it_and_is_removed_then() {
+fn token_is_renewable_up_to_max_lifetime_and_then_removed() {
     let directory = tempfile::tempdir().expect("a directory");
     let properties = Properties::parse(SETTINGS).expect("properties");
     let (config, _) = BrokerConfig::from_properties(&properties, "box").expect("settings");
@@ -43,7 +45,10 @@ fn a_token_is_valid_until_nobody_renews_it_and_is_removed_then() {
     };
     let refused = bench.ask(3, &create);
     let not_allowed = ErrorCode::DelegationTokenRequestNotAllowed.code();
-    assert_eq!(refused.error_code, not_allowed, "nobody has logged in");
+    assert_eq!(
+        refused.error_code, not_allowed,
+        "the client is not authenticated"
+    );
     let token = bench.ask_as("alice", 3, &create);
     assert_eq!(token.error_code, 0);
     assert_eq!(token.principal_name.as_str(), "alice");

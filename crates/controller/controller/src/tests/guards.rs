@@ -1,4 +1,4 @@
-//! What a controller refuses so that nothing is lost.
+//! Requests that the controller rejects to prevent data loss.
 
 use protocol::messages::delete_topics::DeleteTopicsRequest;
 use protocol::messages::delete_topics::request::DeleteTopicState;
@@ -6,7 +6,7 @@ use protocol::messages::delete_topics::request::DeleteTopicState;
 use super::*;
 
 #[test]
-fn a_broker_keeps_its_id_while_it_is_disconnected_until_its_session_ends() {
+fn disconnected_broker_keeps_its_id_until_session_expires() {
     let directory = tempfile::tempdir().expect("a directory");
     let mut bench = Bench::start(directory.path(), 0);
     let epoch = bench.register(3).broker_epoch;
@@ -23,7 +23,7 @@ fn a_broker_keeps_its_id_while_it_is_disconnected_until_its_session_ends() {
 }
 
 #[test]
-fn topics_are_not_deleted_where_that_is_disabled() {
+fn delete_topics_fails_when_deletion_is_disabled() {
     let directory = tempfile::tempdir().expect("a directory");
     let disable = |settings: &mut ControllerSettings| settings.delete_topics = false;
     let mut bench = Bench::start_with(directory.path(), 0, disable);

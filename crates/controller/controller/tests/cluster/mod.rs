@@ -1,4 +1,4 @@
-//! Three controllers and three brokers that only register, report and ask for topics, in a simulation.
+//! A simulated cluster of three controllers and three stub brokers.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -43,7 +43,8 @@ fn endpoint(node: BrokerId) -> Endpoint {
     }
 }
 
-/// A controller with the directory whose lock it needs.
+/// A controller together with its locked log directory.
+// RENAME Held ControllerNode
 struct Held {
     controller: Arc<Controller>,
     _directory: LogDirectory,
@@ -113,13 +114,15 @@ fn controller(id: BrokerId, ports: &Ports) -> Held {
 }
 
 #[derive(Clone, Debug)]
+// RENAME Asked PendingRequest
 enum Asked {
     Registration,
     Heartbeat,
     Topic(String),
 }
 
-/// A broker that keeps nothing: it registers, reports, and wants one topic after the other.
+/// A stateless broker that registers, sends heartbeats and creates one topic after another.
+// RENAME Stub StubBroker
 pub(crate) struct Stub {
     id: BrokerId,
     state: Mutex<StubState>,
@@ -132,12 +135,14 @@ struct StubState {
     cluster_id: Option<String>,
     calls: BTreeMap<CallId, (usize, Asked)>,
     next_call: u64,
+    // RENAME wanted topics_created
     wanted: u64,
+    // RENAME wants_topics creates_topics
     wants_topics: bool,
     shared: Arc<Mutex<Shared>>,
 }
 
-/// What all stubs know together.
+/// State shared by all stub brokers.
 #[derive(Default)]
 pub(crate) struct Shared {
     pub(crate) acknowledged: BTreeSet<String>,
@@ -172,6 +177,7 @@ impl Stub {
         }));
     }
 
+    // RENAME report register_or_heartbeat
     fn report(&self, state: &mut StubState, now: Now, out: &mut Vec<Output>) {
         let Some(cluster_id) = state.cluster_id.clone() else {
             return;
@@ -193,6 +199,7 @@ impl Stub {
         }
     }
 
+    // RENAME want create_topic
     fn want(&self, state: &mut StubState, now: Now, out: &mut Vec<Output>) {
         let name = format!("t-{}-{}-{}", self.id, state.incarnation, state.wanted);
         let topic = CreatableTopic {
@@ -208,6 +215,7 @@ impl Stub {
         self.call(state, now, CREATE, &request, Asked::Topic(name), out);
     }
 
+    // RENAME answered handle_response
     fn answered(&self, state: &mut StubState, asked: &Asked, bytes: Bytes) {
         let not_controller = ErrorCode::NotController.code();
         match asked {
@@ -283,7 +291,7 @@ impl Node for Stub {
         request: Bytes,
         _: &mut Vec<Output>,
     ) -> Reply {
-        // Whatever is asked, it lives: the correlation id is all that a dial waits for.
+        // Echo the correlation ID, which is enough to show a probe that this broker is alive.
         Reply::Now(request.slice(4..8).into())
     }
 
@@ -420,7 +428,7 @@ impl Cluster {
         }
     }
 
-    /// The controller that is active in the highest epoch.
+    /// Returns the active controller with the highest epoch.
     pub(crate) fn active(&self) -> Option<BrokerId> {
         let active = self
             .controllers
@@ -443,7 +451,8 @@ impl Cluster {
         }
     }
 
-    /// Lets the brokers know the cluster's id, and checks that no controller gave up.
+    /// Checks that no process has exited, and passes the cluster ID to the brokers.
+    // RENAME look check_processes
     fn look(&mut self) {
         for (id, process) in &self.processes {
             assert_eq!(self.simulation.exited(*process), None, "{id} has ended");
@@ -492,7 +501,8 @@ impl Cluster {
         self.shared.lock().expect("sound").acknowledged.len()
     }
 
-    /// All controllers know all that was acknowledged, and know the same.
+    /// Returns whether all controllers have the same image and it has every acknowledged topic.
+    // RENAME agrees has_converged
     pub(crate) fn agrees(&self) -> bool {
         let shared = self.shared.lock().expect("sound");
         let images: Vec<_> = self.controllers.values().map(|it| it.image()).collect();
