@@ -209,7 +209,7 @@ fn rules() -> Result<String, Failure> {
 
 /// A block of the manual's page for operators, by its first line.
 fn block(first: &str) -> Result<String, Failure> {
-    let page = root().join("docs/operate.md");
+    let page = root().join("docs/monitor.md");
     let text = std::fs::read_to_string(&page).map_err(|error| error.to_string())?;
     let begin = format!("```yaml\n{first}\n");
     let found = text
