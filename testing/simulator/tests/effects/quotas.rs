@@ -225,3 +225,23 @@ fn throttled_replication_is_measured_over_the_windows_of_the_file() {
         assert_eq!(catches_up(&mut stage, 80), in_100_s, "{line}");
     }
 }
+
+#[test]
+fn max_lag_metric_follows_throttled_replica() {
+    let max_lag = |stage: &Stage| -> i64 {
+        let mut text = metrics::Exposition::default();
+        let follower = stage.cluster.broker(2).expect("the broker is running");
+        follower.expose(&mut text);
+        let text = text.finish();
+        let prefix = "kafka_server_replicafetchermanager_maxlag{clientid=\"Replica\"} ";
+        let value = text.lines().find_map(|line| line.strip_prefix(prefix));
+        value.expect("the metric exists").parse().expect("a number")
+    };
+    let throttle = "follower.replication.throttled.rate=50000\n";
+    let mut stage = reassigned(throttle, &Given::Nowhere, 20, 1);
+    assert!(!catches_up(&mut stage, 5));
+    let lag = max_lag(&stage);
+    assert!((1..20).contains(&lag), "{lag}");
+    assert!(catches_up(&mut stage, 40));
+    assert_eq!(max_lag(&stage), 0);
+}

@@ -148,6 +148,7 @@ impl Replica {
             return None;
         };
         follower.agrees = true;
+        follower.lag = (high_watermark - self.offsets.log_end).max(0);
         self.on_log_start(log_start);
         let before = self.offsets.high_watermark;
         self.offsets.high_watermark =

@@ -17,6 +17,7 @@ pub struct Follower {
     /// record, and therefore all earlier ones.
     // RENAME agrees log_matches_leader
     agrees: bool,
+    lag: i64,
 }
 
 impl Follower {
@@ -25,12 +26,20 @@ impl Follower {
             leader,
             parked: false,
             agrees: false,
+            lag: 0,
         }
     }
 
     #[must_use]
     pub fn leader(&self) -> BrokerId {
         self.leader
+    }
+
+    /// Returns how many records this replica was behind the leader's high watermark after its last
+    /// fetch. The replica's own high watermark cannot tell, since it never exceeds the log end.
+    #[must_use]
+    pub fn lag(&self) -> i64 {
+        self.lag
     }
 
     /// Returns whether fetching is suspended until newer metadata arrives, because the leader has

@@ -64,9 +64,9 @@ impl Tally {
             };
             let size_bytes = state.log.size_bytes();
             let Role::Leader(leader) = state.replica.role() else {
-                let offsets = state.replica.offsets();
-                let lag = (offsets.high_watermark - offsets.log_end).max(0);
-                tally.lag_max = tally.lag_max.max(lag);
+                if let Role::Follower(follower) = state.replica.role() {
+                    tally.lag_max = tally.lag_max.max(follower.lag());
+                }
                 drop(state);
                 tally.add(hosted, size_bytes, None);
                 continue;
