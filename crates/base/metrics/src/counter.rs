@@ -1,18 +1,19 @@
-//! A counter that many threads may add to without waiting for each other.
+//! Counters that many threads can increment concurrently.
 
 use std::cell::Cell;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 
-/// A power of two, at least the threads that usually add at a time.
+/// Number of shards: a power of two that covers the usual number of concurrent writers.
 pub(crate) const SHARDS: usize = 8;
 
-/// A number of its own in each of several cache lines. A thread always adds to the same one.
+/// A counter sharded across cache lines to avoid contention. Each thread always uses the same
+/// shard.
 #[derive(Debug, Default)]
 pub struct Counter {
     shards: [Shard; SHARDS],
 }
 
-/// As wide as a cache line, so that two shards never share one.
+/// Aligned to a cache line to prevent false sharing.
 #[derive(Debug, Default)]
 #[repr(align(64))]
 struct Shard(AtomicU64);
@@ -23,25 +24,27 @@ thread_local! {
     static MINE: Cell<usize> = Cell::new(NEXT.fetch_add(1, Ordering::Relaxed) % SHARDS);
 }
 
-/// Where this thread adds. While a thread ends its own place is gone already: any will do.
+/// Returns the shard of the current thread, or shard 0 if the thread is exiting and its
+/// thread-local storage is gone.
+// RENAME mine shard_index
 pub(crate) fn mine() -> usize {
     MINE.try_with(Cell::get).unwrap_or(0)
 }
 
 impl Counter {
-    /// Adds to it. Wraps around at 2^64.
+    /// Adds `count`, wrapping at 2^64.
     pub fn add(&self, count: u64) {
         if let Some(shard) = self.shards.get(mine()) {
             shard.0.fetch_add(count, Ordering::Relaxed);
         }
     }
 
-    /// Counts one more.
+    // RENAME one increment
     pub fn one(&self) {
         self.add(1);
     }
 
-    /// The sum so far. What is added at the same time may be missing.
+    /// Returns the total. Concurrent additions may not be included.
     #[must_use]
     pub fn sum(&self) -> u64 {
         let shards = self.shards.iter();
@@ -51,22 +54,22 @@ impl Counter {
     }
 }
 
-/// A counter of eight bytes, for what there are thousands of. Threads that add at the same time wait for each other a little.
+/// An unsharded 8-byte counter for metrics with thousands of instances. Concurrent writers contend
+/// for its cache line.
 #[derive(Debug, Default)]
 pub struct SmallCounter(AtomicU64);
 
 impl SmallCounter {
-    /// Adds to it. Wraps around at 2^64.
+    /// Adds `count`, wrapping at 2^64.
     pub fn add(&self, count: u64) {
         self.0.fetch_add(count, Ordering::Relaxed);
     }
 
-    /// Counts one more.
+    // RENAME one increment
     pub fn one(&self) {
         self.add(1);
     }
 
-    /// The sum so far.
     #[must_use]
     pub fn sum(&self) -> u64 {
         self.0.load(Ordering::Relaxed)
@@ -78,7 +81,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_many_threads_add_is_all_there() {
+    fn concurrent_increments_are_all_counted() {
         let counter = Counter::default();
         std::thread::scope(|scope| {
             for _ in 0..20 {
@@ -90,7 +93,7 @@ mod tests {
     }
 
     #[test]
-    fn two_shards_never_share_a_cache_line() {
+    fn shards_occupy_separate_cache_lines() {
         assert_eq!(std::mem::size_of::<Counter>(), SHARDS * 64);
     }
 }

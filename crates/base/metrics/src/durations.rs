@@ -1,19 +1,25 @@
-//! How long things took, counted by many threads at a time and reported as quantiles.
+//! A concurrent latency histogram that reports quantiles.
+//!
+//! Buckets are log-linear: one per microsecond below 16 µs, then four per power of two. A reported
+//! quantile therefore exceeds the true value by at most 25 %.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use crate::counter;
 
-/// Durations below so many microseconds are reported exactly.
+/// Durations below this many microseconds each have their own bucket.
+// RENAME EXACT EXACT_MICROS
 const EXACT: u64 = 16;
-/// Above, each doubling has so many buckets.
+/// Number of buckets per power of two for longer durations.
+// RENAME PARTS BUCKETS_PER_DOUBLING
 const PARTS: u64 = 4;
-/// Enough for 2^32 microseconds, which is more than an hour.
+/// Covers 2^32 microseconds, which is more than an hour.
 const BUCKETS: usize = 128;
 
-/// How long things took, in buckets that are a quarter wide at most. Nothing is allocated or locked to add one.
+/// A histogram of durations. Recording a sample neither allocates nor locks.
 #[derive(Debug)]
+// RENAME Durations DurationHistogram
 pub struct Durations {
     shards: [[AtomicU64; BUCKETS]; counter::SHARDS],
 }
@@ -26,8 +32,9 @@ impl Default for Durations {
     }
 }
 
-/// What was counted up to some moment.
+/// The bucket counts of a histogram at one point in time.
 #[derive(Clone, PartialEq, Eq, Debug)]
+// RENAME Counted HistogramSnapshot
 pub struct Counted([u64; BUCKETS]);
 
 impl Default for Counted {
@@ -37,7 +44,6 @@ impl Default for Counted {
 }
 
 impl Durations {
-    /// Adds one.
     pub fn add(&self, took: Duration) {
         let micros = u64::try_from(took.as_micros()).unwrap_or(u64::MAX);
         let shard = self.shards.get(counter::mine());
@@ -46,8 +52,9 @@ impl Durations {
         }
     }
 
-    /// What was counted so far. What is added at the same time may be missing.
+    /// Returns the current bucket counts. Concurrent samples may not be included.
     #[must_use]
+    // RENAME counted snapshot
     pub fn counted(&self) -> Counted {
         let mut sum = Counted::default();
         for shard in &self.shards {
@@ -60,13 +67,13 @@ impl Durations {
 }
 
 impl Counted {
-    /// How many there were.
+    /// Returns the number of samples.
     #[must_use]
     pub fn count(&self) -> u64 {
         self.0.iter().sum()
     }
 
-    /// What was counted after an earlier moment.
+    /// Returns the samples that were recorded after the `earlier` snapshot.
     #[must_use]
     pub fn since(&self, earlier: &Self) -> Self {
         let pairs = self.0.iter().zip(&earlier.0);
@@ -77,7 +84,8 @@ impl Counted {
         since
     }
 
-    /// A duration that this share of them did not exceed, at most a quarter too long; zero when there were none.
+    /// Returns the given quantile (0 to 1), overestimated by at most 25 %, or zero if there are no
+    /// samples.
     #[must_use]
     pub fn quantile(&self, share: f64) -> Duration {
         let count = self.count();
@@ -85,7 +93,7 @@ impl Counted {
             clippy::cast_precision_loss,
             clippy::cast_possible_truncation,
             clippy::cast_sign_loss,
-            reason = "a place among all, which need not be exact"
+            reason = "the rank does not have to be exact"
         )]
         let place = ((count as f64 * share).ceil() as u64).clamp(1, count.max(1));
         let mut seen = 0;
@@ -113,7 +121,8 @@ fn bucket(micros: u64) -> usize {
         .min(BUCKETS - 1)
 }
 
-/// The longest duration of a bucket, in microseconds.
+/// Returns the inclusive upper bound of a bucket, in microseconds.
+// RENAME longest upper_bound
 fn longest(bucket: usize) -> u64 {
     let bucket = bucket as u64;
     if bucket < EXACT {
@@ -129,7 +138,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_bucket_holds_what_is_a_quarter_shorter_at_most() {
+    fn bucket_bound_exceeds_sample_by_at_most_25_percent() {
         let mut before = 0;
         for micros in (0..100_000).chain([1 << 20, 1 << 31, (1 << 32) - 1]) {
             let bucket = bucket(micros);
@@ -145,7 +154,7 @@ mod tests {
     }
 
     #[test]
-    fn quantiles_are_those_of_what_was_added_since() {
+    fn quantiles_cover_only_samples_since_earlier_snapshot() {
         let durations = Durations::default();
         assert_eq!(durations.counted().quantile(0.5), Duration::ZERO);
         durations.add(Duration::from_secs(1));

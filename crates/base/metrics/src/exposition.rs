@@ -1,48 +1,52 @@
-//! Prometheus's text format, version 0.0.4: a family with its help and kind, then its samples.
+//! Writes the Prometheus text format, version 0.0.4: for each metric family, `HELP` and `TYPE`
+//! lines followed by its samples.
 
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
 
 use crate::table::{Kind, Metric};
 
-/// The text under way.
+/// Builds the response to a scrape.
 #[derive(Debug, Default)]
 pub struct Exposition {
     text: String,
     /// The family whose samples are being written.
     current: Option<&'static str>,
+    // RENAME begun written_families
     begun: BTreeSet<&'static str>,
 }
 
-/// A value.
+/// The value of a sample.
 #[derive(Clone, Copy, PartialEq, Debug)]
 pub enum Number {
-    /// A whole number.
+    // RENAME Whole Integer
     Whole(i128),
-    /// Any other.
+    // RENAME Real Float
     Real(f64),
 }
 
 impl Exposition {
-    /// Adds the value of a metric without labels: the only one, or that of everything that the labels tell apart.
-    ///
-    /// # Panics
-    /// As [`Exposition::labelled`].
+    /// Adds a sample without labels. For a metric that has labels, this is the total over all label
+    /// values.
     pub fn value(&mut self, metric: &'static Metric, value: impl Into<Number>) {
         self.labelled(metric, &[], value);
     }
 
-    /// Adds a value of a metric, with the values of its labels in the order of the table.
+    /// Adds a sample. Label values must be in the order given in the metric table.
     ///
     /// # Panics
-    /// When there are more or fewer values than labels, or when the metric's values were followed by another's: both are
-    /// mistakes of who calls, and would make the text unreadable.
+    /// If the number of labels is wrong, or the samples of a metric are not contiguous. Either
+    /// would produce invalid output.
     pub fn labelled(&mut self, metric: &'static Metric, labels: &[&str], value: impl Into<Number>) {
         let fits = labels.is_empty() || labels.len() == metric.labels.len();
-        assert!(fits, "the labels of {}", metric.name);
+        assert!(fits, "wrong number of labels for {}", metric.name);
         if self.current != Some(metric.name) {
             let new = self.begun.insert(metric.name);
-            assert!(new, "the values of {} are written together", metric.name);
+            assert!(
+                new,
+                "the samples of {} must be written together",
+                metric.name
+            );
             self.current = Some(metric.name);
             self.head(metric);
         }
@@ -50,7 +54,7 @@ impl Exposition {
         let pairs = metric.labels.iter().zip(labels);
         for (place, (label, value)) in pairs.enumerate() {
             let before = if place == 0 { '{' } else { ',' };
-            // Writing to a string does not fail.
+            // Writing to a `String` cannot fail.
             let _ = write!(self.text, "{before}{label}=\"{}\"", escaped(value));
         }
         let end = if labels.is_empty() { "" } else { "}" };
@@ -61,19 +65,19 @@ impl Exposition {
         };
     }
 
-    /// The text.
     #[must_use]
     pub fn finish(self) -> String {
         self.text
     }
 
+    // RENAME head write_family_header
     fn head(&mut self, metric: &Metric) {
         let help = metric.help.replace('\\', "\\\\").replace('\n', "\\n");
         let kind = match metric.kind {
             Kind::Counter => "counter",
             Kind::Gauge => "gauge",
         };
-        // Writing to a string does not fail.
+        // Writing to a `String` cannot fail.
         let _ = write!(
             self.text,
             "# HELP {0} {help}\n# TYPE {0} {kind}\n",
@@ -125,7 +129,7 @@ mod tests {
     use crate::metric;
 
     #[test]
-    fn a_family_has_one_head_and_its_samples_follow() {
+    fn family_header_is_written_once_before_its_samples() {
         let mut text = Exposition::default();
         text.value(&metric::OFFLINE_REPLICAS, 2_usize);
         text.labelled(&metric::REQUESTS, &["Produce"], 7_u64);
@@ -158,7 +162,7 @@ mod tests {
 
     #[test]
     #[should_panic(expected = "written together")]
-    fn a_family_is_not_written_in_two_places() {
+    fn non_contiguous_family_panics() {
         let mut text = Exposition::default();
         text.value(&metric::OFFLINE_REPLICAS, 1_u64);
         text.value(&metric::LEADERS, 1_u64);

@@ -1,8 +1,8 @@
-//! What is counted and measured: counters without a lock, one table of all metrics, and the text that Prometheus reads.
+//! Lock-free counters and histograms, the table of all metrics, and the Prometheus text format.
 //!
-//! Used by crates that count (`broker`, `controller`) and the binary, which serves the text. A core counts nothing: what
-//! it decides is counted by who carries it out. This crate opens no socket, reads no clock, and keeps no list of what is
-//! counted: who has counters writes them down when it is asked.
+//! There is no registry. A component owns its counters and writes their values to an [`Exposition`]
+//! when the node is scraped. The pure cores record no metrics; the code that carries out their
+//! decisions does. This crate performs no I/O and reads no clock.
 
 mod counter;
 mod durations;
