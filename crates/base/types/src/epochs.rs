@@ -1,4 +1,4 @@
-//! Epochs: numbers that only rise, and fence a node that holds an older one.
+//! Epochs: monotonically increasing numbers that fence nodes with stale state.
 
 macro_rules! epoch {
     ($(#[$doc:meta])* $name:ident($inner:ty)) => {
@@ -7,13 +7,13 @@ macro_rules! epoch {
         pub struct $name(pub $inner);
 
         impl $name {
-            /// Kafka's "no epoch": what a request carries that does not know one.
+            /// Kafka's sentinel for an unknown epoch.
             pub const NONE: Self = Self(-1);
 
-            /// The epoch after this one.
+            /// Returns the next epoch.
             ///
             /// # Panics
-            /// At the end of the range: an epoch that wrapped would fence nobody.
+            /// On overflow, because an epoch that wrapped around would no longer fence stale nodes.
             #[must_use]
             #[track_caller]
             pub fn next(self) -> Self {
@@ -33,24 +33,25 @@ macro_rules! epoch {
 }
 
 epoch! {
-    /// Rises with every leadership of a partition, also when the same broker leads again.
+    /// Incremented on every leader election of a partition, even if the same broker is re-elected.
     LeaderEpoch(i32)
 }
 epoch! {
-    /// Rises with every change of a partition's record: leader, in-sync set or assignment.
+    /// Incremented on every change to a partition's leader, ISR or replica assignment.
     PartitionEpoch(i32)
 }
 epoch! {
-    /// Rises with every active controller. In a KRaft quorum this is the quorum's leader epoch.
+    /// Incremented whenever a controller becomes active. In KRaft mode this is the quorum's leader
+    /// epoch.
     ControllerEpoch(i32)
 }
 epoch! {
-    /// One registration of a broker (KIP-380, KIP-903): the metadata offset at which it was made.
+    /// Identifies a broker registration (KIP-380, KIP-903) by the metadata offset of its record.
     BrokerEpoch(i64)
 }
 
 impl BrokerEpoch {
-    /// What a broker was registered with by a Kafka that numbers no registrations in its log directories, as one with ZooKeeper: no
-    /// registration of Highwater has it.
+    /// Stands for the previous registration of a Kafka broker that does not store its epoch in its
+    /// log directories, such as a ZooKeeper-mode broker. Highwater never assigns this epoch.
     pub const NOT_NUMBERED: Self = Self(0);
 }

@@ -1,39 +1,39 @@
-//! Names and numbers of brokers, topics, partitions, producers and directories.
+//! Identifiers of brokers, topics, partitions, producers and log directories.
 
 use std::fmt;
 use std::str::FromStr;
 use std::sync::Arc;
 
-/// A broker or controller: `node.id`, zero or more. Minus one stands for "none".
+/// The `node.id` of a broker or controller. Real IDs are non-negative.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
 pub struct BrokerId(pub i32);
 
 impl BrokerId {
-    /// Nobody: the leader of a partition that has none, the replica id of a client.
+    /// No broker: the leader of a leaderless partition, or the replica ID of a consumer.
     pub const NONE: Self = Self(-1);
-    /// The replica id of a tool that reads from any replica, not only from the leader.
+    /// The replica ID of a debugging tool, which may fetch from any replica.
     pub const DEBUGGING: Self = Self(-2);
 }
 
-/// The number of a partition within its topic, from zero.
+/// The zero-based index of a partition within its topic.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
 pub struct PartitionIndex(pub i32);
 
-/// Names one producer session for idempotence (KIP-98).
+/// Identifies an idempotent or transactional producer (KIP-98).
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
 pub struct ProducerId(pub i64);
 
 impl ProducerId {
-    /// A producer without idempotence.
+    /// The ID of a non-idempotent producer.
     pub const NONE: Self = Self(-1);
 }
 
-/// Fences older incarnations of the same producer id.
+/// Fences older incarnations of the same producer ID.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
 pub struct ProducerEpoch(pub i16);
 
 impl ProducerEpoch {
-    /// A producer without idempotence.
+    /// The epoch of a non-idempotent producer.
     pub const NONE: Self = Self(-1);
 }
 
@@ -48,43 +48,42 @@ macro_rules! display_inner {
 }
 display_inner!(BrokerId, PartitionIndex, ProducerId, ProducerEpoch);
 
-/// Sixteen bytes that name something for ever. Its text form is Kafka's: 22 characters of URL-safe base64.
+/// A 128-bit unique ID. As in Kafka, its text form is 22 characters of URL-safe base64.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
 pub struct Uuid(pub [u8; 16]);
 
 const BASE64_URL: &[u8; 64] = b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
 
 impl Uuid {
-    /// All zero: Kafka's "no id".
+    /// Kafka's sentinel for a missing ID.
     pub const ZERO: Self = Self([0; 16]);
 
-    /// The id whose 128-bit value is `value`; Kafka reserves the first hundred.
     #[must_use]
     pub const fn from_u128(value: u128) -> Self {
         Self(value.to_be_bytes())
     }
 
-    /// An id of random bytes that Kafka has not reserved.
+    /// Generates a random ID outside the range that Kafka reserves.
     #[must_use]
     pub fn random(mut fill: impl FnMut(&mut [u8; 16])) -> Self {
         loop {
             let mut id = [0; 16];
             fill(&mut id);
             let id = Self(id);
-            // A dash at the start would look like an option on a command line.
+            // A leading dash would look like a command-line option.
             if !id.is_reserved() && !id.to_string().starts_with('-') {
                 return id;
             }
         }
     }
 
-    /// Whether Kafka gives the id a meaning of its own (the first hundred values), so that nothing may be named by it.
+    /// Returns whether this is one of the first 100 values, which Kafka reserves for special
+    /// purposes.
     #[must_use]
     pub fn is_reserved(self) -> bool {
         u128::from_be_bytes(self.0) < 100
     }
 
-    /// Whether this is [`Uuid::ZERO`].
     #[must_use]
     pub fn is_zero(self) -> bool {
         self == Self::ZERO
@@ -95,7 +94,8 @@ impl fmt::Display for Uuid {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let mut value = u128::from_be_bytes(self.0);
         let mut text = [0_u8; 22];
-        // 22 digits of 6 bits hold 132 bits: the last digit carries the lowest two, moved up by four.
+        // 22 base64 digits hold 132 bits, so the last digit has the two lowest bits, shifted left
+        // by four.
         for (place, digit) in text.iter_mut().rev().enumerate() {
             let bits = if place == 0 {
                 (value & 0x3) << 4
@@ -120,7 +120,8 @@ impl FromStr for Uuid {
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
         let text = text.trim_end_matches('=');
-        let error = || format!("\"{text}\" is not an id: 22 characters of URL-safe base64 are");
+        let error =
+            || format!("\"{text}\" is not an id: expected 22 characters of URL-safe base64");
         if text.len() != 22 {
             return Err(error());
         }
@@ -141,37 +142,30 @@ impl FromStr for Uuid {
     }
 }
 
-/// Names a topic for ever (KIP-516): a topic that is deleted and made again has another.
+/// Identifies a topic (KIP-516). A topic that is deleted and recreated gets a new ID.
 pub type TopicId = Uuid;
-/// Names one log directory of one broker (KIP-858).
+/// Identifies a log directory of a broker (KIP-858).
 pub type DirectoryId = Uuid;
-/// Names one run of a broker process.
+/// Identifies one run of a broker process.
 pub type IncarnationId = Uuid;
 
-/// A topic's name; cheap to clone. Checked where it enters with [`TopicName::new`].
+/// A topic name that is cheap to clone. Validate external input with [`TopicName::new`].
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct TopicName(Arc<str>);
 
-/// Why a text cannot name a topic.
-#[derive(Clone, PartialEq, Eq, Debug)]
+/// The reason why a topic name is invalid.
+#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
+#[error("{0}")]
 pub struct TopicNameError(String);
 
-impl fmt::Display for TopicNameError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.0)
-    }
-}
-
-impl std::error::Error for TopicNameError {}
-
 impl TopicName {
-    /// The longest name, in characters: a directory is called after the topic and the partition.
+    /// Maximum length in characters. It leaves room for the partition suffix in a directory name.
     pub const LENGTH_MAX: usize = 249;
 
-    /// Checks Kafka's rule for names.
+    /// Validates a name by Kafka's rules.
     ///
-    /// # Errors
-    /// Empty, `.` or `..`, longer than [`TopicName::LENGTH_MAX`], or with a character other than ASCII letters, digits, `.`, `_` and `-`.
+    /// Fails if it is empty, `.` or `..`, is longer than [`TopicName::LENGTH_MAX`], or contains
+    /// characters other than ASCII letters, digits, `.`, `_` and `-`.
     pub fn new(name: &str) -> Result<Self, TopicNameError> {
         let error = |why: String| Err(TopicNameError(format!("Topic name is invalid: {why}")));
         if name.is_empty() {
@@ -196,13 +190,12 @@ impl TopicName {
         Ok(Self(name.into()))
     }
 
-    /// The name as it was checked before: from our own records or files.
+    /// Wraps a name without validation. Use it for names from Highwater's own records and files.
     #[must_use]
     pub fn trusted(name: &str) -> Self {
         Self(name.into())
     }
 
-    /// The name as text.
     #[must_use]
     pub fn as_str(&self) -> &str {
         &self.0
@@ -210,7 +203,7 @@ impl TopicName {
 }
 
 impl std::borrow::Borrow<str> for TopicName {
-    /// A map by name is searched with any text: it orders and hashes as its text does.
+    /// Allows map lookups by `&str`: a `TopicName` compares and hashes like its string.
     fn borrow(&self) -> &str {
         &self.0
     }
@@ -228,12 +221,11 @@ impl fmt::Debug for TopicName {
     }
 }
 
-/// One partition by name. Its text form `topic-3` is also the name of its directory.
+/// A topic name and partition index. Its text form, such as `topic-3`, is also the name of the
+/// partition's directory.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct TopicPartition {
-    /// The topic.
     pub topic: TopicName,
-    /// The partition of it.
     pub partition: PartitionIndex,
 }
 
@@ -248,7 +240,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_uuid_reads_back_what_it_writes_in_kafka_s_form() {
+    fn uuid_round_trips_through_kafka_text_form() {
         assert_eq!(Uuid::from_u128(1).to_string(), "AAAAAAAAAAAAAAAAAAAAAQ");
         for value in [
             0,
@@ -265,7 +257,7 @@ mod tests {
     }
 
     #[test]
-    fn names_that_cannot_be_a_directory_are_refused() {
+    fn invalid_topic_names_are_rejected() {
         for bad in ["", ".", "..", "a b", "a/b", "ä", &"x".repeat(250)] {
             assert!(TopicName::new(bad).is_err(), "{bad}");
         }

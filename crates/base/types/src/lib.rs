@@ -1,6 +1,7 @@
-//! Ids, epochs, offsets and time: a type of its own for each.
+//! Newtypes for IDs, epochs, offsets and time, so that the compiler catches mix-ups.
 //!
-//! Nothing here does IO, fails late or knows the wire; a type that only one crate uses lives in that crate.
+//! This crate performs no I/O and does not depend on the wire format. A type that only one crate
+//! uses belongs in that crate.
 
 mod epochs;
 mod escaping;

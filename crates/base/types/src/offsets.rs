@@ -1,21 +1,20 @@
-//! Positions in a log, counted in records.
+//! Log offsets.
 
 use std::fmt;
 use std::ops::{Add, Sub};
 
-/// The position of a record in one partition's log. An *end* offset is exclusive: the next to be written.
+/// The position of a record in a partition's log. End offsets are exclusive: they identify the next
+/// record to be written.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
 pub struct Offset(pub i64);
 
 impl Offset {
-    /// The start of every new log.
     pub const ZERO: Self = Self(0);
-    /// Kafka's "unknown offset".
+    /// Kafka's sentinel for an unknown offset.
     pub const NONE: Self = Self(-1);
-    /// Above every offset that a log can reach.
+    /// Greater than any offset that a log can reach.
     pub const MAX: Self = Self(i64::MAX);
 
-    /// The offset after this one.
     #[must_use]
     pub fn next(self) -> Self {
         Self(self.0.saturating_add(1))
@@ -30,7 +29,7 @@ impl Add<i64> for Offset {
 }
 
 impl Sub for Offset {
-    /// Records between the two.
+    /// The number of records between the two offsets.
     type Output = i64;
     fn sub(self, other: Self) -> i64 {
         self.0.saturating_sub(other.0)

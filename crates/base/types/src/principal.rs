@@ -1,4 +1,4 @@
-//! Who sends requests.
+//! The identity of a client.
 
 use std::cmp::Ordering;
 use std::fmt;
@@ -6,24 +6,21 @@ use std::hash::{Hash, Hasher};
 use std::str::FromStr;
 use std::sync::Arc;
 
-/// A user or another kind of client, as Kafka names it: a type and a name, such as `User:alice`.
+/// Kafka's `KafkaPrincipal`: a type and a name, such as `User:alice`.
 ///
-/// Two are equal if type and name are: how somebody has logged in changes nothing about who it is.
+/// Comparisons use only the type and name, not the authentication method.
 #[derive(Clone, Debug)]
 pub struct Principal {
-    /// The type; `User` for all whom Kafka itself names.
+    /// The principal type. Kafka's default principal builder always uses `User`.
     pub kind: Arc<str>,
-    /// The name.
     pub name: Arc<str>,
-    /// Whether a delegation token proved it.
+    /// Whether the client authenticated with a delegation token.
     pub token_authenticated: bool,
 }
 
-/// The type of users.
 const USER: &str = "User";
 
 impl Principal {
-    /// A user.
     #[must_use]
     pub fn user(name: &str) -> Self {
         Self {
@@ -33,7 +30,7 @@ impl Principal {
         }
     }
 
-    /// Who has not said who it is.
+    /// Returns the principal of unauthenticated clients.
     #[must_use]
     pub fn anonymous() -> Self {
         Self::user("ANONYMOUS")
@@ -76,26 +73,15 @@ impl Hash for Principal {
     }
 }
 
-/// A text that names no principal.
-#[derive(Clone, PartialEq, Eq, Debug)]
+/// A string that is not a valid principal.
+#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
+#[error("expected a principal such as User:alice, got {}", .0.escape_debug())]
 pub struct PrincipalError(String);
-
-impl fmt::Display for PrincipalError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(
-            f,
-            "expected a principal such as User:alice, got {}",
-            self.0.escape_debug()
-        )
-    }
-}
-
-impl std::error::Error for PrincipalError {}
 
 impl FromStr for Principal {
     type Err = PrincipalError;
 
-    /// Reads `TYPE:NAME`. The name may have more colons.
+    /// Parses `TYPE:NAME`. The name may contain colons.
     fn from_str(text: &str) -> Result<Self, PrincipalError> {
         match text.split_once(':') {
             Some((kind, name)) if !kind.is_empty() => Ok(Self {
@@ -113,7 +99,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn its_text_is_kafka_s() {
+    fn principal_round_trips_through_kafka_text_form() {
         let text = "User:CN=a:b,O=c";
         let principal: Principal = text.parse().expect("a principal");
         assert_eq!(principal, Principal::user("CN=a:b,O=c"));
@@ -125,7 +111,7 @@ mod tests {
     }
 
     #[test]
-    fn a_token_makes_nobody_else() {
+    fn token_authentication_does_not_affect_equality() {
         let with_token = Principal {
             token_authenticated: true,
             ..Principal::user("alice")

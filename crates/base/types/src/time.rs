@@ -1,10 +1,10 @@
-//! The two clocks: one that only rises, and the one on the wall.
+//! Monotonic time and wall-clock time.
 
 use std::fmt;
 use std::ops::{Add, Sub};
 use std::time::Duration;
 
-/// Monotonic time in nanoseconds since an arbitrary start. Deadlines, sessions and lag are measured with it.
+/// Monotonic time in nanoseconds since an arbitrary origin. Used for deadlines, sessions and lag.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
 pub struct Instant(pub u64);
 
@@ -12,7 +12,7 @@ impl Instant {
     /// Later than every deadline.
     pub const NEVER: Self = Self(u64::MAX);
 
-    /// How long ago `earlier` was; zero when it is not in the past.
+    /// Returns the time elapsed since `earlier`, or zero if `earlier` is in the future.
     #[must_use]
     pub fn since(self, earlier: Self) -> Duration {
         Duration::from_nanos(self.0.saturating_sub(earlier.0))
@@ -35,12 +35,12 @@ impl Sub<Duration> for Instant {
     }
 }
 
-/// Wall time in milliseconds since 1970: the time in records, and the one that retention reads. It may step back.
+/// Unix time in milliseconds, used for record timestamps and retention. It can jump backwards.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
 pub struct Timestamp(pub i64);
 
 impl Timestamp {
-    /// Kafka's "no timestamp".
+    /// Kafka's sentinel for a missing timestamp.
     pub const NONE: Self = Self(-1);
 }
 
@@ -50,7 +50,8 @@ impl fmt::Display for Timestamp {
     }
 }
 
-/// Both clocks, read once for one event: everything that the event causes happens at this moment.
+/// A reading of both clocks. It is taken once per event, so all effects of the event see the same
+/// time.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct Now {
     /// For deadlines and durations.

@@ -1,69 +1,56 @@
-//! What can be wrong with received bytes, and with a message that is to be sent.
+//! Decoding and encoding errors.
 
 use std::fmt;
 
-/// Why bytes are not the message that they should be. Nothing was allocated beyond the budget.
+/// A malformed message. The failed decode stayed within its memory budget.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct DecodeError {
-    /// Which field, as `Struct.Field` in Kafka's names.
+    /// The field being decoded, as `Struct.Field` with Kafka's names.
     pub field: &'static str,
-    /// How many bytes into the frame.
+    /// Byte position within the frame.
     pub position: usize,
-    /// What is wrong there.
     pub problem: Problem,
 }
 
-/// What is wrong at one place of a received frame.
+/// The cause of a [`DecodeError`].
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub enum Problem {
-    /// The frame ends within the field.
-    Truncated {
-        /// Bytes that the field needs.
-        needed: u64,
-        /// Bytes that are left.
-        remaining: usize,
-    },
-    /// A variable-length number is longer than its type can be, or overflows it.
+    /// The frame ends in the middle of the field.
+    Truncated { needed: u64, remaining: usize },
+    /// A varint has too many bytes or overflows its type.
     Varint,
-    /// A length or count below zero where null is not allowed.
+    /// A non-nullable field is null.
     Null,
-    /// A length or count below minus one.
+    /// A length or count is less than -1.
     NegativeLength(i64),
     /// A string longer than 32,767 bytes.
     StringTooLong(u64),
     /// A string that is not UTF-8.
     Utf8,
-    /// More elements than the remaining bytes can hold.
-    Count {
-        /// Elements announced.
-        count: u64,
-        /// Bytes that are left.
-        remaining: usize,
-    },
-    /// What was decoded takes more memory than the frame's size allows.
+    /// An array declares more elements than the remaining bytes can hold.
+    Count { count: u64, remaining: usize },
+    /// The decoded message would exceed the frame's memory budget.
     Budget {
-        /// Bytes that this array needs in memory.
+        /// Memory that this array needs, in bytes.
         needed: u64,
-        /// Bytes of the budget that are left.
         remaining: usize,
     },
-    /// Tags that do not rise strictly: out of order, or one twice.
+    /// A tag is out of order or duplicated.
     TagOrder(u32),
-    /// A tagged field whose content does not take the bytes that it announces.
+    /// The content of a tagged field does not match its declared size.
     TagSize {
-        /// The field's tag.
         tag: u32,
-        /// Bytes announced.
+        /// Declared size in bytes.
         announced: u32,
-        /// Bytes taken.
+        /// Bytes actually consumed.
         taken: usize,
     },
-    /// A version that the message does not have.
+    /// The message has no such version.
     Version(i16),
-    /// Bytes after the end of what should take them all.
+    /// Trailing bytes follow the message.
     LeftOver(usize),
-    /// A record type, frame version or the like that is not known.
+    /// An unknown record type, frame version or similar discriminator.
     Unknown(i64),
 }
 
@@ -84,12 +71,12 @@ impl fmt::Display for DecodeError {
             Problem::Count { count, remaining } => {
                 write!(
                     f,
-                    "{count} elements cannot lie in the {remaining} bytes that are left"
+                    "{count} elements do not fit in the remaining {remaining} bytes"
                 )
             }
             Problem::Budget { needed, remaining } => write!(
                 f,
-                "{needed} bytes of memory are needed, but {remaining} are left of what a frame of this size may take"
+                "{needed} bytes of memory are needed, but only {remaining} remain in the frame's memory budget"
             ),
             Problem::TagOrder(tag) => write!(f, "tag {tag} is out of order or given twice"),
             Problem::TagSize {
@@ -99,7 +86,7 @@ impl fmt::Display for DecodeError {
             } => {
                 write!(
                     f,
-                    "tag {tag} announces {announced} bytes, but its content takes {taken}"
+                    "tag {tag} declares {announced} bytes, but its content takes {taken}"
                 )
             }
             Problem::Version(version) => write!(f, "there is no version {version}"),
@@ -111,60 +98,34 @@ impl fmt::Display for DecodeError {
 
 impl std::error::Error for DecodeError {}
 
-/// Why a message cannot be sent in the version asked for. The message is at fault, never the peer.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+/// A message cannot be encoded in the requested version. This is a local bug, never the peer's
+/// fault.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum EncodeError {
-    /// The field is null, which the version does not allow.
+    /// The field is null, but is not nullable in this version.
+    #[error("{field} is null, which version {version} does not allow")]
     Null {
-        /// `Struct.Field` in Kafka's names.
+        /// `Struct.Field` with Kafka's names.
         field: &'static str,
-        /// The version asked for.
         version: i16,
     },
-    /// The field is set, but the version lacks it and it may not be left out.
+    /// The field is set and not ignorable, but does not exist in this version.
+    #[error("{field} is set, but version {version} cannot carry it")]
     NotInVersion {
-        /// `Struct.Field` in Kafka's names.
+        /// `Struct.Field` with Kafka's names.
         field: &'static str,
-        /// The version asked for.
         version: i16,
     },
-    /// A string, byte field, array or record set is longer than its length prefix can say.
+    /// A string, byte field, array or record set is too long for its length prefix.
+    #[error("{field} has length {len}, which is too large for its length prefix")]
     TooLong {
-        /// `Struct.Field` in Kafka's names.
+        /// `Struct.Field` with Kafka's names.
         field: &'static str,
-        /// Its length in bytes or elements.
+        /// Length in bytes or elements.
         len: u64,
     },
     /// The message has no such version.
-    Version {
-        /// The message.
-        message: &'static str,
-        /// The version asked for.
-        version: i16,
-    },
+    #[error("{message} has no version {version}")]
+    Version { message: &'static str, version: i16 },
 }
-
-impl fmt::Display for EncodeError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Null { field, version } => {
-                write!(f, "{field} is null, which version {version} does not allow")
-            }
-            Self::NotInVersion { field, version } => {
-                write!(f, "{field} is set, but version {version} cannot carry it")
-            }
-            Self::TooLong { field, len } => {
-                write!(
-                    f,
-                    "{field} has the length {len}, which is more than its prefix can say"
-                )
-            }
-            Self::Version { message, version } => {
-                write!(f, "{message} has no version {version}")
-            }
-        }
-    }
-}
-
-impl std::error::Error for EncodeError {}

@@ -1,7 +1,10 @@
-//! Length-prefixed frames on a stream of bytes: cut out of what arrives, queued for what leaves.
+//! Splits an incoming byte stream into length-prefixed frames, and queues outgoing frames.
+//!
+//! Neither side touches a socket. [`FrameReader`] sizes its buffer by the recent frames and returns
+//! large frames as slices of it. [`FrameWriter`] tracks partial writes across buffers and file
+//! ranges.
 
 use std::collections::VecDeque;
-use std::fmt;
 use std::io::IoSlice;
 
 use bytes::buf::Limit;
@@ -9,49 +12,34 @@ use bytes::{Buf, BufMut, Bytes, BytesMut};
 
 use crate::{FileRange, Frame, Piece};
 
-/// Bytes of the length in front of a frame.
+/// Size of a frame's length prefix.
 pub const PREFIX_BYTES: usize = 4;
 
-/// Frames up to this size are copied out of the reading buffer, so that what is kept of one keeps no more than itself.
+/// Frames up to this size are copied, so that holding one does not keep the whole read buffer
+/// alive.
 const COPY_BYTES_MAX: usize = 4 << 10;
 const READ_BYTES_MIN: usize = 16 << 10;
 const READ_AHEAD_BYTES_MAX: usize = 256 << 10;
 const READ_BYTES_MAX: usize = (1 << 20) + (64 << 10);
-/// Frames that used a small part of the reading buffer before it is halved.
+/// Number of small frames after which the read buffer is halved.
 const SMALL_FRAMES_MAX: u32 = 64;
 
-/// Why what arrives cannot be cut into frames. The stream is useless from here on.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+/// An invalid length prefix. The stream cannot be read any further.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum FrameError {
-    /// The length is below zero.
+    #[error("the length {0} is below zero")]
     Negative(i32),
-    /// The length is zero: no header fits in.
+    /// The length is zero, which leaves no room for a header.
+    #[error("the length is zero")]
     Empty,
-    /// The length is above the limit.
-    TooLarge {
-        /// What was announced, in bytes.
-        len: usize,
-        /// What is allowed, in bytes.
-        max: usize,
-    },
+    #[error("the length {len} is above the limit of {max} bytes")]
+    TooLarge { len: usize, max: usize },
 }
 
-impl fmt::Display for FrameError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Negative(len) => write!(f, "the length {len} is below zero"),
-            Self::Empty => write!(f, "the length is zero"),
-            Self::TooLarge { len, max } => {
-                write!(f, "the length {len} is above the limit of {max} bytes")
-            }
-        }
-    }
-}
-
-impl std::error::Error for FrameError {}
-
-/// Cuts frames out of a stream. One frame is one slice of memory; nothing is reserved for bytes that did not arrive, beyond
-/// twice what did (and at most about one megabyte at first).
+/// Splits a stream into frames, each contiguous in memory.
+///
+/// A declared length is not trusted: the buffer grows to about 1 MiB at first, and then to at most
+/// twice the bytes received.
 #[derive(Debug)]
 pub struct FrameReader {
     buffer: BytesMut,
@@ -61,7 +49,7 @@ pub struct FrameReader {
 }
 
 impl FrameReader {
-    /// A reader of frames up to `frame_bytes_max`, without the prefix.
+    /// Creates a reader for frames of up to `frame_bytes_max` bytes, excluding the prefix.
     #[must_use]
     pub fn new(frame_bytes_max: usize) -> Self {
         Self {
@@ -72,19 +60,19 @@ impl FrameReader {
         }
     }
 
-    /// Takes frames up to this size from now on.
+    /// Changes the maximum frame size.
     pub fn limit(&mut self, frame_bytes_max: usize) {
         self.frame_bytes_max = frame_bytes_max;
     }
 
-    /// Bytes that arrived and are not cut yet.
+    /// Returns the number of bytes received but not yet returned as frames.
     #[must_use]
     pub fn buffered(&self) -> usize {
         self.buffer.len()
     }
 
-    /// The part of the next frame that has arrived, without its prefix, and the number of bytes
-    /// that are still missing. `None` until a valid prefix has arrived.
+    /// Returns the received part of the next frame, without its prefix, and the number of missing
+    /// bytes. Returns `None` until a valid prefix has arrived.
     #[must_use]
     pub fn partial_frame(&self) -> Option<(&[u8], usize)> {
         let total = self.next_total()?.ok()?;
@@ -94,13 +82,15 @@ impl FrameReader {
         Some((received, total.saturating_sub(self.buffer.len())))
     }
 
-    /// The capacity that a reading buffer should have when none is held.
+    /// Returns the preferred capacity for a new read buffer.
     #[must_use]
     pub fn buffer_bytes_wanted(&self) -> usize {
         self.read_bytes
     }
 
-    /// Length of the next frame with its prefix, once the prefix is there.
+    /// Returns the length of the next frame including its prefix, or `None` if the prefix is
+    /// incomplete.
+    // RENAME next_total next_frame_len
     fn next_total(&self) -> Option<Result<usize, FrameError>> {
         let prefix = self.buffer.first_chunk::<PREFIX_BYTES>()?;
         let announced = i32::from_be_bytes(*prefix);
@@ -115,10 +105,8 @@ impl FrameReader {
         })
     }
 
-    /// The next whole frame without its prefix, when it is there.
-    ///
-    /// # Errors
-    /// When the length in front of it is not allowed.
+    /// Returns the next frame without its prefix, or `None` if it is incomplete. Fails if the
+    /// length is invalid.
     pub fn next_frame(&mut self) -> Result<Option<Bytes>, FrameError> {
         let Some(total) = self.next_total().transpose()? else {
             return Ok(None);
@@ -138,7 +126,7 @@ impl FrameReader {
         Ok(Some(frame.freeze()))
     }
 
-    /// Space for the next bytes: at least one, at most `bytes_max` beyond what is buffered when that is given.
+    /// Returns space to read into: at least one byte, and at most `bytes_max` if that is given.
     pub fn read_buffer(&mut self, bytes_max: Option<usize>) -> Limit<&mut BytesMut> {
         let buffered = self.buffer.len();
         let target = match self.next_total() {
@@ -158,13 +146,14 @@ impl FrameReader {
         (&mut self.buffer).limit(space)
     }
 
-    /// Starts an empty buffer from its front again, where memory is still in the cache, unless frames of it still live.
+    /// Moves an empty buffer back to the start of its allocation, which is likely still in the CPU
+    /// cache. Does nothing while frames reference the allocation.
     fn rewind(&mut self) {
         let beyond = self.buffer.capacity() + 1;
         let _in_use = !self.buffer.try_reclaim(beyond);
     }
 
-    /// Hands the reading buffer out while nothing is in it, for use by another connection.
+    /// Gives up the read buffer, if it is empty, so that another connection can use it.
     pub fn take_buffer(&mut self) -> Option<BytesMut> {
         if !self.buffer.is_empty() {
             return None;
@@ -174,13 +163,12 @@ impl FrameReader {
         (buffer.capacity() >= READ_BYTES_MIN).then_some(buffer)
     }
 
-    /// Whether a reading buffer is held.
     #[must_use]
     pub fn holds_buffer(&self) -> bool {
         self.buffer.capacity() > 0
     }
 
-    /// Gives a reading buffer to a reader that holds none.
+    /// Supplies a read buffer to a reader that has none.
     pub fn give_buffer(&mut self, buffer: BytesMut) {
         debug_assert!(buffer.is_empty());
         if self.buffer.is_empty() {
@@ -188,7 +176,9 @@ impl FrameReader {
         }
     }
 
-    /// Grows the reading buffer to several frames of the size that is being sent, and shrinks it when they stay small.
+    /// Grows the read buffer to hold several frames of the current size, and shrinks it if frames
+    /// stay small.
+    // RENAME adapt adapt_read_size
     fn adapt(&mut self, total: usize) {
         let wanted = total
             .max(total.saturating_mul(4).min(READ_AHEAD_BYTES_MAX))
@@ -207,25 +197,15 @@ impl FrameReader {
     }
 }
 
-/// The frame does not fit behind a four-byte length.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+/// A frame is too long for its 4-byte length prefix.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
+#[error(
+    "a frame of {len} bytes is above the protocol's limit of {} bytes",
+    i32::MAX
+)]
 pub struct FrameTooLong {
-    /// Its length in bytes.
     pub len: u64,
 }
-
-impl fmt::Display for FrameTooLong {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(
-            f,
-            "a frame of {} bytes is above the protocol's limit of {} bytes",
-            self.len,
-            i32::MAX
-        )
-    }
-}
-
-impl std::error::Error for FrameTooLong {}
 
 #[derive(Debug)]
 enum Part {
@@ -244,41 +224,36 @@ impl Part {
     }
 }
 
-/// Frames on their way out, each behind its length, with the progress of a stream that takes a part at a time.
+/// A queue of outgoing length-prefixed frames that supports partial writes.
 #[derive(Debug, Default)]
 pub struct FrameWriter {
     parts: VecDeque<Part>,
-    /// Bytes of the first part that have left.
+    /// Bytes of the first part that have already been written.
     front_written: u64,
     len: u64,
 }
 
-/// What is to leave next.
+/// The next data to write.
 #[derive(Debug)]
 pub enum Outgoing<'a> {
-    /// Nothing.
     Nothing,
-    /// That many of the slices that were filled in.
+    /// Buffers, which were stored in the caller's slice array.
     Memory {
-        /// Slices that hold something.
+        /// Number of slices filled.
         slices: usize,
-        /// Whether the rest of the frame follows from a file: best sent in one packet with it.
+        /// Whether more data follows, which should preferably go into the same packet.
         more: bool,
     },
-    /// The rest of a range of a file.
+    /// The unwritten part of a file range.
     File {
-        /// The whole range.
         range: &'a FileRange,
-        /// Bytes of it that have left.
+        /// Bytes of the range that have already been written.
         written: u64,
     },
 }
 
 impl FrameWriter {
-    /// Queues a frame.
-    ///
-    /// # Errors
-    /// When it is longer than a length can say; nothing is queued then.
+    /// Queues a frame. Fails without queueing anything if it is too long for the length prefix.
     pub fn push(&mut self, frame: Frame) -> Result<(), FrameTooLong> {
         let len = frame.len();
         let prefix = i32::try_from(len).map_err(|_| FrameTooLong { len })?;
@@ -294,19 +269,19 @@ impl FrameWriter {
         Ok(())
     }
 
-    /// Bytes that wait to leave.
+    /// Returns the number of bytes still to be written.
     #[must_use]
     pub fn len(&self) -> u64 {
         self.len
     }
 
-    /// Whether nothing waits.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.len == 0
     }
 
-    /// What is to leave next; memory is filled into `slices` up to the next file or the end of the array.
+    /// Returns the next data to write. Fills `slices` with buffers until it is full or a file range
+    /// is reached.
     pub fn front<'a>(&'a self, slices: &mut [IoSlice<'a>]) -> Outgoing<'a> {
         if let Some(Part::File(range)) = self.parts.front() {
             return Outgoing::File {
@@ -344,7 +319,7 @@ impl FrameWriter {
         }
     }
 
-    /// The range of a file that is to leave next, as long as none of it has left.
+    /// Returns the file range at the front of the queue, if none of it has been written yet.
     #[must_use]
     pub fn front_file(&self) -> Option<&FileRange> {
         match self.parts.front() {
@@ -353,7 +328,7 @@ impl FrameWriter {
         }
     }
 
-    /// The first range of a file that has not left in full.
+    /// Returns the first file range that has not been completely written.
     #[must_use]
     pub fn next_file(&self) -> Option<&FileRange> {
         self.parts.iter().find_map(|part| match part {
@@ -362,11 +337,9 @@ impl FrameWriter {
         })
     }
 
-    /// Copies the bytes that leave next into `buffer`, and returns how many. It stops before a range of a file that `is_copied`
-    /// refuses, unless that range comes first.
-    ///
-    /// # Errors
-    /// A file cannot be read.
+    /// Copies the next bytes to write into `buffer` and returns their count. Stops before a file
+    /// range for which `is_copied` returns false, unless that range comes first. Fails if a file
+    /// cannot be read.
     pub fn copy_front(
         &self,
         buffer: &mut [u8],
@@ -390,14 +363,14 @@ impl FrameWriter {
         Ok(filled)
     }
 
-    /// Notes that `written` more bytes have left.
+    /// Marks `written` more bytes as written.
     ///
     /// # Panics
-    /// When more left than waited: the stream would be out of step.
+    /// If that is more than was queued, which would desynchronize the stream.
     pub fn advance(&mut self, mut written: u64) {
         assert!(
             written <= self.len,
-            "{written} bytes left of {} that waited",
+            "{written} bytes were written, but only {} were queued",
             self.len
         );
         self.len -= written;
@@ -433,7 +406,7 @@ mod tests {
     }
 
     #[test]
-    fn frames_come_out_whole_however_they_arrive() {
+    fn frames_are_reassembled_for_any_read_size() {
         let sizes = [1, 5, 4096, 4097, 70_000, 3, 3_000_000, 200_000, 1];
         let mut stream = Vec::new();
         for (number, &size) in sizes.iter().enumerate() {
@@ -452,8 +425,9 @@ mod tests {
         }
     }
 
-    /// A file whose bytes are their positions.
+    /// A file in which each byte equals its position.
     #[derive(Debug)]
+    // RENAME Counting SequentialFile
     struct Counting;
 
     impl crate::External for Counting {
@@ -471,7 +445,7 @@ mod tests {
     }
 
     #[test]
-    fn a_copy_goes_on_where_the_last_write_ended_and_stops_at_a_refused_file() {
+    fn copy_resumes_after_partial_write_and_stops_at_excluded_file() {
         let file = |position, len| {
             Piece::File(FileRange {
                 source: std::sync::Arc::new(Counting),
@@ -499,7 +473,7 @@ mod tests {
     }
 
     #[test]
-    fn lengths_that_are_not_allowed_end_the_stream() {
+    fn invalid_length_prefix_is_rejected() {
         for (length, error) in [
             (-1_i32, FrameError::Negative(-1)),
             (0, FrameError::Empty),
@@ -519,7 +493,7 @@ mod tests {
     }
 
     #[test]
-    fn an_announced_length_reserves_little() {
+    fn huge_declared_length_allocates_little_memory() {
         let mut reader = FrameReader::new(i32::MAX as usize);
         reader.read_buffer(None).put_slice(&i32::MAX.to_be_bytes());
         assert_eq!(reader.next_frame(), Ok(None));
@@ -528,7 +502,7 @@ mod tests {
     }
 
     #[test]
-    fn the_buffer_is_used_again_once_its_frames_are_gone() {
+    fn buffer_is_reused_after_its_frames_are_dropped() {
         let mut reader = FrameReader::new(1 << 20);
         let mut stream = 60_000_u32.to_be_bytes().to_vec();
         stream.resize(60_004, 7);
@@ -537,7 +511,7 @@ mod tests {
         let place = reader.read_buffer(None).get_mut().as_ptr() as usize;
         for _ in 0..10 {
             drop(feed(&mut reader, &stream, usize::MAX));
-            let buffer = reader.take_buffer().expect("nobody else uses it");
+            let buffer = reader.take_buffer().expect("the buffer is unused");
             assert_eq!(buffer.as_ptr() as usize, place);
             reader.give_buffer(buffer);
         }
@@ -550,7 +524,7 @@ mod tests {
     }
 
     #[test]
-    fn a_writer_survives_any_partial_progress() {
+    fn partial_writes_preserve_byte_stream() {
         let mut writer = FrameWriter::default();
         let mut expected = Vec::new();
         for frame in [vec![&b"abc"[..], b"", b"defgh"], vec![b"i"], vec![]] {

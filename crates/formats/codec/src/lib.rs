@@ -1,4 +1,9 @@
-//! Bounded reader and segmented writer for Kafka's wire primitives.
+//! Encoding and decoding of the primitive types of Kafka's wire protocol.
+//!
+//! [`Reader`] decodes without copying: strings and records are slices of the received frame. It
+//! charges arrays to a memory budget, so a small malicious request cannot cause a large allocation.
+//! [`Writer`] produces a [`Frame`] of buffers and file ranges, so log data can be sent without
+//! being copied. The generated code in the `protocol` crate builds on both.
 
 mod error;
 pub mod framing;

@@ -1,34 +1,24 @@
-//! What every message, record and nested struct can do.
+//! Traits for messages, records and their nested structs.
 
 use bytes::Bytes;
 
 use crate::{DecodeError, EncodeError, Frame, Problem, Reader, Writer};
 
-/// A message or record that is decoded and encoded as a whole, at a version of its own.
+/// A top-level message or record with its own version range.
 pub trait Message: Sized + Default {
-    /// Kafka's name of it.
+    /// Kafka's name for the message.
     const NAME: &'static str;
-    /// The lowest version that there is.
     const LOWEST_VERSION: i16;
-    /// The highest version that there is, stable or not.
+    /// The highest version, including unstable ones.
     const HIGHEST_VERSION: i16;
 
-    /// Reads one.
-    ///
-    /// # Errors
-    /// When the bytes are not such a message, or the version is not one of it.
+    /// Decodes a message. Fails if the bytes are malformed or the version does not exist.
     fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError>;
 
-    /// Writes it.
-    ///
-    /// # Errors
-    /// When the version cannot carry it.
+    /// Encodes the message. Fails if it cannot be represented in `version`.
     fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError>;
 
-    /// Reads one that takes all of `bytes`.
-    ///
-    /// # Errors
-    /// As [`Message::decode`], and when bytes are left over.
+    /// Like [`Message::decode`], but also fails if there are trailing bytes.
     fn from_bytes(bytes: Bytes, version: i16) -> Result<Self, DecodeError> {
         let mut reader = Reader::trusting(bytes);
         let message = Self::decode(&mut reader, version)?;
@@ -38,23 +28,17 @@ pub trait Message: Sized + Default {
         }
     }
 
-    /// Writes it into a frame of its own, without any header.
-    ///
-    /// # Errors
-    /// As [`Message::encode`].
+    /// Encodes the message as a frame without a header.
     fn to_frame(&self, version: i16) -> Result<Frame, EncodeError> {
         let mut writer = Writer::new();
         self.encode(&mut writer, version)?;
         Ok(writer.finish())
     }
 
-    /// Writes it into memory, where it holds no range of a file.
-    ///
-    /// # Errors
-    /// As [`Message::encode`].
+    /// Encodes the message into a contiguous buffer.
     ///
     /// # Panics
-    /// When it holds a range of a file that cannot be read.
+    /// If it contains a file range that cannot be read.
     fn to_bytes(&self, version: i16) -> Result<Bytes, EncodeError> {
         Ok(self
             .to_frame(version)?
@@ -63,17 +47,10 @@ pub trait Message: Sized + Default {
     }
 }
 
-/// A struct within messages. Versions are those of the message around it and are not checked again.
+/// A struct nested in a message. It uses the version of that message, which has already been
+/// checked.
 pub trait Struct: Sized {
-    /// Reads one.
-    ///
-    /// # Errors
-    /// When the bytes are not such a struct.
     fn read(reader: &mut Reader, version: i16) -> Result<Self, DecodeError>;
 
-    /// Writes it.
-    ///
-    /// # Errors
-    /// When the version cannot carry it.
     fn write(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError>;
 }

@@ -1,4 +1,5 @@
-//! A message on its way out: pieces of memory and ranges of files, in order, never joined.
+//! Outgoing data as a sequence of buffers and file ranges, which are sent without being
+//! concatenated.
 
 use std::any::Any;
 use std::fmt;
@@ -7,34 +8,28 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 
-/// Bytes that lie outside of memory, such as an open segment file.
+/// A source of bytes outside memory, such as an open segment file.
 pub trait External: Send + Sync + fmt::Debug {
-    /// Fills `buffer` from `position`.
-    ///
-    /// # Errors
-    /// What the disk reports; `UnexpectedEof` when the range is not there.
+    /// Fills `buffer` starting at `position`. Fails with `UnexpectedEof` if the range does not
+    /// exist.
     fn read_exact_at(&self, buffer: &mut [u8], position: u64) -> io::Result<()>;
 
-    /// The implementation itself, so that the real environment can find its file descriptor and send without copying.
+    /// Allows downcasting, so that the OS environment can get the file descriptor for a zero-copy
+    /// send.
     fn as_any(&self) -> &dyn Any;
 }
 
-/// A range of a file that is sent as it lies.
+/// A range of a file that is sent unmodified.
 #[derive(Clone, Debug)]
 pub struct FileRange {
-    /// Where the bytes are; kept open while the range lives.
+    /// The file, which stays open as long as the range exists.
     pub source: Arc<dyn External>,
-    /// First byte.
     pub position: u64,
-    /// Length in bytes.
     pub len: u64,
 }
 
 impl FileRange {
     /// Reads the whole range into memory.
-    ///
-    /// # Errors
-    /// As [`External::read_exact_at`].
     pub fn read(&self) -> io::Result<Bytes> {
         let len = usize::try_from(self.len).map_err(io::Error::other)?;
         let mut buffer = vec![0; len];
@@ -43,17 +38,14 @@ impl FileRange {
     }
 }
 
-/// One piece of an outgoing message.
+/// A buffer or file range within an outgoing message.
 #[derive(Clone, Debug)]
 pub enum Piece {
-    /// In memory.
     Bytes(Bytes),
-    /// In a file.
     File(FileRange),
 }
 
 impl Piece {
-    /// Length in bytes.
     #[must_use]
     pub fn len(&self) -> u64 {
         match self {
@@ -62,37 +54,30 @@ impl Piece {
         }
     }
 
-    /// Whether nothing is in it.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.len() == 0
     }
 }
 
-/// A whole outgoing message without its length prefix: header and body, in pieces.
+/// The header and body of an outgoing message, without the length prefix.
 #[derive(Clone, Debug, Default)]
 pub struct Frame {
-    /// The pieces, in order.
     pub pieces: Vec<Piece>,
 }
 
 impl Frame {
-    /// Length in bytes.
     #[must_use]
     pub fn len(&self) -> u64 {
         self.pieces.iter().map(Piece::len).sum()
     }
 
-    /// Whether nothing is in it.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.len() == 0
     }
 
-    /// The frame as one piece of memory: for tests, simulated networks and calls within a process.
-    ///
-    /// # Errors
-    /// As [`External::read_exact_at`].
+    /// Concatenates the pieces into one buffer, for tests, simulated networks and in-process calls.
     pub fn into_bytes(self) -> io::Result<Bytes> {
         if let [Piece::Bytes(bytes)] = self.pieces.as_slice() {
             return Ok(bytes.clone());
@@ -116,30 +101,26 @@ impl From<Bytes> for Frame {
     }
 }
 
-/// The records field of a message: received bytes, or ranges of a log that are sent without being read.
+/// The records field of a message: either received bytes, or log ranges that are sent without being
+/// read.
 #[derive(Clone, Debug, Default)]
 pub struct Records {
-    /// The pieces, in order; none is an empty record set.
+    /// Empty for an empty record set.
     pub pieces: Vec<Piece>,
 }
 
 impl Records {
-    /// Length in bytes.
     #[must_use]
     pub fn len(&self) -> u64 {
         self.pieces.iter().map(Piece::len).sum()
     }
 
-    /// Whether nothing is in it.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.len() == 0
     }
 
-    /// All of it in memory; without a copy where it is one received slice.
-    ///
-    /// # Errors
-    /// As [`External::read_exact_at`].
+    /// Returns the records as one buffer. Does not copy if they already are one.
     pub fn into_bytes(self) -> io::Result<Bytes> {
         Frame {
             pieces: self.pieces,
@@ -161,7 +142,7 @@ impl From<Bytes> for Records {
 }
 
 impl PartialEq for Records {
-    /// Equal bytes in memory; ranges of files are never equal.
+    /// Compares the bytes in memory. Records that contain a file range are never equal.
     fn eq(&self, other: &Self) -> bool {
         let memory = |records: &Self| {
             let mut joined = Vec::new();

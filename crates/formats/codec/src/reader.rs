@@ -1,4 +1,4 @@
-//! Reads wire primitives from a received frame, within its bounds and a budget of memory.
+//! Decodes wire primitives from a frame, with bounds checks and a memory budget.
 
 use std::sync::Arc;
 
@@ -9,18 +9,19 @@ use crate::tags::Tags;
 use crate::value::Value;
 use crate::{DecodeError, Problem, Records, Struct, Text};
 
-/// Strings are no longer than this on the wire, in every version.
+/// Maximum length of a string in any protocol version.
 pub const STRING_BYTES_MAX: usize = 32_767;
-/// What a decoded frame may take in memory for each of its bytes.
+/// Memory budget per byte of an untrusted frame.
 pub const DECODED_BYTES_PER_FRAME_BYTE: usize = 4;
-/// What a decoded frame may take besides.
+/// Additional memory budget that every untrusted frame gets.
 pub const DECODED_BYTES_BASE: usize = 64 * 1024;
 
-/// A place in a received frame. Strings, byte fields and records are slices of the frame, never
-/// copies.
+/// A cursor over a received frame. Strings, byte fields and records are returned as slices of the
+/// frame, never copied.
 ///
-/// Arrays are charged to a budget before they are reserved: what decoding takes is bounded by the
-/// frame's size.
+/// Arrays are charged to a budget before they are allocated, so memory use is proportional to the
+/// frame size. All read methods fail if the frame ends too early, and those for non-nullable types
+/// fail on null.
 #[derive(Clone, Debug)]
 pub struct Reader {
     frame: Bytes,
@@ -30,14 +31,18 @@ pub struct Reader {
     charged: usize,
 }
 
+/// The type of a length prefix in non-flexible versions.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum FixedPrefix {
+    Int16,
+    Int32,
+}
+
 type Result<T> = std::result::Result<T, DecodeError>;
 
 macro_rules! fixed {
     ($($(#[$doc:meta])* $name:ident -> $type:ty;)*) => {$(
         $(#[$doc])*
-        ///
-        /// # Errors
-        /// When the frame ends first.
         #[inline]
         pub fn $name(&mut self, field: &'static str) -> Result<$type> {
             const LEN: usize = size_of::<$type>();
@@ -54,8 +59,8 @@ macro_rules! fixed {
 }
 
 impl Reader {
-    /// Reads a frame that anybody may have sent: what it decodes to may take four times its size
-    /// and 64 KiB.
+    /// Creates a reader for untrusted input, with a budget of four times the frame size plus 64
+    /// KiB.
     #[must_use]
     pub fn new(frame: Bytes) -> Self {
         let budget = frame
@@ -65,14 +70,15 @@ impl Reader {
         Self::with_budget(frame, budget)
     }
 
-    /// Reads what comes from a peer or from our own log: sixteen times its size and 1 MiB.
+    /// Creates a reader for data from a peer or a local log, with a budget of 16 times the frame
+    /// size plus 1 MiB.
     #[must_use]
     pub fn trusting(frame: Bytes) -> Self {
         let budget = frame.len().saturating_mul(16).saturating_add(1 << 20);
         Self::with_budget(frame, budget)
     }
 
-    /// Reads with a given budget of memory, in bytes.
+    /// Creates a reader with a memory budget of `budget` bytes.
     #[must_use]
     pub fn with_budget(frame: Bytes, budget: usize) -> Self {
         Self {
@@ -84,31 +90,29 @@ impl Reader {
         }
     }
 
-    /// Bytes not read yet.
     #[must_use]
     pub fn remaining(&self) -> usize {
         self.frame.len() - self.position
     }
 
-    /// Bytes read so far.
     #[must_use]
     pub fn position(&self) -> usize {
         self.position
     }
 
-    /// Bytes of memory that the arrays decoded so far take.
+    /// Returns the bytes charged to the budget so far.
     #[must_use]
     pub fn charged(&self) -> usize {
         self.charged
     }
 
-    /// The bytes not read yet, without reading them.
+    /// Returns the unread bytes without consuming them.
     #[must_use]
     pub fn rest(&self) -> Bytes {
         self.frame.slice(self.position..)
     }
 
-    /// An error about the field at the present place.
+    /// Creates an error for `field` at the current position.
     #[cold]
     #[must_use]
     pub fn error(&self, field: &'static str, problem: Problem) -> DecodeError {
@@ -131,34 +135,20 @@ impl Reader {
     }
 
     fixed! {
-        /// Reads an `int8`.
         i8 -> i8;
-        /// Reads an `int16`.
         i16 -> i16;
-        /// Reads an `int32`.
         i32 -> i32;
-        /// Reads an `int64`.
         i64 -> i64;
-        /// Reads a `uint16`.
         u16 -> u16;
-        /// Reads a `uint32`.
         u32 -> u32;
-        /// Reads a `float64`.
         f64 -> f64;
     }
 
-    /// Reads a `bool`: every byte but zero is true.
-    ///
-    /// # Errors
-    /// When the frame ends first.
+    /// Reads a `bool`. Any non-zero byte is true.
     pub fn bool(&mut self, field: &'static str) -> Result<bool> {
         Ok(self.i8(field)? != 0)
     }
 
-    /// Reads a `uuid`.
-    ///
-    /// # Errors
-    /// When the frame ends first.
     pub fn uuid(&mut self, field: &'static str) -> Result<Uuid> {
         match self
             .frame
@@ -174,41 +164,30 @@ impl Reader {
         }
     }
 
-    /// Reads an unsigned variable-length number of 32 bits, at most five bytes.
-    ///
-    /// # Errors
-    /// When the frame ends first, or it takes more than 32 bits.
+    /// Reads an unsigned 32-bit varint of at most five bytes.
     pub fn uvarint(&mut self, field: &'static str) -> Result<u32> {
         let value = self.uvarlong_of(field, 5)?;
         u32::try_from(value).map_err(|_| self.error(field, Problem::Varint))
     }
 
-    /// Reads a signed (zig-zag) variable-length number of 32 bits.
-    ///
-    /// # Errors
-    /// When the frame ends first, or it takes more than 32 bits.
+    /// Reads a zigzag-encoded 32-bit varint.
     pub fn varint(&mut self, field: &'static str) -> Result<i32> {
         let value = self.uvarint(field)?;
         Ok((value >> 1).cast_signed() ^ -((value & 1).cast_signed()))
     }
 
-    /// Reads an unsigned variable-length number of 64 bits, at most ten bytes.
-    ///
-    /// # Errors
-    /// When the frame ends first, or it takes more than 64 bits.
+    /// Reads an unsigned 64-bit varint of at most ten bytes.
     pub fn uvarlong(&mut self, field: &'static str) -> Result<u64> {
         self.uvarlong_of(field, 10)
     }
 
-    /// Reads a signed (zig-zag) variable-length number of 64 bits.
-    ///
-    /// # Errors
-    /// When the frame ends first, or it takes more than 64 bits.
+    /// Reads a zigzag-encoded 64-bit varint.
     pub fn varlong(&mut self, field: &'static str) -> Result<i64> {
         let value = self.uvarlong(field)?;
         Ok((value >> 1).cast_signed() ^ -((value & 1).cast_signed()))
     }
 
+    // RENAME uvarlong_of bounded_uvarlong
     fn uvarlong_of(&mut self, field: &'static str, bytes_max: u32) -> Result<u64> {
         let mut value = 0_u64;
         for place in 0..bytes_max {
@@ -217,7 +196,7 @@ impl Reader {
                 None => return Err(self.truncated(field, 1)),
             };
             self.position += 1;
-            // The tenth byte has space for one bit only.
+            // Only one bit of the tenth byte fits into a `u64`.
             if place == 9 && byte > 1 {
                 return Err(self.error(field, Problem::Varint));
             }
@@ -229,10 +208,7 @@ impl Reader {
         Err(self.error(field, Problem::Varint))
     }
 
-    /// Takes the next `len` bytes as a slice of the frame.
-    ///
-    /// # Errors
-    /// When the frame ends first.
+    /// Consumes `len` bytes and returns them as a slice of the frame.
     pub fn take(&mut self, field: &'static str, len: usize) -> Result<Bytes> {
         if len > self.remaining() {
             return Err(self.truncated(field, len as u64));
@@ -242,16 +218,16 @@ impl Reader {
         Ok(bytes)
     }
 
-    /// Reads the length of a string, byte field or array: nothing for null.
+    /// Reads the length of a string, byte field or array. Returns `None` for null.
     fn length(
         &mut self,
         field: &'static str,
         flexible: bool,
-        short: bool,
+        prefix: FixedPrefix,
     ) -> Result<Option<usize>> {
         let len = if flexible {
             i64::from(self.uvarint(field)?) - 1
-        } else if short {
+        } else if prefix == FixedPrefix::Int16 {
             i64::from(self.i16(field)?)
         } else {
             i64::from(self.i32(field)?)
@@ -271,12 +247,9 @@ impl Reader {
         self.error(field, Problem::Null)
     }
 
-    /// Reads a string that may be null.
-    ///
-    /// # Errors
-    /// When the frame ends first, it is too long, or not UTF-8.
+    /// Reads a nullable string. Fails if it is too long or not UTF-8.
     pub fn nullable_text(&mut self, field: &'static str, flexible: bool) -> Result<Option<Text>> {
-        let Some(len) = self.length(field, flexible, true)? else {
+        let Some(len) = self.length(field, flexible, FixedPrefix::Int16)? else {
             return Ok(None);
         };
         if len == 0 {
@@ -299,39 +272,24 @@ impl Reader {
         }
     }
 
-    /// Reads a string.
-    ///
-    /// # Errors
-    /// As [`Reader::nullable_text`], and when it is null.
     pub fn text(&mut self, field: &'static str, flexible: bool) -> Result<Text> {
         self.nullable_text(field, flexible)?
             .ok_or_else(|| self.null(field))
     }
 
-    /// Reads a byte field that may be null.
-    ///
-    /// # Errors
-    /// When the frame ends first.
     pub fn nullable_bytes(&mut self, field: &'static str, flexible: bool) -> Result<Option<Bytes>> {
-        match self.length(field, flexible, false)? {
+        match self.length(field, flexible, FixedPrefix::Int32)? {
             Some(len) => self.take(field, len).map(Some),
             None => Ok(None),
         }
     }
 
-    /// Reads a byte field.
-    ///
-    /// # Errors
-    /// As [`Reader::nullable_bytes`], and when it is null.
     pub fn bytes(&mut self, field: &'static str, flexible: bool) -> Result<Bytes> {
         self.nullable_bytes(field, flexible)?
             .ok_or_else(|| self.null(field))
     }
 
-    /// Reads a record set that may be null: one slice of the frame.
-    ///
-    /// # Errors
-    /// When the frame ends first or the budget is spent.
+    /// Reads a nullable record set as one slice of the frame.
     pub fn nullable_records(
         &mut self,
         field: &'static str,
@@ -346,10 +304,6 @@ impl Reader {
         Ok(Some(bytes.into()))
     }
 
-    /// Reads a record set.
-    ///
-    /// # Errors
-    /// As [`Reader::nullable_records`], and when it is null.
     pub fn records(&mut self, field: &'static str, flexible: bool) -> Result<Records> {
         self.nullable_records(field, flexible)?
             .ok_or_else(|| self.null(field))
@@ -368,12 +322,11 @@ impl Reader {
         Ok(())
     }
 
-    /// Reads the number of elements of an array that may be null, and charges their memory to the
-    /// budget. Each takes at least `wire_bytes_min` bytes of the frame and exactly `memory_bytes`
-    /// of memory.
+    /// Reads the element count of a nullable array and charges its memory to the budget. Each
+    /// element takes at least `wire_bytes_min` bytes in the frame and exactly `memory_bytes` in
+    /// memory.
     ///
-    /// # Errors
-    /// When so many cannot follow, or would take more memory than the frame's size allows.
+    /// Fails if the elements cannot fit in the rest of the frame or exceed the budget.
     pub fn nullable_array(
         &mut self,
         field: &'static str,
@@ -381,7 +334,7 @@ impl Reader {
         wire_bytes_min: usize,
         memory_bytes: usize,
     ) -> Result<Option<usize>> {
-        let Some(count) = self.length(field, flexible, false)? else {
+        let Some(count) = self.length(field, flexible, FixedPrefix::Int32)? else {
             return Ok(None);
         };
         if count.saturating_mul(wire_bytes_min.max(1)) > self.remaining() {
@@ -395,10 +348,6 @@ impl Reader {
         Ok(Some(count))
     }
 
-    /// Reads an array of structs that may be null.
-    ///
-    /// # Errors
-    /// As [`Reader::nullable_array`] and the struct itself.
     pub fn nullable_structs<T: Struct>(
         &mut self,
         field: &'static str,
@@ -415,10 +364,6 @@ impl Reader {
         Ok(Some(array))
     }
 
-    /// Reads an array of structs.
-    ///
-    /// # Errors
-    /// As [`Reader::nullable_structs`], and when it is null.
     pub fn structs<T: Struct>(
         &mut self,
         field: &'static str,
@@ -430,10 +375,7 @@ impl Reader {
             .ok_or_else(|| self.null(field))
     }
 
-    /// Reads an array of numbers or ids that may be null.
-    ///
-    /// # Errors
-    /// As [`Reader::nullable_array`].
+    /// Reads a nullable array of primitive values.
     pub fn nullable_values<T: Value>(
         &mut self,
         field: &'static str,
@@ -448,19 +390,12 @@ impl Reader {
         Ok(Some(array))
     }
 
-    /// Reads an array of numbers or ids.
-    ///
-    /// # Errors
-    /// As [`Reader::nullable_values`], and when it is null.
     pub fn values<T: Value>(&mut self, field: &'static str, flexible: bool) -> Result<Vec<T>> {
         self.nullable_values(field, flexible)?
             .ok_or_else(|| self.null(field))
     }
 
-    /// Reads a struct that may be null, outside of tagged fields.
-    ///
-    /// # Errors
-    /// Those of the struct.
+    /// Reads a nullable struct that is not a tagged field.
     pub fn nullable_struct<T: Struct>(
         &mut self,
         field: &'static str,
@@ -473,10 +408,7 @@ impl Reader {
         }
     }
 
-    /// Reads a struct that may be null, as a tagged field.
-    ///
-    /// # Errors
-    /// Those of the struct.
+    /// Reads a nullable struct that is a tagged field.
     pub fn nullable_tagged_struct<T: Struct>(
         &mut self,
         field: &'static str,
@@ -489,19 +421,13 @@ impl Reader {
         }
     }
 
-    /// Begins the tagged fields that end a struct.
-    ///
-    /// # Errors
-    /// When the frame ends first.
+    /// Starts reading the tagged fields at the end of a struct.
     pub fn tags(&mut self, field: &'static str) -> Result<Tags> {
         let left = self.uvarint(field)?;
         Ok(Tags::new(field, left, self.position))
     }
 
-    /// Skips all tagged fields of a struct that knows none.
-    ///
-    /// # Errors
-    /// When the frame ends first, or the tags are not in order.
+    /// Skips all tagged fields of a struct. Fails if the tags are out of order.
     pub fn skip_tags(&mut self, field: &'static str) -> Result<()> {
         let mut tags = self.tags(field)?;
         while tags.next(self)?.is_some() {

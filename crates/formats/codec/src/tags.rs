@@ -1,10 +1,10 @@
-//! The tagged fields that end a struct in flexible versions (KIP-482).
+//! Tagged fields, which end each struct in flexible versions (KIP-482).
 
 use crate::{DecodeError, Problem, Reader};
 
 type Result<T> = std::result::Result<T, DecodeError>;
 
-/// Goes through the tagged fields of one struct.
+/// A cursor over the tagged fields of one struct.
 #[derive(Debug)]
 pub struct Tags {
     field: &'static str,
@@ -16,7 +16,7 @@ pub struct Tags {
 }
 
 impl Tags {
-    /// `left` fields of a struct, with the reader at the first one's tag.
+    /// Starts on `left` fields. The reader must be positioned at the first tag.
     pub(crate) fn new(field: &'static str, left: u32, position: usize) -> Self {
         Self {
             field,
@@ -28,11 +28,11 @@ impl Tags {
         }
     }
 
-    /// The next field's tag, with the reader at its content; nothing when there are no more.
+    /// Returns the next tag and leaves the reader at the field's content, or returns `None` after
+    /// the last field.
     ///
-    /// # Errors
-    /// When the frame ends first, tags do not rise, or the field before did not take the bytes that
-    /// it announced.
+    /// Fails if the frame ends, the tags are not ascending, or the previous field did not match its
+    /// declared size.
     pub fn next(&mut self, reader: &mut Reader) -> Result<Option<u32>> {
         let taken = reader.position() - self.start;
         if taken != self.announced as usize {
@@ -63,10 +63,7 @@ impl Tags {
         Ok(Some(self.current))
     }
 
-    /// Passes over the current field: one that is not known here.
-    ///
-    /// # Errors
-    /// When the frame ends first.
+    /// Skips the content of the current field. Used for unknown tags.
     pub fn skip(&mut self, reader: &mut Reader) -> Result<()> {
         reader.take(self.field, self.announced as usize).map(drop)
     }

@@ -1,4 +1,4 @@
-//! Text that lies in the received buffer.
+//! Strings that share the buffer they were received in.
 
 use std::borrow::Borrow;
 use std::cmp::Ordering;
@@ -10,16 +10,16 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 
-/// UTF-8 text, cheap to clone: a place in a shared buffer, usually the frame it was received in.
+/// A cheaply cloned UTF-8 slice of a shared buffer, usually the received frame.
 ///
-/// It keeps that whole buffer alive; what is stored for long is [`Text::detached`] first. At
-/// sixteen bytes it is half the size of [`Bytes`], which keeps decoded messages small beside their
+/// It keeps the whole buffer alive, so call [`Text::detached`] before storing it for long. At 16
+/// bytes it is half the size of [`Bytes`], which keeps decoded messages small relative to their
 /// frames.
 #[derive(Clone)]
 pub struct Text {
     buffer: Option<Arc<Bytes>>,
     start: u32,
-    /// One more than the end, so that `Option<Text>` is no larger than `Text`.
+    /// The end position plus one, so that `Option<Text>` is no larger than `Text`.
     end_next: NonZero<u32>,
 }
 
@@ -30,15 +30,13 @@ impl Default for Text {
 }
 
 impl Text {
-    /// The empty text.
     pub const EMPTY: Self = Self {
         buffer: None,
         start: 0,
         end_next: NonZero::<u32>::MIN,
     };
 
-    /// The text between two places of a buffer; nothing when that is not UTF-8 or not in the
-    /// buffer.
+    /// Returns `buffer[start..end]`, or `None` if the range is out of bounds or not UTF-8.
     pub(crate) fn slice(buffer: &Arc<Bytes>, start: usize, end: usize) -> Option<Self> {
         std::str::from_utf8(buffer.get(start..end)?).ok()?;
         let start = u32::try_from(start).ok()?;
@@ -50,22 +48,17 @@ impl Text {
         })
     }
 
-    /// All of a buffer that is known to be UTF-8.
-    ///
-    /// # Panics
-    /// Above 4 GiB.
+    /// Wraps a buffer that is known to be UTF-8. Panics if it is 4 GiB or larger.
     fn whole(bytes: Bytes) -> Self {
         let len = bytes.len();
         Self::slice(&Arc::new(bytes), 0, len).expect("UTF-8 of less than 4 GiB")
     }
 
-    /// The text.
     #[must_use]
     pub fn as_str(&self) -> &str {
         std::str::from_utf8(self.as_bytes()).unwrap_or_default()
     }
 
-    /// The text as bytes.
     #[must_use]
     pub fn as_bytes(&self) -> &[u8] {
         let place = self.start as usize..self.end_next.get() as usize - 1;
@@ -75,7 +68,7 @@ impl Text {
             .unwrap_or_default()
     }
 
-    /// The same text in a buffer of its own, for what outlives the request it came in.
+    /// Copies the text into its own buffer, for values that outlive their request.
     #[must_use]
     pub fn detached(&self) -> Self {
         Self::from(self.as_str())
@@ -85,7 +78,7 @@ impl Text {
 impl TryFrom<Bytes> for Text {
     type Error = std::str::Utf8Error;
 
-    /// Without a copy; refused when the bytes are not UTF-8.
+    /// Converts without copying. Fails if the bytes are not UTF-8.
     fn try_from(bytes: Bytes) -> Result<Self, Self::Error> {
         std::str::from_utf8(&bytes)?;
         Ok(Self::whole(bytes))
@@ -182,7 +175,7 @@ impl Ord for Text {
 }
 
 impl Hash for Text {
-    /// As `str` hashes, so that a map keyed by `Text` is searched by `str`.
+    /// Hashes like `str`, so that a map keyed by `Text` can be queried with a `&str`.
     fn hash<H: Hasher>(&self, state: &mut H) {
         self.as_str().hash(state);
     }
@@ -206,7 +199,7 @@ mod tests {
     use std::collections::BTreeMap;
 
     #[test]
-    fn a_text_is_small_and_knows_its_place() {
+    fn text_is_16_bytes_and_slice_checks_bounds_and_utf8() {
         assert_eq!(size_of::<Text>(), 16);
         assert_eq!(size_of::<Option<Text>>(), 16);
         let buffer = Arc::new(Bytes::from_static("ab\u{e9}\u{e9}".as_bytes()));
@@ -220,7 +213,7 @@ mod tests {
     }
 
     #[test]
-    fn a_map_keyed_by_text_is_searched_by_str() {
+    fn map_keyed_by_text_can_be_queried_by_str() {
         let map = BTreeMap::from([(Text::from("b"), 2), (Text::from("a"), 1)]);
         assert_eq!(
             (map.get("a"), map.get("b"), map.get("")),

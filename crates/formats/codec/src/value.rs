@@ -1,19 +1,15 @@
-//! What an array may hold besides structs: numbers, ids, strings and byte fields.
+//! Primitive array elements: numbers, UUIDs, strings and byte fields.
 
 use bytes::Bytes;
 use types::Uuid;
 
 use crate::{DecodeError, EncodeError, Reader, Text, Writer};
 
-/// What an array may hold besides structs.
+/// A primitive array element that can be decoded.
 pub trait Value: Sized {
-    /// The fewest bytes that one takes on the wire.
+    /// Minimum encoded size in bytes.
     const WIRE_BYTES_MIN: usize;
 
-    /// Reads one.
-    ///
-    /// # Errors
-    /// When the bytes are not one.
     fn read(reader: &mut Reader, field: &'static str, flexible: bool) -> Result<Self, DecodeError>;
 }
 
@@ -53,12 +49,8 @@ impl Value for Bytes {
     }
 }
 
-/// What an array may hold besides structs, on its way out.
+/// A primitive array element that can be encoded.
 pub trait Written {
-    /// Writes one.
-    ///
-    /// # Errors
-    /// When it is too long.
     fn write(
         &self,
         writer: &mut Writer,

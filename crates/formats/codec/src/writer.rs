@@ -1,4 +1,4 @@
-//! Writes wire primitives into a frame of pieces.
+//! Encodes wire primitives into a [`Frame`].
 
 use bytes::{BufMut, Bytes, BytesMut};
 use types::Uuid;
@@ -6,8 +6,10 @@ use types::Uuid;
 use crate::value::Written;
 use crate::{EncodeError, Frame, Piece, Records, Struct, Text};
 
-/// A frame being written. Records go in as the pieces that they are; all else is gathered in memory
-/// between them.
+/// Builds a frame. Record sets are added as separate pieces without copying, and all other fields
+/// are buffered in between.
+///
+/// Methods that write a length prefix fail if the value is too long for it.
 #[derive(Debug, Default)]
 pub struct Writer {
     buffer: BytesMut,
@@ -16,19 +18,17 @@ pub struct Writer {
 
 type Result<T> = std::result::Result<T, EncodeError>;
 
-/// Longest string, in bytes.
 const STRING_BYTES_MAX: usize = super::reader::STRING_BYTES_MAX;
-/// Record sets below this size are copied: a piece of its own costs more than they do.
+/// Buffers up to this size are copied, which is cheaper than a separate piece.
 const COPY_BYTES_MAX: usize = 256;
 
 impl Writer {
-    /// An empty frame.
     #[must_use]
     pub fn new() -> Self {
         Self::with_capacity(512)
     }
 
-    /// An empty frame with space for `bytes` before its buffer grows.
+    /// Creates a writer with an initial buffer capacity of `bytes`.
     #[must_use]
     pub fn with_capacity(bytes: usize) -> Self {
         Self {
@@ -37,7 +37,6 @@ impl Writer {
         }
     }
 
-    /// The frame as written.
     #[must_use]
     pub fn finish(mut self) -> Frame {
         self.flush();
@@ -52,68 +51,59 @@ impl Writer {
         }
     }
 
-    /// Writes an `int8`.
     #[inline]
     pub fn i8(&mut self, value: i8) {
         self.buffer.put_i8(value);
     }
 
-    /// Writes an `int16`.
     #[inline]
     pub fn i16(&mut self, value: i16) {
         self.buffer.put_i16(value);
     }
 
-    /// Writes an `int32`.
     #[inline]
     pub fn i32(&mut self, value: i32) {
         self.buffer.put_i32(value);
     }
 
-    /// Writes an `int64`.
     #[inline]
     pub fn i64(&mut self, value: i64) {
         self.buffer.put_i64(value);
     }
 
-    /// Writes a `uint16`.
     #[inline]
     pub fn u16(&mut self, value: u16) {
         self.buffer.put_u16(value);
     }
 
-    /// Writes a `uint32`.
     #[inline]
     pub fn u32(&mut self, value: u32) {
         self.buffer.put_u32(value);
     }
 
-    /// Writes a `float64`.
     pub fn f64(&mut self, value: f64) {
         self.buffer.put_f64(value);
     }
 
-    /// Writes a `bool`.
     pub fn bool(&mut self, value: bool) {
         self.buffer.put_u8(u8::from(value));
     }
 
-    /// Writes a `uuid`.
     pub fn uuid(&mut self, value: Uuid) {
         self.buffer.put_slice(&value.0);
     }
 
-    /// Writes an unsigned variable-length number.
+    /// Writes an unsigned 32-bit varint.
     pub fn uvarint(&mut self, value: u32) {
         self.uvarlong(u64::from(value));
     }
 
-    /// Writes a signed (zig-zag) variable-length number of 32 bits.
+    /// Writes a zigzag-encoded 32-bit varint.
     pub fn varint(&mut self, value: i32) {
         self.uvarint(((value << 1) ^ (value >> 31)).cast_unsigned());
     }
 
-    /// Writes an unsigned variable-length number of 64 bits.
+    /// Writes an unsigned 64-bit varint.
     pub fn uvarlong(&mut self, mut value: u64) {
         while value >= 0x80 {
             self.buffer.put_u8((value & 0x7f) as u8 | 0x80);
@@ -122,20 +112,18 @@ impl Writer {
         self.buffer.put_u8(value as u8);
     }
 
-    /// Writes a signed (zig-zag) variable-length number of 64 bits.
+    /// Writes a zigzag-encoded 64-bit varint.
     pub fn varlong(&mut self, value: i64) {
         self.uvarlong(((value << 1) ^ (value >> 63)).cast_unsigned());
     }
 
-    /// Writes bytes as they are.
+    /// Writes bytes without a length prefix.
     pub fn raw(&mut self, bytes: &[u8]) {
         self.buffer.put_slice(bytes);
     }
 
-    /// Writes the length prefix of a byte field, record set or array.
-    ///
-    /// # Errors
-    /// When it does not fit in 31 bits.
+    /// Writes the length prefix of a byte field, record set or array. Fails if `len` exceeds
+    /// `i32::MAX`.
     pub fn length(&mut self, field: &'static str, flexible: bool, len: u64) -> Result<()> {
         let prefix = i32::try_from(len).map_err(|_| EncodeError::TooLong { field, len })?;
         if flexible {
@@ -146,7 +134,7 @@ impl Writer {
         Ok(())
     }
 
-    /// Writes the length prefix of a byte field, record set or array that is null.
+    /// Writes the length prefix of a null byte field, record set or array.
     pub fn null_length(&mut self, flexible: bool) {
         if flexible {
             self.uvarint(0)
@@ -155,10 +143,7 @@ impl Writer {
         }
     }
 
-    /// Writes a string.
-    ///
-    /// # Errors
-    /// When it is longer than 32,767 bytes.
+    /// Writes a string. Fails if it is longer than 32,767 bytes.
     pub fn text(&mut self, field: &'static str, flexible: bool, value: &str) -> Result<()> {
         let len = value.len();
         let prefix = i16::try_from(len).map_err(|_| EncodeError::TooLong {
@@ -175,10 +160,6 @@ impl Writer {
         Ok(())
     }
 
-    /// Writes a string that may be null.
-    ///
-    /// # Errors
-    /// As [`Writer::text`].
     pub fn nullable_text(
         &mut self,
         field: &'static str,
@@ -193,20 +174,12 @@ impl Writer {
         Ok(())
     }
 
-    /// Writes a byte field.
-    ///
-    /// # Errors
-    /// When it is too long.
     pub fn bytes(&mut self, field: &'static str, flexible: bool, value: &Bytes) -> Result<()> {
         self.length(field, flexible, value.len() as u64)?;
         self.raw(value);
         Ok(())
     }
 
-    /// Writes a byte field that may be null.
-    ///
-    /// # Errors
-    /// When it is too long.
     pub fn nullable_bytes(
         &mut self,
         field: &'static str,
@@ -220,10 +193,7 @@ impl Writer {
         Ok(())
     }
 
-    /// Writes a record set: its pieces go in as they are, without a copy.
-    ///
-    /// # Errors
-    /// When it is too long.
+    /// Writes a record set. Only small buffers are copied.
     pub fn records(&mut self, field: &'static str, flexible: bool, value: &Records) -> Result<()> {
         self.length(field, flexible, value.len())?;
         for piece in &value.pieces {
@@ -238,10 +208,6 @@ impl Writer {
         Ok(())
     }
 
-    /// Writes a record set that may be null.
-    ///
-    /// # Errors
-    /// When it is too long.
     pub fn nullable_records(
         &mut self,
         field: &'static str,
@@ -255,10 +221,6 @@ impl Writer {
         Ok(())
     }
 
-    /// Writes an array of structs.
-    ///
-    /// # Errors
-    /// When it is too long, and those of the struct.
     pub fn structs<T: Struct>(
         &mut self,
         field: &'static str,
@@ -273,10 +235,6 @@ impl Writer {
         Ok(())
     }
 
-    /// Writes an array of structs that may be null.
-    ///
-    /// # Errors
-    /// As [`Writer::structs`].
     pub fn nullable_structs<T: Struct>(
         &mut self,
         field: &'static str,
@@ -291,10 +249,7 @@ impl Writer {
         Ok(())
     }
 
-    /// Writes an array of numbers, ids or strings.
-    ///
-    /// # Errors
-    /// When it, or a string in it, is too long.
+    /// Writes an array of primitive values.
     pub fn values<T: Written>(
         &mut self,
         field: &'static str,
@@ -308,10 +263,6 @@ impl Writer {
         Ok(())
     }
 
-    /// Writes an array of numbers, ids or strings that may be null.
-    ///
-    /// # Errors
-    /// As [`Writer::values`].
     pub fn nullable_values<T: Written>(
         &mut self,
         field: &'static str,
@@ -325,10 +276,7 @@ impl Writer {
         Ok(())
     }
 
-    /// Writes a struct that may be null, outside of tagged fields.
-    ///
-    /// # Errors
-    /// Those of the struct.
+    /// Writes a nullable struct that is not a tagged field.
     pub fn nullable_struct<T: Struct>(&mut self, value: Option<&T>, version: i16) -> Result<()> {
         match value {
             Some(value) => {
@@ -342,10 +290,7 @@ impl Writer {
         }
     }
 
-    /// Writes a struct that may be null, as the content of a tagged field.
-    ///
-    /// # Errors
-    /// Those of the struct.
+    /// Writes a nullable struct as the content of a tagged field.
     pub fn nullable_tagged_struct<T: Struct>(
         &mut self,
         value: Option<&T>,
@@ -358,16 +303,17 @@ impl Writer {
         }
     }
 
-    /// Begins the tagged fields that end a struct: writes their count, which grows with each.
+    /// Starts the tagged fields of a struct by writing a count of zero, which each field
+    /// increments.
     pub fn begin_tags(&mut self) -> TagCount {
         self.buffer.put_u8(0);
         TagCount(self.buffer.len() - 1)
     }
 
-    /// Begins one tagged field; its content follows.
+    /// Starts a tagged field. The caller writes its content next.
     ///
     /// # Panics
-    /// With more than 127 of them in one struct.
+    /// If the struct has more than 127 tagged fields.
     pub fn begin_tag(&mut self, count: &TagCount, tag: u32) -> TagStart {
         let place = &mut self.buffer[count.0];
         assert!(*place < 0x7f, "the count of tagged fields is one byte");
@@ -376,7 +322,7 @@ impl Writer {
         TagStart(self.buffer.len())
     }
 
-    /// Ends one tagged field: puts its length before its content.
+    /// Finishes a tagged field by inserting its length before its content.
     pub fn end_tag(&mut self, start: TagStart) {
         let len = self.buffer.len() - start.0;
         self.uvarlong(len as u64);
@@ -385,18 +331,15 @@ impl Writer {
     }
 }
 
-/// The value of a field in a version that does not allow null.
-///
-/// # Errors
-/// When it is null.
+/// Unwraps a field that is not nullable in `version`. Fails if it is null.
 pub fn required<'a, T>(field: &'static str, version: i16, value: Option<&'a T>) -> Result<&'a T> {
     value.ok_or(EncodeError::Null { field, version })
 }
 
-/// Where the count of a struct's tagged fields lies.
+/// Buffer position of a struct's tagged field count.
 #[derive(Debug)]
 pub struct TagCount(usize);
 
-/// Where a tagged field's content begins.
+/// Buffer position of a tagged field's content.
 #[derive(Debug)]
 pub struct TagStart(usize);

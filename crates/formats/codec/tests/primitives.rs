@@ -1,4 +1,4 @@
-//! Primitives on their way in and out: limits, nulls, tags, budgets, and records that are not copied.
+//! Tests of wire primitives: limits, nulls, tags, memory budgets and zero-copy records.
 
 use std::io;
 use std::sync::Arc;
@@ -19,7 +19,7 @@ fn written(write: impl FnOnce(&mut Writer)) -> Vec<u8> {
 }
 
 #[test]
-fn varints_come_back_and_take_as_few_bytes_as_they_can() {
+fn varints_round_trip_with_minimal_length() {
     for (value, bytes) in [
         (0, 1),
         (127, 1),
@@ -47,7 +47,7 @@ fn varints_come_back_and_take_as_few_bytes_as_they_can() {
 }
 
 #[test]
-fn varints_that_are_too_long_or_overflow_are_refused() {
+fn overlong_or_overflowing_varints_are_rejected() {
     let problem = |bytes: &[u8]| reader(bytes).uvarint("f").expect_err("refused").problem;
     assert_eq!(
         problem(&[0xff, 0xff, 0xff, 0xff, 0x1f]),
@@ -68,7 +68,7 @@ fn varints_that_are_too_long_or_overflow_are_refused() {
 }
 
 #[test]
-fn strings_are_slices_of_the_frame_and_checked() {
+fn strings_are_decoded_without_copying() {
     let frame = Bytes::from_static(b"\0\x03abc\x03de\xff\xff\0");
     let mut reader = Reader::new(frame.clone());
     let text = reader.text("f", false).expect("text");
@@ -80,7 +80,7 @@ fn strings_are_slices_of_the_frame_and_checked() {
 }
 
 #[test]
-fn wrong_strings_are_refused_with_field_and_place() {
+fn malformed_string_error_reports_field_and_position() {
     let text = |bytes: &[u8], flexible| reader(bytes).text("Topic.Name", flexible).expect_err("no");
     assert_eq!(text(&[0xff, 0xff], false).problem, Problem::Null);
     assert_eq!(
@@ -105,7 +105,7 @@ fn wrong_strings_are_refused_with_field_and_place() {
 }
 
 #[test]
-fn arrays_are_bounded_by_what_is_left_and_by_the_budget() {
+fn arrays_are_limited_by_frame_size_and_memory_budget() {
     let many = 1_000_000_i32.to_be_bytes();
     let problem = reader(&many)
         .values::<i64>("f", false)
@@ -118,7 +118,7 @@ fn arrays_are_bounded_by_what_is_left_and_by_the_budget() {
             remaining: 0
         }
     );
-    // Sixteen bytes of memory for each byte of an empty string: the budget ends before the frame.
+    // Each empty string takes one byte on the wire and 16 in memory, so the budget runs out first.
     let mut bytes = 80_001_u32.to_be_bytes().to_vec();
     bytes[..3].copy_from_slice(&[0x81, 0xf1, 0x04]);
     bytes.truncate(3);
@@ -157,7 +157,7 @@ fn arrays_are_bounded_by_what_is_left_and_by_the_budget() {
 }
 
 #[test]
-fn unknown_tags_are_passed_over_and_wrong_ones_refused() {
+fn unknown_tags_are_skipped_and_malformed_tags_rejected() {
     let skipped = |bytes: &[u8]| {
         let mut reader = reader(bytes);
         reader.skip_tags("S").map(|()| reader.remaining())
@@ -171,7 +171,7 @@ fn unknown_tags_are_passed_over_and_wrong_ones_refused() {
         problem(&[1, 0, 200, 1, 7]),
         Problem::Truncated { .. }
     ));
-    // A field that is known here but takes fewer bytes than it announces.
+    // A known field that is shorter than its declared size.
     let mut lying = reader(&[1, 0, 3, 0, 1, 9]);
     let mut tags = lying.tags("S").expect("tags");
     assert_eq!(tags.next(&mut lying), Ok(Some(0)));
@@ -188,7 +188,7 @@ fn unknown_tags_are_passed_over_and_wrong_ones_refused() {
 }
 
 #[test]
-fn tagged_fields_are_written_with_their_count_and_length() {
+fn tagged_fields_are_written_with_count_and_length() {
     let wire = written(|writer| {
         writer.i8(7);
         let count = writer.begin_tags();
@@ -220,7 +220,7 @@ impl External for Disk {
 }
 
 #[test]
-fn records_go_in_as_the_pieces_that_they_are() {
+fn records_are_written_and_read_without_copying() {
     let memory = Bytes::from(vec![1; 5000]);
     let file = FileRange {
         source: Arc::new(Disk),
@@ -263,7 +263,7 @@ fn records_go_in_as_the_pieces_that_they_are() {
 }
 
 #[test]
-fn what_a_prefix_cannot_say_is_refused() {
+fn value_too_long_for_length_prefix_is_rejected() {
     let mut writer = Writer::new();
     let long = "x".repeat(32_768);
     let error = EncodeError::TooLong {
@@ -299,7 +299,7 @@ impl Struct for Pair {
 }
 
 #[test]
-fn structs_that_may_be_null_say_so_in_a_byte_or_a_varint() {
+fn nullable_struct_marker_is_byte_or_varint() {
     for value in [None, Some(Pair(-2))] {
         let wire = written(|w| w.nullable_struct(value.as_ref(), 0).expect("writes"));
         assert_eq!(wire[0], if value.is_some() { 1 } else { 0xff });

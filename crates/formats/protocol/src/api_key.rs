@@ -1,50 +1,46 @@
-//! What is known of an API key: its versions, headers and listeners.
+//! Properties of each API: versions, header versions and listeners.
 
 use std::fmt;
 
 pub use crate::generated::api_key::ApiKey;
 use crate::generated::api_key::ROWS;
 
-/// Where a request may arrive.
+/// The type of listener on which an API is served.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Listener {
-    /// A broker's listeners.
     Broker,
-    /// The controllers' listener.
     Controller,
 }
 
-/// The versions of one API.
+/// The versions of an API.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct VersionRange {
-    /// The lowest version.
     pub lowest: i16,
-    /// The highest version that is stable.
+    /// The highest stable version.
     pub highest: i16,
-    /// A version above `highest` that is not stable yet, and may still change.
+    /// An unstable version above `highest`, which may still change.
     pub unstable: Option<i16>,
 }
 
 impl VersionRange {
-    /// Whether the version is one of these, stable or not.
+    /// Returns whether `version` is in the range, including the unstable version.
     #[must_use]
     pub fn contains(self, version: i16) -> bool {
         self.is_stable(version) || self.unstable == Some(version)
     }
 
-    /// Whether the version is one of these, and stable.
+    /// Returns whether `version` is one of the stable versions.
     #[must_use]
     pub fn is_stable(self, version: i16) -> bool {
         self.lowest <= version && version <= self.highest
     }
 
-    /// The highest version, stable or not.
+    /// Returns the highest version, including the unstable one.
     #[must_use]
     pub fn latest_unstable(self) -> i16 {
         self.unstable.unwrap_or(self.highest)
     }
 
-    /// All versions, the unstable one last.
     pub fn all(self) -> impl Iterator<Item = i16> {
         (self.lowest..=self.highest).chain(self.unstable)
     }
@@ -64,16 +60,16 @@ impl ApiKey {
         place
             .ok()
             .and_then(|place| ROWS.get(place))
-            .expect("every key has its row")
+            .expect("every API key has a row")
     }
 
-    /// The number on the wire.
+    /// Returns the numeric key used on the wire.
     #[must_use]
     pub fn code(self) -> i16 {
         self as i16
     }
 
-    /// The key of a number on the wire.
+    /// Returns the API with this numeric key, if there is one.
     #[must_use]
     pub fn from_code(code: i16) -> Option<Self> {
         let place = ROWS
@@ -82,43 +78,42 @@ impl ApiKey {
         ROWS.get(place).map(|row| row.key)
     }
 
-    /// Every key, in order.
+    /// Returns all APIs in ascending key order.
     pub fn all() -> impl Iterator<Item = Self> {
         ROWS.iter().map(|row| row.key)
     }
 
-    /// Kafka's name, such as `ListOffsets`.
+    /// Returns Kafka's name, such as `ListOffsets`.
     #[must_use]
     pub fn name(self) -> &'static str {
         self.row().name
     }
 
-    /// The versions that Kafka 4.4.0 has. What is served is for the server to say.
+    /// Returns the versions that Kafka 4.4.0 defines. A server may support fewer.
     #[must_use]
     pub fn versions(self) -> VersionRange {
         self.row().versions
     }
 
-    /// The listeners on which Kafka serves it.
+    /// Returns the listener types on which Kafka serves this API.
     #[must_use]
     pub fn listeners(self) -> &'static [Listener] {
         self.row().listeners
     }
 
-    /// Whether messages of this version carry compact lengths and tagged fields (KIP-482).
+    /// Returns whether this version uses compact lengths and tagged fields (KIP-482).
     #[must_use]
     pub fn is_flexible(self, version: i16) -> bool {
         version >= self.row().flexible_from
     }
 
-    /// The version of the header before a request of this version.
     #[must_use]
     pub fn request_header_version(self, version: i16) -> i16 {
         if self.is_flexible(version) { 2 } else { 1 }
     }
 
-    /// The version of the header before a response of this version. That of ApiVersions is always
-    /// 0: a client reads it before it can know what the server speaks (KIP-511).
+    /// Returns the response header version. It is always 0 for ApiVersions, because the client
+    /// parses that response before it knows the server's versions (KIP-511).
     #[must_use]
     pub fn response_header_version(self, version: i16) -> i16 {
         i16::from(self != Self::ApiVersions && self.is_flexible(version))
@@ -136,7 +131,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn all_91_keys_are_there_and_found_by_number() {
+    fn all_91_api_keys_are_found_by_code() {
         let codes: Vec<i16> = ApiKey::all().map(ApiKey::code).collect();
         let expected: Vec<i16> = (0..=94).filter(|code| !(4..=7).contains(code)).collect();
         assert_eq!(codes, expected);
@@ -149,7 +144,7 @@ mod tests {
     }
 
     #[test]
-    fn unstable_versions_are_distinguished() {
+    fn only_init_producer_id_has_unstable_version() {
         let versions = ApiKey::InitProducerId.versions();
         assert_eq!((versions.highest, versions.unstable), (5, Some(6)));
         assert!(versions.contains(6) && !versions.is_stable(6) && !versions.contains(7));
@@ -161,7 +156,7 @@ mod tests {
     }
 
     #[test]
-    fn the_response_header_of_api_versions_is_never_flexible() {
+    fn api_versions_response_header_is_never_flexible() {
         assert_eq!(ApiKey::ApiVersions.request_header_version(3), 2);
         assert_eq!(ApiKey::ApiVersions.response_header_version(3), 0);
         assert_eq!(ApiKey::Metadata.response_header_version(9), 1);

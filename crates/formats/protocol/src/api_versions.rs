@@ -1,9 +1,10 @@
-//! What every server checks before it answers ApiVersions.
+//! Validation of ApiVersions requests, shared by all servers.
 
 use crate::messages::api_versions::ApiVersionsRequest;
 
 impl ApiVersionsRequest {
-    /// Whether the client names itself as KIP-511 asks, and either both a cluster and a node or none of them (KIP-1242).
+    /// Returns whether the client's software name and version are valid (KIP-511), and the cluster
+    /// ID and node ID are either both set or both unset (KIP-1242).
     #[must_use]
     pub fn is_valid(&self, version: i16) -> bool {
         let names = [&self.client_software_name, &self.client_software_version];
@@ -14,7 +15,9 @@ impl ApiVersionsRequest {
     }
 }
 
-/// Letters, digits, dots and dashes, beginning and ending with a letter or digit.
+/// Returns whether `text` consists of letters, digits, dots and dashes, and starts and ends with a
+/// letter or digit.
+// RENAME is_name is_valid_software_name
 fn is_name(text: &str) -> bool {
     let edge = |c: Option<char>| c.is_some_and(|c| c.is_ascii_alphanumeric());
     let inside = |c: char| c.is_ascii_alphanumeric() || c == '.' || c == '-';
@@ -26,7 +29,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_client_names_itself_and_either_both_cluster_and_node_or_none() {
+    fn request_needs_valid_name_and_both_or_neither_id() {
         let request = |name: &str, cluster: Option<&str>, node_id| ApiVersionsRequest {
             client_software_name: name.into(),
             client_software_version: "4.4.0".into(),

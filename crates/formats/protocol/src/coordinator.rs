@@ -1,37 +1,28 @@
-//! How coordinators keep their state: a key that begins with its type, a value that begins with its
+//! The format of coordinator records: the key starts with the record type, and the value with its
 //! version.
 
 use bytes::Bytes;
 use codec::{DecodeError, EncodeError, Message, Reader, Writer};
 
-/// The key of a coordinator's record.
+/// The key of a coordinator record.
 pub trait CoordinatorKey: Message {
-    /// The record's type.
+    /// The record type.
     const TYPE: i16;
-    /// The value under such a key.
+    /// The value type that belongs to this key.
     type Value: Message;
 }
 
-/// Writes a record's key: its type, then the key in version 0.
-///
-/// # Errors
-/// When a string in it is too long.
+/// Encodes the record type followed by the key in version 0. Fails if a string is too long.
 pub fn encode_key<K: CoordinatorKey>(key: &K) -> Result<Bytes, EncodeError> {
     with_prefix(K::TYPE, key, 0)
 }
 
-/// Writes a record's value: its version, then the value.
-///
-/// # Errors
-/// When the version cannot carry it.
+/// Encodes the version followed by the value. Fails if the version cannot represent the value.
 pub fn encode_value<M: Message>(value: &M, version: i16) -> Result<Bytes, EncodeError> {
     with_prefix(version, value, version)
 }
 
-/// Reads a record's value: its version, then the value.
-///
-/// # Errors
-/// When the bytes are not such a value.
+/// Decodes a value that is prefixed with its version.
 pub fn decode_value<M: Message>(bytes: Bytes) -> Result<M, DecodeError> {
     let mut reader = Reader::trusting(bytes);
     let version = reader.i16(M::NAME)?;

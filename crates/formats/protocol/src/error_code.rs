@@ -4,7 +4,7 @@ use std::fmt;
 
 macro_rules! error_codes {
     ($($(#[$attribute:meta])* $name:ident = $code:literal, $kafka:literal, $retriable:literal;)*) => {
-        /// A result as it travels in responses.
+        /// An error code in a response.
         #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
         #[repr(i16)]
         pub enum ErrorCode {
@@ -162,44 +162,42 @@ error_codes! {
 }
 
 impl ErrorCode {
-    /// The code on the wire.
     #[must_use]
     pub fn code(self) -> i16 {
         self as i16
     }
 
-    /// The error of a code; nothing for a code that Kafka 4.4.0 does not have.
+    /// Returns `None` if Kafka 4.4.0 does not define `code`.
     #[must_use]
     pub fn from_code(code: i16) -> Option<Self> {
         let place = usize::try_from(code.checked_add(1)?).ok()?;
         ALL.get(place).map(|(error, ..)| *error)
     }
 
-    /// Kafka's name, such as `NOT_LEADER_OR_FOLLOWER`.
+    /// Returns Kafka's name, such as `NOT_LEADER_OR_FOLLOWER`.
     #[must_use]
     pub fn name(self) -> &'static str {
         self.row().1
     }
 
-    /// Whether the same request may succeed when it is sent again, perhaps to another node.
+    /// Returns whether retrying the request, possibly on another node, may succeed.
     #[must_use]
     pub fn is_retriable(self) -> bool {
         self.row().2
     }
 
-    /// Whether this is no error.
     #[must_use]
     pub fn is_none(self) -> bool {
         self == Self::None
     }
 
-    /// Every code, in order.
+    /// Returns all codes in ascending order.
     pub fn all() -> impl Iterator<Item = Self> {
         ALL.iter().map(|(error, ..)| *error)
     }
 
     fn row(self) -> &'static (Self, &'static str, bool) {
-        // The codes follow each other without a gap, from -1.
+        // The codes are contiguous and start at -1.
         &ALL[usize::try_from(self.code() + 1).unwrap_or(0)]
     }
 }
@@ -221,7 +219,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_code_is_found_again_by_its_number() {
+    fn every_error_round_trips_through_its_code() {
         for (place, error) in ErrorCode::all().enumerate() {
             assert_eq!(usize::try_from(error.code() + 1), Ok(place), "{error}");
             assert_eq!(ErrorCode::from_code(error.code()), Some(error));

@@ -1,89 +1,48 @@
-//! Whole frames: a header and a message. The length before a frame on a connection is not part of
-//! it.
-
-use std::fmt;
+//! Encodes and decodes requests and responses together with their headers. The length prefix is
+//! handled by `codec::framing`.
 
 use bytes::Bytes;
 use codec::{DecodeError, EncodeError, Frame, Message, Problem, Reader, Text, Writer};
 
 use crate::ApiKey;
 
-/// A message that is sent to a server.
+/// A request type, linked to its API key and response type.
 pub trait Request: Message {
-    /// What it asks for.
     const KEY: ApiKey;
-    /// What answers it.
     type Response: Message;
 }
 
-/// What comes before every request.
 #[derive(Clone, Debug, PartialEq)]
 pub struct RequestHeader {
-    /// The number of the API: one that is known, when the header was decoded without an error.
+    /// Always a known API key if the header came from [`decode_request_header`].
     pub api_key: i16,
-    /// The version of the request and of its response.
+    /// The version of both the request and its response.
     pub api_version: i16,
-    /// Comes back with the response.
+    /// Echoed in the response.
     pub correlation_id: i32,
-    /// What the client calls itself.
     pub client_id: Option<Text>,
 }
 
-/// Why a request's header leads to no request.
-#[derive(Clone, Debug, PartialEq)]
+/// An invalid request header.
+#[derive(Clone, Debug, PartialEq, thiserror::Error)]
 pub enum HeaderError {
-    /// The bytes are no header.
+    #[error("the request has no valid header: {0}")]
     Malformed(DecodeError),
-    /// There is no such API.
+    #[error("the request has the unknown API key {api_key} (version {api_version})")]
     UnknownApiKey {
-        /// The number given.
         api_key: i16,
-        /// The version given.
         api_version: i16,
-        /// The request's correlation id.
         correlation_id: i32,
     },
-    /// The API has no such version. ApiVersions is then answered in version 0 with
+    /// The API has no such version. For ApiVersions, the server must respond in version 0 with
     /// UNSUPPORTED_VERSION (KIP-511).
+    #[error("{api} has no version {api_version}; versions {} to {} are known", .api.versions().lowest, .api.versions().highest)]
     UnsupportedVersion {
-        /// The API.
         api: ApiKey,
-        /// The version given.
         api_version: i16,
-        /// The request's correlation id.
         correlation_id: i32,
     },
 }
-
-impl fmt::Display for HeaderError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Malformed(error) => write!(f, "the request has no valid header: {error}"),
-            Self::UnknownApiKey {
-                api_key,
-                api_version,
-                ..
-            } => {
-                write!(
-                    f,
-                    "the request has the unknown API key {api_key} (version {api_version})"
-                )
-            }
-            Self::UnsupportedVersion {
-                api, api_version, ..
-            } => {
-                let versions = api.versions();
-                write!(
-                    f,
-                    "{api} has no version {api_version}; versions {} to {} are known",
-                    versions.lowest, versions.highest
-                )
-            }
-        }
-    }
-}
-
-impl std::error::Error for HeaderError {}
 
 impl From<DecodeError> for HeaderError {
     fn from(error: DecodeError) -> Self {
@@ -91,11 +50,8 @@ impl From<DecodeError> for HeaderError {
     }
 }
 
-/// Reads a request's header. The reader stands at the request, which is of a key and version that
-/// are known.
-///
-/// # Errors
-/// When the bytes are no header, or the key or version is not known.
+/// Decodes a request header and returns it with a reader positioned at the body. Fails if the
+/// header is malformed, or the API key or version is unknown.
 pub fn decode_request_header(frame: Bytes) -> Result<(RequestHeader, Reader), HeaderError> {
     let mut reader = Reader::new(frame);
     let api_key = reader.i16("RequestHeader.RequestApiKey")?;
@@ -130,10 +86,7 @@ pub fn decode_request_header(frame: Bytes) -> Result<(RequestHeader, Reader), He
     ))
 }
 
-/// Writes a response with its header.
-///
-/// # Errors
-/// When the version cannot carry the message.
+/// Encodes a response with its header. Fails if `version` cannot represent the message.
 pub fn encode_response<M: Message>(
     api: ApiKey,
     version: i16,
@@ -149,10 +102,7 @@ pub fn encode_response<M: Message>(
     Ok(writer.finish())
 }
 
-/// Writes a request with its header.
-///
-/// # Errors
-/// When the version cannot carry the message.
+/// Encodes a request with its header. Fails if `version` cannot represent the message.
 pub fn encode_request<R: Request>(
     version: i16,
     correlation_id: i32,
@@ -174,10 +124,7 @@ pub fn encode_request<R: Request>(
     Ok(writer.finish())
 }
 
-/// Reads a response with its header: the correlation id and the message.
-///
-/// # Errors
-/// When the bytes are no response to such a request.
+/// Decodes a response and returns its correlation ID and body.
 pub fn decode_response<R: Request>(
     version: i16,
     frame: Bytes,
@@ -191,10 +138,8 @@ pub fn decode_response<R: Request>(
     Ok((correlation_id, response))
 }
 
-/// Reads the request that a header announced.
-///
-/// # Errors
-/// When the bytes are not such a request.
+/// Decodes the request body that follows `header`. Fails if it is malformed or belongs to another
+/// API.
 pub fn decode_request<R: Request>(
     header: &RequestHeader,
     mut reader: Reader,

@@ -1,8 +1,8 @@
-//! Kafka messages and coordinator records, generated from compact schemas.
+//! Kafka's request, response and coordinator record types, generated from compact schemas.
 //!
-//! The schemas are facts of Kafka 4.4.0 (`schemas/`); `cargo xtask codegen` makes [`messages`],
-//! [`records`] and the table behind [`ApiKey`] from them. What a server offers is not decided here:
-//! the table says what there is.
+//! The files in `schemas/` describe Kafka 4.4.0. `cargo xtask codegen` turns them into
+//! [`messages`], [`records`] and the table behind [`ApiKey`]. This crate covers the whole protocol;
+//! each server decides which APIs and versions it supports.
 
 mod api_key;
 mod api_versions;

@@ -1,4 +1,5 @@
-//! The name of a client in an Envelope and in a delegation token, as Kafka's default principal builder writes it.
+//! Serializes principals for Envelope requests and delegation tokens, like Kafka's
+//! `DefaultKafkaPrincipalBuilder`.
 
 use bytes::Bytes;
 use codec::{DecodeError, EncodeError, Message as _, Reader, Writer};
@@ -6,10 +7,7 @@ use types::Principal;
 
 use crate::records::principal::DefaultPrincipalData;
 
-/// Writes a principal, behind the version of its form.
-///
-/// # Errors
-/// When a name is longer than the protocol allows.
+/// Encodes a principal, prefixed with the format version. Fails if its type or name is too long.
 pub fn encode_principal(principal: &Principal) -> Result<Bytes, EncodeError> {
     let data = DefaultPrincipalData {
         r#type: (&*principal.kind).into(),
@@ -20,14 +18,11 @@ pub fn encode_principal(principal: &Principal) -> Result<Bytes, EncodeError> {
     let mut writer = Writer::new();
     writer.i16(version);
     data.encode(&mut writer, version)?;
-    // Nothing of it lies in a file.
+    // This cannot fail, because the frame contains no file range.
     Ok(writer.finish().into_bytes().unwrap_or_default())
 }
 
-/// Reads what [`encode_principal`] writes.
-///
-/// # Errors
-/// When it is something else.
+/// Decodes the output of [`encode_principal`].
 pub fn decode_principal(bytes: Bytes) -> Result<Principal, DecodeError> {
     let mut reader = Reader::new(bytes);
     let version = reader.i16("DefaultPrincipalData version")?;
@@ -44,7 +39,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_bytes_are_those_of_kafka() {
+    fn principal_encoding_matches_kafka() {
         let anonymous = encode_principal(&Principal::anonymous()).expect("short");
         assert_eq!(&anonymous[..], b"\0\0\x05User\x0aANONYMOUS\0\0");
         let alice = Principal {
@@ -57,7 +52,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_principal_is_refused() {
+    fn malformed_principal_is_rejected() {
         for bytes in [&b""[..], b"\0", b"\0\x07\x05User\x02a\0\0", b"\0\0\x7fUser"] {
             assert!(decode_principal(Bytes::from_static(bytes)).is_err());
         }

@@ -1,19 +1,23 @@
-//! Where responses say for how long their client is throttled.
+//! Patches `throttle_time_ms` in a response that is already encoded.
 
 use codec::{Frame, Piece};
 
 use crate::ApiKey;
 
-/// Where `throttle_time_ms` is in the body of a response.
+/// The position of `throttle_time_ms` in a response body.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+// RENAME Place FieldPosition
 enum Place {
-    /// Behind so many bytes.
+    /// At this byte offset.
+    // RENAME Behind At
     Behind(usize),
-    /// It is the last field.
+    /// The last field.
     Last,
 }
 
-/// None where a response has no throttle time, or has it between fields of any length.
+/// Returns `None` if the response has no throttle time, or the field is between variable-length
+/// fields.
+// RENAME place field_position
 fn place(api: ApiKey, version: i16) -> Option<Place> {
     let since = match api {
         ApiKey::Produce
@@ -55,7 +59,8 @@ fn place(api: ApiKey, version: i16) -> Option<Place> {
     (version >= since).then_some(place)
 }
 
-/// Has an encoded response say at least so many milliseconds. Returns for how many its client is throttled then.
+/// Raises the throttle time of an encoded response to at least `milliseconds`. Returns the
+/// resulting throttle time.
 pub fn raise_throttle_time(frame: &mut Frame, api: ApiKey, version: i16, milliseconds: i32) -> i32 {
     let tags = usize::from(api.response_header_version(version) >= 1);
     let place = place(api, version);
@@ -87,7 +92,9 @@ mod tests {
     use crate::messages::metadata::MetadataResponse;
     use crate::{encode_response, messages::renew_delegation_token::RenewDelegationTokenResponse};
 
-    /// The first version that has the field, and the types of the fields before it. None without such a field.
+    /// Returns the first version with a throttle time, the types of the preceding fields, and
+    /// whether it is the last field. Returns `None` if the schema has no such field.
+    // RENAME in_schema throttle_field_in_schema
     fn in_schema(text: &str) -> Option<(i16, Vec<&str>, bool)> {
         let mut fields = text
             .lines()
@@ -109,7 +116,7 @@ mod tests {
     }
 
     #[test]
-    fn the_field_is_where_the_schemas_have_it() {
+    fn throttle_time_position_matches_schemas() {
         let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("schemas/messages");
         let mut checked = 0;
         for entry in fs::read_dir(folder).expect("schemas") {
@@ -145,7 +152,7 @@ mod tests {
     }
 
     #[test]
-    fn a_response_says_the_longer_time() {
+    fn throttle_time_is_raised_but_never_lowered() {
         let mut response = MetadataResponse {
             throttle_time_ms: 7,
             ..MetadataResponse::default()

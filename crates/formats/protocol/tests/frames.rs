@@ -1,4 +1,4 @@
-//! Headers, whole frames, coordinator records, and fields that a version cannot carry.
+//! Tests of headers, complete frames, coordinator records and version-dependent fields.
 
 use bytes::Bytes;
 use codec::{EncodeError, Message, Piece, Records, Text, Uuid};
@@ -12,12 +12,13 @@ use protocol::{
     encode_request, encode_response,
 };
 
+// RENAME memory to_bytes
 fn memory(frame: codec::Frame) -> Bytes {
     frame.into_bytes().expect("memory")
 }
 
 #[test]
-fn a_request_arrives_with_its_header() {
+fn request_round_trips_with_header() {
     let topic = metadata::MetadataRequestTopic {
         name: Some("events".into()),
         ..Default::default()
@@ -42,7 +43,7 @@ fn a_request_arrives_with_its_header() {
 }
 
 #[test]
-fn a_response_returns_with_its_correlation_id() {
+fn response_round_trips_with_correlation_id() {
     let response = FetchResponse {
         session_id: 5,
         error_code: ErrorCode::None.code(),
@@ -56,8 +57,8 @@ fn a_response_returns_with_its_correlation_id() {
 }
 
 #[test]
-fn api_versions_of_the_future_can_still_be_answered() {
-    // Version 99 of ApiVersions, then a header and body that nobody knows yet.
+fn unknown_api_versions_version_gets_v0_response() {
+    // ApiVersions version 99, followed by a header and body in an unknown format.
     let frame = Bytes::from_static(b"\0\x12\0\x63\0\0\0\x07\xff\xff\xff\xff\xff");
     let error = decode_request_header(frame).expect_err("not known");
     let expected = HeaderError::UnsupportedVersion {
@@ -72,7 +73,7 @@ fn api_versions_of_the_future_can_still_be_answered() {
     };
     let frame = memory(encode_response(ApiKey::ApiVersions, 0, 7, &answer).expect("encodes"));
     assert_eq!(frame, [0, 0, 0, 7, 0, 35, 0, 0, 0, 0].as_slice());
-    // Its response header has no tagged fields, whatever the version.
+    // The response header has no tagged fields in any version.
     let frame = memory(encode_response(ApiKey::ApiVersions, 4, 7, &answer).expect("encodes"));
     assert_eq!(frame[..6], [0, 0, 0, 7, 0, 35]);
     assert_eq!(
@@ -82,7 +83,7 @@ fn api_versions_of_the_future_can_still_be_answered() {
 }
 
 #[test]
-fn keys_and_headers_that_are_not_known_are_distinguished() {
+fn header_errors_distinguish_key_version_and_malformed_bytes() {
     let error = |bytes: &'static [u8]| {
         decode_request_header(Bytes::from_static(bytes)).expect_err("refused")
     };
@@ -109,7 +110,7 @@ fn keys_and_headers_that_are_not_known_are_distinguished() {
 }
 
 #[test]
-fn a_fetch_response_holds_its_records_uncopied() {
+fn fetch_response_does_not_copy_records() {
     let records = Bytes::from(vec![3; 100_000]);
     let partition = fetch::response::PartitionData {
         records: Some(Records::from(records.clone())),
@@ -132,7 +133,7 @@ fn a_fetch_response_holds_its_records_uncopied() {
 }
 
 #[test]
-fn a_produce_request_keeps_names_and_records_in_the_frame() {
+fn decoded_produce_request_borrows_from_frame() {
     let partition = produce::PartitionProduceData {
         index: 3,
         records: Some(Bytes::from(vec![9; 1000]).into()),
@@ -161,7 +162,7 @@ fn a_produce_request_keeps_names_and_records_in_the_frame() {
 }
 
 #[test]
-fn what_a_version_cannot_carry_is_refused_unless_it_may_be_left_out() {
+fn field_missing_from_version_is_error_unless_ignorable() {
     let request = MetadataRequest {
         topics: None,
         ..Default::default()
@@ -190,7 +191,7 @@ fn what_a_version_cannot_carry_is_refused_unless_it_may_be_left_out() {
             version: 14
         })
     );
-    // Ignorable: the throttle time of a response that has no place for it.
+    // The throttle time is ignorable, so version 0 omits it.
     let response = protocol::messages::HeartbeatResponse {
         throttle_time_ms: 9,
         ..Default::default()
@@ -199,7 +200,7 @@ fn what_a_version_cannot_carry_is_refused_unless_it_may_be_left_out() {
 }
 
 #[test]
-fn coordinator_records_begin_with_their_type_and_version() {
+fn coordinator_records_start_with_type_and_version() {
     let key = group::OffsetCommitKey {
         group: "g".into(),
         topic: "t".into(),

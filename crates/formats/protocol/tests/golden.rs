@@ -1,4 +1,5 @@
-//! Bytes written by Kafka's own serializers, for every message and version: read and written again, they are the same.
+//! Checks that the output of Kafka's serializers round-trips byte for byte, for every message and
+//! version.
 
 mod seeds;
 
@@ -20,6 +21,7 @@ fn round_trip<M: Message>(version: i16, golden: &[u8]) -> Result<Vec<u8>, String
         .to_vec())
 }
 
+// RENAME by_name round_trip_by_name
 fn by_name(name: &str, version: i16, golden: &[u8]) -> Result<Vec<u8>, String> {
     macro_rules! when_named {
         ($message:ty) => {
@@ -33,7 +35,7 @@ fn by_name(name: &str, version: i16, golden: &[u8]) -> Result<Vec<u8>, String> {
 }
 
 #[test]
-fn what_kafka_writes_is_read_and_written_the_same() {
+fn kafka_messages_round_trip_byte_for_byte() {
     let mut failures = Vec::new();
     for golden in golden() {
         let (name, version) = (golden.name, golden.version);
@@ -55,7 +57,7 @@ fn what_kafka_writes_is_read_and_written_the_same() {
 }
 
 #[test]
-fn every_message_and_version_is_among_them() {
+fn golden_file_covers_every_message_and_version() {
     let mut seen: BTreeSet<(&str, i16)> = golden()
         .iter()
         .map(|golden| (golden.name, golden.version))

@@ -1,6 +1,7 @@
-//! Damaged messages: whatever a client sends, decoding neither panics nor takes more memory than the frame's size allows.
+//! Checks that decoding corrupt messages neither panics nor exceeds the memory budget.
 //!
-//! `HIGHWATER_MUTANTS` sets how many damaged messages there are for each message and version; few by default.
+//! `HIGHWATER_MUTANTS` sets the number of corrupt inputs per message and version. The default is
+//! small.
 
 mod seeds;
 
@@ -16,10 +17,11 @@ use seeds::{Random, golden, mutate};
 #[global_allocator]
 static ALLOCATOR: Cap<System> = Cap::new(System, usize::MAX);
 
-/// What the frame's own handle and the place that texts share may take.
+/// Allowance for the frame's own handle and the `Arc` that its strings share.
+// RENAME HANDLES_BYTES HANDLE_OVERHEAD_BYTES
 const HANDLES_BYTES: usize = 256;
 
-/// What was decoded, and from how many damaged messages.
+/// Number of corrupt inputs tried, and how many of them decoded.
 #[derive(Debug, Default)]
 struct Tally {
     tried: u64,
@@ -33,7 +35,9 @@ fn mutants() -> usize {
         .unwrap_or(300)
 }
 
-/// Decodes one damaged message, and holds what decodes to its word: written again and read again, it stays the same.
+/// Decodes one corrupt message and checks the memory used. If it decodes, checks that it
+/// round-trips.
+// RENAME try_one check_decode
 fn try_one<M: Message>(version: i16, bytes: Vec<u8>, tally: &mut Tally) {
     let frame = Bytes::from(bytes);
     let mut reader = Reader::new(frame.clone());
@@ -67,6 +71,7 @@ fn try_one<M: Message>(version: i16, bytes: Vec<u8>, tally: &mut Tally) {
     );
 }
 
+// RENAME try_version check_mutations
 fn try_version<M: Message>(version: i16, originals: &[Vec<u8>], count: usize, tally: &mut Tally) {
     let name = M::NAME
         .bytes()
@@ -79,7 +84,9 @@ fn try_version<M: Message>(version: i16, originals: &[Vec<u8>], count: usize, ta
     }
 }
 
-/// Arrays of the smallest elements that there are: a large count at every place, before a long run of one byte.
+/// Tries huge arrays of minimal elements: a large count at each position, followed by a long run of
+/// one byte.
+// RENAME try_bombs check_huge_arrays
 fn try_bombs<M: Message>(version: i16, original: &[u8], tally: &mut Tally) {
     const LEN: usize = 100_000;
     const COUNTS: [&[u8]; 3] = [
@@ -97,9 +104,9 @@ fn try_bombs<M: Message>(version: i16, original: &[u8], tally: &mut Tally) {
     }
 }
 
-// One test only: the allocator counts for the whole process.
+// This must be the only test in the file, because the allocator counts for the whole process.
 #[test]
-fn damaged_messages_neither_panic_nor_take_much_memory() {
+fn corrupt_messages_neither_panic_nor_exceed_memory_budget() {
     let mut originals: BTreeMap<(&str, i16), Vec<Vec<u8>>> = BTreeMap::new();
     for golden in golden() {
         originals
@@ -130,11 +137,12 @@ fn damaged_messages_neither_panic_nor_take_much_memory() {
     }
     protocol::for_each_message!(try_message);
     println!("{tally:?}, with large counts {bombs:?}");
-    // Damage that never decodes would try nothing but the first field.
+    // If the mutations never decoded, only the first field would be tested.
     assert!(tally.decoded * 20 > tally.tried, "{tally:?}");
     damaged_headers();
 }
 
+// RENAME damaged_headers check_corrupt_headers
 fn damaged_headers() {
     let mut random = Random::new(7);
     for api in ApiKey::all() {

@@ -1,4 +1,4 @@
-//! Another implementation of the protocol, byte for byte: crate `kafka-protocol`, where it has the version.
+//! Compares the encoding byte for byte with the independent `kafka-protocol` crate.
 
 mod seeds;
 
@@ -8,8 +8,15 @@ use kafka_protocol::messages::{ApiKey as TheirKey, RequestKind, ResponseKind};
 use protocol::{ApiKey, Request};
 use seeds::{Random, golden, mutate};
 
-/// Whether the crate has the version: its own table of versions names three that it cannot read, and of its others
-/// some are older than Kafka 4.3.1's.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Direction {
+    Request,
+    Response,
+}
+
+/// Returns whether `kafka-protocol` supports the version. It lists three versions that it cannot
+/// decode, and lacks some that Kafka 4.3.1 has.
+// RENAME they_have reference_supports
 fn they_have(api: ApiKey, version: i16) -> bool {
     let Ok(theirs) = TheirKey::try_from(api.code()) else {
         return false;
@@ -22,10 +29,11 @@ fn they_have(api: ApiKey, version: i16) -> bool {
     range.min <= version && version <= range.max && !unreadable
 }
 
-fn theirs(api: ApiKey, request: bool, version: i16, bytes: &Bytes) -> Result<Bytes, String> {
+// RENAME theirs reencode_with_reference
+fn theirs(api: ApiKey, direction: Direction, version: i16, bytes: &Bytes) -> Result<Bytes, String> {
     let key = TheirKey::try_from(api.code()).map_err(|()| "no such key")?;
     let (mut bytes, mut written) = (bytes.clone(), BytesMut::new());
-    if request {
+    if direction == Direction::Request {
         let message = RequestKind::decode(key, &mut bytes, version).map_err(|e| e.to_string())?;
         message
             .encode(&mut written, version)
@@ -43,7 +51,9 @@ fn theirs(api: ApiKey, request: bool, version: i16, bytes: &Bytes) -> Result<Byt
     }
 }
 
-/// What is written of damaged messages that still decode: values that no careful test would think of.
+/// Re-encodes a mutated message if it still decodes. This yields values that a hand-written test
+/// would miss.
+// RENAME ours reencode
 fn ours<M: Message>(version: i16, bytes: Vec<u8>) -> Option<Bytes> {
     M::decode(&mut Reader::new(bytes.into()), version)
         .ok()?
@@ -51,7 +61,7 @@ fn ours<M: Message>(version: i16, bytes: Vec<u8>) -> Option<Bytes> {
         .ok()
 }
 
-fn compare<M: Message>(api: ApiKey, request: bool, failures: &mut Vec<String>) -> usize {
+fn compare<M: Message>(api: ApiKey, direction: Direction, failures: &mut Vec<String>) -> usize {
     let mut compared = 0;
     let mut random = Random::new(api.code().cast_unsigned().into());
     for golden in golden().iter().filter(|golden| golden.name == M::NAME) {
@@ -66,7 +76,7 @@ fn compare<M: Message>(api: ApiKey, request: bool, failures: &mut Vec<String>) -
                 continue;
             };
             compared += 1;
-            match theirs(api, request, version, &ours) {
+            match theirs(api, direction, version, &ours) {
                 Ok(theirs) if theirs == ours => {}
                 Ok(theirs) => {
                     failures.push(format!(
@@ -84,14 +94,15 @@ fn compare<M: Message>(api: ApiKey, request: bool, failures: &mut Vec<String>) -
 }
 
 #[test]
-fn both_write_the_same_bytes() {
+fn encoding_matches_kafka_protocol_crate() {
     let mut failures = Vec::new();
     let mut compared = 0;
     macro_rules! compare_both {
         ($request:ty) => {
             let api = <$request as Request>::KEY;
-            compared += compare::<$request>(api, true, &mut failures);
-            compared += compare::<<$request as Request>::Response>(api, false, &mut failures);
+            compared += compare::<$request>(api, Direction::Request, &mut failures);
+            compared +=
+                compare::<<$request as Request>::Response>(api, Direction::Response, &mut failures);
         };
     }
     protocol::for_each_request!(compare_both);

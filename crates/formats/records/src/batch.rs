@@ -1,4 +1,4 @@
-//! A batch within the bytes it was received in.
+//! A zero-copy view of a record batch.
 
 use bytes::Bytes;
 use types::{LeaderEpoch, Offset, Timestamp};
@@ -11,7 +11,7 @@ use crate::old_format::{self, OldRecords};
 use crate::record::RecordIter;
 use crate::validate::{AppendLimits, Validated, validate_for_append};
 
-/// One whole batch: its header, read once, and all its bytes, shared with the buffer it came in.
+/// A complete batch: its parsed header and its bytes, which share the source buffer.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Batch {
     header: BatchHeader,
@@ -19,10 +19,8 @@ pub struct Batch {
 }
 
 impl Batch {
-    /// The first batch of `records`.
-    ///
-    /// # Errors
-    /// As [`BatchHeader::parse`], and when the batch is longer than the bytes.
+    /// Parses the first batch in `records`. Fails if its header is invalid or the batch is
+    /// truncated.
     pub fn first(records: &Bytes) -> Result<Self, BatchError> {
         let header = BatchHeader::parse(records)?;
         let needed = header.size_in_bytes();
@@ -39,11 +37,8 @@ impl Batch {
         })
     }
 
-    /// The first batch of `records` as logs hold them: also a message of format 0 or 1, which Kafka wrote before 0.11. Its header
-    /// says what that of a batch would.
-    ///
-    /// # Errors
-    /// As [`Batch::first`].
+    /// Like [`Batch::first`], but also accepts a v0 or v1 message, which Kafka wrote to logs before
+    /// 0.11. Such a message gets an equivalent batch header.
     pub fn stored(records: &Bytes) -> Result<Self, BatchError> {
         if !old_format::is_old(records) {
             return Self::first(records);
@@ -52,13 +47,13 @@ impl Batch {
         Ok(Self { header, bytes })
     }
 
-    /// Whether it is a message of format 0 or 1.
+    /// Returns whether this is a v0 or v1 message.
     #[must_use]
     pub fn is_old_format(&self) -> bool {
         old_format::is_old(&self.bytes)
     }
 
-    /// All batches of `records`, which they must fill exactly: what a producer sends.
+    /// Iterates over the batches of a produce request. A trailing partial batch is an error.
     #[must_use]
     pub fn split(records: Bytes) -> Batches {
         Batches {
@@ -68,7 +63,7 @@ impl Batch {
         }
     }
 
-    /// All whole batches of `records`: in a fetch response the last one may be cut short, and is left out.
+    /// Iterates over the batches of a fetch response, ignoring a trailing partial batch.
     #[must_use]
     pub fn split_lenient(records: Bytes) -> Batches {
         Batches {
@@ -78,7 +73,8 @@ impl Batch {
         }
     }
 
-    /// As [`Batch::split_lenient`], for what comes from a log: messages of old formats too.
+    /// Like [`Batch::split_lenient`], but also accepts v0 and v1 messages. Use it for data read
+    /// from a log.
     #[must_use]
     pub fn split_stored(records: Bytes) -> Batches {
         Batches {
@@ -88,19 +84,18 @@ impl Batch {
         }
     }
 
-    /// The header.
     #[must_use]
     pub fn header(&self) -> &BatchHeader {
         &self.header
     }
 
-    /// The whole batch.
+    /// Returns the bytes of the batch, including the header.
     #[must_use]
     pub fn bytes(&self) -> &Bytes {
         &self.bytes
     }
 
-    /// The records as they lie there, compressed or not: everything after the header.
+    /// Returns the bytes after the header, without decompressing them.
     #[must_use]
     pub fn body(&self) -> Bytes {
         self.bytes.slice(HEADER_LEN..)
@@ -110,10 +105,6 @@ impl Batch {
         self.bytes.get(HEADER_LEN..).unwrap_or_default()
     }
 
-    /// Checks the checksum.
-    ///
-    /// # Errors
-    /// [`BatchError::CrcMismatch`].
     pub fn verify_crc(&self) -> Result<(), BatchError> {
         let computed = match self.is_old_format() {
             true => old_format::checksum(&self.bytes),
@@ -129,16 +120,14 @@ impl Batch {
         }
     }
 
-    /// Checks everything that a leader must check before it appends what a client sent.
-    ///
-    /// # Errors
-    /// What is wrong with the batch.
+    /// Runs all checks that a leader must make before it appends a client's batch.
     pub fn validate_for_append(&self, limits: &AppendLimits) -> Result<Validated, BatchError> {
         validate_for_append(self, limits)
     }
 
-    /// The header with the offset and leader epoch that the leader gave the batch. Both lie outside the checksum,
-    /// so the rest of the bytes stays as received: write this header, then [`Batch::body`].
+    /// Returns the header with the base offset and leader epoch that the leader assigned. The
+    /// checksum covers neither, so the caller can write this header followed by the unchanged
+    /// [`Batch::body`].
     #[must_use]
     pub fn placed(&self, base_offset: Offset, leader_epoch: LeaderEpoch) -> BatchHeader {
         BatchHeader {
@@ -148,8 +137,8 @@ impl Batch {
         }
     }
 
-    /// As [`Batch::placed`], with the batch's time set too. The checksum is carried over without reading the
-    /// records again; a batch whose time is already so keeps it.
+    /// Like [`Batch::placed`], but also sets the timestamp type and maximum timestamp. Updates the
+    /// checksum without reading the records.
     #[must_use]
     pub fn placed_at(
         &self,
@@ -167,7 +156,8 @@ impl Batch {
             TimestampType::CreateTime => header.attributes & !LOG_APPEND_TIME,
             TimestampType::LogAppendTime => header.attributes | LOG_APPEND_TIME,
         };
-        // CRC is linear: the change of the header's part, moved past the records, is the change of the whole.
+        // The CRC is linear: shifting the header's CRC difference past the records gives the
+        // difference for the whole batch.
         let old = crc32c::crc32c(&self.header.to_bytes()[ATTRIBUTES_AT..]);
         let new = crc32c::crc32c(&header.to_bytes()[ATTRIBUTES_AT..]);
         let records = self.bytes.len() - HEADER_LEN;
@@ -175,7 +165,7 @@ impl Batch {
         header
     }
 
-    /// The batch with another header in front: a copy, for those who keep it in memory.
+    /// Returns a copy of the batch with a different header.
     #[must_use]
     pub fn with_header(&self, header: BatchHeader) -> Self {
         assert_eq!(
@@ -191,8 +181,8 @@ impl Batch {
         }
     }
 
-    /// A batch of this header and the records in `bytes`, which begin with a free place for the header. Length and checksum
-    /// are computed here.
+    /// Builds a batch from `bytes`, which hold space for the header followed by the records.
+    /// Computes the length and checksum.
     pub(crate) fn sealed(mut header: BatchHeader, mut bytes: Vec<u8>) -> Result<Self, BatchError> {
         let length = bytes.len() - BATCH_PREFIX;
         header.length = i32::try_from(length).map_err(|_| BatchError::TooLarge {
@@ -208,10 +198,8 @@ impl Batch {
         })
     }
 
-    /// The records, one by one; inflated first where they are compressed, to at most `inflated_bytes_max`.
-    ///
-    /// # Errors
-    /// A codec that does not exist, or data that does not inflate.
+    /// Iterates over the records, decompressing them first to at most `inflated_bytes_max` bytes.
+    /// Fails if the codec is unknown or decompression fails.
     pub fn records(&self, inflated_bytes_max: u64) -> Result<RecordIter, BatchError> {
         if self.is_old_format() {
             let old = OldRecords::new(&self.header, &self.bytes, inflated_bytes_max)?;
@@ -225,22 +213,24 @@ impl Batch {
     }
 }
 
-/// Walks the batches of a buffer; ends after the first error.
+/// An iterator over the batches in a buffer. It ends after the first error.
 #[derive(Clone, Debug)]
 pub struct Batches {
     rest: Bytes,
     lenient: bool,
+    // RENAME takes_old accepts_old_format
     takes_old: bool,
 }
 
 impl Batches {
-    /// What has not been walked yet.
+    /// Returns the bytes that have not been consumed yet.
     #[must_use]
     pub fn rest(&self) -> &Bytes {
         &self.rest
     }
 
-    /// Whether the buffer ends in the middle of a batch.
+    /// Returns whether the buffer ends in the middle of the next batch.
+    // RENAME is_cut_short is_truncated
     fn is_cut_short(&self) -> bool {
         let length = self
             .rest

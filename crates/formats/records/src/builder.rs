@@ -1,4 +1,4 @@
-//! Builds a batch, record by record.
+//! Builds record batches.
 
 use bytes::Bytes;
 use types::{LeaderEpoch, Offset, ProducerEpoch, ProducerId, Timestamp};
@@ -10,7 +10,7 @@ use crate::header::{
 };
 use crate::varint::{len_of, put_varint, put_varlong};
 
-/// A batch in the making.
+/// Builds a batch one record at a time.
 #[derive(Clone, Debug)]
 pub struct BatchBuilder {
     header: BatchHeader,
@@ -19,7 +19,7 @@ pub struct BatchBuilder {
 }
 
 impl BatchBuilder {
-    /// An empty batch that will start at `base_offset`: no codec, no producer, no leader epoch.
+    /// Creates an empty, uncompressed batch at `base_offset`, without a producer or leader epoch.
     #[must_use]
     pub fn new(base_offset: Offset) -> Self {
         let header = BatchHeader {
@@ -43,14 +43,12 @@ impl BatchBuilder {
         }
     }
 
-    /// Sets the leader epoch.
     #[must_use]
     pub fn leader_epoch(mut self, leader_epoch: LeaderEpoch) -> Self {
         self.header.leader_epoch = leader_epoch;
         self
     }
 
-    /// Compresses the records.
     #[must_use]
     pub fn compression(mut self, compression: Compression) -> Self {
         self.compression = compression;
@@ -58,7 +56,8 @@ impl BatchBuilder {
         self
     }
 
-    /// Names the producer, with the sequence of the first record ([`NO_SEQUENCE`] for control batches).
+    /// Sets the producer and the sequence number of the first record ([`NO_SEQUENCE`] for control
+    /// batches).
     #[must_use]
     pub fn producer(mut self, id: ProducerId, epoch: ProducerEpoch, base_sequence: i32) -> Self {
         self.header.producer_id = id;
@@ -67,21 +66,20 @@ impl BatchBuilder {
         self
     }
 
-    /// Makes it part of a transaction.
     #[must_use]
     pub fn transactional(mut self) -> Self {
         self.header.attributes |= TRANSACTIONAL;
         self
     }
 
-    /// Makes it a control batch.
     #[must_use]
     pub fn control(mut self) -> Self {
         self.header.attributes |= CONTROL;
         self
     }
 
-    /// Who sets the time; with log-append time the latest timestamp appended stands for all.
+    /// Sets the timestamp type. With `LogAppendTime`, the largest appended timestamp applies to all
+    /// records.
     #[must_use]
     pub fn timestamp_type(mut self, timestamp_type: TimestampType) -> Self {
         if timestamp_type == TimestampType::LogAppendTime {
@@ -103,10 +101,11 @@ impl BatchBuilder {
         offset
     }
 
-    /// Appends a record at an offset of its own: compaction leaves gaps.
+    /// Appends a record at an explicit offset, which allows the gaps that compaction leaves.
     ///
     /// # Panics
-    /// When the offset is not above the last one, or too far from the first for the format.
+    /// If the offset is not greater than the previous one, or its delta from the base offset
+    /// overflows an `i32`.
     pub fn append_at(
         &mut self,
         offset: Offset,
@@ -115,7 +114,10 @@ impl BatchBuilder {
         value: Option<&[u8]>,
         headers: &[(&[u8], Option<&[u8]>)],
     ) {
-        assert!(offset >= self.next_offset(), "offsets must rise: {offset}");
+        assert!(
+            offset >= self.next_offset(),
+            "offsets must increase: {offset}"
+        );
         let Ok(offset_delta) = i32::try_from(offset - self.header.base_offset) else {
             panic!(
                 "offset {offset} is too far from {}",
@@ -153,34 +155,32 @@ impl BatchBuilder {
         self.header.max_timestamp = self.header.max_timestamp.max(timestamp);
     }
 
-    /// The offset that the next record would get.
+    /// Returns the offset that the next record would get.
     #[must_use]
     pub fn next_offset(&self) -> Offset {
         self.header.base_offset + i64::from(self.header.last_offset_delta) + 1
     }
 
-    /// Records so far.
     #[must_use]
     pub fn record_count(&self) -> i32 {
         self.header.record_count
     }
 
-    /// Whether there is no record yet.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.header.record_count == 0
     }
 
-    /// The batch so far in bytes, before compression.
+    /// Returns the current size of the batch before compression.
     #[must_use]
     pub fn size_in_bytes(&self) -> usize {
         HEADER_LEN + self.records.len()
     }
 
-    /// The finished batch.
+    /// Returns the encoded batch.
     ///
     /// # Panics
-    /// Above 2 GiB, which the format cannot say.
+    /// If it exceeds the format's limit of 2 GiB.
     #[must_use]
     pub fn build(mut self) -> Bytes {
         let mut out = Vec::with_capacity(self.size_in_bytes());

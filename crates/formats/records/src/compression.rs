@@ -1,4 +1,4 @@
-//! The five codecs: bytes in, bytes out, with a cap on what comes out.
+//! Compression codecs. Decompression has an output limit.
 
 use std::io::{self, Read, Write};
 
@@ -7,15 +7,14 @@ use bytes::Bytes;
 use crate::error::BatchError;
 use crate::snappy;
 
-/// How the records of a batch are compressed.
+/// The compression codec of a batch.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub enum Compression {
-    /// Not at all.
     #[default]
     None,
-    /// Gzip members.
+    /// One or more gzip members.
     Gzip,
-    /// Snappy blocks in the framing of snappy-java; read without framing too.
+    /// Snappy blocks in snappy-java framing. Unframed data is also accepted.
     Snappy,
     /// An LZ4 frame of independent blocks.
     Lz4,
@@ -24,16 +23,16 @@ pub enum Compression {
 }
 
 impl Compression {
-    /// All of them, in the order of their numbers.
+    /// All codecs, indexed by ID.
     pub const ALL: [Self; 5] = [Self::None, Self::Gzip, Self::Snappy, Self::Lz4, Self::Zstd];
 
-    /// The codec with this number in the attributes.
+    /// Returns the codec with this ID in the batch attributes.
     #[must_use]
     pub fn from_id(id: u8) -> Option<Self> {
         Self::ALL.get(usize::from(id)).copied()
     }
 
-    /// The number in the attributes.
+    /// Returns the ID used in the batch attributes.
     #[must_use]
     pub fn id(self) -> u8 {
         match self {
@@ -45,7 +44,7 @@ impl Compression {
         }
     }
 
-    /// Kafka's name for it (`compression.type`).
+    /// Returns the name used in `compression.type`.
     #[must_use]
     pub fn name(self) -> &'static str {
         match self {
@@ -57,7 +56,7 @@ impl Compression {
         }
     }
 
-    /// A reader of what `bytes` inflate to. Its output is not capped: the caller counts.
+    /// Returns a decompressing reader. The caller must limit its output.
     pub(crate) fn reader<'a>(self, bytes: &'a [u8]) -> io::Result<Box<dyn Read + 'a>> {
         Ok(match self {
             Self::None => Box::new(bytes),
@@ -68,10 +67,8 @@ impl Compression {
         })
     }
 
-    /// Inflates `bytes`; the very same bytes where there is no codec.
-    ///
-    /// # Errors
-    /// The data does not inflate, or to more than `bytes_max`.
+    /// Decompresses `bytes`, or returns them unchanged if there is no codec. Fails if the data is
+    /// corrupt or the output exceeds `bytes_max`.
     pub fn inflate(self, bytes: &Bytes, bytes_max: u64) -> Result<Bytes, BatchError> {
         if self == Self::None {
             return Ok(bytes.clone());
@@ -94,20 +91,20 @@ impl Compression {
         }
     }
 
-    /// Compresses `bytes` as Kafka's own clients do by default.
+    /// Compresses `bytes` with the default settings of Kafka's clients.
     #[must_use]
     pub(crate) fn deflate(self, mut bytes: &[u8]) -> Vec<u8> {
         let len = bytes.len();
         let mut out = Vec::new();
-        // From memory to memory: only a wrong setting of the encoder can fail.
+        // There is no I/O, so only a misconfigured encoder can fail.
         match self.compress(None, &mut bytes, Some(len as u64), &mut out) {
             Ok(()) => out,
             Err(error) => panic!("{} cannot compress {len} bytes: {error}", self.name()),
         }
     }
 
-    /// Compresses all of `input` into `out`, at a level where the codec has levels: gzip 0 to 9, zstd as the library has them.
-    /// `size` is the length of the input, where it is known: zstd then takes no more memory than that calls for.
+    /// Compresses `input` into `out`. `level` applies to gzip (0 to 9) and zstd. `size` is the
+    /// input length, if known, which lets zstd use less memory.
     pub(crate) fn compress(
         self,
         level: Option<i32>,
@@ -150,7 +147,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_compressed_inflates_to_the_same_bytes() {
+    fn compression_round_trips_for_every_codec() {
         let text: Vec<u8> = (0..200_000_u32)
             .flat_map(|n| (n % 977).to_le_bytes())
             .collect();
@@ -170,7 +167,7 @@ mod tests {
     }
 
     #[test]
-    fn an_inflate_stops_at_its_cap() {
+    fn decompression_stops_at_output_limit() {
         let zeros = vec![0; 10 << 20];
         for codec in [
             Compression::Gzip,
@@ -185,7 +182,7 @@ mod tests {
     }
 
     #[test]
-    fn damaged_data_is_an_error_and_no_panic() {
+    fn corrupt_compressed_data_does_not_panic() {
         let text = b"the same words again and again, the same words again and again".repeat(50);
         for codec in [
             Compression::Gzip,
@@ -198,7 +195,7 @@ mod tests {
                 let mut bad = small.clone();
                 bad[at] ^= 0x5a;
                 let _ = codec.inflate(&bad.into(), 1 << 20);
-                // The end mark of an LZ4 frame may be missing: every block was there.
+                // An LZ4 frame that lacks only its end mark still has all its blocks.
                 let whole = codec == Compression::Lz4 && small.len() - at <= 4;
                 let cut = codec.inflate(&small[..at].to_vec().into(), 1 << 20);
                 assert!(whole || cut.is_err() || cut.is_ok_and(|cut| cut.len() < text.len()));

@@ -1,4 +1,4 @@
-//! Control records: the ones that brokers write for themselves into a log.
+//! Control records, which brokers write to a log and applications never see.
 
 use bytes::Bytes;
 use types::{Offset, ProducerEpoch, ProducerId, Timestamp};
@@ -6,12 +6,12 @@ use types::{Offset, ProducerEpoch, ProducerId, Timestamp};
 use crate::builder::BatchBuilder;
 use crate::header::NO_SEQUENCE;
 
-/// What a control record is about: the second number of its key.
+/// The type of a control record, stored in its key after the version.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum ControlRecordType {
-    /// The end of a transaction that is not to be seen.
+    /// Marks a transaction as aborted.
     Abort,
-    /// The end of a transaction that is.
+    /// Marks a transaction as committed.
     Commit,
     /// A new leader of a KRaft quorum.
     LeaderChange,
@@ -23,12 +23,11 @@ pub enum ControlRecordType {
     KRaftVersion,
     /// The voters of a KRaft quorum (KIP-853).
     KRaftVoters,
-    /// Of a newer Kafka: to be skipped.
+    /// A type from a newer Kafka version, which must be skipped.
     Unknown(i16),
 }
 
 impl ControlRecordType {
-    /// Kafka's number.
     #[must_use]
     pub fn id(self) -> i16 {
         match self {
@@ -43,7 +42,6 @@ impl ControlRecordType {
         }
     }
 
-    /// The type with this number.
     #[must_use]
     pub fn from_id(id: i16) -> Self {
         match id {
@@ -58,14 +56,15 @@ impl ControlRecordType {
         }
     }
 
-    /// The key of a control record: version zero, then the type.
+    /// Returns the record key: version 0 followed by the type.
     #[must_use]
     pub fn key(self) -> [u8; 4] {
         let [high, low] = self.id().to_be_bytes();
         [0, 0, high, low]
     }
 
-    /// Reads a control record's key; none where it is no such key. Newer versions keep these two numbers first.
+    /// Parses a control record key, or returns `None` if it is malformed. Newer key versions also
+    /// start with the version and type.
     #[must_use]
     pub fn from_key(key: &[u8]) -> Option<Self> {
         let [version_high, version_low, high, low] = *key.first_chunk::<4>()?;
@@ -74,17 +73,17 @@ impl ControlRecordType {
     }
 }
 
-/// The end of one producer's transaction in one partition.
+/// The marker that ends a producer's transaction in a partition.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct EndTransactionMarker {
-    /// Commit, or else abort.
+    /// `true` for a commit, `false` for an abort.
     pub committed: bool,
-    /// The epoch of the transaction coordinator that decided it.
+    /// Epoch of the transaction coordinator that wrote the marker.
     pub coordinator_epoch: i32,
 }
 
 impl EndTransactionMarker {
-    /// Reads the key and value of a control record; none where it is not the end of a transaction.
+    /// Parses a control record. Returns `None` if it is not a transaction marker.
     #[must_use]
     pub fn parse(key: &[u8], value: &[u8]) -> Option<Self> {
         let committed = match ControlRecordType::from_key(key)? {
@@ -99,7 +98,7 @@ impl EndTransactionMarker {
         })
     }
 
-    /// The whole control batch for it.
+    /// Encodes the marker as a control batch.
     #[must_use]
     pub fn to_batch(
         self,

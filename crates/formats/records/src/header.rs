@@ -1,20 +1,19 @@
-//! The 61 bytes before the records of a batch.
+//! The 61-byte header of a record batch.
 
 use types::{LeaderEpoch, Offset, ProducerEpoch, ProducerId, Timestamp};
 
 use crate::compression::Compression;
 use crate::error::BatchError;
 
-/// Bytes of a batch before its records.
 pub const HEADER_LEN: usize = 61;
-/// Bytes before the ones that the length field counts: base offset and the length itself.
+/// Size of the base offset and length fields, which the length does not include.
 pub const BATCH_PREFIX: usize = 12;
-/// The base sequence of a batch without idempotence.
+/// The base sequence of a non-idempotent batch.
 pub const NO_SEQUENCE: i32 = -1;
 
-/// What follows the length field in any message format is at least this long.
+/// Minimum value of the length field in any message format.
 const OLD_LENGTH_MIN: i32 = 14;
-/// Where the checksum starts to count: base offset, length, leader epoch, magic and the checksum lie before.
+/// Start of the checksummed bytes, after the base offset, length, leader epoch, magic and checksum.
 pub(crate) const CRC_START: usize = 21;
 pub(crate) const CRC_AT: usize = 17;
 pub(crate) const LEADER_EPOCH_AT: usize = 12;
@@ -28,42 +27,40 @@ pub(crate) const TRANSACTIONAL: i16 = 0x10;
 pub(crate) const CONTROL: i16 = 0x20;
 pub(crate) const DELETE_HORIZON: i16 = 0x40;
 
-/// Who sets the time of a record (`message.timestamp.type`).
+/// The source of record timestamps (`message.timestamp.type`).
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub enum TimestampType {
-    /// The producer.
+    /// Set by the producer.
     #[default]
     CreateTime,
-    /// The broker, when it appends: one time for the whole batch.
+    /// Set by the broker on append, and the same for the whole batch.
     LogAppendTime,
 }
 
-/// The header of a batch, read once. The field names are Kafka's.
+/// A parsed batch header, with Kafka's field names.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct BatchHeader {
     /// Offset of the first record.
     pub base_offset: Offset,
-    /// Bytes after the length field: at least 49 in every header that was parsed.
+    /// Number of bytes after the length field. At least 49 in a parsed header.
     pub length: i32,
-    /// The leader that appended it; outside the checksum.
+    /// Epoch of the leader that appended the batch. Not covered by the checksum.
     pub leader_epoch: LeaderEpoch,
-    /// CRC-32C of everything after it.
+    /// CRC-32C of all bytes after this field.
     pub crc: u32,
-    /// Codec and flags; see the methods.
+    /// The compression codec and flags.
     pub attributes: i16,
-    /// Offset of the last record, from the base offset.
+    /// Offset of the last record, relative to the base offset.
     pub last_offset_delta: i32,
-    /// Time that the records count from.
+    /// The timestamp that the records' deltas are relative to.
     pub base_timestamp: Timestamp,
-    /// Latest time of a record.
+    /// The largest record timestamp.
     pub max_timestamp: Timestamp,
-    /// The producer, for idempotence and transactions.
+    /// Set by idempotent and transactional producers.
     pub producer_id: ProducerId,
-    /// The producer's epoch.
     pub producer_epoch: ProducerEpoch,
-    /// Sequence of the first record; [`NO_SEQUENCE`] without idempotence.
+    /// Sequence number of the first record, or [`NO_SEQUENCE`].
     pub base_sequence: i32,
-    /// Number of records.
     pub record_count: i32,
 }
 
@@ -74,10 +71,10 @@ fn array<const N: usize>(bytes: &[u8; HEADER_LEN], at: usize) -> [u8; N] {
 }
 
 impl BatchHeader {
-    /// Reads the header at the start of `bytes`, which may end right after it.
+    /// Parses the header at the start of `bytes`. The records need not be present.
     ///
-    /// # Errors
-    /// Too few bytes, a length below the header's own, or another message format than v2. Nothing else is checked.
+    /// Fails if there are too few bytes, the length is too small, or the format is not v2. Checks
+    /// nothing else.
     pub fn parse(bytes: &[u8]) -> Result<Self, BatchError> {
         let length = bytes
             .get(8..BATCH_PREFIX)
@@ -119,7 +116,7 @@ impl BatchHeader {
         }
     }
 
-    /// The header as it lies on disk and on the wire.
+    /// Encodes the header. The format is the same on disk and on the wire.
     #[must_use]
     pub fn to_bytes(&self) -> [u8; HEADER_LEN] {
         let mut out = [0; HEADER_LEN];
@@ -140,25 +137,24 @@ impl BatchHeader {
         out
     }
 
-    /// The whole batch, header included.
+    /// Returns the size of the batch, including the header.
     #[must_use]
     pub fn size_in_bytes(&self) -> usize {
         usize::try_from(self.length).unwrap_or(0) + BATCH_PREFIX
     }
 
-    /// Offset of the last record.
     #[must_use]
     pub fn last_offset(&self) -> Offset {
         self.base_offset + i64::from(self.last_offset_delta)
     }
 
-    /// Offset after the last record.
+    /// Returns the offset after the last record.
     #[must_use]
     pub fn next_offset(&self) -> Offset {
         self.last_offset().next()
     }
 
-    /// Sequence of the last record; [`NO_SEQUENCE`] without idempotence.
+    /// Returns the sequence number of the last record, or [`NO_SEQUENCE`].
     #[must_use]
     pub fn last_sequence(&self) -> i32 {
         if self.base_sequence == NO_SEQUENCE {
@@ -168,22 +164,16 @@ impl BatchHeader {
         }
     }
 
-    /// How the records are compressed.
-    ///
-    /// # Errors
-    /// A codec that does not exist.
     pub fn compression(&self) -> Result<Compression, BatchError> {
         let codec = u8::try_from(self.attributes & COMPRESSION_MASK).unwrap_or(u8::MAX);
         Compression::from_id(codec).ok_or(BatchError::UnknownCompression(codec))
     }
 
-    /// Whether the records are compressed, with whatever codec.
     #[must_use]
     pub fn is_compressed(&self) -> bool {
         self.attributes & COMPRESSION_MASK != 0
     }
 
-    /// Who set the time.
     #[must_use]
     pub fn timestamp_type(&self) -> TimestampType {
         if self.attributes & LOG_APPEND_TIME == 0 {
@@ -193,32 +183,32 @@ impl BatchHeader {
         }
     }
 
-    /// Whether it belongs to a transaction.
     #[must_use]
     pub fn is_transactional(&self) -> bool {
         self.attributes & TRANSACTIONAL != 0
     }
 
-    /// Whether it holds control records, which consumers never see.
+    /// Returns whether the batch holds control records, which applications never see.
     #[must_use]
     pub fn is_control(&self) -> bool {
         self.attributes & CONTROL != 0
     }
 
-    /// Until when compaction keeps its tombstones (KIP-534); the base timestamp then holds it.
+    /// Returns the time until which compaction keeps the batch's tombstones (KIP-534). If set, it
+    /// is stored as the base timestamp.
     #[must_use]
     pub fn delete_horizon(&self) -> Option<Timestamp> {
         (self.attributes & DELETE_HORIZON != 0).then_some(self.base_timestamp)
     }
 
-    /// Whether a producer id is set, for idempotence or a transaction.
+    /// Returns whether the batch comes from an idempotent or transactional producer.
     #[must_use]
     pub fn has_producer(&self) -> bool {
         self.producer_id.0 >= 0
     }
 }
 
-/// The sequence `by` after `sequence`: after `i32::MAX` comes zero.
+/// Adds `by` to a sequence number, wrapping from `i32::MAX` to zero.
 #[must_use]
 pub fn increment_sequence(sequence: i32, by: i32) -> i32 {
     let sum = i64::from(sequence) + i64::from(by);
@@ -235,7 +225,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_header_reads_back_what_it_writes() {
+    fn header_round_trips() {
         let header = BatchHeader {
             base_offset: Offset(7),
             length: 4711,
@@ -257,7 +247,7 @@ mod tests {
     }
 
     #[test]
-    fn lengths_and_formats_that_cannot_be_are_refused() {
+    fn invalid_length_or_magic_is_rejected() {
         let header = |length: i32, magic: u8| {
             let mut bytes = [0; HEADER_LEN];
             bytes[8..12].copy_from_slice(&length.to_be_bytes());

@@ -1,8 +1,9 @@
-//! Record batch v2: view, validate, build, compress. Bytes in, bytes out.
+//! Parses, validates, builds and compresses record batches (message format v2).
 //!
-//! A batch is a slice of the buffer it was received in. Nothing here copies records unless something must look
-//! inside a compressed batch, and every inflate has an output cap. Nothing here knows a wire error code: what is
-//! wrong with a batch is a [`BatchError`], and [`BatchError::kind`] says which of Kafka's answers it deserves.
+//! A [`Batch`] is a slice of the buffer it was received in. Records are copied only when a
+//! compressed batch must be inspected, and decompression always has an output limit. This crate
+//! does not use wire error codes: [`BatchError::kind`] classifies an error, and the caller maps
+//! that to a code.
 
 mod batch;
 mod builder;

@@ -1,25 +1,26 @@
-//! The LZ4 frames that Kafka's Java clients can read: fewer than the format has.
+//! Restricts LZ4 frames to the subset that Kafka's Java clients can read.
 //!
-//! A batch in any other frame would stop every Java consumer of its partition, so no producer may store one.
+//! Any other frame would block every Java consumer of the partition, so producers may not store
+//! one.
 
 use std::io;
 
-/// The first bytes of a frame, little-endian. Frames of the legacy format and frames to be skipped begin with others.
+/// The little-endian magic number of a frame. Legacy and skippable frames have different ones.
 const MAGIC: u32 = 0x184d_2204;
-/// Bits of the first byte after it. The two upper ones are the version, the lowest one announces a dictionary.
+/// Bits of the flags byte. The top two are the version, and the lowest indicates a dictionary.
 const VERSION_MASK: u8 = 0xc0;
 const VERSION: u8 = 0x40;
 const INDEPENDENT_BLOCKS: u8 = 0x20;
 const BLOCK_CHECKSUMS: u8 = 0x10;
 const CONTENT_SIZE: u8 = 0x08;
 const RESERVED_OR_DICTIONARY: u8 = 0x03;
-/// The bit of a block's length that marks it as stored without compression.
+/// The bit in a block's length that marks the block as uncompressed.
 const UNCOMPRESSED: u32 = 1 << 31;
-/// A compressed block that inflates to nothing.
+/// A compressed block that decompresses to zero bytes.
 const EMPTY_BLOCK: &[u8] = &[0];
 
-/// Checks the form of the frame at the start of `bytes`, from its header to its end mark. What is in the blocks, and the
-/// checksums, are left to the decoder. As in Kafka, bytes behind the end mark do not matter.
+/// Checks the structure of the frame at the start of `bytes`, up to its end mark. Block contents
+/// and checksums are left to the decoder. As in Kafka, trailing bytes are ignored.
 pub(crate) fn check_frame(bytes: &[u8]) -> io::Result<()> {
     let mut rest = bytes;
     if number(&mut rest)? != MAGIC {
@@ -53,6 +54,7 @@ pub(crate) fn check_frame(bytes: &[u8]) -> io::Result<()> {
     }
 }
 
+// RENAME number read_u32
 fn number(rest: &mut &[u8]) -> io::Result<u32> {
     let bytes = take(rest, 4)?.first_chunk().ok_or_else(cut_short)?;
     Ok(u32::from_le_bytes(*bytes))
@@ -64,6 +66,7 @@ fn take<'a>(rest: &mut &'a [u8], len: usize) -> io::Result<&'a [u8]> {
     Ok(taken)
 }
 
+// RENAME cut_short truncated
 fn cut_short() -> io::Error {
     io::Error::new(
         io::ErrorKind::UnexpectedEof,
@@ -71,6 +74,7 @@ fn cut_short() -> io::Error {
     )
 }
 
+// RENAME refuse reject
 fn refuse(why: &str) -> io::Result<()> {
     Err(io::Error::new(io::ErrorKind::InvalidData, why))
 }
@@ -94,7 +98,7 @@ mod tests {
     }
 
     #[test]
-    fn frames_of_independent_blocks_are_taken() {
+    fn frames_with_independent_blocks_are_accepted() {
         let sizes = [BlockSize::Max64KB, BlockSize::Max4MB];
         for (size, checksums) in sizes.into_iter().flat_map(|s| [(s, false), (s, true)]) {
             let info = FrameInfo::new()
@@ -110,7 +114,7 @@ mod tests {
     }
 
     #[test]
-    fn frames_that_java_clients_cannot_read_are_refused() {
+    fn frames_unreadable_by_java_clients_are_rejected() {
         let good = frame(FrameInfo::new().block_size(BlockSize::Max64KB));
         let linked = FrameInfo::new()
             .block_size(BlockSize::Max64KB)

@@ -1,8 +1,9 @@
-//! Messages of format 0 and 1, which Kafka wrote before 0.11. They are read, and never written.
+//! Read-only support for message formats v0 and v1, which Kafka wrote before 0.11.
 //!
-//! A message stands where a batch does: its offset and length, then a CRC-32, the format, attributes, in format 1 a time, the key and
-//! the value. Compressed messages are the value of one that has the offset of the last of them. Within it, messages of format 1 are
-//! numbered from zero, and those of format 0 have their own offsets.
+//! A message takes the place of a batch in the log. It consists of the offset, length, CRC-32,
+//! magic, attributes, timestamp (v1 only), key and value. A compressed message set is the value of
+//! a wrapper message, which has the offset of the last inner message. Inner offsets are relative in
+//! v1 and absolute in v0.
 
 use bytes::Bytes;
 use types::{LeaderEpoch, Offset, ProducerEpoch, ProducerId, Timestamp};
@@ -15,12 +16,12 @@ use crate::header::{
 use crate::record::Record;
 use crate::source::{InflateSource, Source as _};
 
-/// Where the checksum starts to count.
+/// Start of the checksummed bytes.
 const CRC_START: usize = 16;
-/// What compressed messages may inflate to when their offsets are looked for.
+/// Decompression limit when scanning a wrapper message for its inner offsets.
 const INFLATED_BYTES_MAX: u64 = 1 << 30;
 
-/// One message, whole: its fields.
+/// A parsed v0 or v1 message.
 struct Message {
     offset: i64,
     length: i32,
@@ -32,10 +33,10 @@ struct Message {
     value: Option<Bytes>,
 }
 
-/// Takes the first `N` bytes off.
+/// Consumes the first `N` bytes.
 fn take<const N: usize>(rest: &mut Bytes) -> Result<[u8; N], BatchError> {
     let Some(field) = rest.first_chunk::<N>().copied() else {
-        return Err(bad("it ends in the middle"));
+        return Err(bad("it is truncated"));
     };
     *rest = rest.slice(N..);
     Ok(field)
@@ -46,17 +47,18 @@ fn take_nullable(rest: &mut Bytes) -> Result<Option<Bytes>, BatchError> {
         return Ok(None);
     };
     if len > rest.len() {
-        return Err(bad("it ends in the middle"));
+        return Err(bad("it is truncated"));
     }
     Ok(Some(rest.split_to(len)))
 }
 
+// RENAME bad malformed
 fn bad(reason: &'static str) -> BatchError {
     BatchError::BadRecord { index: 0, reason }
 }
 
 impl Message {
-    /// The first message of `bytes`, which are moved behind it.
+    /// Parses the first message and advances `bytes` past it.
     fn take(bytes: &mut Bytes) -> Result<Self, BatchError> {
         let offset = i64::from_be_bytes(take(bytes)?);
         let length = i32::from_be_bytes(take(bytes)?);
@@ -100,7 +102,8 @@ impl Message {
     }
 }
 
-/// Which offsets the messages in a compressed one have, as they stand there.
+/// The offsets of the messages inside a wrapper message, as stored.
+// RENAME Inner InnerOffsets
 struct Inner {
     first: i64,
     last: i64,
@@ -114,14 +117,14 @@ impl Inner {
         while !source.is_at_end()? {
             let mut prefix = [0; BATCH_PREFIX];
             for byte in &mut prefix {
-                *byte = source.byte()?.ok_or_else(|| bad("it ends in the middle"))?;
+                *byte = source.byte()?.ok_or_else(|| bad("it is truncated"))?;
             }
             let [o0, o1, o2, o3, o4, o5, o6, o7, length @ ..] = prefix;
             let offset = i64::from_be_bytes([o0, o1, o2, o3, o4, o5, o6, o7]);
             let length = i32::from_be_bytes(length);
             let len = usize::try_from(length).map_err(|_| BatchError::BadLength(length))?;
             if !source.skip(len)? {
-                return Err(bad("it ends in the middle"));
+                return Err(bad("it is truncated"));
             }
             let inner = found.get_or_insert(Self {
                 first: offset,
@@ -131,23 +134,24 @@ impl Inner {
             inner.last = offset;
             inner.count = inner.count.saturating_add(1);
         }
-        found.ok_or_else(|| bad("no message is in a compressed one"))
+        found.ok_or_else(|| bad("the compressed message set is empty"))
     }
 
-    /// How far the offset of the first message is below that of the last.
+    /// Returns the difference between the last and first offsets, or `None` if it is negative or
+    /// too large.
     fn span(&self) -> Option<i32> {
         let span = i32::try_from(self.last.checked_sub(self.first)?).ok()?;
         (span >= 0).then_some(span)
     }
 }
 
-/// Whether a batch that begins with these bytes is a message of an old format.
+/// Returns whether `bytes` start with a v0 or v1 message.
 pub(crate) fn is_old(bytes: &[u8]) -> bool {
     matches!(bytes.get(CRC_START), Some(0 | 1))
 }
 
-/// What the header of a batch would say of the first message in `bytes`, and the message. Where compressed messages cannot be
-/// inflated, only the offset of the last is known.
+/// Returns an equivalent batch header for the first message in `bytes`, and the bytes of that
+/// message. If a wrapper message cannot be decompressed, only its last offset is known.
 pub(crate) fn first(bytes: &Bytes) -> Result<(BatchHeader, Bytes), BatchError> {
     let mut rest = bytes.clone();
     let message = Message::take(&mut rest)?;
@@ -179,25 +183,25 @@ pub(crate) fn first(bytes: &Bytes) -> Result<(BatchHeader, Bytes), BatchError> {
     Ok((header, bytes))
 }
 
-/// The checksum that a message should have.
+/// Computes the checksum of a message.
 pub(crate) fn checksum(bytes: &[u8]) -> u32 {
     let mut crc = flate2::Crc::new();
     crc.update(bytes.get(CRC_START..).unwrap_or_default());
     crc.sum()
 }
 
-/// The records of one message, which may be compressed ones.
+/// An iterator over the record of a plain message, or the records inside a wrapper message.
 #[derive(Clone, Debug)]
 pub(crate) struct OldRecords {
     rest: Bytes,
-    /// What is added to the offsets as they stand there.
+    /// Added to the stored offsets to make them absolute.
     shift: i64,
-    /// The time of all, where the broker set it.
+    /// The timestamp of all records, if the broker assigned it.
     append_time: Option<Timestamp>,
 }
 
 impl OldRecords {
-    /// Inflates to at most `inflated_bytes_max`.
+    /// Decompresses a wrapper message to at most `inflated_bytes_max` bytes.
     pub(crate) fn new(
         header: &BatchHeader,
         bytes: &Bytes,

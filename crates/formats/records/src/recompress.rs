@@ -1,6 +1,7 @@
-//! The same records under another codec, for topics whose `compression.type` is not `producer`.
+//! Recompresses batches for topics whose `compression.type` is not `producer`.
 //!
-//! The records pass through as a stream: memory is taken for what is stored, not for what the records inflate to.
+//! Records are streamed from the decoder to the encoder, so memory use depends on the stored size,
+//! not the decompressed size.
 
 use std::io::{self, Read, Write};
 
@@ -9,17 +10,19 @@ use crate::compression::Compression;
 use crate::error::BatchError;
 use crate::header::HEADER_LEN;
 
-/// The bits of a batch's attributes that name its codec.
+/// The codec bits of the batch attributes.
 const CODEC_BITS: i16 = 0x07;
-/// Records that inflate to less are counted before they are compressed: zstd makes good use of the number.
+/// Input smaller than this is buffered first, so that zstd can be told its size.
+// RENAME COUNTED_BYTES BUFFERED_BYTES_MAX
 const COUNTED_BYTES: u64 = 1 << 20;
 
 impl Batch {
-    /// The batch with its records stored under `codec`: itself where they are already. Offsets, times and the producer's
-    /// sequence stay as they are. `level` is for gzip and zstd; none is the codec's own.
+    /// Returns the batch compressed with `codec`, or a clone if it already is. Offsets, timestamps
+    /// and sequence numbers are unchanged. `level` applies to gzip and zstd; `None` selects the
+    /// default.
     ///
-    /// # Errors
-    /// The records do not inflate, or to more than `inflated_bytes_max`; the batch would be larger than `batch_bytes_max`.
+    /// Fails if decompression fails or exceeds `inflated_bytes_max`, or the result exceeds
+    /// `batch_bytes_max`.
     pub fn recompressed(
         &self,
         codec: Compression,
@@ -79,12 +82,15 @@ fn compress(
     codec.compress(level, &mut first.as_slice().chain(records), size, out)
 }
 
-/// Records as they inflate, up to a limit.
+/// Reads decompressed records up to a size limit.
+// RENAME Inflated LimitedReader
 struct Inflated<'a> {
     reader: Box<dyn Read + 'a>,
     left: u64,
-    /// Nothing is asked of the decoder after its end: it could take what follows for more data.
+    /// The decoder must not be read after its end, because it could treat trailing bytes as more
+    /// data.
     is_at_end: bool,
+    // RENAME is_above exceeded_limit
     is_above: bool,
 }
 
@@ -106,10 +112,12 @@ impl Read for Inflated<'_> {
     }
 }
 
-/// The batch that is stored, up to a limit.
+/// Collects the new batch up to a size limit.
+// RENAME Stored LimitedWriter
 struct Stored {
     bytes: Vec<u8>,
     bytes_max: usize,
+    // RENAME is_above exceeded_limit
     is_above: bool,
 }
 
@@ -117,7 +125,7 @@ impl Write for Stored {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         if self.bytes.len() + bytes.len() > self.bytes_max {
             self.is_above = true;
-            // The encoder of lz4 panics at an error that carries more than its kind.
+            // The LZ4 encoder panics on an error that has a payload, so return only a kind.
             return Err(io::ErrorKind::FileTooLarge.into());
         }
         self.bytes.extend_from_slice(bytes);
@@ -137,7 +145,7 @@ mod tests {
     use crate::BatchBuilder;
 
     #[test]
-    fn the_same_records_come_out_under_every_codec() {
+    fn recompression_preserves_records() {
         for (from, to) in [
             (Compression::None, Compression::Zstd),
             (Compression::Gzip, Compression::Lz4),
@@ -167,7 +175,7 @@ mod tests {
     }
 
     #[test]
-    fn a_higher_level_takes_fewer_bytes() {
+    fn higher_level_produces_smaller_batch() {
         let mut builder = BatchBuilder::new(Offset::ZERO);
         for time in 0..2000 {
             let value = format!("{} {} {}", time, time * 7919 % 10_007, time * time % 9973);
@@ -189,7 +197,7 @@ mod tests {
     }
 
     #[test]
-    fn records_that_inflate_beyond_the_bound_are_refused() {
+    fn records_above_decompression_limit_are_rejected() {
         let mut builder = BatchBuilder::new(Offset::ZERO).compression(Compression::Zstd);
         builder.append(Timestamp(0), None, Some(&vec![0; 1 << 20]), &[]);
         let batch = Batch::first(&builder.build()).expect("whole");
@@ -200,7 +208,7 @@ mod tests {
         ));
     }
     #[test]
-    fn large_records_pass_through_and_the_stored_batch_has_a_limit() {
+    fn large_records_are_recompressed_up_to_batch_size_limit() {
         let value: Vec<u8> = (0..3_000_000_u32)
             .map(|n| b'a' + u8::try_from(n / 1000 % 26).expect("a letter"))
             .collect();

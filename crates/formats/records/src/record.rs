@@ -1,4 +1,4 @@
-//! The records of a batch, one by one.
+//! Iterates over the records of a batch.
 
 use bytes::Bytes;
 use types::{Offset, Timestamp};
@@ -10,37 +10,31 @@ use crate::source::{SliceSource, Source};
 use crate::varint::unzigzag;
 use crate::walk::walk_record;
 
-/// A header of a record.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct RecordHeader {
-    /// Its name: UTF-8 by custom, not checked.
+    /// UTF-8 by convention, but not validated.
     pub key: Bytes,
-    /// Its value.
     pub value: Option<Bytes>,
 }
 
-/// One record: slices of the batch it is in.
+/// A record whose fields are slices of its batch.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Record {
-    /// Where it is in the log.
     pub offset: Offset,
-    /// Its time.
     pub timestamp: Timestamp,
-    /// Its key.
     pub key: Option<Bytes>,
-    /// Its value; none is a tombstone in a compacted topic.
+    /// `None` is a tombstone in a compacted topic.
     pub value: Option<Bytes>,
-    /// Its headers, in order.
     pub headers: Vec<RecordHeader>,
 }
 
-/// Walks the records of one batch; ends after the first error.
+/// An iterator over the records of a batch. It ends after the first error.
 #[derive(Clone, Debug)]
 pub struct RecordIter {
     header: BatchHeader,
     rest: Bytes,
     index: i32,
-    /// Those of a message of an old format, which has nothing else.
+    /// Set for a v0 or v1 message, in which case the other fields are unused.
     old: Option<OldRecords>,
 }
 
@@ -65,7 +59,7 @@ impl RecordIter {
         let mut source = SliceSource::new(&self.rest);
         let shape = walk_record(&mut source, self.index)?;
         let len = usize::try_from(source.position()).unwrap_or(usize::MAX);
-        // Walked: every field is whole and inside.
+        // `walk_record` has checked that every field is within bounds.
         let mut fields = Fields {
             rest: self.rest.split_to(len),
         };
@@ -102,7 +96,8 @@ impl RecordIter {
     }
 }
 
-/// The fields of one record that was walked before.
+/// Reads the fields of a record that has already been validated.
+// RENAME Fields FieldReader
 struct Fields {
     rest: Bytes,
 }

@@ -1,6 +1,7 @@
-//! A batch with some of its records: what compaction leaves of it.
+//! Filters the records of a batch for log compaction.
 //!
-//! Offsets, leader epoch and producer fields stay as they are: replicas, readers and producers find their place by them.
+//! The offset range, leader epoch and producer fields are preserved, because replication, consumers
+//! and idempotence depend on them.
 
 use std::ops::{ControlFlow, Range};
 
@@ -13,46 +14,47 @@ use crate::error::BatchError;
 use crate::header::{BatchHeader, COMPRESSION_MASK, DELETE_HORIZON, HEADER_LEN, TimestampType};
 use crate::varint::{len_of, put_varlong, unzigzag};
 
-/// What compaction looks at in a record.
+/// The parts of a record that compaction examines.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct RecordKey<'a> {
-    /// Where the record is in the log.
     pub offset: types::Offset,
-    /// Its key.
     pub key: Option<&'a [u8]>,
-    /// Whether it has a value. One without is a tombstone: it deletes its key.
+    /// A record without a value is a tombstone, which deletes its key.
     pub has_value: bool,
 }
 
-/// How records are kept.
+/// Options for [`Batch::retain`].
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+// RENAME RetainTerms RetainOptions
 pub struct RetainTerms {
-    /// What the records may inflate to.
+    /// Maximum decompressed size of the records.
     pub inflated_bytes_max: u64,
-    /// The delete horizon that a batch gets when it keeps a tombstone and has none yet (KIP-534).
+    /// The delete horizon for a batch that retains a tombstone and has no horizon yet (KIP-534).
     pub delete_horizon: Timestamp,
-    /// Whether it gets one without a tombstone, too: the marker of a transaction that has no records any more.
+    /// Whether to set the horizon even without a tombstone. Used for the marker of a transaction
+    /// whose records are all gone.
     pub is_expiring: bool,
 }
 
-/// What is left of a batch.
+/// The result of filtering a batch.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Retained {
-    /// All of it, unchanged.
+    /// The batch is unchanged.
     Whole,
-    /// This: fewer records, or a delete horizon, or the records of an old format in the present one.
+    /// The batch lost records, got a delete horizon, or was converted from an old format.
     Rewritten(Batch),
-    /// No record.
+    /// No records remain.
     Nothing,
 }
 
 const MALFORMED: &str = "its fields do not fit into its length";
 
-/// Where a record and its parts are among the records of its batch.
+/// A record and its byte ranges within the batch body.
+// RENAME Located LocatedRecord
 struct Located<'a> {
-    /// All of it, with its length.
+    /// The whole record, including its length prefix.
     bytes: Range<usize>,
-    /// What follows the timestamp delta.
+    /// The bytes after the timestamp delta.
     rest: Range<usize>,
     attributes: u8,
     timestamp_delta: i64,
@@ -72,7 +74,8 @@ fn varint(bytes: &[u8], at: &mut usize) -> Option<i64> {
     None
 }
 
-/// The bytes behind a length; none where that is negative, which stands for null.
+/// Reads a length-prefixed field. A negative length means null. The outer `None` indicates
+/// malformed data.
 fn nullable<'a>(bytes: &'a [u8], at: &mut usize) -> Option<Option<&'a [u8]>> {
     let Ok(len) = usize::try_from(varint(bytes, at)?) else {
         return Some(None);
@@ -108,7 +111,7 @@ fn locate<'a>(records: &'a [u8], start: usize, header: &BatchHeader) -> Option<L
     })
 }
 
-/// Calls `visit` for the records of a batch until it says to stop.
+/// Calls `visit` for each record until it returns `Break`.
 fn walk<'a>(
     header: &BatchHeader,
     records: &'a [u8],
@@ -135,10 +138,11 @@ fn walk<'a>(
     }
 }
 
-/// The records that are kept.
+/// The records that pass the filter.
 #[derive(Default)]
+// RENAME Kept RetainedRecords
 struct Kept {
-    /// Their bytes; neighbours are one range.
+    /// Byte ranges of the records. Adjacent records share one range.
     ranges: Vec<Range<usize>>,
     count: i32,
     max_timestamp: Option<Timestamp>,
@@ -156,7 +160,7 @@ impl Kept {
         self.has_tombstone |= !record.key.has_value;
     }
 
-    /// The kept records one after the other behind free space for a header.
+    /// Concatenates the retained records, leaving space for a header at the start.
     fn copy(&self, records: &[u8]) -> Vec<u8> {
         let len: usize = self.ranges.iter().map(Range::len).sum();
         let mut out = Vec::with_capacity(HEADER_LEN + len);
@@ -176,10 +180,8 @@ fn timestamp_of(header: &BatchHeader, delta: i64) -> Timestamp {
 }
 
 impl Batch {
-    /// Calls `visit` with what compaction looks at in each record, until it says to stop.
-    ///
-    /// # Errors
-    /// The records do not inflate, or to more than `inflated_bytes_max`, or are malformed.
+    /// Calls `visit` for each record until it returns `Break`. Fails if the records are malformed,
+    /// cannot be decompressed, or exceed `inflated_bytes_max`.
     pub fn for_each_key(
         &self,
         inflated_bytes_max: u64,
@@ -203,10 +205,8 @@ impl Batch {
         walk(self.header(), &records, |record| visit(record.key))
     }
 
-    /// The batch with the records that `keep` wants. A batch of an old format is written in the present one.
-    ///
-    /// # Errors
-    /// As [`Batch::for_each_key`].
+    /// Keeps the records for which `keep` returns true. A v0 or v1 message is converted to v2.
+    /// Fails like [`Batch::for_each_key`].
     pub fn retain(
         &self,
         terms: &RetainTerms,
@@ -218,6 +218,7 @@ impl Batch {
         }
     }
 
+    // RENAME retain_present retain_v2
     fn retain_present(
         &self,
         terms: &RetainTerms,
@@ -258,10 +259,8 @@ impl Batch {
         Self::sealed(left, bytes).map(Retained::Rewritten)
     }
 
-    /// The batch without records: its offsets and what it says of its producer.
-    ///
-    /// # Errors
-    /// None for a batch that was read; the format has space for a header.
+    /// Returns an empty batch with the same offset range and producer fields. Cannot fail for a
+    /// parsed batch.
     pub fn emptied(&self) -> Result<Self, BatchError> {
         let mut header = *self.header();
         header.attributes &= !(COMPRESSION_MASK | DELETE_HORIZON);
@@ -275,6 +274,7 @@ impl Batch {
         codec.inflate(&self.body(), bytes_max)
     }
 
+    // RENAME retain_old retain_old_format
     fn retain_old(
         &self,
         terms: &RetainTerms,
@@ -315,7 +315,7 @@ impl Batch {
     }
 }
 
-/// The same records, uncompressed, with their times counted from another moment.
+/// Re-encodes uncompressed records with timestamp deltas relative to `base`.
 fn with_base_timestamp(
     header: &BatchHeader,
     batch: &[u8],

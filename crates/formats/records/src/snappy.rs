@@ -1,16 +1,17 @@
-//! Snappy as Kafka's clients send it: blocks behind the stream header of snappy-java, or one bare block.
+//! Snappy as Kafka clients send it: either blocks in snappy-java's stream framing, or a single raw
+//! block.
 
 use std::io::{self, Read, Write};
 
-/// Eight bytes of magic, then two versions.
+/// The stream header is these eight bytes followed by two version numbers.
 const MAGIC: [u8; 8] = [0x82, b'S', b'N', b'A', b'P', b'P', b'Y', 0];
 const STREAM_HEADER: usize = 16;
-/// Uncompressed bytes of a block that is written here: the default of snappy-java.
+/// Uncompressed size of the blocks that are written. This is snappy-java's default.
 const BLOCK_BYTES: usize = 32 * 1024;
-/// A block of which the length field says more can only be a lie: snappy cannot shrink further than this.
+/// Upper bound on Snappy's compression ratio. A block that declares more output is corrupt.
 const RATIO_MAX: usize = 64;
 
-/// Compresses into the framing of snappy-java.
+/// Compresses `input` with snappy-java's framing.
 pub(crate) fn compress(input: &mut dyn Read, out: &mut dyn Write) -> io::Result<()> {
     out.write_all(&MAGIC)?;
     out.write_all(&1_i32.to_be_bytes())?;
@@ -34,7 +35,7 @@ pub(crate) fn compress(input: &mut dyn Read, out: &mut dyn Write) -> io::Result<
     }
 }
 
-/// Inflates block by block.
+/// Decompresses one block at a time.
 pub(crate) struct Reader<'a> {
     rest: &'a [u8],
     framed: bool,
@@ -60,7 +61,7 @@ impl<'a> Reader<'a> {
         }
     }
 
-    /// The next compressed block, if one is left.
+    /// Returns the next compressed block, or `None` at the end.
     fn next_block(&mut self) -> io::Result<Option<&'a [u8]>> {
         if self.rest.is_empty() {
             return Ok(None);
@@ -68,7 +69,7 @@ impl<'a> Reader<'a> {
         if !self.framed {
             return Ok(Some(std::mem::take(&mut self.rest)));
         }
-        // Streams that were joined repeat the header between blocks.
+        // Concatenated streams repeat the header between blocks.
         if self.rest.starts_with(&MAGIC) {
             self.rest = self.rest.get(STREAM_HEADER..).ok_or_else(cut_short)?;
             return self.next_block();
@@ -97,6 +98,7 @@ impl<'a> Reader<'a> {
     }
 }
 
+// RENAME cut_short truncated
 fn cut_short() -> io::Error {
     io::Error::new(io::ErrorKind::UnexpectedEof, "the stream ends too early")
 }

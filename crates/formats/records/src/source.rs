@@ -1,29 +1,27 @@
-//! Where a walk over records takes its bytes from: a slice, or an inflate with a small window and a cap.
+//! Byte sources for scanning records: a slice, or a streaming decompressor with a size limit.
 
 use std::io::{ErrorKind, Read};
 
 use crate::compression::Compression;
 use crate::error::BatchError;
 
-/// Bytes, front to back.
+/// A sequential source of bytes.
 pub(crate) trait Source {
-    /// The next byte; none at the end.
+    /// Returns the next byte, or `None` at the end.
     fn byte(&mut self) -> Result<Option<u8>, BatchError>;
 
-    /// Passes over `count` bytes; whether they were there.
+    /// Skips `count` bytes. Returns false if the source ends first.
     fn skip(&mut self, count: usize) -> Result<bool, BatchError>;
 
-    /// Bytes that are at hand now: as many as it happens to be, none only at the end.
+    /// Returns the buffered bytes without consuming them. The slice is empty only at the end.
     fn window(&mut self) -> Result<&[u8], BatchError>;
 
-    /// Bytes passed so far.
+    /// Returns the number of bytes consumed.
     fn position(&self) -> u64;
 
-    /// Whether nothing is left.
     fn is_at_end(&mut self) -> Result<bool, BatchError>;
 }
 
-/// Bytes in memory.
 pub(crate) struct SliceSource<'a> {
     bytes: &'a [u8],
     position: usize,
@@ -67,17 +65,17 @@ impl Source for SliceSource<'_> {
     }
 }
 
-/// Bytes of the window that an inflate fills again and again.
+/// Size of the reusable decompression buffer.
 const WINDOW_BYTES: usize = 32 * 1024;
 
-/// Bytes as they inflate: a window's worth of memory, however many come out.
+/// Decompresses into a fixed-size window, so memory use does not depend on the output size.
 pub(crate) struct InflateSource<'a> {
     codec: Compression,
     reader: Box<dyn Read + 'a>,
     window: Vec<u8>,
     filled: usize,
     position: usize,
-    /// Bytes in the windows before this one.
+    /// Total size of all previous windows.
     passed: u64,
     bytes_max: u64,
 }
@@ -103,7 +101,7 @@ impl<'a> InflateSource<'a> {
         })
     }
 
-    /// Fills the window when it is used up; false at the end of the data.
+    /// Refills the window if it is exhausted. Returns false at the end of the data.
     #[inline]
     fn refill(&mut self) -> Result<bool, BatchError> {
         if self.position < self.filled {

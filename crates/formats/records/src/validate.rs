@@ -1,11 +1,12 @@
-//! What a leader checks before it appends what a client sent.
+//! Validates a client's batch before the leader appends it.
 //!
-//! All of it is one pass over the bytes that allocates nothing per record: header and checksum always; with
-//! [`Validation::Records`] a step from record to record too, in place for plain batches and through a small window
-//! for compressed ones, which costs what inflating costs. Kafka checks the same, but for two points. Kafka repairs a
-//! compressed batch whose records are not numbered 0, 1, 2 …, and stores a plain one as it is; here both are refused,
-//! as an offset that lies would send a consumer astray. And where Kafka inflates for as long as bytes come,
-//! there is a cap here.
+//! The header and checksum are always checked. [`Validation::Records`] also scans every record in
+//! one pass without allocating per record: in place for uncompressed batches, and through a small
+//! window for compressed ones.
+//!
+//! This differs from Kafka in two ways. If the offset deltas are not 0, 1, 2 …, Kafka repairs a
+//! compressed batch and stores an uncompressed one unchanged; Highwater rejects both, because wrong
+//! offsets would mislead consumers. Highwater also limits the decompressed size.
 
 use types::Timestamp;
 
@@ -17,53 +18,54 @@ use crate::lz4;
 use crate::source::{InflateSource, SliceSource, Source};
 use crate::walk::walk_record;
 
-/// No record takes fewer bytes.
+/// Minimum size of an encoded record.
 const RECORD_BYTES_MIN: usize = 7;
-/// Refused records are named up to as many as a batch of its size can hold without compression, and this many more: a few
-/// bytes that inflate to millions of records must not call for a large answer.
+/// An error lists at most this many rejected records, plus as many as an uncompressed batch of the
+/// same size could hold. Otherwise a tiny batch that decompresses to millions of records would
+/// cause a huge response.
+// RENAME REFUSED_MIN REPORTED_REJECTIONS_BASE
 const REFUSED_MIN: usize = 1000;
 
-/// How deep a batch is checked. The checksum is always checked.
+/// How thoroughly a batch is validated. The checksum is always verified.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub enum Validation {
-    /// The header only: no record is looked at, and the header's own latest time is believed.
+    /// Checks only the header, and trusts its maximum timestamp.
     HeaderOnly,
-    /// Every record too: its form, its offset, its time and, where it must have one, its key. Compressed records
-    /// are inflated piece by piece into a small window, never stored.
+    /// Also checks each record's format, offset, timestamp and, if required, key.
     #[default]
     Records,
 }
 
-/// What the topic allows.
+/// The topic settings and other inputs that validation needs.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct AppendLimits {
-    /// How deep to look.
     pub validation: Validation,
-    /// `max.message.bytes`: the batch as it is sent, header included.
+    /// `max.message.bytes`: maximum size of the batch as sent, including its header.
     pub batch_bytes_max: usize,
-    /// What the records may inflate to.
+    /// Maximum decompressed size of the records.
     pub inflated_bytes_max: u64,
-    /// `max.decompressed.message.bytes`: one record of a compressed batch, without its length.
+    /// `max.decompressed.message.bytes`: maximum size of a record in a compressed batch, excluding
+    /// its length prefix.
     pub inflated_record_bytes_max: u32,
     /// Whether every record must have a key (`cleanup.policy=compact`).
     pub keys_required: bool,
-    /// Whether a batch with a producer must have a sequence. Coordinators that write in a producer's name have none.
+    /// Whether a batch with a producer ID must have a sequence number. Batches that a coordinator
+    /// writes on behalf of a producer have none.
     pub sequence_required: bool,
     /// `message.timestamp.type`.
     pub timestamp_type: TimestampType,
-    /// The time now.
     pub now: Timestamp,
-    /// `message.timestamp.before.max.ms`: how far in the past a record's time may lie.
+    /// `message.timestamp.before.max.ms`: how far a timestamp may be in the past.
     pub timestamp_before_ms_max: i64,
-    /// `message.timestamp.after.max.ms`: how far in the future.
+    /// `message.timestamp.after.max.ms`: how far a timestamp may be in the future.
     pub timestamp_after_ms_max: i64,
 }
 
 impl AppendLimits {
-    /// What records may inflate to unless said otherwise, in bytes.
+    /// Default limit on the decompressed size of a batch.
     pub const INFLATED_BYTES_MAX: u64 = 256 << 20;
 
-    /// Kafka's defaults for a topic, at the time `now`.
+    /// Returns Kafka's topic defaults, with `now` as the current time.
     #[must_use]
     pub fn at(now: Timestamp) -> Self {
         Self {
@@ -80,7 +82,8 @@ impl AppendLimits {
         }
     }
 
-    /// The earliest and the latest time that a record may have.
+    /// Returns the earliest and latest allowed timestamps.
+    // RENAME range timestamp_range
     fn range(&self) -> (i64, i64) {
         (
             self.now.0.saturating_sub(self.timestamp_before_ms_max),
@@ -88,8 +91,9 @@ impl AppendLimits {
         )
     }
 
-    /// The rule of the topic that a record breaks, if it breaks one.
+    /// Returns why the topic's settings reject a record, or `None` if they allow it.
     #[inline]
+    // RENAME refusal rejection_reason
     fn refusal(&self, has_key: bool, timestamp: i64) -> Option<RecordRefusal> {
         if self.keys_required && !has_key {
             return Some(RecordRefusal::MissingKey);
@@ -106,13 +110,12 @@ impl AppendLimits {
     }
 }
 
-/// What a valid batch is appended with.
+/// The timestamp with which a valid batch must be appended.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Validated {
-    /// The latest time of a record, or the time now where the topic says so. It can differ from the header's:
-    /// append with [`Batch::placed_at`].
+    /// The largest record timestamp, or the current time for `LogAppendTime`. It can differ from
+    /// the header's, so append with [`Batch::placed_at`].
     pub max_timestamp: Timestamp,
-    /// Who set that time.
     pub timestamp_type: TimestampType,
 }
 
@@ -188,8 +191,9 @@ fn check_header(header: &BatchHeader, limits: &AppendLimits) -> Result<(), Batch
     Ok(())
 }
 
-/// As in Kafka, a producer's claim of log-append time is taken as if it had set that time on each record, and is
-/// refused only where it can be no time of the producer's.
+/// As in Kafka, a producer's `LogAppendTime` flag is treated as if every record had the batch's
+/// timestamp. It is rejected only if the topic uses `LogAppendTime` or the batch has no timestamp.
+// RENAME check_claimed_time check_timestamp_type
 fn check_claimed_time(header: &BatchHeader, limits: &AppendLimits) -> Result<(), BatchError> {
     let claimed = header.timestamp_type() == TimestampType::LogAppendTime;
     let is_the_broker_s = limits.timestamp_type == TimestampType::LogAppendTime;
@@ -199,7 +203,8 @@ fn check_claimed_time(header: &BatchHeader, limits: &AppendLimits) -> Result<(),
     Ok(())
 }
 
-/// `latest`, unless records are refused.
+/// Returns `latest`, or an error if any record was rejected.
+// RENAME taken fail_if_rejected
 fn taken(refused: Vec<RefusedRecord>, latest: Timestamp) -> Result<Timestamp, BatchError> {
     if refused.is_empty() {
         Ok(latest)
@@ -208,7 +213,8 @@ fn taken(refused: Vec<RefusedRecord>, latest: Timestamp) -> Result<Timestamp, Ba
     }
 }
 
-/// Walks all records; their latest time.
+/// Validates all records and returns their largest timestamp.
+// RENAME walk validate_records
 fn walk<S: Source>(
     source: &mut S,
     header: &BatchHeader,

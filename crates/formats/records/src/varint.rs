@@ -1,4 +1,4 @@
-//! Zig-zag variable-length integers as records use them.
+//! Zigzag varints, as used in records.
 
 /// Appends a signed 32-bit integer.
 pub(crate) fn put_varint(out: &mut Vec<u8>, value: i32) {
@@ -15,7 +15,8 @@ pub(crate) fn put_varlong(out: &mut Vec<u8>, value: i64) {
     out.push(rest as u8);
 }
 
-/// Bytes that [`put_varlong`] would write.
+/// Returns the number of bytes that [`put_varlong`] would write.
+// RENAME len_of varlong_len
 pub(crate) fn len_of(value: i64) -> usize {
     let bits = 64 - (zigzag(value) | 1).leading_zeros() as usize;
     bits.div_ceil(7)
@@ -25,7 +26,7 @@ fn zigzag(value: i64) -> u64 {
     ((value << 1) ^ (value >> 63)).cast_unsigned()
 }
 
-/// The integer that the unsigned bits stand for.
+/// Reverses the zigzag encoding.
 pub(crate) fn unzigzag(bits: u64) -> i64 {
     (bits >> 1).cast_signed() ^ -((bits & 1).cast_signed())
 }

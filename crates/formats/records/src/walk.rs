@@ -1,23 +1,27 @@
-//! Steps over one record without looking at its key, value and headers.
+//! Checks the structure of a record while skipping its key, value and headers.
+//!
+//! The fast path handles a well-formed record that lies entirely in the source's window. Anything
+//! else takes the slow path, which reads byte by byte and produces the error message.
 
 use crate::error::BatchError;
 use crate::source::Source;
 use crate::varint::unzigzag;
 
-/// What a record says about itself.
+/// The fields of a record that validation needs.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+// RENAME RecordShape RecordSummary
 pub(crate) struct RecordShape {
     pub(crate) timestamp_delta: i64,
     pub(crate) offset_delta: i32,
     pub(crate) has_key: bool,
-    /// What follows its length.
+    /// Size of the record, excluding its length prefix.
     pub(crate) bytes: u32,
 }
 
-const ENDS_EARLY: &str = "it ends in the middle";
+const ENDS_EARLY: &str = "it is truncated";
 const BAD_VARINT: &str = "a variable-length integer is longer than its type";
 
-/// Passes over the record that starts here, the `index`th of its batch.
+/// Consumes the next record. `index` is its position in the batch, for error messages.
 #[inline(always)]
 pub(crate) fn walk_record<S: Source>(
     source: &mut S,
@@ -32,8 +36,8 @@ pub(crate) fn walk_record<S: Source>(
     }
 }
 
-/// The record at the start of `window` and its length, where it is whole and in order: nearly always. All else is
-/// left to [`walk_bytes`], which also says what is wrong.
+/// The fast path. Returns the record at the start of `window` and its total size, or `None` if it
+/// is incomplete or malformed.
 #[inline(always)]
 fn walk_window(window: &[u8]) -> Option<(RecordShape, usize)> {
     let mut at = 0;
@@ -60,7 +64,7 @@ fn walk_window(window: &[u8]) -> Option<(RecordShape, usize)> {
     ))
 }
 
-/// Up to nine bytes of varint; a tenth is as rare as can be.
+/// Reads a varint of up to nine bytes. Ten-byte varints are rare and take the slow path.
 #[inline(always)]
 fn window_varint(bytes: &[u8], at: &mut usize) -> Option<i64> {
     let first = *bytes.get(*at)?;
@@ -81,7 +85,7 @@ fn window_varint(bytes: &[u8], at: &mut usize) -> Option<i64> {
     Some(unzigzag(bits))
 }
 
-/// Passes over bytes with their length before them; false where they are null.
+/// Skips a length-prefixed field. Returns false if it is null.
 #[inline(always)]
 fn window_skip(bytes: &[u8], at: &mut usize) -> Option<bool> {
     let length = i32::try_from(window_varint(bytes, at)?).ok()?;
@@ -92,7 +96,7 @@ fn window_skip(bytes: &[u8], at: &mut usize) -> Option<bool> {
     Some(true)
 }
 
-/// As [`walk_record`], byte by byte.
+/// The slow path of [`walk_record`].
 #[cold]
 fn walk_bytes<S: Source>(source: &mut S, index: i32) -> Result<RecordShape, BatchError> {
     let bad = |reason| BatchError::BadRecord { index, reason };
@@ -129,7 +133,8 @@ fn walk_bytes<S: Source>(source: &mut S, index: i32) -> Result<RecordShape, Batc
     })
 }
 
-/// Passes over bytes with their length before them; false where they are null. As in Kafka every negative length is.
+/// Skips a length-prefixed field. Returns false if it is null, which any negative length means, as
+/// in Kafka.
 #[inline]
 fn skip_nullable<S: Source>(source: &mut S, index: i32) -> Result<bool, BatchError> {
     let Ok(length) = usize::try_from(varint(source, index)?) else {
@@ -152,7 +157,7 @@ fn varint<S: Source>(source: &mut S, index: i32) -> Result<i32, BatchError> {
         index,
         reason: BAD_VARINT,
     })?;
-    // 32 bits of zig-zag always fit.
+    // A 32-bit zigzag value always fits.
     Ok(i32::try_from(unzigzag(u64::from(bits))).unwrap_or(i32::MIN))
 }
 

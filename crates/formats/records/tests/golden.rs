@@ -1,4 +1,4 @@
-//! Batches that Kafka's own classes wrote (`testing/conformance/golden/GoldenRecords.java`), read and written again.
+//! Round-trip tests of batches that Kafka wrote (`testing/conformance/golden/GoldenRecords.java`).
 
 use std::path::Path;
 
@@ -19,6 +19,7 @@ fn golden(name: &str) -> Bytes {
         .into()
 }
 
+// RENAME only single_batch
 fn only(records: &Bytes) -> Batch {
     let mut batches = Batch::split(records.clone());
     let batch = batches.next().expect("one batch").expect("a whole batch");
@@ -27,7 +28,7 @@ fn only(records: &Bytes) -> Batch {
     batch
 }
 
-/// The records that the Java program appends, by the same rule.
+/// Appends the same records as the Java program.
 fn fill(builder: &mut BatchBuilder, count: usize) {
     for n in 0..count {
         let key = format!("key-{n}");
@@ -53,7 +54,7 @@ fn builder(compression: Compression) -> BatchBuilder {
 }
 
 #[test]
-fn kafka_s_batches_hold_the_records_that_were_appended_whatever_the_codec() {
+fn kafka_batches_decode_to_expected_records_for_every_codec() {
     for codec in Compression::ALL {
         for count in [1, 200] {
             let theirs = only(&golden(&format!("{}-{count}.bin", codec.name())));
@@ -95,7 +96,7 @@ fn kafka_s_batches_hold_the_records_that_were_appended_whatever_the_codec() {
 }
 
 #[test]
-fn a_batch_stamped_with_append_time_is_kafka_s_to_the_byte() {
+fn log_append_time_batch_matches_kafka_byte_for_byte() {
     let theirs = only(&golden("append-time-4.bin"));
     assert_eq!(
         theirs.header().timestamp_type(),
@@ -122,7 +123,7 @@ fn a_batch_stamped_with_append_time_is_kafka_s_to_the_byte() {
 }
 
 #[test]
-fn the_end_of_a_transaction_is_kafka_s_to_the_byte() {
+fn transaction_markers_match_kafka_byte_for_byte() {
     for (name, committed, coordinator_epoch) in [("commit.bin", true, 11), ("abort.bin", false, 12)]
     {
         let marker = EndTransactionMarker {

@@ -1,4 +1,4 @@
-//! Batches of which some records are kept, against a list.
+//! Compares `Batch::retain` with filtering a plain list of records.
 
 use std::ops::ControlFlow;
 
@@ -17,7 +17,8 @@ const TERMS: RetainTerms = RetainTerms {
     is_expiring: false,
 };
 
-/// Key, value, time and gap before it.
+/// Key byte, value length, timestamp and preceding offset gap.
+// RENAME Drawn RecordSpec
 type Drawn = (Option<u8>, Option<u16>, i64, i64);
 
 fn build(codec: Compression, stamped: TimestampType, drawn: &[Drawn]) -> Batch {
@@ -50,7 +51,7 @@ fn records_of(batch: &Batch) -> Vec<Record> {
 
 proptest! {
     #[test]
-    fn what_is_kept_is_as_it_was(
+    fn retained_records_and_producer_fields_are_unchanged(
         codec in 0_u8..5,
         is_stamped: bool,
         drawn in prop::collection::vec((any::<Option<u8>>(), prop::option::weighted(0.8, 0_u16..300), -1_i64..1 << 50, 0_i64..3), 1..40),
@@ -98,14 +99,14 @@ proptest! {
         let latest = expected.iter().map(|record| record.timestamp).max();
         prop_assert_eq!(after.max_timestamp, latest.unwrap_or(before.max_timestamp));
 
-        // A second time the horizon stays, and a caller that wants all gets it unchanged.
+        // A second pass that keeps everything changes nothing, not even the horizon.
         let later = RetainTerms { delete_horizon: Timestamp(5), ..TERMS };
         let again = left.retain(&later, |_| true).expect("well formed");
         prop_assert_eq!(again, if expected.is_empty() { Retained::Nothing } else { Retained::Whole });
     }
 
     #[test]
-    fn damaged_records_are_an_error_and_no_panic(at in 61_usize..400, value: u8) {
+    fn corrupt_records_do_not_panic(at in 61_usize..400, value: u8) {
         let drawn: Vec<Drawn> = (0..8).map(|n| (Some(n), Some(30), i64::from(n), 0)).collect();
         let batch = build(Compression::None, TimestampType::CreateTime, &drawn);
         let mut bytes = batch.bytes().to_vec();
@@ -118,7 +119,7 @@ proptest! {
 }
 
 #[test]
-fn a_marker_without_records_gets_a_horizon_once() {
+fn expiring_marker_gets_delete_horizon_only_once() {
     let marker = records::EndTransactionMarker {
         committed: false,
         coordinator_epoch: 3,

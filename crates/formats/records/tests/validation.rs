@@ -1,4 +1,4 @@
-//! What a leader refuses, and that nothing else slips through or panics.
+//! Tests that validation rejects invalid batches and never panics.
 
 use bytes::Bytes;
 use proptest::prelude::*;
@@ -23,13 +23,14 @@ fn build(codec: Compression, count: usize) -> Bytes {
     builder.build()
 }
 
-/// The bytes with some of them replaced, and the checksum made right again.
+/// Overwrites bytes at `at` and recomputes the checksum.
 fn patched(bytes: &Bytes, at: usize, with: &[u8]) -> Bytes {
     let mut bytes = bytes.to_vec();
     bytes[at..at + with.len()].copy_from_slice(with);
     resealed(bytes)
 }
 
+// RENAME resealed with_valid_length_and_crc
 fn resealed(mut bytes: Vec<u8>) -> Bytes {
     let length = i32::try_from(bytes.len() - 12).expect("small");
     bytes[8..12].copy_from_slice(&length.to_be_bytes());
@@ -50,7 +51,7 @@ fn validate(bytes: &Bytes) -> Result<Validated, BatchError> {
 }
 
 #[test]
-fn a_wrong_checksum_is_corrupt() {
+fn checksum_mismatch_is_reported_as_corrupt() {
     let mut bytes = build(Compression::None, 3).to_vec();
     bytes[70] ^= 1;
     let error = validate(&bytes.into()).expect_err("damaged");
@@ -58,7 +59,7 @@ fn a_wrong_checksum_is_corrupt() {
 }
 
 #[test]
-fn headers_that_lie_are_refused() {
+fn invalid_header_fields_are_rejected() {
     let good = build(Compression::None, 3);
     assert!(validate(&good).is_ok());
     let producer = patched(&good, 43, &7_i64.to_be_bytes());
@@ -105,10 +106,10 @@ fn headers_that_lie_are_refused() {
 }
 
 #[test]
-fn records_that_lie_are_refused_whatever_the_codec() {
+fn malformed_records_are_rejected_for_every_codec() {
     for codec in Compression::ALL {
         let plain = build(Compression::None, 3);
-        // The second field of the first record is its time, the third its offset: one byte each here.
+        // Bytes 2 and 3 of the first record are its timestamp delta and offset delta.
         let with_body = |body: Vec<u8>, count: i32| {
             let small: Vec<u8> = match codec {
                 Compression::None => body,
@@ -148,7 +149,7 @@ fn records_that_lie_are_refused_whatever_the_codec() {
         );
         let mut long = body.clone();
         long[0] = 0x7e;
-        let long = validate(&with_body(long, 3)).expect_err("a length that lies");
+        let long = validate(&with_body(long, 3)).expect_err("wrong record length");
         assert!(
             matches!(long, BatchError::BadRecord { index: 0, .. }),
             "{long}"
@@ -156,7 +157,8 @@ fn records_that_lie_are_refused_whatever_the_codec() {
     }
 }
 
-/// Compresses a body by way of a builder: its records are the bytes after the header of a batch.
+/// Compresses the bytes that follow a batch header.
+// RENAME recompressed compress_body
 fn recompressed(codec: Compression, body: &[u8]) -> Vec<u8> {
     use std::io::Write;
     match codec {
@@ -179,7 +181,7 @@ fn recompressed(codec: Compression, body: &[u8]) -> Vec<u8> {
 }
 
 #[test]
-fn data_that_inflates_for_ever_stops_at_the_cap() {
+fn decompression_bomb_stops_at_limit() {
     let limits = AppendLimits {
         inflated_bytes_max: 1 << 20,
         ..AppendLimits::at(NOW)
@@ -203,7 +205,7 @@ fn data_that_inflates_for_ever_stops_at_the_cap() {
 }
 
 #[test]
-fn a_compressed_record_above_the_topic_s_limit_is_refused() {
+fn compressed_record_above_topic_limit_is_rejected() {
     let limits = |inflated_record_bytes_max| AppendLimits {
         inflated_record_bytes_max,
         ..AppendLimits::at(NOW)
@@ -236,13 +238,14 @@ fn a_compressed_record_above_the_topic_s_limit_is_refused() {
     }
 }
 
+// RENAME refused_places rejected_indexes
 fn refused_places(error: &BatchError) -> Vec<i32> {
     let refused = error.refused_records().iter();
     refused.map(|record| record.index).collect()
 }
 
 #[test]
-fn every_record_that_the_topic_refuses_is_named() {
+fn error_lists_every_rejected_record() {
     let compacted = AppendLimits {
         keys_required: true,
         ..AppendLimits::at(NOW)
@@ -268,7 +271,7 @@ fn every_record_that_the_topic_refuses_is_named() {
 }
 
 #[test]
-fn few_bytes_do_not_name_millions_of_records() {
+fn number_of_reported_records_is_bounded_by_batch_size() {
     let mut builder = BatchBuilder::new(Offset(0)).compression(Compression::Zstd);
     for _ in 0..100_000 {
         builder.append(NOW, None, None, &[]);
@@ -284,7 +287,7 @@ fn few_bytes_do_not_name_millions_of_records() {
 }
 
 #[test]
-fn lz4_that_java_clients_cannot_read_is_refused() {
+fn lz4_with_linked_blocks_is_rejected_but_still_readable() {
     let plain = build(Compression::None, 3);
     let with_blocks = |mode| {
         use std::io::Write;
@@ -301,13 +304,13 @@ fn lz4_that_java_clients_cannot_read_is_refused() {
     let error = validate(&linked).expect_err("linked blocks");
     assert_eq!(error.kind(), BatchErrorKind::Invalid);
     assert!(error.to_string().contains("linked blocks"), "{error}");
-    // What an earlier version has stored can still be read.
+    // Batches that an earlier version stored must remain readable.
     let stored = Batch::first(&linked).expect("whole");
     assert_eq!(stored.records(1 << 20).expect("inflates").count(), 3);
 }
 
 #[test]
-fn a_topic_s_own_rules_hold() {
+fn topic_key_timestamp_and_size_limits_are_enforced() {
     let limits = AppendLimits::at(NOW);
     let mut builder = BatchBuilder::new(Offset(0));
     builder.append(NOW, Some(b"k"), None, &[]);
@@ -351,7 +354,7 @@ fn a_topic_s_own_rules_hold() {
 }
 
 #[test]
-fn a_claim_of_log_append_time_is_a_time_for_every_record() {
+fn client_log_append_time_is_treated_as_create_time() {
     let bytes = patched(&build(Compression::None, 3), 21, &0x08_i16.to_be_bytes());
     let validated = validate(&bytes).expect("the time is in range");
     assert_eq!(
@@ -369,7 +372,7 @@ fn a_claim_of_log_append_time_is_a_time_for_every_record() {
 }
 
 #[test]
-fn a_latest_time_that_lies_is_found_by_the_walk() {
+fn wrong_max_timestamp_is_corrected_by_record_validation() {
     let bytes = patched(&build(Compression::Zstd, 3), 35, &1_i64.to_be_bytes());
     assert_eq!(
         validate(&bytes).map(|validated| validated.max_timestamp),
@@ -384,7 +387,7 @@ fn a_latest_time_that_lies_is_found_by_the_walk() {
 }
 
 #[test]
-fn a_stamped_header_has_the_checksum_of_its_bytes() {
+fn checksum_stays_valid_after_setting_timestamp() {
     for codec in Compression::ALL {
         let batch = Batch::first(&build(codec, 50)).expect("whole");
         let (at, epoch) = (Offset(1000), LeaderEpoch(9));
@@ -400,7 +403,7 @@ fn a_stamped_header_has_the_checksum_of_its_bytes() {
 }
 
 #[test]
-fn a_buffer_splits_into_its_batches() {
+fn buffer_is_split_into_batches() {
     let two = [build(Compression::None, 2), build(Compression::Gzip, 3)].concat();
     let counts = |batches: records::Batches| -> Vec<Option<i32>> {
         batches
@@ -424,7 +427,7 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 2000, failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
-    fn what_was_appended_is_read_back(
+    fn appended_records_round_trip(
         records in prop::collection::vec((any::<i64>(), prop::option::of(".{0,40}"), prop::option::of(".{0,300}")), 1..20),
         codec in 0_u8..5,
         base in 0_i64..i64::MAX / 2,
@@ -451,7 +454,7 @@ proptest! {
     }
 
     #[test]
-    fn no_damage_panics_and_what_validates_reads(
+    fn corrupt_batch_never_panics_and_is_readable_if_valid(
         codec in 0_u8..5,
         damage in prop::collection::vec((21_usize..160, any::<u8>()), 1..4),
     ) {

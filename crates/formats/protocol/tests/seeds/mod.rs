@@ -1,21 +1,19 @@
-//! Messages of Kafka's own serializers, and seeded damage to them.
-#![allow(dead_code, reason = "each test takes what it needs")]
+//! Messages written by Kafka's serializers, and deterministic mutations of them.
+#![allow(dead_code, reason = "each test binary uses a subset")]
 
-/// Messages as lines of name, version and hex.
+/// One message per line: name, version and hex bytes.
 pub(crate) const GOLDEN: &str = include_str!("../golden.txt");
 
-/// One message that Kafka wrote.
+/// A message serialized by Kafka.
 #[derive(Clone, Debug)]
 pub(crate) struct Golden {
-    /// Kafka's name of it.
     pub(crate) name: &'static str,
-    /// The version it is written in.
     pub(crate) version: i16,
-    /// The message without a header.
+    /// The message body, without a header.
     pub(crate) bytes: Vec<u8>,
 }
 
-/// All of them, in the order of the file.
+/// Returns all golden messages in file order.
 pub(crate) fn golden() -> Vec<Golden> {
     let bytes_of = |hex: &str| {
         let digit = |place: usize| u8::from_str_radix(&hex[place..place + 2], 16).expect("hex");
@@ -32,17 +30,15 @@ pub(crate) fn golden() -> Vec<Golden> {
     GOLDEN.lines().map(parse).collect()
 }
 
-/// A seeded source of numbers (xorshift), the same on every machine.
+/// A xorshift generator, which gives the same sequence on every machine.
 #[derive(Debug)]
 pub(crate) struct Random(u64);
 
 impl Random {
-    /// The source of a seed.
     pub(crate) fn new(seed: u64) -> Self {
         Self(seed.wrapping_mul(0x9e37_79b9_7f4a_7c15) | 1)
     }
 
-    /// The next number.
     pub(crate) fn next(&mut self) -> u64 {
         self.0 ^= self.0 << 13;
         self.0 ^= self.0 >> 7;
@@ -50,7 +46,7 @@ impl Random {
         self.0.wrapping_mul(0x2545_f491_4f6c_dd1d)
     }
 
-    /// A number below `end`; zero when that is zero.
+    /// Returns a number in `0..end`, or zero if `end` is zero.
     pub(crate) fn below(&mut self, end: usize) -> usize {
         if end == 0 {
             0
@@ -60,7 +56,9 @@ impl Random {
     }
 }
 
-/// Lengths and counts that have harmed decoders: null, below null, huge, just beyond, overlong.
+/// Lengths and counts that tend to break decoders: null, negative, huge, just out of range, and
+/// overlong.
+// RENAME EVIL HOSTILE_LENGTHS
 const EVIL: [&[u8]; 14] = [
     &[0xff, 0xff, 0xff, 0xff],
     &[0xff, 0xff, 0xff, 0xfe],
@@ -80,7 +78,7 @@ const EVIL: [&[u8]; 14] = [
     &[0x80, 0x80, 0x04],
 ];
 
-/// Damages a message in one to four places.
+/// Applies one to four random mutations.
 pub(crate) fn mutate(random: &mut Random, bytes: &mut Vec<u8>) {
     for _ in 0..=random.below(4) {
         let place = random.below(bytes.len() + 1);
