@@ -1,4 +1,4 @@
-//! Authorization servers that a node asks over HTTP: for the keys that sign tokens, and for tokens of its own.
+//! Settings of the OAuth servers from which a node fetches signing keys and its own tokens.
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -12,45 +12,44 @@ use crate::of_listener::OfListener;
 use crate::setting::list;
 use crate::table::broker_setting;
 
-/// In Kafka it is a property of the virtual machine.
-pub(crate) const ALLOWED: &str = "org.apache.kafka.sasl.oauthbearer.allowed.urls";
+/// A JVM system property in Kafka.
+pub(crate) const ALLOWED_URLS: &str = "org.apache.kafka.sasl.oauthbearer.allowed.urls";
+// RENAME TOKENS TOKEN_URL
 const TOKENS: &str = "sasl.oauthbearer.token.endpoint.url";
 const CLIENT_ID: &str = "sasl.oauthbearer.client.credentials.client.id";
 const CLIENT_SECRET: &str = "sasl.oauthbearer.client.credentials.client.secret";
 const SCOPE: &str = "sasl.oauthbearer.scope";
+// RENAME ENCODES URL_ENCODE
 const ENCODES: &str = "sasl.oauthbearer.header.urlencode";
 const RETRIEVER: &str = "sasl.oauthbearer.jwt.retriever.class";
-/// Kafka's own classes, which do what Highwater does.
+/// Kafka's built-in classes whose behavior Highwater implements.
 const RETRIEVERS: [&str; 2] = [
     "org.apache.kafka.common.security.oauthbearer.DefaultJwtRetriever",
     "org.apache.kafka.common.security.oauthbearer.ClientCredentialsJwtRetriever",
 ];
 
-/// An endpoint of an authorization server.
+/// An HTTP endpoint of an OAuth authorization server.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct AuthorizationServer {
-    /// Where it is: `http://…` or `https://…`.
+    /// An `http://` or `https://` URL.
     pub url: String,
-    /// The certificates that sign its own; none for those that the machine trusts.
+    /// Trust store for the server's certificate. `None` selects the system CAs.
     pub truststore: Option<PathBuf>,
-    /// The password of that file.
     pub truststore_password: Option<Secret>,
-    /// How long to wait after the first failure.
+    /// Delay after the first failure.
     pub retry_backoff: Duration,
-    /// How long to wait after many.
+    /// Maximum delay after repeated failures.
     pub retry_backoff_max: Duration,
 }
 
-/// How a node gets tokens with which it logs in at others.
+/// Settings for fetching the tokens with which this node authenticates to other nodes.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct TokenEndpoint {
     /// `sasl.oauthbearer.token.endpoint.url`.
     pub server: AuthorizationServer,
-    /// The name of the node at that server.
     pub client_id: String,
-    /// Its password there.
     pub client_secret: Secret,
-    /// What the token is to be for, if the server requires it.
+    /// The scope to request, if the server requires one.
     pub scope: Option<String>,
     /// `sasl.oauthbearer.header.urlencode`.
     pub encodes_credentials: bool,
@@ -60,11 +59,13 @@ pub struct TokenEndpoint {
     pub read_timeout: Option<Duration>,
 }
 
-/// Reads the settings of OAUTHBEARER on one listener.
+/// Reads the OAUTHBEARER settings of one listener.
+// RENAME Reading OauthReader
 pub(crate) struct Reading<'o, 'r, 'l, 'a>(pub(crate) &'o OfListener<'r, 'l, 'a>);
 
 impl Reading<'_, '_, '_, '_> {
-    /// The key under which a value is set for this mechanism alone.
+    /// Returns `key` with the listener and mechanism prefix.
+    // RENAME of_mechanism mechanism_key
     fn of_mechanism(&self, key: &str) -> String {
         format!("{}oauthbearer.{key}", self.0.prefix)
     }
@@ -74,6 +75,7 @@ impl Reading<'_, '_, '_, '_> {
         own.or_else(|| self.0.text(key))
     }
 
+    // RENAME named effective_key
     pub(crate) fn named(&self, key: &str) -> String {
         let own = self.of_mechanism(key);
         match self.0.current(&own) {
@@ -89,13 +91,14 @@ impl Reading<'_, '_, '_, '_> {
         set.or_else(|| setting.and_then(|it| it.default))
     }
 
-    /// Milliseconds; none where nothing is set and there is no default.
+    /// Reads a duration in milliseconds. Returns `None` if it is unset and has no default.
     pub(crate) fn duration(&self, key: &str) -> Option<Duration> {
         let millis = self.text_or_default(key)?.parse().ok()?;
         Some(Duration::from_millis(millis))
     }
 
-    /// An endpoint at a URL, if the file allows it. `backoff` names the settings of its pauses.
+    /// Builds the endpoint for `url` if the properties file allows that URL. `backoff` holds the
+    /// keys of the initial and maximum retry delay.
     pub(crate) fn server(
         &self,
         (key, url): (&str, &str),
@@ -108,12 +111,13 @@ impl Reading<'_, '_, '_, '_> {
             errors.push(ConfigError::new(&key, Some(url), reason));
             return None;
         }
-        // A client that changes the settings of a running node must not choose where it connects.
-        let allowed = self.0.in_file().get(ALLOWED);
+        // The allowlist comes only from the file, so a dynamic change cannot make the node connect
+        // to an arbitrary URL.
+        let allowed = self.0.in_file().get(ALLOWED_URLS);
         if !list(allowed.map_or("", String::as_str)).any(|it| it == url) {
-            let reason = format!("{ALLOWED} does not allow this URL");
+            let reason = format!("{ALLOWED_URLS} does not allow this URL");
             let error = ConfigError::new(&key, Some(url), reason);
-            errors.push(error.remedy(format!("Add a line {ALLOWED}={url} to the file")));
+            errors.push(error.remedy(format!("Add a line {ALLOWED_URLS}={url} to the file")));
             return None;
         }
         let jaas = self.0.current(&self.of_mechanism("sasl.jaas.config"));
@@ -140,7 +144,8 @@ impl Reading<'_, '_, '_, '_> {
         })
     }
 
-    /// How this node gets tokens of its own. Options of the login module count where no setting goes before them.
+    /// Reads the token endpoint settings. They take precedence over the options of the login
+    /// module.
     pub(crate) fn token_endpoint(
         &self,
         module: &LoginModule,

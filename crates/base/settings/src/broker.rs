@@ -1,4 +1,4 @@
-//! The settings of one node as values: what its file says over the defaults, checked against each other.
+//! The typed configuration of a node, built from its properties file and the defaults.
 
 mod authorizer;
 pub(crate) mod dynamic_security;
@@ -30,41 +30,37 @@ use crate::tls::TlsConfig;
 use crate::transactions::{TransactionsConfig, transactions};
 use crate::zookeeper::{self, ZookeeperConfig};
 
-/// All settings of a node at its start.
+/// The validated configuration of a broker or controller.
 #[derive(Clone, PartialEq, Debug)]
 pub struct BrokerConfig {
     set: InFile,
-    /// `node.id`; 1 when none is set.
+    /// `node.id`, or 1 if it is unset.
     pub node_id: BrokerId,
-    /// Whether the file names the node id: if not, one found in a data directory holds.
+    /// Whether the file sets the node ID. If not, the ID stored in a log directory is used.
     pub node_id_is_set: bool,
     /// `process.roles`.
     pub roles: Roles,
     /// `broker.rack`.
     pub rack: Option<String>,
-    /// `listeners`: where to listen, the controller's among them.
+    /// `listeners`, including the controller listeners.
     pub listeners: Vec<Listener>,
-    /// TLS by listener: of this node, and of others to which it connects.
+    /// TLS settings by listener name, for the listeners that this node opens or connects to.
     pub tls: BTreeMap<String, TlsConfig>,
-    /// SASL by listener: of this node, and of others to which it connects.
+    /// SASL settings by listener name, for the listeners that this node opens or connects to.
     pub sasl: BTreeMap<String, SaslConfig>,
-    /// `advertised.listeners` without the controller's: the addresses for clients and brokers. Hosts are
-    /// never empty.
+    /// `advertised.listeners` without the controller listeners. Hosts are never empty.
     pub advertised_listeners: Vec<Listener>,
-    /// The controller's listeners for others. Empty when the only controller is in this process
-    /// and has no listener.
+    /// The advertised controller listeners. Empty if the only controller is in this process and has
+    /// no listener.
     pub advertised_controller_listeners: Vec<Listener>,
     /// `controller.listener.names`.
     pub controller_listener_names: Vec<String>,
-    /// Name of the listener that brokers use among themselves.
     pub inter_broker_listener_name: String,
-    /// Data directories.
     pub log_dirs: Vec<PathBuf>,
-    /// Directory of the metadata log.
     pub metadata_log_dir: PathBuf,
-    /// Who may do what; none where everybody may do everything.
+    /// `None` if authorization is disabled.
     pub authorizer: Option<AuthorizerConfig>,
-    /// Delegation tokens; none where the node has no key for them.
+    /// `None` if delegation tokens are disabled.
     pub delegation_tokens: Option<DelegationTokensConfig>,
     /// `broker.heartbeat.interval.ms`.
     pub heartbeat_interval: Duration,
@@ -78,34 +74,25 @@ pub struct BrokerConfig {
     pub request_timeout: Duration,
     /// `highwater.fence.on.refused`.
     pub fence_on_refused: bool,
-    /// `highwater.metrics.listener`, as host and port; none where metrics are off.
+    /// Host and port of `highwater.metrics.listener`, or `None` if metrics are disabled.
     pub metrics_listener: Option<(String, u16)>,
-    /// The ensemble that the cluster is kept in; none where it is kept by a quorum of controllers.
+    /// `None` in KRaft mode.
     pub zookeeper: Option<ZookeeperConfig>,
-    /// The quorum and the metadata log.
     pub quorum: QuorumConfig,
-    /// Sockets, connections and requests.
     pub network: NetworkConfig,
-    /// Logs, but for what a topic can set.
     pub log: LogConfig,
-    /// Log compaction.
     pub cleaner: CleanerConfig,
-    /// Topics, replicas and leadership.
     pub replica: ReplicaConfig,
-    /// Groups.
     pub group: GroupConfig,
-    /// Committed offsets.
     pub offsets: OffsetsConfig,
-    /// Transactions.
     pub transactions: TransactionsConfig,
-    /// How quotas measure what is used.
     pub quotas: QuotaConfig,
 }
 
-/// The quorum and the metadata log.
+/// Settings of the controller quorum and the metadata log.
 #[derive(Clone, PartialEq, Debug)]
 pub struct QuorumConfig {
-    /// All controllers; never empty. This node alone where the cluster is kept in ZooKeeper.
+    /// All controllers; never empty. In ZooKeeper mode, this node only.
     pub voters: Vec<Voter>,
     /// `controller.quorum.election.timeout.ms`.
     pub election_timeout: Duration,
@@ -125,35 +112,37 @@ pub struct QuorumConfig {
     pub segment_ms: i64,
     /// `metadata.log.max.record.bytes.between.snapshots`.
     pub record_bytes_between_snapshots_max: u64,
-    /// `metadata.log.max.snapshot.interval.ms`; none when snapshots go by size alone.
+    /// `metadata.log.max.snapshot.interval.ms`, or `None` if only size triggers snapshots.
     pub snapshot_interval_max: Option<Duration>,
 }
 
-/// Sockets, connections and requests.
+/// Settings of sockets, connections and requests.
 #[derive(Clone, PartialEq, Debug)]
 pub struct NetworkConfig {
-    /// `socket.send.buffer.bytes`; none leaves it to the operating system.
+    /// `socket.send.buffer.bytes`, or `None` for the OS default.
     pub send_buffer_bytes: Option<u32>,
-    /// `socket.receive.buffer.bytes`; none leaves it to the operating system.
+    /// `socket.receive.buffer.bytes`, or `None` for the OS default.
     pub receive_buffer_bytes: Option<u32>,
     /// `socket.listen.backlog.size`.
     pub listen_backlog: u32,
     /// `socket.request.max.bytes`.
     pub request_bytes_max: u32,
-    /// Memory for all requests in flight: `queued.max.request.bytes`, or four of the largest requests
-    /// or 256 MiB, whichever is less, and never less than one request.
+    /// Memory limit for in-flight requests: `queued.max.request.bytes`. The default is four times
+    /// the maximum request size, capped at 256 MiB, but always enough for one request.
     pub queued_request_bytes_max: u64,
-    /// `connections.max.idle.ms`; none when idle connections stay.
+    /// `connections.max.idle.ms`, or `None` if idle connections are never closed.
     pub idle_max: Option<Duration>,
     /// `sasl.server.max.receive.size`.
+    // RENAME login_bytes_max unauthenticated_request_bytes_max
     pub login_bytes_max: u32,
     /// `connection.failed.authentication.delay.ms`.
+    // RENAME refused_login_delay failed_authentication_delay
     pub refused_login_delay: Duration,
     /// `max.connections`.
     pub connections_max: u32,
     /// `max.connections.per.ip`.
     pub connections_per_ip_max: u32,
-    /// `max.connection.creation.rate`: most connections accepted in a second.
+    /// `max.connection.creation.rate`, in connections per second.
     pub connection_rate_max: u32,
     /// `socket.connection.setup.timeout.ms`.
     pub connect_timeout: Duration,
@@ -165,14 +154,14 @@ pub struct NetworkConfig {
     pub request_partitions_max: u32,
 }
 
-/// Logs, but for what a topic can set.
+/// Log settings that topics cannot override.
 #[derive(Clone, PartialEq, Debug)]
 pub struct LogConfig {
     /// `log.retention.check.interval.ms`.
     pub retention_check_interval: Duration,
     /// `log.initial.task.delay.ms`.
     pub initial_task_delay: Duration,
-    /// `log.flush.scheduler.interval.ms`; none when no log is flushed by age alone.
+    /// `log.flush.scheduler.interval.ms`, or `None` at its default of `i64::MAX`.
     pub flush_scheduler_interval: Option<Duration>,
     /// `log.dir.failure.timeout.ms`.
     pub directory_failure_timeout: Duration,
@@ -184,7 +173,7 @@ pub struct LogConfig {
     pub open_files_max: u32,
     /// `highwater.stray.retention.ms`.
     pub stray_retention_ms: i64,
-    /// `highwater.scrub.interval.ms`; none when nothing is scrubbed.
+    /// `highwater.scrub.interval.ms`, or `None` if scrubbing is disabled.
     pub scrub_interval: Option<Duration>,
     /// `highwater.scrub.bytes.per.second`.
     pub scrub_bytes_per_second: u64,
@@ -192,7 +181,7 @@ pub struct LogConfig {
     pub disk_reserve_bytes: u64,
 }
 
-/// Topics, replicas and leadership.
+/// Settings of topic creation, replication and leader election.
 #[derive(Clone, PartialEq, Debug)]
 pub struct ReplicaConfig {
     /// `num.partitions`.
@@ -225,7 +214,7 @@ pub struct ReplicaConfig {
     pub fetch_backoff: Duration,
     /// `replica.high.watermark.checkpoint.interval.ms`.
     pub high_watermark_checkpoint_interval: Duration,
-    /// Whether `replica.selector.class` sends consumers to replicas in their rack (KIP-392).
+    /// Whether `replica.selector.class` directs consumers to a replica in their rack (KIP-392).
     pub reads_by_rack: bool,
     /// `replica.socket.timeout.ms`.
     pub socket_timeout: Duration,
@@ -237,7 +226,7 @@ pub struct ReplicaConfig {
     pub follower_rate_max: u64,
 }
 
-/// Groups.
+/// Settings of the group coordinator.
 #[derive(Clone, PartialEq, Debug)]
 pub struct GroupConfig {
     /// `group.initial.rebalance.delay.ms`.
@@ -250,7 +239,7 @@ pub struct GroupConfig {
     pub members_max: u32,
 }
 
-/// Committed offsets.
+/// Settings of committed offsets and the offsets topic.
 #[derive(Clone, PartialEq, Debug)]
 pub struct OffsetsConfig {
     /// `offset.metadata.max.bytes`.
@@ -269,28 +258,28 @@ pub struct OffsetsConfig {
     pub topic_replication_factor: i16,
     /// `offsets.topic.segment.bytes`.
     pub topic_segment_bytes: u32,
-    /// `offsets.topic.compression.codec`: the number of a batch's codec.
+    /// `offsets.topic.compression.codec`, as the codec ID used in record batches.
     pub topic_compression_codec: u8,
 }
 
-/// What the properties of a node say.
+/// The result of validating a node's properties.
 #[derive(Clone, PartialEq, Debug)]
+// RENAME Checked ConfigReport
 pub struct Checked {
-    /// The settings; none if there are errors.
+    /// `None` if there are errors.
     pub config: Option<BrokerConfig>,
-    /// Properties that have no effect, or another one than their value says.
+    /// Settings that are ignored, adjusted or risky.
     pub warnings: Vec<Warning>,
-    /// All that keeps the node from starting.
+    /// Problems that prevent the node from starting.
     pub errors: Vec<ConfigError>,
 }
 
 impl BrokerConfig {
-    /// Makes values of a node's properties. `host_name` is this machine's name, advertised where a
-    /// listener has no host.
+    /// Builds the configuration from a node's properties. `host_name` is advertised for listeners
+    /// without a host.
     ///
-    /// # Errors
-    /// All that is wrong at once: values of the wrong kind or range, settings that contradict each
-    /// other, and what cannot be honoured.
+    /// On failure, returns all errors at once: invalid values, conflicting settings and unsupported
+    /// features.
     pub fn from_properties(
         properties: &Properties,
         host_name: &str,
@@ -303,7 +292,7 @@ impl BrokerConfig {
         config.map(|config| (config, warnings)).ok_or(errors)
     }
 
-    /// As [`BrokerConfig::from_properties`], with the warnings even if the properties have errors.
+    /// Like [`BrokerConfig::from_properties`], but returns the warnings even if there are errors.
     pub fn check(properties: &Properties, host_name: &str) -> Checked {
         let mut set = BTreeMap::new();
         let mut warnings = Vec::new();
@@ -317,7 +306,7 @@ impl BrokerConfig {
             }
             set.insert(key.to_owned(), value);
         }
-        // A value that is not valid counts as not set, so that what else is wrong is found too.
+        // Invalid values are treated as unset, so that the remaining errors are found too.
         let config = Self::build(set, host_name, &mut warnings, &mut errors);
         if let Some(config) = &config {
             let read = Read {
@@ -339,21 +328,23 @@ impl BrokerConfig {
         }
     }
 
-    /// The text that the file gives for a key; none when it does not name it.
+    /// Returns the value of `key` in the properties file.
+    // RENAME set_value static_value
     pub fn set_value(&self, key: &str) -> Option<&str> {
         self.set.get(key).map(String::as_str)
     }
 
-    /// All that the file sets, in the order of the keys.
+    /// Returns all entries of the properties file, sorted by key.
+    // RENAME set_values static_values
     pub fn set_values(&self) -> impl Iterator<Item = (&str, &str)> {
         self.set
             .iter()
             .map(|(key, value)| (key.as_str(), value.as_str()))
     }
 
-    /// The same node with settings changed while it runs: `dynamic` answers for a key with its dynamic
-    /// value, the broker's own before the cluster's. What is not dynamic, or not valid, stays as it is.
-    /// TLS and SASL settings are left to [`BrokerConfig::listener_settings`].
+    /// Returns a copy with dynamic settings applied. `dynamic` looks up a key's per-broker value,
+    /// or else its cluster default. Invalid values are ignored. TLS and SASL settings are handled
+    /// by [`BrokerConfig::listener_settings`].
     #[must_use]
     pub fn with_dynamic<'a>(&self, dynamic: impl Fn(&str) -> Option<&'a str>) -> Self {
         let mut changed = self.clone();
@@ -371,7 +362,8 @@ impl BrokerConfig {
         changed
     }
 
-    /// Notes the port that the operating system picked for a listener of port zero.
+    /// Records the port that the OS assigned to a listener configured with port 0.
+    // RENAME note_bound_port set_bound_port
     pub fn note_bound_port(&mut self, listener: &str, port: u16) {
         let own_voter = self
             .controller_listener_names
@@ -470,6 +462,8 @@ impl BrokerConfig {
     }
 }
 
+/// Validates one entry of the properties file, raising a legacy value to the current minimum.
+// RENAME take check_entry
 fn take(
     setting: &Setting,
     value: &mut String,
@@ -517,6 +511,7 @@ fn require_controller_listener(
     }
 }
 
+/// Returns the node ID and whether the file sets it.
 fn node_id(read: &Read<'_, '_>, errors: &mut Vec<ConfigError>) -> (BrokerId, bool) {
     let number = |key| read.set_text(key).and_then(|text| text.parse::<i32>().ok());
     let (node, broker) = (number("node.id"), number("broker.id").filter(|&id| id >= 0));
@@ -527,7 +522,7 @@ fn node_id(read: &Read<'_, '_>, errors: &mut Vec<ConfigError>) -> (BrokerId, boo
         errors.push(ConfigError::new("node.id", Some(&node.to_string()), reason));
     }
     let given = node.or(broker);
-    // A text that is no number is an error already, and not a missing id.
+    // A non-numeric ID has already been reported, so do not also report it as missing.
     let has_text = |key| {
         let text = read.set_text(key);
         text.is_some_and(|text| text.parse::<i32>().is_err())

@@ -1,19 +1,18 @@
-//! Log compaction, as a node does it.
+//! Settings of the log cleaner, which compacts logs.
 
 use std::time::Duration;
 
 use crate::read::Read;
 
-/// Log compaction.
 #[derive(Clone, PartialEq, Debug)]
 pub struct CleanerConfig {
     /// `log.cleaner.enable`.
     pub is_enabled: bool,
-    /// `log.cleaner.threads`: partitions that are cleaned at a time.
+    /// `log.cleaner.threads`: maximum number of partitions compacted concurrently.
     pub cleanings_max: u32,
     /// `log.cleaner.backoff.ms`.
     pub backoff: Duration,
-    /// `log.cleaner.dedupe.buffer.size`, for all cleanings together.
+    /// `log.cleaner.dedupe.buffer.size`, shared by all concurrent compactions.
     pub keys_bytes_max: u64,
     /// `log.cleaner.io.buffer.load.factor`.
     pub load_factor: f64,

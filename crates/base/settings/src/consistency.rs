@@ -1,4 +1,4 @@
-//! Settings that are valid each for itself and not together.
+//! Checks for settings that are valid individually but conflict with each other.
 
 use crate::broker::BrokerConfig;
 use crate::error::{ConfigError, Warning};

@@ -1,4 +1,4 @@
-//! Delegation tokens, where a node has the key that they are made with.
+//! Settings of delegation tokens, which are enabled by setting a secret key.
 
 use std::time::Duration;
 
@@ -9,20 +9,19 @@ use crate::read::Read;
 
 const SECRET: &str = "delegation.token.secret.key";
 
-/// The settings of delegation tokens.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct DelegationTokensConfig {
     /// `delegation.token.secret.key`; never empty.
     pub secret: Secret,
     /// `delegation.token.max.lifetime.ms`.
     pub lifetime_ms_max: i64,
-    /// `delegation.token.expiry.time.ms`: how long a token is valid without being renewed.
+    /// `delegation.token.expiry.time.ms`: how long a token is valid unless it is renewed.
     pub expiry_time_ms: i64,
     /// `delegation.token.expiry.check.interval.ms`.
     pub expiry_check_interval: Duration,
 }
 
-/// Reads them; none if there is no key, or if the cluster keeps no tokens.
+/// Returns `None` if there is no secret key, or in ZooKeeper mode, which does not support tokens.
 pub(crate) fn delegation_tokens(
     read: &Read<'_, '_>,
     on_zookeeper: bool,
@@ -47,7 +46,7 @@ mod tests {
     use crate::{BrokerConfig, Properties};
 
     #[test]
-    fn a_key_switches_them_on_unless_the_cluster_is_kept_in_zookeeper() {
+    fn secret_key_enables_tokens_except_in_zookeeper_mode() {
         let read = |text: &str| {
             let properties = Properties::parse(text).expect("well formed");
             let (config, warnings) =

@@ -1,4 +1,4 @@
-//! What settings a topic or a broker has, each with where its value comes from.
+//! Lists the effective settings of a topic or broker with their sources, for DescribeConfigs.
 
 use std::collections::BTreeSet;
 
@@ -10,58 +10,57 @@ use crate::table::{
 };
 use crate::topic::Levels;
 
-/// Where a value comes from, the strongest first.
+/// The source of a value, in order of precedence.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Source {
-    /// The topic's own.
+    /// A topic override.
     Topic,
-    /// Set for this broker while it runs.
+    /// A dynamic setting of this broker.
     DynamicBroker,
-    /// Set for all brokers while they run.
+    /// A dynamic default for all brokers.
     DynamicDefault,
     /// The broker's properties file.
     Static,
-    /// Nobody set it.
+    /// The built-in default.
     Default,
 }
 
-/// One level at which a setting has a value.
+/// The value of a setting at one level of precedence (Kafka's `ConfigSynonym`).
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Synonym {
-    /// The key at that level.
+    /// The key at this level.
     pub name: String,
-    /// The value there; none when it must not be shown.
+    /// `None` if the value is sensitive.
     pub value: Option<String>,
-    /// Which level.
     pub source: Source,
 }
 
-/// One setting as it holds.
+/// A setting with its effective value.
 #[derive(Clone, PartialEq, Eq, Debug)]
+// RENAME Described SettingDescription
 pub struct Described {
-    /// Its key.
     pub name: String,
-    /// The value that holds; none when there is none or it must not be shown.
+    /// `None` if the setting is unset or sensitive.
     pub value: Option<String>,
-    /// Where it comes from.
     pub source: Source,
-    /// Whether only a restart changes it.
+    /// Whether changing it requires a restart.
     pub read_only: bool,
-    /// Whether the value must not be shown.
+    /// Whether the value must be hidden.
     pub sensitive: bool,
-    /// What the value is made of; none for a key that no setting has.
+    /// The value type, or `None` for an unknown key.
     pub kind: Option<Kind>,
-    /// All levels that have a value, the strongest first.
+    /// All levels that have a value, in order of precedence.
     pub synonyms: Vec<Synonym>,
-    /// What it does, in a sentence.
     pub documentation: &'static str,
 }
 
-/// Looks a key up at one level.
+/// Looks up a key at one level of precedence.
 pub type Lookup<'l, 'a> = &'l dyn Fn(&str) -> Option<&'a str>;
 
-/// Keys of a broker that set the same thing, in the order in which they hold. `log.flush.scheduler.interval.ms` is a setting of its
-/// own too: it says how often logs are looked at.
+/// Groups of broker keys that control the same value, each in order of precedence.
+/// `log.flush.scheduler.interval.ms` is also a setting in its own right: it sets how often logs are
+/// checked for flushing.
+// RENAME SAME SYNONYM_GROUPS
 const SAME: [&[&str]; 4] = [
     &["log.roll.ms", "log.roll.hours"],
     &["log.roll.jitter.ms", "log.roll.jitter.hours"],
@@ -74,8 +73,8 @@ const SAME: [&[&str]; 4] = [
 ];
 const FLUSH_SCHEDULER: &str = "log.flush.scheduler.interval.ms";
 
-/// All settings of a topic. `own` answers for the topic's own settings, `node` for this broker's
-/// dynamic ones, `cluster` for those of all brokers.
+/// Describes all settings of a topic. `own` looks up topic overrides, `node` this broker's dynamic
+/// settings, and `cluster` the dynamic defaults.
 pub fn describe_topic<'a>(
     own: Lookup<'_, 'a>,
     node: Lookup<'_, 'a>,
@@ -109,15 +108,16 @@ pub fn describe_topic<'a>(
     topic_settings().filter(shown).map(describe).collect()
 }
 
-/// Kafka's brokers have these settings only while somebody sets them.
+/// Kafka lists these settings only if they are set.
+// RENAME LISTED_WHERE_SET LISTED_ONLY_IF_SET
 const LISTED_WHERE_SET: [&str; 3] = [
     "follower.replication.throttled.rate",
     "leader.replication.throttled.rate",
     "replica.alter.log.dirs.io.max.bytes.per.second",
 ];
 
-/// All settings of a broker. `node` answers for its own dynamic settings, `cluster` for those of all
-/// brokers; `dynamic` lists the keys of both.
+/// Describes all settings of a broker. `node` looks up its dynamic settings, `cluster` looks up the
+/// dynamic defaults, and `dynamic` lists the keys of both.
 pub fn describe_broker<'a, 'n>(
     dynamic: impl Iterator<Item = &'n str>,
     node: Lookup<'_, 'a>,
@@ -133,7 +133,7 @@ pub fn describe_broker<'a, 'n>(
             Some(set) => Some(setting.shown(set)),
             None => default_value(broker, name),
         };
-        // A setting that holds before this one has its own entry, and is not where this one comes from.
+        // A synonym with higher precedence has its own entry and is not a source of this setting.
         let levels = broker_levels(name, node, cluster, broker).into_iter();
         let synonyms = levels.skip_while(|level| level.name != name).collect();
         let read_only = setting.update == UpdateMode::ReadOnly;
@@ -164,7 +164,8 @@ pub fn describe_broker<'a, 'n>(
     all
 }
 
-/// A setting of a broker that the table does not have: one of a plug-in, or one of a listener.
+/// Describes a key that is not in the table, such as a plug-in or per-listener setting.
+// RENAME without_entry describe_unlisted
 fn without_entry(key: &str, value: Option<String>, synonyms: Vec<Synonym>) -> Described {
     let setting = listener_setting(key);
     Described {
@@ -181,7 +182,7 @@ fn without_entry(key: &str, value: Option<String>, synonyms: Vec<Synonym>) -> De
     }
 }
 
-/// The dynamic settings of all brokers: those that `cluster` has, which `names` lists.
+/// Describes the dynamic cluster defaults with the given `names`.
 pub fn describe_broker_default<'n, 'a>(
     names: impl Iterator<Item = &'n str>,
     cluster: Lookup<'_, 'a>,
@@ -207,6 +208,7 @@ fn is_sensitive(name: &str) -> bool {
     setting.is_none_or(Setting::is_sensitive)
 }
 
+// RENAME described build_description
 fn described(
     setting: &Setting,
     value: Option<String>,
@@ -227,8 +229,8 @@ fn described(
     }
 }
 
-/// All levels of a broker's setting and of those that set the same, the strongest first. Defaults of
-/// others that come before the first level of its own say nothing and are left out.
+/// Returns all levels of a broker setting and its synonyms, in order of precedence. Leading
+/// defaults of other synonyms are irrelevant and omitted.
 fn broker_levels<'a>(
     name: &str,
     node: Lookup<'_, 'a>,
@@ -269,7 +271,8 @@ fn broker_levels<'a>(
     levels
 }
 
-/// What must be said of a topic's value that is accepted and does not have its whole effect yet.
+/// Returns the reason if a topic setting has a non-default value that Highwater ignores.
+// RENAME note ignored_reason
 pub fn note(key: &str, value: &str) -> Option<&'static str> {
     let setting = topic_setting(key)?;
     match setting.treatment {
@@ -301,7 +304,7 @@ mod tests {
     }
 
     #[test]
-    fn values_are_shown_parsed_and_those_without_an_entry_too() {
+    fn values_are_normalized_and_unknown_keys_are_listed() {
         let (config, _) =
             BrokerConfig::from_properties(&Properties::default(), "box").expect("accepted");
         let names = || SET.into_iter().map(|(key, _)| key);

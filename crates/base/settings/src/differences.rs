@@ -1,4 +1,5 @@
-//! Where the settings of a node differ from defaults: from Highwater's by its file, and from Kafka's by Highwater's.
+//! Compares a node's settings with Highwater's defaults, and those with Kafka's, for
+//! `config check`.
 
 use crate::broker::BrokerConfig;
 use crate::follow::default_value;
@@ -6,18 +7,18 @@ use crate::properties::Properties;
 use crate::setting::{Setting, Treatment};
 use crate::table::{broker_setting, broker_settings, listener_setting};
 
-/// A setting whose value is not the default.
+/// A setting whose value differs from a default.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Difference {
-    /// Its key.
     pub key: String,
-    /// Its value; none if it must not be shown.
+    /// `None` if the value is sensitive.
     pub value: Option<String>,
-    /// The default that the value differs from; none if there is none.
+    /// `None` if the setting has no default.
     pub default: Option<String>,
 }
 
-/// What properties set to another value than Highwater's default. Keys without an effect are not among them.
+/// Returns the properties that differ from Highwater's defaults, excluding ignored and unknown
+/// keys.
 pub fn from_defaults(properties: &Properties) -> Vec<Difference> {
     let difference = |(key, value): (&str, &str)| {
         let setting = broker_setting(key).or_else(|| listener_setting(key))?;
@@ -34,7 +35,7 @@ pub fn from_defaults(properties: &Properties) -> Vec<Difference> {
     properties.iter().filter_map(difference).collect()
 }
 
-/// Defaults that apply to a node, and that Kafka has otherwise.
+/// Returns the defaults in effect on this node that differ from Kafka's.
 pub fn from_kafka(config: &BrokerConfig) -> Vec<Difference> {
     let difference = |setting: &'static Setting| {
         let default = setting.kafka_default?;
@@ -54,6 +55,7 @@ pub fn from_kafka(config: &BrokerConfig) -> Vec<Difference> {
 mod tests {
     use super::*;
 
+    // RENAME shown format_differences
     fn shown(differences: &[Difference]) -> Vec<String> {
         let text = |text: &Option<String>| text.clone().unwrap_or_else(|| "-".to_owned());
         let shown = differences
@@ -63,7 +65,7 @@ mod tests {
     }
 
     #[test]
-    fn a_file_differs_where_it_changes_what_applies() {
+    fn only_effective_non_default_settings_are_listed() {
         let text = "num.partitions=6\nlog.retention.hours= 168 \nauto.create.topics.enable=TRUE\nno.such.key=1\n\
                     log.preallocate=true\nssl.key.password=secret\n\
                     highwater.zookeeper.sasl.password=secret\nlog.dirs=/data\n";
@@ -91,7 +93,7 @@ mod tests {
     }
 
     #[test]
-    fn defaults_that_kafka_has_otherwise_are_named_unless_the_file_sets_them() {
+    fn defaults_differing_from_kafka_are_listed_unless_set() {
         let found = |text: &str| {
             let properties = Properties::parse(text).expect("well formed");
             let config = BrokerConfig::from_properties(&properties, "box");
@@ -103,7 +105,7 @@ mod tests {
             found("broker.id=1\nzookeeper.connect=zk").contains("zookeeper.session.timeout.ms")
         );
         assert!(!found("replica.lag.time.max.ms=20000").contains("replica.lag"));
-        // Kafka's default applies beside this value.
+        // With this fetch wait, the lag limit falls back to Kafka's default.
         assert!(!found("replica.fetch.wait.max.ms=20000").contains("replica.lag"));
     }
 }

@@ -1,7 +1,8 @@
-//! Settings of a node's cluster that are in the file without a value: a variable of a template that was not set.
+//! Rejects empty cluster settings, which typically come from an unset template variable.
 //!
-//! Without them a node starts a cluster of its own, so an empty value must not count as a missing one. What is an error in
-//! every file has [`crate::Check::NotEmpty`] in the table; here is what depends on the other settings.
+//! Without these settings a node starts a new cluster, so empty must not be treated as unset.
+//! Settings that may never be empty have [`crate::Check::NotEmpty`] in the table. This module
+//! covers the cases that depend on other settings.
 
 use crate::error::ConfigError;
 use crate::read::Read;
@@ -24,7 +25,7 @@ pub(crate) fn check(read: &Read<'_, '_>, errors: &mut Vec<ConfigError>) {
         errors.push(ConfigError::new(key, None, reason).remedy(remedy));
     };
     if has_entry(ZOOKEEPER) {
-        // Kafka 3 has empty roles and voters there, and so may a file.
+        // Kafka 3 accepts empty roles and voters in ZooKeeper mode.
         return;
     }
     if is_empty(ZOOKEEPER) && !has_entry(ROLES) {
@@ -72,7 +73,7 @@ mod tests {
     }
 
     #[test]
-    fn an_empty_value_is_no_missing_one_where_a_cluster_depends_on_it() {
+    fn empty_cluster_setting_is_rejected() {
         let cases = [
             ("zookeeper.connect", ""),
             ("zookeeper.connect", "node.id=2"),
@@ -108,7 +109,7 @@ mod tests {
     }
 
     #[test]
-    fn an_empty_value_is_accepted_where_another_one_says_the_same() {
+    fn empty_value_is_accepted_if_optional_or_redundant() {
         let quorum = "process.roles=broker,controller\ncontroller.listener.names=CONTROLLER\n\
                       listeners=PLAINTEXT://:9092,CONTROLLER://:9093\n";
         let accepted = [

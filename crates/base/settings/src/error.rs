@@ -1,17 +1,15 @@
-//! What is wrong with a setting, and what to do about it.
+//! Configuration errors and warnings.
 
 use std::fmt;
 
-/// A value that cannot be used.
+/// An invalid or missing setting.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct ConfigError {
-    /// Which setting.
     pub key: String,
-    /// The value; none when it is missing or must not be shown.
+    /// `None` if the value is missing or must be hidden.
     pub value: Option<String>,
-    /// What is wrong with it.
     pub reason: String,
-    /// What to do; empty when the reason says it.
+    /// How to fix the problem. Empty if the reason makes that clear.
     pub remedy: String,
 }
 
@@ -50,12 +48,11 @@ impl fmt::Display for ConfigError {
 
 impl std::error::Error for ConfigError {}
 
-/// A setting that was accepted and has no effect, or another one than its value says.
+/// A setting that is accepted, but is ignored, adjusted or risky.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Warning {
-    /// Which setting.
     pub key: String,
-    /// What becomes of it: the rest of a sentence that begins with the key.
+    /// The rest of a sentence that starts with the key.
     pub effect: String,
 }
 
@@ -69,7 +66,8 @@ impl Warning {
         }
     }
 
-    /// Why the setting has no effect; none if it has one.
+    /// Returns the reason if the warning is about an ignored setting.
+    // RENAME why_no_effect ignored_reason
     pub fn why_no_effect(&self) -> Option<&str> {
         self.effect.strip_prefix(NO_EFFECT)
     }

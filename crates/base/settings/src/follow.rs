@@ -1,7 +1,8 @@
-//! Defaults that follow another setting.
+//! Defaults that depend on another setting.
 //!
-//! Some defaults are lower than Kafka's. A file that sets only one of two related settings, to a value that Kafka's default
-//! for the other one allows, gets that default.
+//! Some defaults are lower than Kafka's. A file that works with Kafka may set only one of two
+//! related settings, to a value that conflicts with Highwater's default for the other. That default
+//! is then adjusted, so the file still works.
 
 use std::time::Duration;
 
@@ -14,25 +15,26 @@ const HEARTBEAT: &str = "broker.heartbeat.interval.ms";
 const SESSION: &str = "broker.session.timeout.ms";
 const FETCH_WAIT: &str = "replica.fetch.wait.max.ms";
 const LAG: &str = "replica.lag.time.max.ms";
-/// Heartbeats in a session at the defaults.
+/// Ratio of the default session timeout to the default heartbeat interval.
 const HEARTBEATS_PER_SESSION: u32 = 6;
 
-/// `broker.heartbeat.interval.ms` and `broker.session.timeout.ms`.
+/// Returns the heartbeat interval and the session timeout.
 pub(crate) fn heartbeats(read: &Read<'_, '_>, roles: Roles) -> (Duration, Duration) {
     let (interval, session) = (read.duration(HEARTBEAT), read.duration(SESSION));
     let is_set = |key| read.set_text(key).is_some();
     match (is_set(HEARTBEAT), is_set(SESSION)) {
         (_, true) | (false, false) if interval * 2 <= session => (interval, session),
         (false, true) => (session / HEARTBEATS_PER_SESSION, session),
-        // The controllers decide about the session, and their files may have the default.
+        // The controllers enforce the session timeout, and they may be using the default.
         (true, false) if !roles.controller => (interval.min(session / 2), session),
         (true, false) if interval * 2 > session => (interval, kafkas_default(SESSION)),
         _ => (interval, session),
     }
 }
 
-/// An explicit `replica.lag.time.max.ms` applies to every follower. The default is shortened for
-/// followers that the ISR can do without, so that writes resume within that time.
+/// Returns how long a follower may delay commits. An explicit `replica.lag.time.max.ms` applies to
+/// every follower. The default is shortened for followers that the ISR can do without, so that
+/// writes resume within that time.
 pub(crate) fn commit_delay_max(read: &Read<'_, '_>) -> Duration {
     let lag = lag_time_max(read);
     match read.set_text(LAG) {
@@ -41,7 +43,7 @@ pub(crate) fn commit_delay_max(read: &Read<'_, '_>) -> Duration {
     }
 }
 
-/// `replica.lag.time.max.ms`.
+/// Returns the effective `replica.lag.time.max.ms`.
 pub(crate) fn lag_time_max(read: &Read<'_, '_>) -> Duration {
     let lag = read.duration(LAG);
     match read.set_text(LAG) {
@@ -50,12 +52,13 @@ pub(crate) fn lag_time_max(read: &Read<'_, '_>) -> Duration {
     }
 }
 
+// RENAME kafkas_default kafka_default
 fn kafkas_default(key: &str) -> Duration {
     let text = broker_setting(key).and_then(|setting| setting.kafka_default);
     Duration::from_millis(text.and_then(|text| text.parse().ok()).unwrap_or_default())
 }
 
-/// The default of a setting in the file of this node.
+/// Returns the default of `key` on this node, including adjusted defaults.
 pub(crate) fn default_value(config: &BrokerConfig, key: &str) -> Option<String> {
     let milliseconds = |duration: Duration| Some(duration.as_millis().to_string());
     match key {
@@ -79,7 +82,7 @@ mod tests {
     }
 
     #[test]
-    fn kafkas_default_for_one_setting_is_accepted_without_the_other() {
+    fn unset_default_adapts_to_related_setting() {
         let cases = [
             ("", 500, 3000),
             ("broker.heartbeat.interval.ms=1000", 1000, 3000),
@@ -111,7 +114,7 @@ mod tests {
     }
 
     #[test]
-    fn the_value_that_applies_is_described() {
+    fn adjusted_default_is_reported_by_describe() {
         let config = config("broker.heartbeat.interval.ms=2000");
         let none = |_: &str| None;
         let all = describe_broker([].into_iter(), &none, &none, &config);

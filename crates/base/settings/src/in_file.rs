@@ -1,4 +1,4 @@
-//! Keys and their texts as a file has them.
+//! A map of raw settings that hides secrets in debug output.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -6,11 +6,13 @@ use std::ops::{Deref, DerefMut};
 
 use crate::table::{broker_setting, listener_setting};
 
-/// Keys with their values. Debug output shows no secrets.
 #[derive(Clone, PartialEq, Eq, Default)]
+// RENAME InFile RawSettings
 pub(crate) struct InFile(pub(crate) BTreeMap<String, String>);
 
-/// Whether the value of a key may be shown: a key that no setting has may be that of a plug-in's password.
+/// Returns whether the value of `key` may be shown. Unknown keys are hidden, because they may hold
+/// a plug-in's password.
+// RENAME is_open is_safe_to_show
 fn is_open(key: &str) -> bool {
     let setting = broker_setting(key).or_else(|| listener_setting(key));
     setting.is_some_and(|setting| !setting.is_sensitive())
@@ -45,7 +47,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_values_that_are_no_secrets_are_shown() {
+    fn debug_output_hides_secrets_and_unknown_keys() {
         let jaas = "listener.name.a.plain.sasl.jaas.config";
         let keys = ["ssl.key.password", jaas, "some.plugin.key"];
         let hidden = keys.map(|key| (key.to_owned(), "hunter2".to_owned()));

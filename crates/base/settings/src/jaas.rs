@@ -1,4 +1,4 @@
-//! JAAS syntax: the login module in `sasl.jaas.config`, and files with sections of login modules.
+//! Parses JAAS syntax: the `sasl.jaas.config` setting and JAAS files.
 
 use std::collections::BTreeMap;
 use std::iter::Peekable;
@@ -11,12 +11,13 @@ use crate::setting::list;
 pub(crate) const ALLOWED_MODULES: &str = "org.apache.kafka.allowed.login.modules";
 pub(crate) const DISALLOWED_MODULES: &str = "org.apache.kafka.disallowed.login.modules";
 
-/// Kafka's own login modules, with the mechanisms that each of them is for.
+/// Kafka's built-in login modules.
 const PLAIN: &str = "org.apache.kafka.common.security.plain.PlainLoginModule";
 const SCRAM: &str = "org.apache.kafka.common.security.scram.ScramLoginModule";
+// RENAME TOKENS OAUTHBEARER
 const TOKENS: &str = "org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule";
 
-/// One login module.
+/// A login module class and its options.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct LoginModule {
     class: String,
@@ -24,10 +25,8 @@ pub struct LoginModule {
 }
 
 impl LoginModule {
-    /// Reads the text: one module, ended by a semicolon.
-    ///
-    /// # Errors
-    /// What is wrong with it, as a sentence without its full stop. It never has the value of an option.
+    /// Parses exactly one module, terminated by a semicolon. The error is a sentence without a
+    /// final period, and never contains an option value.
     pub fn parse(text: &str) -> Result<Self, String> {
         let mut tokens = Tokens(text.chars().peekable());
         let Some(Token::Word(class)) = tokens.next()? else {
@@ -110,7 +109,6 @@ impl LoginModule {
         self.options.iter_mut()
     }
 
-    /// The class as it was named.
     #[must_use]
     pub fn class(&self) -> &str {
         &self.class
@@ -122,7 +120,7 @@ impl LoginModule {
         self.class == Self::class_for(mechanism)
     }
 
-    /// Kafka's module for a mechanism.
+    /// Returns the class name of Kafka's login module for `mechanism`.
     pub(crate) fn class_for(mechanism: Mechanism) -> &'static str {
         match mechanism {
             Mechanism::Plain => PLAIN,
@@ -131,13 +129,13 @@ impl LoginModule {
         }
     }
 
-    /// An option, if it is set to something.
+    /// Returns the value of an option, or `None` if it is missing or empty.
     #[must_use]
     pub fn option(&self, key: &str) -> Option<&Secret> {
         self.options.get(key).filter(|value| !value.0.is_empty())
     }
 
-    /// The users whom PLAIN lets in, from options such as `user_alice`, with their passwords.
+    /// Returns the PLAIN users and passwords from options such as `user_alice`.
     pub(crate) fn users(&self) -> BTreeMap<String, Secret> {
         let users = self.options.iter().filter_map(|(key, password)| {
             let user = key.strip_prefix("user_")?;
@@ -180,12 +178,13 @@ impl JaasFile {
 
 #[derive(PartialEq, Eq)]
 enum Token {
-    /// A word, or a text in quotes.
+    /// A bare word or quoted string.
     Word(String),
+    // RENAME Sign Symbol
     Sign(char),
 }
 
-/// Splits the text as Java does.
+/// A tokenizer that follows Java's rules.
 struct Tokens<'a>(Peekable<Chars<'a>>);
 
 impl Tokens<'_> {
@@ -276,7 +275,7 @@ impl Tokens<'_> {
         }
     }
 
-    /// `// to the end of the line`, or `/* to here */`.
+    /// Skips a `//` or `/* */` comment whose first slash has been consumed.
     fn skip_comment(&mut self) -> Result<(), String> {
         if self.0.next_if_eq(&'*').is_none() {
             while self
@@ -323,6 +322,7 @@ fn unexpected(found: Option<Token>, expected: &str) -> String {
     }
 }
 
+// RENAME is_of_word is_word_char
 fn is_of_word(character: char) -> bool {
     character.is_alphanumeric() || "._$-*".contains(character)
 }
@@ -332,7 +332,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn modules_are_read_as_people_write_them() {
+    fn module_with_quotes_escapes_and_comments_is_parsed() {
         let text = "org.apache.kafka.common.security.plain.PlainLoginModule required \\\n\
                     username=\"admin\" password='a\\\"b;=' // the node itself\n user_admin=\"x\" /* all */ user_al-ice=secret;";
         let module = LoginModule::parse(&text.replace("\\\n", "")).expect("a module");
@@ -347,7 +347,7 @@ mod tests {
     }
 
     #[test]
-    fn a_text_that_is_none_says_why_and_shows_no_secret() {
+    fn syntax_error_explains_cause_without_leaking_secrets() {
         for (text, why) in [
             ("", "no login module"),
             ("a.B", "`required`"),
@@ -373,7 +373,7 @@ mod tests {
     }
 
     #[test]
-    fn file_syntax_error_names_the_line_and_no_password() {
+    fn file_syntax_error_reports_line_without_leaking_secrets() {
         for (text, expected) in [
             (
                 "A {\n a.B required\n password=\"secret\"\n};",

@@ -19,13 +19,14 @@ use login_config::{JAAS, LOGIN_CONFIG};
 use options::{JvmOptions, Program};
 use table::{Action, Feature};
 
-/// The trust store for connections that have none of their own.
+/// The trust store for connections that do not configure one.
 pub(crate) const DEFAULT_TRUST_STORE: &str = "javax.net.ssl.trustStore";
 pub(crate) const DEFAULT_TRUST_STORE_PASSWORD: &str = "javax.net.ssl.trustStorePassword";
 pub(crate) const CRL: &str = "highwater.ssl.crl.location";
 
 /// Properties with the JVM options applied.
 #[derive(Clone, PartialEq, Eq, Debug)]
+// RENAME Applied AppliedJvmOptions
 pub struct Applied {
     /// The properties, including the settings that the options and the JAAS file provide.
     pub properties: Properties,
@@ -90,7 +91,8 @@ impl Applied {
         }
     }
 
-    /// Whether an error in the settings only follows from an unusable JAAS file, which is already reported.
+    /// Returns whether `error` is only a consequence of an unusable JAAS file, which has already
+    /// been reported.
     #[must_use]
     pub fn explains(&self, error: &ConfigError) -> bool {
         let is_unusable = self.errors.iter().any(|it| it.key == LOGIN_CONFIG);
@@ -193,6 +195,7 @@ struct UsedListener {
 
 impl Usage {
     /// Skips invalid listeners, which are reported when the settings are checked.
+    // RENAME of_server for_server
     fn of_server(properties: &Properties) -> Self {
         const MAP: &str = "listener.security.protocol.map";
         let map = value(properties, MAP).or_else(|| broker_setting(MAP)?.default);
@@ -229,6 +232,7 @@ impl Usage {
         }
     }
 
+    // RENAME of_client for_client
     fn of_client(properties: &Properties) -> Self {
         let protocol = value(properties, "security.protocol").and_then(SecurityProtocol::parse);
         let listener = protocol.map(|protocol| UsedListener {

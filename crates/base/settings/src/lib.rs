@@ -1,7 +1,12 @@
-//! The typed table of settings: names, kinds, defaults, ranges; their text becomes values here.
+//! Parses and validates Kafka's broker and topic settings.
 //!
-//! Everybody may ask; nothing here reads files, knows the wire or changes a value. A setting that is
-//! not in the table does not exist.
+//! The `table` module defines every setting: its type, default, valid range, and whether Highwater
+//! supports, ignores or rejects it. Validation, DescribeConfigs responses and `docs/CONFIG.md` are
+//! all derived from that table. [`BrokerConfig`] and [`TopicConfig`] hold the typed values.
+//!
+//! A topic override takes precedence over a dynamic broker setting, then a dynamic cluster default,
+//! the properties file, and finally the built-in default. This crate performs no I/O: files and
+//! environment variables are read through [`HostEnvironment`].
 
 mod authorization_server;
 mod broker;

@@ -69,7 +69,8 @@ pub(crate) fn check(
     }
 }
 
-/// Returns whether this node is only a controller, and the protocol map has `name`. The brokers then check the setting.
+/// Returns whether this is a controller-only node and the protocol map contains `name`. In that
+/// case the brokers check the setting.
 fn may_be_broker_listener(config: &BrokerConfig, read: &Read<'_, '_>, name: &str) -> bool {
     let map = read.required("listener.security.protocol.map");
     !config.roles.broker && matches!(protocol_of(name, &map), Ok(Some(_)))
@@ -94,7 +95,7 @@ mod tests {
     }
 
     #[test]
-    fn misplaced_security_setting_is_a_warning() {
+    fn misplaced_security_setting_causes_warning() {
         for (key, expected) in [
             (
                 "CLIENT.ssl.client.auth",
@@ -125,7 +126,7 @@ mod tests {
     }
 
     #[test]
-    fn settings_of_opened_and_connected_listeners_are_not_reported() {
+    fn settings_of_listeners_in_use_cause_no_warning() {
         for (node, name) in [
             (BROKER, "client"),
             (BROKER, "controller"),
@@ -139,7 +140,7 @@ mod tests {
     }
 
     #[test]
-    fn misplaced_crl_is_an_error() {
+    fn misplaced_crl_setting_is_rejected() {
         for (node, name) in [
             (BROKER, "CLIENT"),
             (BROKER, "clients"),
@@ -158,13 +159,13 @@ mod tests {
     }
 
     #[test]
-    fn controller_starts_with_the_crl_of_a_broker_listener() {
+    fn controller_accepts_crl_of_broker_listener() {
         let checked = check(CONTROLLER, &format!("client.{CRL}"));
         assert_eq!((checked.errors, checked.warnings.len()), (vec![], 1));
     }
 
     #[test]
-    fn upper_case_trust_store_is_an_error_if_the_machine_cas_would_replace_it() {
+    fn upper_case_trust_store_key_is_rejected_without_fallback_store() {
         let key = "INSIDE.ssl.truststore.location";
         assert_eq!(check(BROKER, key).errors.len(), 1);
         let checked = check(&format!("{BROKER}\nssl.truststore.location=b"), key);

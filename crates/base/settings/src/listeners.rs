@@ -1,9 +1,9 @@
-//! Listeners: where a node accepts connections, and what it tells others about that.
+//! Parses listener definitions and the security protocol map.
 
 use crate::error::ConfigError;
 use crate::setting::list;
 
-/// How a listener's connections are protected.
+/// Kafka's security protocols.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum SecurityProtocol {
     /// Neither encrypted nor authenticated.
@@ -17,13 +17,11 @@ pub enum SecurityProtocol {
 }
 
 impl SecurityProtocol {
-    /// Whether TLS protects its connections.
     #[must_use]
     pub fn has_tls(self) -> bool {
         matches!(self, Self::Ssl | Self::SaslSsl)
     }
 
-    /// Whether clients log in by SASL.
     #[must_use]
     pub fn has_sasl(self) -> bool {
         matches!(self, Self::SaslPlaintext | Self::SaslSsl)
@@ -42,16 +40,15 @@ impl SecurityProtocol {
     }
 }
 
-/// One address to listen on or to tell others.
+/// A named address that a node binds or advertises.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Listener {
-    /// Its name, in capitals.
+    /// The listener name in upper case.
     pub name: String,
-    /// Host name or address; empty means every address, and only in what a node listens on.
+    /// Host name or IP address. Empty means all interfaces, which is valid only for binding.
     pub host: String,
-    /// TCP port; zero means one that the operating system picks.
+    /// TCP port. Zero lets the OS choose one.
     pub port: u16,
-    /// How its connections are protected.
     pub protocol: SecurityProtocol,
 }
 
@@ -67,7 +64,7 @@ impl std::fmt::Display for Listener {
     }
 }
 
-/// Reads `NAME://host:port,…`; `map` is the value of `listener.security.protocol.map`.
+/// Parses `NAME://host:port,…`. `map` is the value of `listener.security.protocol.map`.
 pub(crate) fn parse(key: &str, value: &str, map: &str) -> Result<Vec<Listener>, ConfigError> {
     let mut listeners: Vec<Listener> = Vec::new();
     for entry in list(value) {
@@ -135,7 +132,7 @@ pub(crate) fn protocol_of(name: &str, map: &str) -> Result<Option<SecurityProtoc
     Ok(None)
 }
 
-/// Refuses what two listeners cannot share.
+/// Rejects listeners that would bind the same address and port.
 pub(crate) fn check(key: &str, listeners: &[Listener], errors: &mut Vec<ConfigError>) {
     for (index, listener) in listeners.iter().enumerate() {
         let shown = listener.to_string();
@@ -159,7 +156,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn addresses_split_with_and_without_brackets() {
+    fn address_is_split_with_and_without_brackets() {
         assert_eq!(split_address("[::1]:9092"), Some(("::1", 9092)));
         assert_eq!(split_address(":9092"), Some(("", 9092)));
         assert_eq!(split_address("host-1.a:0"), Some(("host-1.a", 0)));
@@ -169,7 +166,7 @@ mod tests {
     }
 
     #[test]
-    fn a_listener_without_a_protocol_names_the_remedy() {
+    fn unmapped_listener_error_suggests_remedy() {
         let error = parse("listeners", "IN://:1", "OUT:PLAINTEXT").expect_err("unmapped");
         assert!(error.to_string().contains("IN:PLAINTEXT"), "{error}");
     }

@@ -1,4 +1,4 @@
-//! The table as a document for readers.
+//! Generates `docs/CONFIG.md` from the settings table.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
@@ -10,37 +10,42 @@ const INTRODUCTION: &str = "# Settings
 
 Generated from the table in `crates/base/settings` by `cargo xtask fix`.
 
-A node reads Kafka's `server.properties`. The tables hold the settings that have an effect; those without one are listed after \
-them. *live* means that a setting can be changed while the broker runs, for all brokers or for one.
+Highwater reads Kafka's `server.properties`. The supported settings come first, followed by those that are rejected or ignored. \
+In the Update column, *dynamic* means that a setting can be changed without a restart, for one broker or for all of them.
 
-## Where a default differs from Kafka's
+## Defaults that differ from Kafka's
 
-| key | default | Kafka's |
+| Setting | Highwater | Kafka |
 |---|---|---|
 ";
 
 const REFUSED: &str = "
 ## Not supported
 
-A node does not start while one of these has another value than its default, which follows it here.
+A node does not start if one of these settings differs from its default, which is shown after the name.
 
+| Settings | Reason |
+|---|---|
 ";
 
 const IGNORED: &str = "
-## Without effect
+## Ignored
 
-A node starts with any valid value, and warns once about each of these that is not at its default, which follows it here.
+These settings accept any valid value but have no effect. A node logs one warning for each that differs from its default, \
+which is shown after the name.
 
+| Settings | Reason |
+|---|---|
 ";
 
 const REMOVED_INTRODUCTION: &str = "
 ## Removed by Kafka
 
-A node ignores these settings of earlier versions with a warning, as it does every key that it does not know.
+These settings come from earlier Kafka versions. Like all unknown keys, they are ignored with a warning.
 
 ";
 
-/// The whole table in Markdown.
+/// Renders all settings as Markdown.
 pub fn markdown() -> String {
     let mut out = INTRODUCTION.to_owned();
     for setting in broker_settings().filter(|setting| setting.kafka_default.is_some()) {
@@ -48,9 +53,9 @@ pub fn markdown() -> String {
         let theirs = setting.kafka_default.unwrap_or_default();
         let _ = writeln!(out, "| `{}` | {ours} | {theirs} |", setting.name);
     }
-    out.push_str("\n## Topics\n\nIf a topic does not set a key, the broker setting in the last column applies.\n\n");
+    out.push_str("\n## Topics\n\nIf a topic does not override a setting, the broker setting in the last column applies.\n\n");
     out.push_str(
-        "| key | kind | default | values | what it does | from |\n|---|---|---|---|---|---|\n",
+        "| Setting | Type | Default | Valid values | Description | Broker setting |\n|---|---|---|---|---|---|\n",
     );
     for setting in topic_settings().filter(|setting| is_shown(setting)) {
         let from: Vec<String> = setting
@@ -66,12 +71,12 @@ pub fn markdown() -> String {
             continue;
         }
         let _ = write!(out, "\n## {title}\n\n");
-        out.push_str("| key | kind | default | values | what it does | change |\n|---|---|---|---|---|---|\n");
+        out.push_str("| Setting | Type | Default | Valid values | Description | Update |\n|---|---|---|---|---|---|\n");
         for setting in settings {
             let change = match setting.update {
                 UpdateMode::ReadOnly => "restart",
-                UpdateMode::PerBroker => "live, one broker",
-                UpdateMode::ClusterWide => "live",
+                UpdateMode::PerBroker => "dynamic, per broker",
+                UpdateMode::ClusterWide => "dynamic",
             };
             row(&mut out, setting, change);
         }
@@ -80,12 +85,13 @@ pub fn markdown() -> String {
     out
 }
 
-/// Whether it has a row in the tables.
+/// Returns whether the setting is public and supported, and so gets its own row.
 fn is_shown(setting: &Setting) -> bool {
     !setting.internal && setting.treatment == Treatment::Honoured
 }
 
-/// The settings that have no effect, by the reason.
+/// Appends the rejected, ignored and removed settings, grouped by reason.
+// RENAME without_effect append_unsupported
 fn without_effect(out: &mut String) {
     let all = || {
         let all = broker_settings().chain(topic_settings());
@@ -113,6 +119,7 @@ fn without_effect(out: &mut String) {
     }
 }
 
+// RENAME by_reason append_by_reason
 fn by_reason<'a>(out: &mut String, settings: impl Iterator<Item = (&'a str, &'a Setting)>) {
     let mut reasons: BTreeMap<&str, Vec<String>> = BTreeMap::new();
     for (why, setting) in settings {
@@ -126,13 +133,11 @@ fn by_reason<'a>(out: &mut String, settings: impl Iterator<Item = (&'a str, &'a 
         reasons.entry(why).or_default().push(entry);
     }
     for (why, keys) in reasons {
-        let mut letters = why.chars();
-        let first = letters.next().map(|letter| letter.to_uppercase());
-        let first = first.map_or_else(String::new, |letter| letter.to_string());
-        let _ = writeln!(out, "- {first}{}: {}", letters.as_str(), keys.join(", "));
+        let _ = writeln!(out, "| {} | {why} |", keys.join(", "));
     }
 }
 
+// RENAME row append_row
 fn row(out: &mut String, setting: &Setting, last: &str) {
     let default = setting.default.map_or_else(String::new, readable);
     let kind = setting.kind.name().to_ascii_lowercase();
@@ -168,7 +173,8 @@ fn readable(default: &str) -> String {
     }
 }
 
-/// A default, the longest numbers in short.
+/// Abbreviates very large default values.
+// RENAME short abbreviate
 fn short(default: &str) -> &str {
     match default {
         "9223372036854775807" => "2^63−1",
@@ -188,7 +194,7 @@ mod tests {
             let kind = setting.kind.name().to_lowercase();
             let row = format!("| `{}` | {kind} | ", setting.name);
             assert_eq!(text.contains(&row), is_shown, "{row}");
-            let entries = [": ", ", "].map(|before| format!("{before}`{}`", setting.name));
+            let entries = ["| ", ", "].map(|before| format!("{before}`{}`", setting.name));
             let after = text.split("## Not supported").nth(1).expect("a list");
             let listed = entries.iter().any(|entry| after.contains(entry));
             assert_eq!(listed, !is_shown, "{}", setting.name);

@@ -1,4 +1,4 @@
-//! Which listeners a node opens, and what it tells others about them.
+//! Determines which listeners a node binds, advertises and connects to.
 
 use core::net::IpAddr;
 use std::collections::BTreeMap;
@@ -13,7 +13,7 @@ use crate::tls::{self, TlsConfig};
 
 const CONTROLLER_MECHANISM: &str = "sasl.mechanism.controller.protocol";
 
-/// The listeners of a node, sorted by who uses them.
+/// A node's listeners, grouped by purpose.
 pub(crate) struct NodeListeners {
     pub(crate) listeners: Vec<Listener>,
     pub(crate) advertised: Vec<Listener>,
@@ -25,15 +25,17 @@ pub(crate) struct NodeListeners {
 }
 
 impl NodeListeners {
-    /// Where the controller of this node is reached: among the brokers where it has no listener of its own.
+    /// Returns the advertised listener of this node's controller, falling back to the inter-broker
+    /// listener.
+    // RENAME of_controller controller_listener
     pub(crate) fn of_controller(&self) -> Option<&Listener> {
         let mut advertised = self.advertised.iter();
         let among_brokers = || advertised.find(|listener| listener.name == self.inter_broker_name);
         self.advertised_controller.first().or_else(among_brokers)
     }
 
-    /// Whether connections to an address may arrive at the controller of this node, as far as the file tells: a host name may be
-    /// any machine's.
+    /// Returns whether `host:port` could be this node's controller. Host names are not resolved, so
+    /// any name may match.
     pub(crate) fn may_reach_controller(&self, host: &str, port: u16) -> bool {
         let Some(advertised) = self.of_controller() else {
             return false;
@@ -48,7 +50,8 @@ impl NodeListeners {
     }
 }
 
-/// Whether two hosts are addresses, and neither stands for all addresses or for the machine itself.
+/// Returns whether the hosts are different IP addresses, and neither is a wildcard or loopback
+/// address.
 fn are_different_machines(own: &str, host: &str) -> bool {
     let own_machine = |address: &IpAddr| address.is_unspecified() || address.is_loopback();
     match (own.parse::<IpAddr>(), host.parse::<IpAddr>()) {
@@ -92,7 +95,7 @@ pub(crate) fn node_listeners(
         .remedy("Add one, such as PLAINTEXT://:9092"));
     }
     let inter_broker_name = inter_broker_name(read, roles, &advertised)?;
-    // Without listeners for controllers there is only this node, which reaches itself through memory.
+    // Without a controller listener this is a single-node cluster, which talks to itself in memory.
     let is_alone = controller_names.is_empty()
         && roles.broker
         && roles.controller
@@ -127,7 +130,9 @@ pub(crate) fn node_listeners(
     })
 }
 
-/// A listener of the controller as others reach it: as it is advertised, or else at its own address.
+/// Returns the advertised address of a controller listener, or its bind address if it is not
+/// advertised.
+// RENAME reached_at advertised_or_bound
 fn reached_at(own: &Listener, advertised: &[Listener], host_name: &str) -> Listener {
     let named = advertised.iter().find(|it| it.name == own.name);
     named.cloned().unwrap_or_else(|| Listener {
@@ -136,7 +141,8 @@ fn reached_at(own: &Listener, advertised: &[Listener], host_name: &str) -> Liste
     })
 }
 
-/// The listeners of this node, and the names of those of other nodes to which it connects.
+/// The listeners that this node binds, and the names of those it connects to on other nodes.
+// RENAME Named ListenersInUse
 struct Named<'a> {
     listeners: &'a [Listener],
     controller: Option<&'a str>,
@@ -145,7 +151,7 @@ struct Named<'a> {
 }
 
 impl Named<'_> {
-    /// The listeners with TLS.
+    /// Returns how each TLS listener is used.
     fn tls_uses(&self) -> Result<BTreeMap<String, tls::Uses>, ConfigError> {
         let mut uses: BTreeMap<String, tls::Uses> = BTreeMap::new();
         let protocols = self.listeners.iter().map(|it| (&it.name, it.protocol));
@@ -163,7 +169,8 @@ impl Named<'_> {
         Ok(uses)
     }
 
-    /// The listeners with SASL. Controllers need no login at brokers: they only ask whether these are there.
+    /// Returns how each SASL listener is used. Controllers need no credentials for brokers, because
+    /// they only probe whether a broker is reachable.
     fn sasl_uses(&self, roles: Roles) -> Result<BTreeMap<String, SaslUses>, ConfigError> {
         let mut uses: BTreeMap<String, SaslUses> = BTreeMap::new();
         for listener in self.listeners.iter().filter(|it| it.protocol.has_sasl()) {
@@ -184,7 +191,8 @@ impl Named<'_> {
     }
 }
 
-/// Where the file names no map, a controller's listener that is no protocol's name is plain text.
+/// Returns the security protocol map. If the file sets none, controller listeners that are not
+/// named after a protocol use PLAINTEXT.
 fn protocol_map(read: &Read<'_, '_>, controller_names: &[String]) -> String {
     let mut map = read.required("listener.security.protocol.map");
     if read.set_text("listener.security.protocol.map").is_none() {

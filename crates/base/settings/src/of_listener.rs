@@ -1,4 +1,4 @@
-//! The settings of one listener: `listener.name.NAME.KEY` goes before `KEY`.
+//! Per-listener lookup: `listener.name.NAME.KEY` takes precedence over `KEY`.
 
 use std::collections::BTreeMap;
 
@@ -6,7 +6,8 @@ use authentication::Secret;
 
 use crate::read::Read;
 
-/// The settings of one listener.
+/// Reads the settings of one listener.
+// RENAME OfListener ListenerReader
 pub(crate) struct OfListener<'r, 'l, 'a> {
     read: &'r Read<'l, 'a>,
     /// `listener.name.NAME.`.
@@ -21,21 +22,25 @@ impl<'r, 'l, 'a> OfListener<'r, 'l, 'a> {
         }
     }
 
-    /// What the file sets for any listener.
+    /// Returns all entries of the properties file.
+    // RENAME in_file static_values
     pub(crate) fn in_file(&self) -> &BTreeMap<String, String> {
         self.read.set
     }
 
-    /// The listener's own value, or that of all listeners.
+    /// Returns the listener's value, or else the value for all listeners.
     pub(crate) fn text(&self, key: &str) -> Option<&str> {
         self.own(key).or_else(|| self.current(key))
     }
 
+    /// Returns the value with this listener's prefix, without a fallback.
+    // RENAME own prefixed_value
     pub(crate) fn own(&self, key: &str) -> Option<&str> {
         self.current(&format!("{}{key}", self.prefix))
     }
 
-    /// What was set while the node runs, or what the file says.
+    /// Returns the dynamic value of exactly this key, or else its static value. Empty values count
+    /// as unset.
     pub(crate) fn current(&self, key: &str) -> Option<&str> {
         let dynamic = (self.read.dynamic)(key).map(str::trim);
         dynamic
@@ -43,7 +48,7 @@ impl<'r, 'l, 'a> OfListener<'r, 'l, 'a> {
             .or_else(|| self.read.set_text(key))
     }
 
-    /// A value that may be empty.
+    /// Like [`Self::text`], but keeps empty values.
     pub(crate) fn raw(&self, key: &str) -> Option<&str> {
         let of = |key: &str| {
             let dynamic = (self.read.dynamic)(key);
@@ -56,7 +61,8 @@ impl<'r, 'l, 'a> OfListener<'r, 'l, 'a> {
         self.text(key).map(|text| Secret(text.to_owned()))
     }
 
-    /// The key under which a value was set, for messages.
+    /// Returns the key that supplied the value, for error messages.
+    // RENAME named effective_key
     pub(crate) fn named(&self, key: &str) -> String {
         match self.own(key) {
             Some(_) => format!("{}{key}", self.prefix),

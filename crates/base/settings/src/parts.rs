@@ -1,4 +1,4 @@
-//! The chapters of a node's values, read from text that is known to be valid.
+//! Builds the sections of [`BrokerConfig`] from validated settings.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -58,8 +58,8 @@ pub(crate) fn network(read: &Read<'_, '_>) -> NetworkConfig {
 const CONNECTION_RATE: &str = "max.connection.creation.rate";
 
 impl BrokerConfig {
-    /// `max.connections.per.ip.overrides` by address or host name: `dynamic`, where it is set while the node runs, else what
-    /// the file says.
+    /// Returns `max.connections.per.ip.overrides` by address or host name. The `dynamic` value
+    /// takes precedence over the file.
     pub fn connections_per_ip_overrides(&self, dynamic: Option<&str>) -> BTreeMap<String, u32> {
         let text = dynamic.or_else(|| self.set_value("max.connections.per.ip.overrides"));
         list(text.unwrap_or_default())
@@ -70,8 +70,8 @@ impl BrokerConfig {
 }
 
 impl BrokerConfig {
-    /// `max.connection.creation.rate` of single listeners, by name: `dynamic`, where it is set while the node runs, else what the
-    /// file says.
+    /// Returns the per-listener `max.connection.creation.rate` by listener name. `dynamic` values
+    /// take precedence over the file.
     pub fn listener_connection_rates<'a>(
         &self,
         dynamic: impl Fn(&str) -> Option<&'a str>,
@@ -161,7 +161,7 @@ mod tests {
     use crate::{Properties, broker_setting};
 
     #[test]
-    fn limits_of_hosts_are_read_and_what_is_none_is_refused() {
+    fn per_ip_overrides_are_parsed_and_validated() {
         let key = "max.connections.per.ip.overrides";
         let text = format!("{key}=127.0.0.1:3, example.com:0,[::1]:7");
         let properties = Properties::parse(&text).expect("properties");

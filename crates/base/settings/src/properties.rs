@@ -1,45 +1,32 @@
-//! Java's `.properties` text: keys and values with `=`, `:` or white space between, `#` and `!`
-//! comments, escapes.
-
-use std::fmt;
+//! Parses Java's `.properties` format: `=`, `:` or whitespace as the separator, `#` and `!`
+//! comments, escapes and line continuations.
 
 use crate::in_file::InFile;
 
-/// Keys with their values; of a key that appears twice the last value holds.
+/// Key-value pairs. If a key appears twice, the last value wins.
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
 pub struct Properties {
     values: InFile,
 }
 
-/// Where the text is not well formed.
-#[derive(Clone, PartialEq, Eq, Debug)]
+/// A syntax error in a properties file.
+#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
+#[error("line {line}: {reason}")]
 pub struct PropertiesError {
-    /// Line, counted from one.
+    /// One-based line number.
     pub line: usize,
-    /// What is wrong there.
     pub reason: &'static str,
 }
 
-impl fmt::Display for PropertiesError {
-    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(out, "line {}: {}", self.line, self.reason)
-    }
-}
-
-impl std::error::Error for PropertiesError {}
-
 impl Properties {
-    /// Reads a whole file's text.
-    ///
-    /// # Errors
-    /// When a `\u` escape has not four hexadecimal digits or names no character.
+    /// Parses the contents of a file. Fails if a `\u` escape is malformed or denotes a surrogate.
     pub fn parse(text: &str) -> Result<Self, PropertiesError> {
         let mut properties = Self::default();
-        // Java ends a line at a carriage return too.
+        // Java also treats a lone carriage return as a line break.
         let text = text.replace("\r\n", "\n");
         let mut lines = text.split(['\n', '\r']).enumerate();
         while let Some((index, line)) = lines.next() {
-            // Files that were joined have a byte order mark in the middle.
+            // Concatenated files can have a byte order mark in the middle.
             let first = line.trim_start_matches(|it| is_space(it) || it == '\u{feff}');
             if first.is_empty() || first.starts_with(['#', '!']) {
                 continue;
@@ -59,17 +46,15 @@ impl Properties {
         Ok(properties)
     }
 
-    /// The value of a key.
     pub fn get(&self, key: &str) -> Option<&str> {
         self.values.get(key).map(String::as_str)
     }
 
-    /// Sets a value, replacing an older one.
     pub fn set(&mut self, key: impl Into<String>, value: impl Into<String>) {
         self.values.insert(key.into(), value.into());
     }
 
-    /// All keys in order with their values.
+    /// Returns all entries, sorted by key.
     pub fn iter(&self) -> impl Iterator<Item = (&str, &str)> {
         self.values
             .iter()
@@ -81,7 +66,7 @@ fn is_space(character: char) -> bool {
     matches!(character, ' ' | '\t' | '\u{c}')
 }
 
-/// An odd number of backslashes at the end joins the next line on.
+/// A line that ends in an odd number of backslashes continues on the next line.
 fn ends_in_continuation(line: &str) -> bool {
     line.chars()
         .rev()
@@ -160,7 +145,7 @@ mod tests {
     }
 
     #[test]
-    fn separators_comments_escapes_and_continuations() {
+    fn separators_comments_escapes_and_continuations_are_parsed() {
         let text = "# c\n! c\na=1\n b : 2 \nc 3\nd\n\ne==x\nf=\\\n   long\\\n  er\ng\\:h=\\u0041\\n\\\\\na=9\n#x\\\nk=v";
         let expected = [
             ("a", "9"),
@@ -177,7 +162,7 @@ mod tests {
     }
 
     #[test]
-    fn line_ends_and_byte_order_marks_of_all_systems_are_no_part_of_a_key() {
+    fn line_endings_and_byte_order_marks_are_not_part_of_keys() {
         let unix = "a=1\nb=\\\n  2\n# c\nd=3\n";
         let expected = parsed(unix);
         assert_eq!(expected.len(), 3);
@@ -192,7 +177,7 @@ mod tests {
     }
 
     #[test]
-    fn a_broken_escape_names_its_line() {
+    fn invalid_escape_error_reports_line_number() {
         let error = Properties::parse("a=1\nb=\\u12").expect_err("broken");
         assert_eq!(error.line, 2);
     }

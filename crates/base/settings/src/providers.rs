@@ -1,4 +1,4 @@
-//! `config.providers`: values such as `${file:/etc/secrets.properties:password}`, whose content is elsewhere.
+//! Resolves `config.providers` references such as `${file:/etc/secrets.properties:password}`.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -17,23 +17,19 @@ const STRIMZI_KUBERNETES: &str = "io.strimzi.kafka.Kubernetes";
 /// Lists the provider classes that may be used. In Kafka it is a system property.
 pub(crate) const ALLOWED_PROVIDERS: &str = "org.apache.kafka.automatic.config.providers";
 
-/// Where values come from.
+/// Access to the host's files and environment variables.
+// RENAME Elsewhere HostEnvironment
 pub trait Elsewhere {
-    /// The text of a file.
-    ///
-    /// # Errors
-    /// Why it cannot be read.
+    /// Reads a file, or returns the reason why it cannot be read.
     fn file(&self, path: &Path) -> Result<String, String>;
 
-    /// Returns the absolute path with all symbolic links resolved.
-    ///
-    /// # Errors
-    /// If the path does not exist. By default none does.
+    /// Returns the absolute path with all symbolic links resolved. Fails if the path does not
+    /// exist; the default implementation always fails.
     fn real_path(&self, _path: &Path) -> Result<PathBuf, String> {
         Err("there is no such file".to_owned())
     }
 
-    /// An environment variable.
+    /// Returns the value of an environment variable.
     fn variable(&self, name: &str) -> Option<String>;
 }
 
@@ -45,21 +41,22 @@ enum Kind {
     Directory,
     /// An environment variable whose name matches `param.allowlist.pattern`, if that is set.
     Environment(Option<Box<JavaPattern>>),
-    /// None, for this reason. Generated files declare providers that they do not use, so only a reference is an error.
+    /// The provider is unusable for this reason. Generated files declare providers that they do not
+    /// use, so only a reference to it is an error.
     Unavailable(String),
 }
 
-/// A provider as the file defines it.
+/// A provider defined in the properties file.
 struct Provider {
     kind: Kind,
-    /// `param.allowed.paths`; none for all.
+    /// `param.allowed.paths`, or `None` if all paths are allowed.
     allowed: Option<Vec<PathBuf>>,
 }
 
-/// Puts in what values refer to. A reference that leads nowhere is an error: its text would become a password.
+/// Replaces all provider references with their values. An unresolved reference is an error, because
+/// its literal text could otherwise become a password.
 ///
-/// # Errors
-/// All references that cannot be resolved, and all invalid providers.
+/// On failure, returns all unresolved references and invalid providers.
 pub fn resolve(
     properties: &Properties,
     elsewhere: &dyn Elsewhere,
@@ -143,7 +140,9 @@ fn allowlist(properties: &Properties, name: &str) -> Result<Option<Box<JavaPatte
     properties.get(&key).map(compile).transpose()
 }
 
-/// Replaces `${PROVIDER:PATH:KEY}` and `${PROVIDER:KEY}`. What names no provider is text, as in Kafka.
+/// Replaces `${PROVIDER:PATH:KEY}` and `${PROVIDER:KEY}`. As in Kafka, a reference to an undefined
+/// provider is left unchanged.
+// RENAME follow expand_references
 fn follow(
     value: &str,
     providers: &BTreeMap<String, Provider>,
@@ -174,6 +173,7 @@ fn follow(
 }
 
 impl Provider {
+    // RENAME asked reference
     fn get(&self, asked: &str, elsewhere: &dyn Elsewhere) -> Result<String, String> {
         let (path, key) = asked.rsplit_once(':').unwrap_or(("", asked));
         let path = Path::new(path);
@@ -219,6 +219,7 @@ impl Provider {
 mod tests {
     use super::*;
 
+    // RENAME Machine FakeHost
     struct Machine;
 
     impl Elsewhere for Machine {
@@ -262,7 +263,7 @@ mod tests {
     }
 
     #[test]
-    fn values_come_from_files_directories_and_the_environment() {
+    fn references_resolve_from_files_directories_and_environment() {
         let text = format!(
             "{DEFINED}a=${{file:/etc/secrets.properties:password}}\nb=<${{dir:/run/secrets:key}}|${{env:PASSWORD}}>\n\
              c=${{other:x}} ${{\n"
@@ -274,7 +275,7 @@ mod tests {
     }
 
     #[test]
-    fn a_reference_that_leads_nowhere_is_an_error() {
+    fn unresolved_reference_is_rejected() {
         for (value, why) in [
             ("${file:/etc/none:password}", "no such file"),
             ("${file:/etc/secrets.properties:user}", "no key user"),
@@ -315,7 +316,7 @@ mod tests {
     }
 
     #[test]
-    fn unsupported_provider_is_an_error_only_if_referenced() {
+    fn unsupported_provider_is_rejected_only_if_referenced() {
         for (class, remedy) in [
             ("com.example.Vault", "Use FileConfigProvider"),
             (
@@ -336,7 +337,7 @@ mod tests {
     }
 
     #[test]
-    fn allowlist_pattern_must_match_the_whole_variable_name() {
+    fn allowlist_pattern_must_match_whole_variable_name() {
         for class in [
             &format!("{PACKAGE}EnvVarConfigProvider"),
             STRIMZI_ENVIRONMENT,

@@ -1,4 +1,4 @@
-//! Who a node is in the cluster, and who votes.
+//! A node's process roles and the voters of the controller quorum.
 
 use types::BrokerId;
 
@@ -7,23 +7,23 @@ use crate::listeners::{format_address, split_address};
 use crate::node_listeners::NodeListeners;
 use crate::setting::list;
 
-/// What a process is.
+/// The value of `process.roles`.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Roles {
-    /// It keeps partitions.
+    /// Whether the node hosts partitions.
     pub broker: bool,
-    /// It votes and may lead the quorum.
+    /// Whether the node is a voter in the controller quorum.
     pub controller: bool,
 }
 
-/// One controller of the quorum.
+/// A member of the controller quorum.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Voter {
-    /// Its node id; negative where `controller.quorum.bootstrap.servers` names only its address.
+    /// The node ID. Negative for an entry of `controller.quorum.bootstrap.servers`, whose ID is
+    /// unknown.
     pub id: BrokerId,
-    /// Host name or address of its controller listener.
+    /// Host of the controller listener.
     pub host: String,
-    /// Port of its controller listener.
     pub port: u16,
 }
 
@@ -68,8 +68,9 @@ fn parse_voters(value: &str) -> Result<Vec<Voter>, ConfigError> {
     Ok(voters)
 }
 
-/// A controller without `controller.quorum.voters` begins a cluster of its own, which is not what the address of another node asks
-/// for.
+/// Checks that the only bootstrap server is this node. A controller without
+/// `controller.quorum.voters` starts a new cluster, which cannot be intended if the address belongs
+/// to another node.
 fn own_address(
     server: &str,
     listeners: Option<&NodeListeners>,
@@ -93,7 +94,8 @@ fn own_address(
     )
 }
 
-/// Where a broker begins to look for the controllers. Their ids are not known, and Kafka numbers such nodes from -2 down.
+/// Parses the controller addresses that a broker contacts first. Their IDs are unknown, so they are
+/// numbered from -2 downwards, as in Kafka.
 fn bootstrap_servers(servers: &[&str]) -> Result<Vec<Voter>, ConfigError> {
     let servers = (2..).zip(servers).map(|(number, server)| {
         let refuse = || ConfigError::new(BOOTSTRAP, Some(server), "Expected host:port");
@@ -107,7 +109,7 @@ fn bootstrap_servers(servers: &[&str]) -> Result<Vec<Voter>, ConfigError> {
     servers.collect()
 }
 
-/// Finds the voters. `listeners` are the listeners of this node.
+/// Determines the voters. `listeners` are this node's listeners.
 pub(crate) fn voters(
     node: BrokerId,
     roles: Roles,
@@ -182,7 +184,7 @@ mod tests {
     use crate::{BrokerConfig, Properties};
 
     #[test]
-    fn a_broker_needs_only_addresses_of_controllers() {
+    fn broker_needs_only_controller_bootstrap_addresses() {
         let text = "node.id=4\nprocess.roles=broker\ncontroller.listener.names=CONTROLLER\n\
                     controller.quorum.bootstrap.servers=one:9093, two:9094\n";
         let properties = Properties::parse(text).expect("well formed");
@@ -194,6 +196,7 @@ mod tests {
         assert_eq!(controllers, [(-2, "one", 9093), (-3, "two", 9094)]);
     }
 
+    // RENAME started_with check_config
     fn started_with(roles: &str, listener: &str, server: &str) -> Result<(), String> {
         let of_broker = match roles {
             "controller" => "",
@@ -211,7 +214,7 @@ mod tests {
     }
 
     #[test]
-    fn a_controller_is_its_own_only_voter_at_its_own_address_only() {
+    fn controller_without_voters_accepts_only_own_bootstrap_address() {
         for roles in ["controller", "broker,controller"] {
             for (listener, server) in [
                 (":9093", "localhost:9093"),

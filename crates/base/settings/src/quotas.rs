@@ -1,26 +1,25 @@
-//! How quotas measure what is used.
+//! The sampling windows over which quota rates are measured.
 
 use std::time::Duration;
 
 use crate::read::Read;
 
-/// How far back a rate reaches.
+/// The sampling windows of one type of quota.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct QuotaWindows {
-    /// How many windows are kept.
+    /// Number of windows retained.
     pub count: u32,
-    /// How long each is.
+    /// Duration of each window.
     pub span: Duration,
 }
 
-/// How quotas measure what is used.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct QuotaConfig {
-    /// `quota.window.…`: for clients and connections.
+    /// `quota.window.*`: client and connection quotas.
     pub clients: QuotaWindows,
-    /// `controller.quota.window.…`: for partitions that clients create and delete.
+    /// `controller.quota.window.*`: the partition mutation quota.
     pub mutations: QuotaWindows,
-    /// `replication.quota.window.…`: for replication.
+    /// `replication.quota.window.*`: replication throttles.
     pub replication: QuotaWindows,
 }
 

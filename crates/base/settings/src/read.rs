@@ -1,18 +1,21 @@
-//! Reads a node's values: what is dynamic over what the file says over the default.
+//! Typed access to broker settings. Dynamic values take precedence over the file, and the file over
+//! the defaults.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
 use crate::table::broker_setting;
 
-/// Where values are looked up. Every name asked for must be in the table.
+/// Reads broker settings. Every requested name must be in the table.
+// RENAME Read SettingsReader
 pub(crate) struct Read<'l, 'a> {
     pub(crate) set: &'l BTreeMap<String, String>,
     pub(crate) dynamic: &'l dyn Fn(&str) -> Option<&'a str>,
 }
 
 impl Read<'_, '_> {
-    /// What the file says, if it is not empty.
+    /// Returns the value in the properties file, unless it is empty.
+    // RENAME set_text static_text
     pub(crate) fn set_text(&self, name: &str) -> Option<&str> {
         self.set
             .get(name)
@@ -20,10 +23,10 @@ impl Read<'_, '_> {
             .filter(|text| !text.is_empty())
     }
 
-    /// The first valid text of all levels.
+    /// Returns the valid value with the highest precedence.
     ///
     /// # Panics
-    /// When the table has no such setting.
+    /// If the setting is not in the table.
     pub(crate) fn text(&self, name: &str) -> Option<&str> {
         let Some(setting) = broker_setting(name) else {
             panic!("{name} is not in the table of settings");
@@ -36,7 +39,7 @@ impl Read<'_, '_> {
             .or(setting.default)
     }
 
-    /// As [`Read::text`], of a setting that has a default.
+    /// Like [`Self::text`], for a setting that has a default.
     pub(crate) fn required(&self, name: &str) -> String {
         self.text(name).unwrap_or_default().to_owned()
     }
@@ -51,35 +54,36 @@ impl Read<'_, '_> {
         number.unwrap_or_else(|| panic!("{name} has no default"))
     }
 
-    /// A number that need not be whole.
+    /// Reads a floating-point number.
     pub(crate) fn fraction(&self, name: &str) -> f64 {
         let number = self.text(name).and_then(|text| text.parse().ok());
         number.unwrap_or_else(|| panic!("{name} has no default"))
     }
 
-    /// A number cut to the range of its type.
+    /// Reads an integer, clamped to the range of `T`.
     pub(crate) fn number<T: TryFrom<i64> + Bound>(&self, name: &str) -> T {
         let number = self.long(name);
         T::try_from(number).unwrap_or(if number < 0 { T::LEAST } else { T::MOST })
     }
 
-    /// A number of which negative ones mean none.
+    /// Reads a limit. Returns `None` if it is negative.
     pub(crate) fn limit<T: TryFrom<i64> + Bound>(&self, name: &str) -> Option<T> {
         (self.long(name) >= 0).then(|| self.number(name))
     }
 
-    /// Milliseconds; negative ones count as zero.
+    /// Reads a duration in milliseconds. Negative values become zero.
     pub(crate) fn duration(&self, name: &str) -> Duration {
         Duration::from_millis(self.number(name))
     }
 
-    /// Milliseconds of which zero and less mean none.
+    /// Reads a duration in milliseconds. Returns `None` unless it is positive.
+    // RENAME positive positive_duration
     pub(crate) fn positive(&self, name: &str) -> Option<Duration> {
         (self.long(name) > 0).then(|| self.duration(name))
     }
 }
 
-/// The range of a type that settings are cut to.
+/// The range to which an integer setting is clamped.
 pub(crate) trait Bound {
     const LEAST: Self;
     const MOST: Self;
@@ -100,7 +104,8 @@ bound!(u8, i16, i32, u32, i64, u64);
 mod tests {
     use crate::{BrokerConfig, Properties, broker_settings};
 
-    /// Settings without which a node is not looked at any further.
+    /// Validation stops early if one of these settings is invalid.
+    // RENAME NEEDED PREREQUISITES
     const NEEDED: [&str; 8] = [
         "advertised.listeners",
         "listener.security.protocol.map",
@@ -112,9 +117,9 @@ mod tests {
         "controller.quorum.bootstrap.servers",
     ];
 
-    /// A value that is not valid is an error, and the setting counts as not set, whether it has a default or not.
+    /// An invalid value is reported and then treated as unset, even if the setting has no default.
     #[test]
-    fn every_setting_may_be_nonsense_at_once() {
+    fn invalid_values_in_all_settings_are_reported_without_panic() {
         for value in ["{{ variable }}", "6s", "0", "-1", "99999999999", ""] {
             for zookeeper in ["", "localhost"] {
                 let mut properties = Properties::default();

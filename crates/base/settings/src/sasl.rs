@@ -1,4 +1,5 @@
-//! SASL of a listener: its mechanisms, who may log in with PLAIN, and with what this node logs in at others.
+//! The SASL settings of a listener: its mechanisms, its PLAIN users, and the credentials with which
+//! this node authenticates to other nodes.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -17,7 +18,7 @@ use crate::tokens::{self, TokenConfig};
 const MECHANISMS: &str = "sasl.enabled.mechanisms";
 const JAAS: &str = "sasl.jaas.config";
 const HANDLER: &str = "sasl.server.callback.handler.class";
-/// Kafka's own classes that check signed tokens, under their names of today and of before.
+/// Kafka's built-in class that validates signed tokens, under its current and its former name.
 const TOKEN_HANDLERS: [&str; 2] = [
     "org.apache.kafka.common.security.oauthbearer.OAuthBearerValidatorCallbackHandler",
     "org.apache.kafka.common.security.oauthbearer.secured.OAuthBearerValidatorCallbackHandler",
@@ -30,39 +31,46 @@ const LOGIN_HANDLERS: [&str; 2] = [
 ];
 const REAUTHENTICATION: &str = "connections.max.reauth.ms";
 
-/// What a node does with the listeners of one name, as far as SASL is concerned.
+/// How a node uses a SASL listener name.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct SaslUses {
-    /// It has such a listener.
+    /// Whether this node opens the listener.
     pub accepts: bool,
-    /// The setting that names the mechanism with which it logs in at those of other nodes; none if it does not.
+    /// The setting that selects the mechanism for connecting to this listener on other nodes.
+    /// `None` if this node does not connect to it.
+    // RENAME connects_by client_mechanism_key
     pub connects_by: Option<&'static str>,
     /// For a controller listener, the setting that names the mechanism with which other nodes authenticate to it.
+    // RENAME accepts_nodes_by node_mechanism_key
     pub accepts_nodes_by: Option<&'static str>,
 }
 
-/// SASL of the listeners of one name.
+/// The SASL settings of one listener name.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct SaslConfig {
-    /// What this node does with them.
     pub uses: SaslUses,
-    /// `sasl.enabled.mechanisms`; never empty where the node has such a listener.
+    /// `sasl.enabled.mechanisms`. Never empty if this node opens the listener.
     pub mechanisms: Vec<Mechanism>,
-    /// The users whom PLAIN lets in, with their passwords.
+    /// The passwords of the PLAIN users, by user name.
     pub users: BTreeMap<String, Secret>,
-    /// What OAUTHBEARER wants of tokens, where the listener has it.
+    /// Token validation settings, if OAUTHBEARER is enabled.
     pub tokens: Option<TokenConfig>,
-    /// `connections.max.reauth.ms`: how long a login is valid. A mechanism without a limit is missing.
+    /// `connections.max.reauth.ms` by mechanism. Mechanisms without a limit have no entry.
+    // RENAME valid_for session_lifetimes
     pub valid_for: BTreeMap<Mechanism, Duration>,
-    /// With what this node logs in at such a listener of another node. For OAUTHBEARER the password is missing: it is a token.
+    /// The credentials for connecting to this listener on other nodes. For OAUTHBEARER the password
+    /// is empty, because a token is used instead.
+    // RENAME own client_credentials
     pub own: Option<Credentials>,
-    /// Where this node gets the tokens with which it logs in.
+    /// The endpoint from which this node fetches its OAUTHBEARER tokens.
+    // RENAME own_tokens token_endpoint
     pub own_tokens: Option<TokenEndpoint>,
     /// The credentials that other nodes use on this listener. A SCRAM user named here needs no entry in the metadata.
     pub node_user: Option<Credentials>,
 }
 
-/// Reads the SASL settings of the listeners of one name; none if they have errors.
+/// Reads the SASL settings of a listener. Returns `None` if they are invalid.
+// RENAME of_listener read_listener
 pub(crate) fn of_listener(
     read: &Read<'_, '_>,
     name: &str,
@@ -149,6 +157,7 @@ pub(crate) fn warnings(listeners: &BTreeMap<String, SaslConfig>) -> impl Iterato
     })
 }
 
+// RENAME Reading SaslReader
 struct Reading<'r, 'l, 'a> {
     own: OfListener<'r, 'l, 'a>,
     name: &'r str,
@@ -159,7 +168,7 @@ impl Reading<'_, '_, '_> {
         let set = self.own.text(MECHANISMS);
         let key = self.own.named(MECHANISMS);
         let mut mechanisms = Vec::new();
-        // The default is Kafka's, which a file that does not name it means.
+        // Kafka's default applies if the setting is missing.
         for name in list(set.unwrap_or("GSSAPI")) {
             match mechanism(name) {
                 Ok(mechanism) if mechanisms.contains(&mechanism) => {}
@@ -174,7 +183,7 @@ impl Reading<'_, '_, '_> {
         mechanisms
     }
 
-    /// The key of a setting for one mechanism of this listener.
+    /// Returns `key` with the listener and mechanism prefix.
     fn key(&self, mechanism: Mechanism, key: &str) -> String {
         format!(
             "{}{}.{key}",
@@ -183,7 +192,8 @@ impl Reading<'_, '_, '_> {
         )
     }
 
-    /// The login module of a mechanism; none if it is missing or has errors.
+    /// Returns the key and login module for `mechanism`, or `None` if the module is missing or
+    /// invalid.
     fn module(
         &self,
         mechanism: Mechanism,
@@ -225,7 +235,8 @@ impl Reading<'_, '_, '_> {
         }
     }
 
-    /// The users of SCRAM are in the metadata: a module that is set must be the right one, and none is needed.
+    /// SCRAM and OAUTHBEARER need no login module on the server side, but one that is set must be
+    /// valid.
     fn check_module(&self, mechanism: Mechanism, errors: &mut Vec<ConfigError>) {
         if self.own.current(&self.key(mechanism, JAAS)).is_some() {
             self.module(mechanism, errors);
@@ -244,7 +255,8 @@ impl Reading<'_, '_, '_> {
         users
     }
 
-    /// With what this node logs in. `key` names the mechanism.
+    /// Reads the credentials with which this node authenticates. `key` is the setting that selects
+    /// the mechanism.
     fn credentials(
         &self,
         key: &str,
@@ -297,7 +309,9 @@ impl Reading<'_, '_, '_> {
         }
     }
 
-    /// Somebody who has a class of his own look at logins must not get others in its place.
+    /// Rejects a custom callback handler. Ignoring it could admit clients that it would have
+    /// rejected.
+    // RENAME refuse_java_class reject_custom_handler
     fn refuse_java_class(&self, mechanism: Mechanism, errors: &mut Vec<ConfigError>) {
         let of_mechanism = self.key(mechanism, HANDLER);
         let of_listener = format!("{}{HANDLER}", self.own.prefix);
@@ -313,6 +327,7 @@ impl Reading<'_, '_, '_> {
         }
     }
 
+    // RENAME valid_for session_lifetime
     fn valid_for(&self, mechanism: Mechanism, errors: &mut Vec<ConfigError>) -> Option<Duration> {
         let of_mechanism = self.key(mechanism, REAUTHENTICATION);
         let (key, text) = match self.own.current(&of_mechanism) {
@@ -335,7 +350,7 @@ impl Reading<'_, '_, '_> {
     }
 }
 
-/// The mechanism of a name, or why it is not one of those that can be used.
+/// Parses a mechanism name, or explains why it is not supported.
 fn mechanism(name: &str) -> Result<Mechanism, String> {
     let names = Mechanism::ALL.map(Mechanism::name).join(", ");
     match Mechanism::of(name) {
@@ -347,6 +362,7 @@ fn mechanism(name: &str) -> Result<Mechanism, String> {
     }
 }
 
+// RENAME refused unsupported_mechanism_error
 fn refused(key: &str, name: &str, is_set: bool, why: &str) -> ConfigError {
     match is_set {
         true => ConfigError::new(key, Some(name), why),

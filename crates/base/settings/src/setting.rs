@@ -1,92 +1,88 @@
-//! One row of the table: what a setting is called, what values it takes, and what becomes of it.
+//! The definition of a setting: its name, type, valid values and level of support.
 
 use std::borrow::Cow;
 
 use crate::error::ConfigError;
 
-/// What a value is made of.
+/// The type of a setting's value (Kafka's `ConfigDef.Type`).
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Kind {
-    /// `true` or `false`.
     Boolean,
-    /// A 32-bit whole number.
+    /// A 32-bit integer.
     Int,
-    /// A 16-bit whole number.
+    /// A 16-bit integer.
     Short,
-    /// A 64-bit whole number.
+    /// A 64-bit integer.
     Long,
-    /// A number with a fraction.
+    /// A floating-point number.
     Double,
-    /// Text.
     Text,
-    /// Texts separated by commas.
+    /// A comma-separated list.
     List,
     /// Name of a Java class.
     Class,
-    /// Text that is never shown.
+    /// A string that is never shown.
     Password,
 }
 
-/// Whose setting it is.
+/// The kind of resource that a setting applies to.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Scope {
-    /// A broker's or controller's.
+    /// A broker or controller.
     Broker,
-    /// A topic's, taken from the broker where the topic has none.
+    /// A topic. Without an override, the broker's value applies.
     Topic,
 }
 
-/// Who may change it while the broker runs.
+/// Whether a setting can be changed dynamically (KIP-226).
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum UpdateMode {
-    /// Nobody: it needs a restart.
+    /// Requires a restart.
     ReadOnly,
-    /// Each broker for itself.
+    /// Can be changed for individual brokers.
     PerBroker,
-    /// Each broker, or all at once.
+    /// Can be changed for individual brokers or as a cluster-wide default.
     ClusterWide,
 }
 
-/// How much it matters.
+/// Kafka's importance rating.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Importance {
-    /// Most installations look at it.
     High,
-    /// Some do.
     Medium,
-    /// Few do.
     Low,
 }
 
-/// What becomes of a value that somebody sets.
+/// How Highwater handles a setting.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Treatment {
-    /// It has its effect.
+    /// The setting takes effect.
+    // RENAME Honoured Supported
     Honoured,
-    /// It is accepted with a warning and has no effect, for this reason.
+    /// A non-default value causes a warning with this reason, and has no effect.
     Ignored(&'static str),
-    /// It is refused unless it is the default, for this reason.
+    /// A non-default value causes an error with this reason.
+    // RENAME Refused Rejected
     Refused(&'static str),
 }
 
-/// Which values of its kind a setting takes.
+/// A constraint on a setting's value, in addition to its type.
 #[derive(Clone, Copy, PartialEq, Debug)]
 pub enum Check {
-    /// All.
     Any,
-    /// Numbers no less than this.
+    /// An inclusive minimum.
     AtLeast(i64),
-    /// Numbers from the first to the second, both included.
+    /// An inclusive range.
     Between(i64, i64),
-    /// 1 to 9, or −1 for the codec's own choice.
+    /// 1 to 9, or -1 for the codec's default.
     GzipLevel,
-    /// All but zero; negative numbers mean no limit.
+    /// Any number except zero. Negative numbers mean no limit.
     LimitOrNone,
-    /// Text or a list that has something in it.
+    /// A non-empty string or list.
     NotEmpty,
-    /// One of these words.
+    /// One of these values.
     OneOf(&'static [&'static str]),
-    /// A list of these words.
+    /// A list of any of these values.
     EachOf(&'static [&'static str]),
     /// `*`, or a list of `partition:broker`.
     Throttled,
@@ -94,36 +90,29 @@ pub enum Check {
     HostLimits,
 }
 
-/// One setting.
+/// The definition of a setting.
 #[derive(Clone, Copy, PartialEq, Debug)]
 pub struct Setting {
-    /// Its key.
     pub name: &'static str,
-    /// What its values are made of.
     pub kind: Kind,
-    /// Its value when nobody sets it; none where there is no value then.
+    /// `None` if the setting has no default.
     pub default: Option<&'static str>,
-    /// Kafka's default, where ours differs.
+    /// Kafka's default, if it differs from Highwater's.
     pub kafka_default: Option<&'static str>,
-    /// Whose it is.
     pub scope: Scope,
-    /// Who may change it while the broker runs.
     pub update: UpdateMode,
-    /// Which values it takes.
     pub check: Check,
-    /// A properties file may have values from this one on, although they are below the minimum of `check`,
-    /// which applies then: Kafka 3 accepted them.
+    /// The lower minimum that Kafka 3 had. In a properties file, values between this and the
+    /// current minimum are accepted and raised to the current minimum.
     pub raised_from: Option<i64>,
-    /// How much it matters.
     pub importance: Importance,
-    /// What becomes of a value that somebody sets.
     pub treatment: Treatment,
-    /// Kept out of descriptions: for tests and experiments.
+    /// Whether the setting is only for tests and experiments, and so is hidden from descriptions.
     pub internal: bool,
-    /// For a topic's setting: the broker's settings that it is taken from, most telling first, each
-    /// with the number of this setting's units in one of theirs.
+    /// For a topic setting, the broker settings that it falls back to, in order of precedence. Each
+    /// has a factor that converts its value to this setting's unit.
     pub synonyms: &'static [(&'static str, i64)],
-    /// What it does, in a sentence.
+    /// The description in DescribeConfigs responses and in the manual.
     pub doc: &'static str,
 }
 
@@ -159,6 +148,8 @@ impl Setting {
         Self::new(name, kind, default, Scope::Broker)
     }
 
+    /// Defines a setting that Kafka does not have.
+    // RENAME own highwater_only
     pub(crate) const fn own(name: &'static str, kind: Kind, default: &'static str) -> Self {
         Self::new(name, kind, Some(default), Scope::Broker)
     }
@@ -173,6 +164,8 @@ impl Setting {
         setting
     }
 
+    /// Overrides the default, and records the previous one as Kafka's.
+    // RENAME ours highwater_default
     pub(crate) const fn ours(mut self, default: &'static str) -> Self {
         self.kafka_default = self.default;
         self.default = Some(default);
@@ -240,6 +233,7 @@ impl Setting {
         self
     }
 
+    // RENAME refused rejected
     pub(crate) const fn refused(mut self, why: &'static str) -> Self {
         self.treatment = Treatment::Refused(why);
         self
@@ -250,12 +244,12 @@ impl Setting {
         self
     }
 
-    /// Whether its value must not be shown.
+    /// Returns whether the value must be hidden.
     pub fn is_sensitive(&self) -> bool {
         self.kind == Kind::Password
     }
 
-    /// Whether text means the same as the default, ours or Kafka's.
+    /// Returns whether `value` is equivalent to Highwater's or Kafka's default.
     pub fn is_default(&self, value: &str) -> bool {
         let same = |default: &str| match self.kind {
             Kind::Boolean => default.eq_ignore_ascii_case(value.trim()),
@@ -268,10 +262,7 @@ impl Setting {
         }
     }
 
-    /// Whether text is a value that this setting takes.
-    ///
-    /// # Errors
-    /// When it is not of the setting's kind or out of its range; the error names both.
+    /// Checks that `value` has the right type and satisfies the constraint.
     pub fn validate(&self, value: &str) -> Result<(), ConfigError> {
         let value = value.trim();
         let refuse = |reason: String| Err(ConfigError::new(self.name, Some(value), reason));
@@ -307,7 +298,8 @@ impl Setting {
         }
     }
 
-    /// A value as Kafka shows it: parsed, and written again.
+    /// Formats a value as Kafka reports it, by parsing it and printing it again.
+    // RENAME shown normalize
     pub(crate) fn shown(&self, value: &str) -> String {
         let value = value.trim();
         let parsed = match self.kind {
@@ -322,7 +314,9 @@ impl Setting {
         parsed.unwrap_or_else(|| value.to_owned())
     }
 
-    /// The minimum, for a value that is below it and accepted in a properties file.
+    /// Returns the current minimum if `value` is below it but is still accepted in a properties
+    /// file.
+    // RENAME raised raised_minimum
     pub(crate) fn raised(&self, value: &str) -> Option<i64> {
         let (Check::AtLeast(least), Some(former)) = (self.check, self.raised_from) else {
             return None;
@@ -331,7 +325,8 @@ impl Setting {
         (former..least).contains(&number).then_some(least)
     }
 
-    /// The valid value that is nearest to a stored one; none for text that is not of the setting's kind.
+    /// Returns the valid value closest to a stored one, or `None` if it cannot be corrected.
+    // RENAME nearest nearest_valid
     pub(crate) fn nearest<'a>(&self, value: &'a str) -> Option<Cow<'a, str>> {
         let value = value.trim();
         if self.validate(value).is_ok() {
@@ -351,7 +346,7 @@ impl Setting {
 
     #[expect(
         clippy::cast_precision_loss,
-        reason = "limits of fractions are small whole numbers"
+        reason = "the bounds of floating-point settings are small integers"
     )]
     fn validate_double(&self, value: &str) -> Result<(), ConfigError> {
         let refuse = |reason: String| Err(ConfigError::new(self.name, Some(value), reason));
@@ -405,7 +400,7 @@ impl Setting {
 }
 
 impl Kind {
-    /// What the kind is called in messages and documents.
+    /// Returns Kafka's name for the type.
     pub fn name(self) -> &'static str {
         match self {
             Self::Boolean => "BOOLEAN",
@@ -421,7 +416,7 @@ impl Kind {
     }
 }
 
-/// The entries of a list value, trimmed, without empty ones.
+/// Splits a comma-separated list into trimmed, non-empty entries.
 pub(crate) fn list(value: &str) -> impl Iterator<Item = &str> {
     value
         .split(',')
@@ -429,7 +424,7 @@ pub(crate) fn list(value: &str) -> impl Iterator<Item = &str> {
         .filter(|entry| !entry.is_empty())
 }
 
-/// A fraction as Java writes it.
+/// Formats a number like Java's `Double.toString`.
 fn java_double(number: f64) -> String {
     let has_exponent = number != 0.0 && !(1e-3..1e7).contains(&number.abs());
     match has_exponent && number.is_finite() {
@@ -447,7 +442,7 @@ fn is_boolean(value: &str) -> bool {
     value.eq_ignore_ascii_case("true") || value.eq_ignore_ascii_case("false")
 }
 
-/// The host and its limit in `host:limit`; an IPv6 address has colons of its own.
+/// Parses `host:limit`. It splits at the last colon, because an IPv6 address contains colons.
 pub(crate) fn host_limit(entry: &str) -> Option<(&str, u32)> {
     let (host, limit) = entry.rsplit_once(':')?;
     let limit = limit.trim().parse::<i32>().ok()?;

@@ -1,30 +1,26 @@
-//! The topics in which coordinators keep their state, as the file of a node wants them.
+//! Settings of the internal topics in which coordinators store their state.
 
 use std::str::FromStr;
 
 use crate::broker::BrokerConfig;
 use crate::table::broker_setting;
 
-/// A topic in which coordinators keep their state, when it is created.
+/// The settings with which a coordinator's state topic is created.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct StateTopicConfig {
-    /// How many partitions it gets.
     pub partitions: i32,
-    /// How many replicas each of them gets.
     pub replication_factor: i16,
-    /// Its `min.insync.replicas`.
     pub min_insync_replicas: i16,
-    /// Its `segment.bytes`.
     pub segment_bytes: u32,
 }
 
 impl BrokerConfig {
-    /// `transaction.state.log.…`: the topic `__transaction_state`.
+    /// Returns the settings of `__transaction_state` (`transaction.state.log.*`).
     pub fn transaction_topic(&self) -> StateTopicConfig {
         self.state_topic("transaction.state.log")
     }
 
-    /// `share.coordinator.state.topic.…`: the topic `__share_group_state`.
+    /// Returns the settings of `__share_group_state` (`share.coordinator.state.topic.*`).
     pub fn share_topic(&self) -> StateTopicConfig {
         self.state_topic("share.coordinator.state.topic")
     }
@@ -53,7 +49,7 @@ mod tests {
     use crate::Properties;
 
     #[test]
-    fn state_topics_have_the_values_of_the_file_and_else_the_defaults() {
+    fn state_topic_settings_come_from_file_or_defaults() {
         let text = "transaction.state.log.num.partitions=7\nshare.coordinator.state.topic.min.isr=1\n\
                     share.coordinator.state.topic.segment.bytes=100";
         let properties = Properties::parse(text).expect("well formed");

@@ -1,4 +1,4 @@
-//! What a node makes of its properties file, and a topic of its settings.
+//! Tests of broker and topic configuration through the public API.
 
 use std::time::Duration;
 
@@ -10,12 +10,14 @@ fn properties(text: &str) -> Properties {
     Properties::parse(text).expect("well formed")
 }
 
+// RENAME accepted expect_valid
 fn accepted(text: &str) -> (BrokerConfig, Vec<Warning>) {
     BrokerConfig::from_properties(&properties(text), "box").unwrap_or_else(|errors| {
         panic!("refused: {errors:?}");
     })
 }
 
+// RENAME refused expect_errors
 fn refused(text: &str) -> String {
     let errors = BrokerConfig::from_properties(&properties(text), "box").expect_err("accepted");
     errors
@@ -36,7 +38,7 @@ const COMBINED: &str = "process.roles=broker,controller\nnode.id=7\n\
     transaction.state.log.min.isr=1\nlog.retention.hours=168\n";
 
 #[test]
-fn the_file_that_ships_with_kafka_starts_a_combined_node() {
+fn kafka_sample_file_configures_combined_node() {
     let (config, warnings) = accepted(COMBINED);
     assert_eq!(config.node_id, BrokerId(7));
     assert_eq!(
@@ -60,7 +62,7 @@ fn the_file_that_ships_with_kafka_starts_a_combined_node() {
 }
 
 #[test]
-fn an_empty_file_is_a_node_of_its_own() {
+fn empty_file_configures_single_node_cluster() {
     let (config, warnings) = accepted("");
     assert!(warnings.is_empty());
     assert_eq!(
@@ -76,7 +78,7 @@ fn an_empty_file_is_a_node_of_its_own() {
 }
 
 #[test]
-fn what_cannot_be_honoured_is_refused_with_the_remedy() {
+fn unsupported_configuration_is_rejected_with_remedy() {
     let cases = [
         (
             "listeners=SASL_SSL://:9092",
@@ -193,7 +195,7 @@ fn what_cannot_be_honoured_is_refused_with_the_remedy() {
 }
 
 #[test]
-fn all_errors_are_reported_at_once_and_passwords_never() {
+fn all_errors_are_reported_at_once_without_passwords() {
     let message = refused("num.partitions=0\nmin.insync.replicas=0");
     assert_eq!(message.lines().count(), 2);
     let several =
@@ -204,7 +206,7 @@ fn all_errors_are_reported_at_once_and_passwords_never() {
 }
 
 #[test]
-fn a_topic_takes_the_strongest_level() {
+fn topic_uses_value_with_highest_precedence() {
     let (config, _) = accepted(
         "log.retention.hours=2\nlog.roll.ms=5000\nlog.roll.hours=1\nlog.segment.bytes=2097152",
     );
@@ -244,7 +246,7 @@ fn a_topic_takes_the_strongest_level() {
 }
 
 #[test]
-fn topic_values_are_checked_in_kafkas_words() {
+fn invalid_topic_values_get_kafka_error_messages() {
     let cases = [
         ("nope", "1", "Unknown topic config name: nope"),
         (
@@ -298,7 +300,7 @@ fn topic_values_are_checked_in_kafkas_words() {
 }
 
 #[test]
-fn brokers_change_live_only_what_may_change_live() {
+fn only_valid_dynamic_settings_can_be_changed() {
     validate_broker_dynamic("log.retention.ms", "1000", false).expect("live");
     validate_broker_dynamic("log.cleaner.threads", "2", true).expect("live");
     validate_broker_dynamic("my.plugin.level", "x", false).expect("a plug-in's");
@@ -323,7 +325,7 @@ fn brokers_change_live_only_what_may_change_live() {
 }
 
 #[test]
-fn descriptions_say_where_a_value_comes_from() {
+fn description_reports_source_of_each_value() {
     let (config, _) = accepted("log.retention.hours=2\nsome.plugin.key=1\nmin.insync.replicas=2");
     let none = |_: &str| None;
     let own = |key: &str| (key == "segment.bytes").then_some("1048576");
@@ -367,7 +369,7 @@ fn descriptions_say_where_a_value_comes_from() {
 }
 
 #[test]
-fn a_picked_port_is_informed_everywhere() {
+fn bound_port_updates_listeners_and_voter() {
     let (mut config, _) = accepted("listeners=PLAINTEXT://127.0.0.1:0");
     config.note_bound_port("PLAINTEXT", 4711);
     assert_eq!(config.listeners[0].port, 4711);
@@ -376,7 +378,7 @@ fn a_picked_port_is_informed_everywhere() {
 }
 
 #[test]
-fn metrics_are_served_where_the_file_says_and_nowhere_by_default() {
+fn metrics_listener_is_parsed_and_off_by_default() {
     let of = |text: &str| accepted(&format!("{COMBINED}{text}")).0.metrics_listener;
     assert_eq!(of(""), None);
     assert_eq!(of("highwater.metrics.listener=\n"), None);
@@ -392,7 +394,7 @@ fn metrics_are_served_where_the_file_says_and_nowhere_by_default() {
 }
 
 #[test]
-fn the_file_that_shipped_with_kafka_3_starts_a_node_on_zookeeper() {
+fn kafka_3_sample_file_configures_zookeeper_mode() {
     let text = "broker.id=0\nnum.network.threads=3\nnum.io.threads=8\nsocket.send.buffer.bytes=102400\n\
         log.dirs=/tmp/kafka-logs\nnum.partitions=1\noffsets.topic.replication.factor=1\n\
         zookeeper.connect=localhost:2181\nzookeeper.connection.timeout.ms=18000\n\
@@ -404,7 +406,7 @@ fn the_file_that_shipped_with_kafka_3_starts_a_node_on_zookeeper() {
     assert_eq!(zookeeper.chroot, "");
     assert_eq!(zookeeper.session_timeout, Duration::from_secs(6));
     assert_eq!(zookeeper.connection_timeout, Duration::from_secs(18));
-    // Its controller is reached where its broker is.
+    // The controller uses the broker's address.
     let own = Voter {
         id: BrokerId(0),
         host: "box".to_owned(),
@@ -414,7 +416,7 @@ fn the_file_that_shipped_with_kafka_3_starts_a_node_on_zookeeper() {
 }
 
 #[test]
-fn an_ensemble_is_several_servers_and_a_part_of_their_tree() {
+fn zookeeper_connect_is_parsed_into_servers_and_chroot() {
     let text =
         "node.id=3\nzookeeper.connect=a:1, [::1]:2,c/kafka/one/\nzookeeper.session.timeout.ms=9000";
     let zookeeper = accepted(text).0.zookeeper.expect("kept in ZooKeeper");
@@ -428,7 +430,7 @@ fn an_ensemble_is_several_servers_and_a_part_of_their_tree() {
 }
 
 #[test]
-fn a_node_has_a_name_in_its_ensemble_and_a_password_that_is_never_shown() {
+fn zookeeper_credentials_are_read_and_password_is_hidden() {
     let text = "broker.id=1\nzookeeper.connect=zk\nzookeeper.set.acl=true\n\
         highwater.zookeeper.sasl.username=kafka\nhighwater.zookeeper.sasl.password=hunter2";
     let zookeeper = accepted(text).0.zookeeper.expect("kept in ZooKeeper");
@@ -442,7 +444,7 @@ fn a_node_has_a_name_in_its_ensemble_and_a_password_that_is_never_shown() {
 }
 
 #[test]
-fn connections_to_an_ensemble_are_encrypted_as_kafka_s_keys_say() {
+fn zookeeper_tls_is_configured_by_kafka_settings() {
     let begin = "broker.id=1\nzookeeper.connect=zk\nzookeeper.ssl.client.enable=true\n\
         zookeeper.ssl.truststore.location=/trust.pem\n";
     let tls = |more: &str| {
@@ -462,7 +464,7 @@ fn connections_to_an_ensemble_are_encrypted_as_kafka_s_keys_say() {
 }
 
 #[test]
-fn a_file_of_certificates_is_what_its_type_says() {
+fn zookeeper_store_without_pem_extension_needs_pem_type() {
     for (key, other) in [
         ("zookeeper.ssl.truststore", ""),
         (
@@ -480,7 +482,7 @@ fn a_file_of_certificates_is_what_its_type_says() {
 }
 
 #[test]
-fn a_setting_that_kafka_removed_is_ignored_with_its_replacement() {
+fn removed_setting_warning_names_replacement() {
     for (key, replacement) in [
         ("control.plane.listener.name", "controller.listener.names"),
         (
@@ -496,7 +498,8 @@ fn a_setting_that_kafka_removed_is_ignored_with_its_replacement() {
     }
 }
 
-/// A valid value that is not the default.
+/// Returns a valid value other than the default.
+// RENAME another non_default_value
 fn another(setting: &Setting) -> Option<String> {
     let candidates: Vec<String> = match setting.check {
         Check::OneOf(words) | Check::EachOf(words) => {
@@ -512,7 +515,7 @@ fn another(setting: &Setting) -> Option<String> {
 }
 
 #[test]
-fn a_setting_without_effect_says_so_once_unless_it_is_at_its_default() {
+fn ignored_setting_warns_once_unless_at_default() {
     let mut tried = 0;
     for setting in broker_settings() {
         if !matches!(setting.treatment, Treatment::Ignored(_)) {

@@ -1,4 +1,4 @@
-//! TLS of a listener: `ssl.…`, or `listener.name.NAME.ssl.…` for one listener.
+//! The TLS settings of a listener: `ssl.*`, overridden by `listener.name.NAME.ssl.*`.
 
 use std::path::PathBuf;
 
@@ -19,26 +19,25 @@ const TRUSTED: &str = "ssl.truststore.certificates";
 const CLIENT_AUTH: &str = "ssl.client.auth";
 const KEY_STORE_TYPE: &str = "ssl.keystore.type";
 const TRUST_STORE_TYPE: &str = "ssl.truststore.type";
-/// Formats of stores. Which one a store has is recognized by its content, as Java does.
+/// Supported store types. As in Java, the actual format is detected from the content.
 const TYPES: [&str; 3] = ["PKCS12", "JKS", "PEM"];
 const NAME_RULES: &str = "ssl.principal.mapping.rules";
 const VERSIONS: &str = "ssl.enabled.protocols";
 
-/// Where the key and the certificates of a listener are.
+/// The source of a listener's private key and certificate chain.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum KeySource {
     /// `ssl.keystore.location`.
     File(PathBuf),
     /// `ssl.keystore.key` and `ssl.keystore.certificate.chain`, as PEM.
     Texts {
-        /// The private key.
         key: Secret,
-        /// Its certificate, and those that sign it.
+        /// The certificate chain of the key.
         chain: String,
     },
 }
 
-/// Where the certificates are that sign those of clients.
+/// The source of a listener's trusted CA certificates.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum TrustSource {
     /// `ssl.truststore.location`.
@@ -47,29 +46,30 @@ pub enum TrustSource {
     Text(String),
 }
 
-/// `ssl.client.auth`: whether clients show a certificate.
+/// `ssl.client.auth`: whether clients must present a certificate.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum ClientAuth {
-    /// They are not asked.
+    /// No certificate is requested.
     None,
-    /// They may.
+    /// A certificate is optional.
     Requested,
-    /// They must.
     Required,
 }
 
-/// What a node does with the listeners of one name.
+/// How a node uses a TLS listener name.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+// RENAME Uses TlsUses
 pub struct Uses {
-    /// It has such a listener.
+    /// Whether this node opens the listener.
     pub accepts: bool,
-    /// It connects to those of other nodes.
+    /// Whether this node connects to the listener on other nodes.
     pub connects: bool,
-    /// SASL says who clients are. Then `ssl.client.auth` counts only if it is set for this listener.
+    /// Whether clients authenticate with SASL. If so, `ssl.client.auth` applies only with this
+    /// listener's prefix.
     pub has_sasl: bool,
 }
 
-/// The names that a dynamic change may alter in the certificate of a listener between nodes.
+/// The certificate names that a dynamic change may alter on an inter-broker or controller listener.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct AllowedChanges {
     /// `ssl.allow.dn.changes`.
@@ -78,12 +78,11 @@ pub struct AllowedChanges {
     pub alternative_names: bool,
 }
 
-/// TLS of the listeners of one name.
+/// The TLS settings of one listener name.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct TlsConfig {
-    /// What this node does with them.
     pub uses: Uses,
-    /// `ssl.keystore.…`; always there where the node has such a listener.
+    /// `ssl.keystore.*`. Always set if this node opens the listener.
     pub keys: Option<KeySource>,
     /// `ssl.keystore.password`.
     pub key_store_password: Option<Secret>,
@@ -97,21 +96,23 @@ pub struct TlsConfig {
     pub crl_location: Option<PathBuf>,
     /// `ssl.client.auth`.
     pub client_auth: ClientAuth,
-    /// `ssl.enabled.protocols` has TLSv1.2.
+    /// Whether `ssl.enabled.protocols` includes TLSv1.2.
     pub allows_1_2: bool,
-    /// `ssl.enabled.protocols` has TLSv1.3.
+    /// Whether `ssl.enabled.protocols` includes TLSv1.3.
     pub allows_1_3: bool,
-    /// `ssl.cipher.suites`; empty for all that are supported.
+    /// `ssl.cipher.suites`. Empty means all supported suites.
     pub cipher_suites: Vec<String>,
-    /// `ssl.endpoint.identification.algorithm` is not empty: the certificates of other nodes must name their hosts.
+    /// Whether host names are verified, which is the case unless
+    /// `ssl.endpoint.identification.algorithm` is empty.
     pub verifies_host: bool,
     /// `ssl.allow.dn.changes` and `ssl.allow.san.changes`.
     pub allowed_changes: AllowedChanges,
-    /// `ssl.principal.mapping.rules`: the names of clients, from those in their certificates.
+    /// `ssl.principal.mapping.rules`: maps certificate subjects to principal names.
     pub names: NameRules,
 }
 
-/// Reads the TLS settings of the listeners of one name; none if they have errors.
+/// Reads the TLS settings of a listener. Returns `None` if they are invalid.
+// RENAME of_listener read_listener
 pub(crate) fn of_listener(
     read: &Read<'_, '_>,
     name: &str,
@@ -150,7 +151,7 @@ pub(crate) fn of_listener(
         NameRules::default()
     });
     let cipher_suites = own.text("ssl.cipher.suites").unwrap_or_default();
-    // Set to nothing it means something else than not set at all.
+    // Empty disables verification, whereas unset enables it.
     let algorithm = own.raw("ssl.endpoint.identification.algorithm");
     let is_true = |key| {
         own.text(key)
@@ -213,7 +214,7 @@ fn trust_store_remedy(own: &OfListener<'_, '_, '_>) -> String {
 }
 
 fn check_values(own: &OfListener<'_, '_, '_>, errors: &mut Vec<ConfigError>) {
-    // The values of all listeners were validated with the file; those of one listener were not.
+    // Unprefixed values were validated when the file was read, but per-listener values were not.
     for (key, value) in own.in_file() {
         let setting = key.strip_prefix(&own.prefix).and_then(broker_setting);
         if let Some(Err(error)) = setting.map(|setting| setting.validate(value)) {
@@ -240,7 +241,7 @@ fn client_auth(own: &OfListener<'_, '_, '_>, uses: Uses) -> ClientAuth {
     match set {
         None | Some("none") => ClientAuth::None,
         Some("requested") => ClientAuth::Requested,
-        // A value that is none of these must not let anybody in.
+        // Fail closed: treat any other value as `required`.
         Some(_) => ClientAuth::Required,
     }
 }
@@ -319,7 +320,7 @@ mod tests {
             .clone()
     }
 
-    /// Every setting, and a node's file in which it has its effect.
+    /// Each entry has a key, a new value, and a base file in which the change takes effect.
     const SETTINGS: [(&str, &str, &str); 14] = [
         (
             "highwater.ssl.crl.location",
@@ -394,7 +395,7 @@ mod tests {
     ];
 
     #[test]
-    fn settings_of_tls_are_taken_from_the_file_and_change_while_a_broker_runs() {
+    fn tls_settings_apply_from_file_and_dynamically() {
         for (key, value, file) in SETTINGS {
             let before = check(file).expect(key);
             let changed = with_security(&before, &[(key, value)]).expect(key);
@@ -405,7 +406,7 @@ mod tests {
     }
 
     #[test]
-    fn settings_that_do_not_fit_stop_the_start() {
+    fn invalid_tls_settings_are_rejected() {
         for (file, key) in [
             ("", "ssl.keystore.location"),
             ("ssl.keystore.key=a", "ssl.keystore.key"),
@@ -444,7 +445,7 @@ mod tests {
     }
 
     #[test]
-    fn nodes_connect_over_tls_with_or_without_a_trust_store() {
+    fn inter_node_tls_works_with_or_without_trust_store() {
         let file = "process.roles=broker\nnode.id=2\ncontroller.quorum.voters=1@a:9093\ncontroller.listener.names=CONTROLLER\n\
                     listeners=INSIDE://:9092\nlistener.security.protocol.map=INSIDE:SSL,CONTROLLER:SSL\n\
                     inter.broker.listener.name=INSIDE\nssl.keystore.location=a\n";
@@ -468,7 +469,7 @@ mod tests {
     }
 
     #[test]
-    fn required_client_authentication_needs_a_trust_store() {
+    fn required_client_auth_needs_trust_store() {
         let file = "ssl.keystore.location=a\nssl.client.auth=required\n";
         for more in ["", "listener.name.CLIENTS.ssl.truststore.location=b"] {
             let errors = check(&format!("{file}{more}")).expect_err(more);
@@ -480,7 +481,7 @@ mod tests {
     }
 
     #[test]
-    fn requested_client_authentication_is_off_without_a_trust_store() {
+    fn requested_client_auth_is_disabled_without_trust_store() {
         let file = format!("{NODE}ssl.keystore.location=a\nssl.client.auth=requested");
         let properties = Properties::parse(&file).expect("properties");
         let (config, warnings) = BrokerConfig::from_properties(&properties, "box").expect("valid");
@@ -491,7 +492,7 @@ mod tests {
     }
 
     #[test]
-    fn conflicting_stores_are_both_named() {
+    fn conflicting_stores_error_names_both_settings() {
         for (file, text) in [(TRUST_STORE, TRUSTED), (KEY_STORE, KEY)] {
             let errors = check(&format!("{KEY_STORE}=a\n{file}=b\n{text}=c")).expect_err(file);
             let error = errors[0].to_string();
@@ -500,7 +501,7 @@ mod tests {
     }
 
     #[test]
-    fn secrets_are_not_shown() {
+    fn debug_output_hides_passwords() {
         let file =
             "ssl.keystore.location=a\nssl.keystore.password=hunter2\nssl.key.password=hunter2";
         let shown = format!("{:?}", tls_of(&check(file).expect("accepted")));

@@ -1,4 +1,4 @@
-//! What a listener wants of tokens (OAUTHBEARER).
+//! Settings for validating OAUTHBEARER tokens.
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -10,6 +10,7 @@ use crate::error::ConfigError;
 use crate::of_listener::OfListener;
 use crate::setting::list;
 
+// RENAME KEYS JWKS_URL
 const KEYS: &str = "sasl.oauthbearer.jwks.endpoint.url";
 const REFRESH: &str = "sasl.oauthbearer.jwks.endpoint.refresh.ms";
 const AUDIENCE: &str = "sasl.oauthbearer.expected.audience";
@@ -17,24 +18,24 @@ const ANY_AUDIENCE: &str = "sasl.oauthbearer.allow.unverified.audience";
 const ISSUER: &str = "sasl.oauthbearer.expected.issuer";
 const ANY_ISSUER: &str = "sasl.oauthbearer.allow.unverified.issuer";
 const CLOCK_SKEW: &str = "sasl.oauthbearer.clock.skew.seconds";
+// RENAME NAME SUBJECT_CLAIM
 const NAME: &str = "sasl.oauthbearer.sub.claim.name";
 pub(crate) const VALIDATOR: &str = "sasl.oauthbearer.jwt.validator.class";
-/// Kafka's own classes, which do what Highwater does.
+/// Kafka's built-in classes whose behavior Highwater implements.
 pub(crate) const VALIDATORS: [&str; 2] = [
     "org.apache.kafka.common.security.oauthbearer.DefaultJwtValidator",
     "org.apache.kafka.common.security.oauthbearer.BrokerJwtValidator",
 ];
 
-/// Where the public keys are that sign tokens.
+/// The source of the public keys that verify token signatures (JWKS).
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum SigningKeys {
-    /// In a file, which may change at any time.
+    /// A file, which may change at any time.
     File(PathBuf),
-    /// At an authorization server.
     Endpoint(KeysEndpoint),
 }
 
-/// Where an authorization server has its public keys.
+/// The JWKS endpoint of an authorization server.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct KeysEndpoint {
     /// `sasl.oauthbearer.jwks.endpoint.url`.
@@ -43,16 +44,16 @@ pub struct KeysEndpoint {
     pub refresh: Duration,
 }
 
-/// What a listener wants of tokens.
+/// The token validation settings of a listener.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct TokenConfig {
-    /// The public keys of who signs them.
     pub keys: SigningKeys,
-    /// What they have to say.
+    /// The claims that a token must have.
     pub rules: TokenRules,
 }
 
-/// Reads the settings of one listener; none if they have errors.
+/// Reads the token settings of a listener. Returns `None` if they are invalid.
+// RENAME of_listener read_listener
 pub(crate) fn of_listener(
     own: &OfListener<'_, '_, '_>,
     errors: &mut Vec<ConfigError>,
@@ -116,7 +117,9 @@ impl Reading<'_, '_, '_, '_> {
         }))
     }
 
-    /// As in Kafka, nobody forgets by accident to have something checked.
+    /// Requires `key` unless the `any` setting opts out. As in Kafka, this prevents a check from
+    /// being disabled by accident.
+    // RENAME needs require_unless_opted_out
     fn needs(&self, key: &str, is_missing: bool, any: &str, errors: &mut Vec<ConfigError>) {
         let allows_any = self
             .text(any)

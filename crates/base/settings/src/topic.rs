@@ -1,5 +1,5 @@
-//! A topic's settings as values: its own over the broker's dynamic ones over the broker's file over the
-//! defaults.
+//! The typed configuration of a topic. In order of precedence, values come from topic overrides,
+//! dynamic broker settings, the broker's file and the defaults.
 
 use std::borrow::Cow;
 
@@ -7,25 +7,23 @@ use crate::broker::BrokerConfig;
 use crate::setting::{Setting, list};
 use crate::table::{broker_setting, topic_setting};
 
-/// What becomes of old records.
+/// The value of `cleanup.policy`.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct CleanupPolicy {
-    /// Old segments are deleted by age and size.
+    /// Whether old segments are deleted by age and size.
     pub delete: bool,
-    /// Only the last record of each key is kept.
+    /// Whether only the latest record of each key is kept.
     pub compact: bool,
 }
 
-/// Codec in which batches are stored.
+/// The codec with which batches are stored.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Compression {
-    /// The one they came in.
+    /// Keeps the producer's codec.
     Producer,
-    /// None.
     Uncompressed,
-    /// gzip at this level; −1 is the codec's own choice.
+    /// gzip at this level. -1 selects the default level.
     Gzip(i32),
-    /// snappy.
     Snappy,
     /// lz4 at this level.
     Lz4(i32),
@@ -33,16 +31,16 @@ pub enum Compression {
     Zstd(i32),
 }
 
-/// Whose time a record bears.
+/// The source of record timestamps.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum TimestampType {
-    /// The producer's.
+    /// Set by the producer.
     CreateTime,
-    /// That of the append.
+    /// Set by the broker on append.
     LogAppendTime,
 }
 
-/// All settings of one topic.
+/// The effective settings of a topic.
 #[derive(Clone, PartialEq, Debug)]
 pub struct TopicConfig {
     /// `cleanup.policy`.
@@ -51,9 +49,9 @@ pub struct TopicConfig {
     pub compression: Compression,
     /// `file.delete.delay.ms`.
     pub file_delete_delay_ms: i64,
-    /// `flush.messages`; 1 means flushed before acknowledged, `i64::MAX` never by count.
+    /// `flush.messages`. 1 flushes before acknowledging, and `i64::MAX` disables flushing by count.
     pub flush_messages: i64,
-    /// `flush.ms`; `i64::MAX` means never by age.
+    /// `flush.ms`. `i64::MAX` disables flushing by age.
     pub flush_ms: i64,
     /// `index.interval.bytes`.
     pub index_interval_bytes: u32,
@@ -71,9 +69,9 @@ pub struct TopicConfig {
     pub min_insync_replicas: u32,
     /// `preallocate`.
     pub preallocate: bool,
-    /// `retention.bytes`; none without a limit.
+    /// `retention.bytes`, or `None` if unlimited.
     pub retention_bytes: Option<u64>,
-    /// `retention.ms`; none without a limit.
+    /// `retention.ms`, or `None` if unlimited.
     pub retention_ms: Option<i64>,
     /// `segment.bytes`.
     pub segment_bytes: u32,
@@ -85,7 +83,7 @@ pub struct TopicConfig {
     pub segment_ms: i64,
     /// `delete.retention.ms`.
     pub delete_retention_ms: i64,
-    /// `max.compaction.lag.ms`; `i64::MAX` never asks for a compaction.
+    /// `max.compaction.lag.ms`. `i64::MAX` never forces a compaction.
     pub max_compaction_lag_ms: i64,
     /// `min.cleanable.dirty.ratio`.
     pub min_cleanable_dirty_ratio: f64,
@@ -95,13 +93,14 @@ pub struct TopicConfig {
     pub unclean_leader_election_enable: bool,
 }
 
-/// The one fraction in it is never NaN: that is no valid value.
+/// The only float, `min_cleanable_dirty_ratio`, is never NaN because validation rejects it.
 impl Eq for TopicConfig {}
 
 impl TopicConfig {
-    /// Makes a topic's values. `topic` answers for the topic's own settings; `dynamic` for the broker's
-    /// dynamic ones, the broker's own before the cluster's. For a number out of range the nearest valid one
-    /// applies; other values that are not valid count as not set.
+    /// Resolves a topic's settings. `topic` looks up its overrides. `dynamic` looks up a per-broker
+    /// value, or else the cluster default.
+    ///
+    /// Out-of-range numbers are clamped. Other invalid values are treated as unset.
     pub fn resolve<'a>(
         topic: impl Fn(&str) -> Option<&'a str>,
         dynamic: impl Fn(&str) -> Option<&'a str>,
@@ -152,7 +151,8 @@ impl TopicConfig {
     }
 }
 
-/// Where a topic's values are looked up.
+/// The sources of a topic's settings, in order of precedence.
+// RENAME Levels TopicSources
 pub(crate) struct Levels<'l, 'a> {
     pub(crate) topic: &'l dyn Fn(&str) -> Option<&'a str>,
     pub(crate) dynamic: &'l dyn Fn(&str) -> Option<&'a str>,
@@ -160,7 +160,7 @@ pub(crate) struct Levels<'l, 'a> {
 }
 
 impl<'a> Levels<'_, 'a> {
-    /// The text that holds for one setting of the topic, in the topic's units.
+    /// Returns the effective value of a topic setting, in that setting's unit.
     pub(crate) fn effective(&self, setting: &Setting) -> Option<Cow<'a, str>> {
         let own = (self.topic)(setting.name).and_then(|text| setting.nearest(text));
         let of_broker = || {
@@ -171,9 +171,11 @@ impl<'a> Levels<'_, 'a> {
             .or_else(|| setting.default.map(Cow::Borrowed))
     }
 
-    /// The value of the broker's setting `name` in the topic's units; none where nobody sets it.
+    /// Returns the broker setting `name` converted to the topic setting's unit, or `None` if it is
+    /// unset.
+    // RENAME of_broker broker_value
     fn of_broker(&self, setting: &Setting, name: &str, factor: i64) -> Option<Cow<'a, str>> {
-        // An older version may have stored a change that is not valid.
+        // An older version may have stored an invalid dynamic value.
         let valid = |text: &&str| {
             broker_setting(name).is_some_and(|setting| {
                 setting.validate(text).is_ok() || setting.raised(text).is_some()
@@ -238,7 +240,9 @@ mod tests {
         config.expect("accepted").0
     }
 
-    /// The topic's settings with a line in the broker's file, and with the same line as a dynamic setting.
+    /// Resolves the topic settings twice: with `key` in the broker's file, and with `key` set
+    /// dynamically.
+    // RENAME both_ways resolve_static_and_dynamic
     fn both_ways(others: &str, key: &'static str, value: &'static str) -> [TopicConfig; 2] {
         let (with, without) = (config(&format!("{others}\n{key}={value}")), config(others));
         let dynamic = |name: &str| (name == key).then_some(value);
@@ -249,7 +253,7 @@ mod tests {
     }
 
     #[test]
-    fn an_empty_cleanup_policy_of_the_broker_keeps_all_records() {
+    fn empty_broker_cleanup_policy_keeps_all_records() {
         for config in both_ways("", "log.cleanup.policy", "") {
             let policy = config.cleanup_policy;
             assert!(!policy.delete && !policy.compact);
@@ -257,7 +261,7 @@ mod tests {
     }
 
     #[test]
-    fn retention_below_minus_one_has_no_limit() {
+    fn negative_retention_means_unlimited() {
         for value in ["-1", "-5"] {
             for config in both_ways("log.retention.hours=1", "log.retention.ms", value) {
                 assert_eq!(config.retention_ms, None, "{value}");
@@ -269,7 +273,7 @@ mod tests {
     }
 
     #[test]
-    fn segments_below_the_minimum_get_the_minimum() {
+    fn segment_size_below_minimum_is_raised() {
         for config in both_ways("", "log.segment.bytes", "102400") {
             assert_eq!(config.segment_bytes, 1_048_576);
         }
@@ -282,7 +286,7 @@ mod tests {
     }
 
     #[test]
-    fn a_stored_change_that_is_not_valid_leaves_the_value_of_the_file() {
+    fn invalid_dynamic_value_falls_back_to_file() {
         let config = config("log.retention.ms=5000");
         let dynamic = |key: &str| (key == "log.retention.ms").then_some("0");
         let resolved = TopicConfig::resolve(|_| None, dynamic, &config);

@@ -1,10 +1,9 @@
-//! Transactions, as a node coordinates them and as it verifies them for its partitions.
+//! Settings of the transaction coordinator and of transaction verification on partition leaders.
 
 use std::time::Duration;
 
 use crate::read::Read;
 
-/// Transactions.
 #[derive(Clone, PartialEq, Debug)]
 pub struct TransactionsConfig {
     /// `transaction.max.timeout.ms`.

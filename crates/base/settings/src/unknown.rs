@@ -1,11 +1,13 @@
-//! Keys that no setting has, because of a misspelling or because they belong to a plug-in.
+//! Reports keys that are not in the table, such as typos and plug-in settings.
 
 use crate::error::{ConfigError, Warning};
 use crate::properties::Properties;
 use crate::setting::Treatment;
 use crate::table::{broker_settings, listener_setting, why_removed};
 
-/// If one of these is misspelt, the node would start a cluster of its own, or keep its data in a temporary directory.
+/// If one of these is misspelled, the node would start a new cluster or store its data in a
+/// temporary directory.
+// RENAME NEEDED CRITICAL_KEYS
 const NEEDED: [&str; 5] = [
     "controller.quorum.bootstrap.servers",
     "controller.quorum.voters",
@@ -14,8 +16,8 @@ const NEEDED: [&str; 5] = [
     "zookeeper.connect",
 ];
 
-/// Reports a key that no setting has: with its replacement if Kafka removed it, and as an error if another key was meant without
-/// which the node must not start.
+/// Reports an unknown key. This is normally a warning, which names the replacement if Kafka removed
+/// the setting. It is an error if the key looks like a typo of a critical setting that is missing.
 pub(crate) fn report(
     key: &str,
     properties: &Properties,
@@ -30,7 +32,7 @@ pub(crate) fn report(
         }
         return;
     }
-    // The parameters of providers are theirs.
+    // Each provider defines its own parameters.
     if key.starts_with("config.providers.") {
         return;
     }
@@ -52,8 +54,8 @@ pub(crate) fn report(
     }
 }
 
-/// Whether one character more, less or other makes one key of the other, or two that are swapped. Separators and capitals do not
-/// count.
+/// Returns whether the keys differ by at most one insertion, deletion, substitution or adjacent
+/// swap. Case and the choice of separator are ignored.
 fn is_similar(one: &str, other: &str) -> bool {
     let letters = |key: &str| -> Vec<char> {
         let key = key.to_lowercase().replace(['-', '_'], ".");
@@ -80,7 +82,7 @@ mod tests {
     use crate::BrokerConfig;
 
     #[test]
-    fn one_slip_of_the_finger_is_recognized() {
+    fn single_typo_is_recognized() {
         for misspelt in [
             "log.retention.hour",
             "log.retention.hourss",
@@ -97,7 +99,7 @@ mod tests {
     }
 
     #[test]
-    fn a_misspelt_key_is_named_and_stops_a_start_that_would_go_elsewhere() {
+    fn misspelled_key_gets_suggestion_and_is_fatal_if_critical() {
         let check = |text: &str| {
             let properties = Properties::parse(text).expect("well formed");
             BrokerConfig::check(&properties, "box")

@@ -1,4 +1,4 @@
-//! Whether a change of settings is allowed while the broker runs.
+//! Validates dynamic changes to topic and broker settings.
 
 use std::borrow::Cow;
 
@@ -6,10 +6,8 @@ use crate::error::ConfigError;
 use crate::setting::{Setting, Treatment, UpdateMode};
 use crate::table::{broker_setting, listener_setting, topic_setting};
 
-/// Checks one setting that a topic is to have of its own.
-///
-/// # Errors
-/// When topics have no such setting, or it does not take this value, or this value cannot be honoured.
+/// Validates one topic override. Fails if the key is unknown, or the value is invalid or
+/// unsupported.
 pub fn validate_topic(key: &str, value: &str) -> Result<(), ConfigError> {
     let Some(setting) = topic_setting(key) else {
         return Err(ConfigError::new(
@@ -22,8 +20,8 @@ pub fn validate_topic(key: &str, value: &str) -> Result<(), ConfigError> {
     refuse_unsupported(setting, value)
 }
 
-/// What applies instead of a stored value of a topic that is out of range: the nearest valid one. An older Kafka accepted
-/// it, or an older version of this broker.
+/// Returns the nearest valid value if a stored topic override is out of range. An older version of
+/// Kafka or Highwater may have accepted it.
 pub fn corrected_topic_value(key: &str, value: &str) -> Option<String> {
     match topic_setting(key)?.nearest(value)? {
         Cow::Owned(corrected) => Some(corrected),
@@ -31,10 +29,7 @@ pub fn corrected_topic_value(key: &str, value: &str) -> Option<String> {
     }
 }
 
-/// Checks all settings that a topic is to have of its own, each for itself and together.
-///
-/// # Errors
-/// The first thing that is wrong.
+/// Validates all overrides of a topic, individually and in combination. Returns the first error.
 pub fn validate_topic_all<'a>(
     settings: impl Iterator<Item = (&'a str, &'a str)>,
 ) -> Result<(), ConfigError> {
@@ -59,12 +54,10 @@ pub fn validate_topic_all<'a>(
     }
 }
 
-/// Checks a change of one setting of a running broker, or of all of them.
+/// Validates a dynamic broker setting, for one broker or as a cluster default.
 ///
-/// # Errors
-/// When it needs a restart, it cannot be set for all brokers at once, it does not take this value, or this
-/// value cannot be honoured. Any value is accepted for a key that the table does not have: it may be a
-/// plug-in's.
+/// Fails if the setting requires a restart, cannot be a cluster default, or has an invalid or
+/// unsupported value. Unknown keys accept any value, because they may belong to a plug-in.
 pub fn validate_broker_dynamic(
     key: &str,
     value: &str,
@@ -75,7 +68,7 @@ pub fn validate_broker_dynamic(
     }
     let Some(setting) = broker_setting(key) else {
         return match listener_setting(key) {
-            // It would be stored and never applied.
+            // The change would be stored but never applied.
             Some(setting) if setting.name == "ssl.principal.mapping.rules" => {
                 Err(needs_restart(key))
             }
@@ -105,7 +98,7 @@ fn needs_restart(key: &str) -> ConfigError {
         .remedy("Set it in the broker's properties file and restart the broker")
 }
 
-/// Numbers of threads that a running Kafka changes in steps, at most to double and at least to half.
+/// Thread pool sizes that Kafka allows to at most double or halve in one dynamic change.
 const THREADS: [&str; 10] = [
     "background.threads",
     "log.cleaner.threads",
@@ -120,10 +113,8 @@ const THREADS: [&str; 10] = [
 ];
 
 impl Setting {
-    /// Checks the change of a number of threads while a broker runs, from its current value. Every other change is fine.
-    ///
-    /// # Errors
-    /// When the new number is more than double or less than half of the current one.
+    /// Fails if this setting is a thread count and `value` is more than double or less than half of
+    /// `current`.
     pub fn validate_thread_step(&self, current: &str, value: &str) -> Result<(), ConfigError> {
         let number = |text: &str| text.trim().parse::<i64>().ok();
         let (Some(from), Some(to)) = (number(current), number(value)) else {
@@ -143,7 +134,8 @@ impl Setting {
     }
 }
 
-/// Keys and certificates that nothing would use.
+/// Rejects ignored per-broker settings, such as security settings that would never be used.
+// RENAME refuse_ignored reject_ignored
 fn refuse_ignored(setting: &Setting, key: &str) -> Result<(), ConfigError> {
     match (setting.update, setting.treatment) {
         (UpdateMode::PerBroker, Treatment::Ignored(why)) => {
@@ -154,6 +146,7 @@ fn refuse_ignored(setting: &Setting, key: &str) -> Result<(), ConfigError> {
     }
 }
 
+// RENAME refuse_unsupported reject_unsupported
 fn refuse_unsupported(setting: &Setting, value: &str) -> Result<(), ConfigError> {
     match setting.treatment {
         Treatment::Refused(why) if !setting.is_default(value) => {
@@ -169,7 +162,7 @@ mod tests {
     use crate::{BrokerConfig, Properties, broker_settings};
 
     #[test]
-    fn numbers_of_threads_change_in_steps() {
+    fn thread_count_can_at_most_double_or_halve() {
         let io = broker_setting("num.io.threads").expect("a setting");
         for (from, to, is_accepted) in [
             ("8", "16", true),
@@ -188,7 +181,7 @@ mod tests {
     }
 
     #[test]
-    fn what_a_file_may_not_say_is_refused_while_the_broker_runs() {
+    fn dynamic_validation_agrees_with_file_validation() {
         let live = |setting: &&Setting| {
             let ignored = matches!(setting.treatment, Treatment::Ignored(_));
             match setting.update {

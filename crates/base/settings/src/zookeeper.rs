@@ -1,4 +1,4 @@
-//! Where a cluster is kept that lives in a ZooKeeper ensemble.
+//! Settings of ZooKeeper mode.
 
 use std::fmt;
 use std::time::Duration;
@@ -15,9 +15,10 @@ pub(crate) const USER: &str = "highwater.zookeeper.sasl.username";
 pub(crate) const PASSWORD: &str = "highwater.zookeeper.sasl.password";
 const GENERATION: &str = "broker.id.generation.enable";
 const RESERVED: &str = "reserved.broker.max.id";
-/// The port of a server that is named without one, as ZooKeeper's own clients have it.
+/// The port used if an address has none, as in ZooKeeper's own clients.
 const DEFAULT_PORT: u16 = 2181;
-/// What belongs to a quorum of controllers, and cannot be said beside an ensemble.
+/// KRaft settings, which cannot be combined with `zookeeper.connect`.
+// RENAME OF_A_QUORUM KRAFT_ONLY_KEYS
 const OF_A_QUORUM: [&str; 4] = [
     "process.roles",
     "controller.quorum.voters",
@@ -25,31 +26,32 @@ const OF_A_QUORUM: [&str; 4] = [
     "controller.listener.names",
 ];
 
-/// How a node reaches the ensemble that its cluster is kept in.
+/// Settings of the connection to ZooKeeper.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct ZookeeperConfig {
     /// Hosts and ports of `zookeeper.connect`; never empty.
     pub servers: Vec<(String, u16)>,
-    /// The part of the tree that is the cluster's: empty, or a path without a slash at its end.
+    /// The chroot path without a trailing slash. Empty if there is none.
     pub chroot: String,
-    /// `zookeeper.session.timeout.ms`: what the ensemble is asked for.
+    /// `zookeeper.session.timeout.ms`: the requested timeout, which the server may adjust.
     pub session_timeout: Duration,
-    /// `zookeeper.connection.timeout.ms`, which is the session's time-out where it is not set.
+    /// `zookeeper.connection.timeout.ms`, which defaults to the session timeout.
     pub connection_timeout: Duration,
-    /// `broker.id.generation.enable`: ZooKeeper generates the id of a broker that has none.
+    /// `broker.id.generation.enable`: whether a broker without an ID gets one from ZooKeeper.
     pub generates_ids: bool,
-    /// `reserved.broker.max.id`: generated ids are higher.
+    /// `reserved.broker.max.id`. Generated IDs are greater than this.
     pub reserved_id_max: i32,
-    /// `zookeeper.set.acl`: only who has this node's name may change what it creates.
+    /// `zookeeper.set.acl`: whether new znodes are writable only by this node's identity.
     pub set_acl: bool,
-    /// Who this node is.
+    /// SASL credentials, if configured.
     pub login: Option<ZookeeperLogin>,
-    /// How connections are encrypted; without it they are plain.
+    /// `None` if connections are not encrypted.
     pub tls: Option<ZookeeperTls>,
 }
 
-/// A name that ZooKeeper's servers know, with its password.
+/// SASL credentials for ZooKeeper.
 #[derive(Clone, PartialEq, Eq)]
+// RENAME ZookeeperLogin ZookeeperCredentials
 pub struct ZookeeperLogin {
     /// `highwater.zookeeper.sasl.username`.
     pub user: String,
@@ -96,7 +98,7 @@ fn set_acl(read: &Read<'_, '_>, has_name: bool, errors: &mut Vec<ConfigError>) -
     set
 }
 
-/// Reads it; none where no `zookeeper.connect` is set.
+/// Reads the ZooKeeper settings. Returns `None` if `zookeeper.connect` is not set.
 pub(crate) fn zookeeper(
     read: &Read<'_, '_>,
     errors: &mut Vec<ConfigError>,
@@ -121,7 +123,7 @@ pub(crate) fn zookeeper(
     };
     let mut servers = Vec::new();
     for entry in list(addresses) {
-        // A bare address of version 6 has colons and no port.
+        // An IPv6 address without a port contains colons, so it does not get the default port.
         let address = match split_address(entry) {
             Some(address) => Some(address),
             None if !entry.contains(':') => Some((entry, DEFAULT_PORT)),
@@ -166,8 +168,10 @@ pub(crate) fn zookeeper(
     })
 }
 
-/// An id in the file that ZooKeeper may generate for another broker. Kafka refuses it; the first release of Highwater accepted it, so
-/// it only gets a warning. The log directories keep a generated id, as `node.id`.
+/// Warns if `broker.id` is in the range that ZooKeeper generates IDs from. Kafka rejects this, but
+/// the first Highwater release accepted it. A generated ID is stored in the log directories as
+/// `node.id`, so it does not trigger the warning.
+// RENAME may_be_generated generated_id_warning
 pub(crate) fn may_be_generated(config: &ZookeeperConfig, read: &Read<'_, '_>) -> Option<Warning> {
     let id = read.set_text("broker.id")?.parse::<i32>().ok()?;
     let max = config.reserved_id_max;
@@ -180,7 +184,9 @@ pub(crate) fn may_be_generated(config: &ZookeeperConfig, read: &Read<'_, '_>) ->
     })
 }
 
-/// Without an id of its own a node would take the place of another.
+/// Requires an explicit ID in ZooKeeper mode, because the default ID could collide with another
+/// broker's.
+// RENAME known uses_zookeeper
 pub(crate) fn require_id(is_set: bool, known: bool, errors: &mut Vec<ConfigError>) {
     if known && !is_set {
         let reason = "broker.id is missing: ZooKeeper knows a broker by it";
@@ -195,7 +201,7 @@ mod tests {
     use crate::{BrokerConfig, Properties};
 
     #[test]
-    fn generated_ids_are_above_the_reserved_ones() {
+    fn broker_id_in_generated_range_causes_warning() {
         let ids = |more: &str| {
             let text = format!("broker.id=1\nzookeeper.connect=zk\n{more}");
             let properties = Properties::parse(&text).expect("properties");
@@ -208,7 +214,7 @@ mod tests {
         assert_eq!(ids(""), Ok((true, 1000, Vec::new())));
         let set = "reserved.broker.max.id=20\nbroker.id.generation.enable=False";
         assert_eq!(ids(set), Ok((false, 20, Vec::new())));
-        // The file has the last of several lines.
+        // The last line for a key wins.
         let (_, _, warnings) = ids("broker.id=1001").expect("accepted since the first release");
         assert!(
             warnings[0]

@@ -1,4 +1,4 @@
-//! How connections to a ZooKeeper ensemble are encrypted.
+//! TLS settings for connections to ZooKeeper.
 
 use std::path::{Path, PathBuf};
 
@@ -14,22 +14,22 @@ const IDENTITY_TYPE: &str = "zookeeper.ssl.keystore.type";
 const HOSTS: &str = "zookeeper.ssl.endpoint.identification.algorithm";
 const VERSIONS: &str = "zookeeper.ssl.enabled.protocols";
 
-/// Files and rules of encrypted connections to an ensemble.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct ZookeeperTls {
     /// `zookeeper.ssl.truststore.location`.
     pub trust: PathBuf,
     /// `zookeeper.ssl.keystore.location`.
     pub identity: Option<PathBuf>,
-    /// `zookeeper.ssl.endpoint.identification.algorithm` is not empty.
+    /// Whether host names are verified, which is the case unless
+    /// `zookeeper.ssl.endpoint.identification.algorithm` is empty.
     pub verifies_host: bool,
-    /// `zookeeper.ssl.enabled.protocols` has TLSv1.2, or nothing.
+    /// Whether `zookeeper.ssl.enabled.protocols` is empty or includes TLSv1.2.
     pub allows_1_2: bool,
-    /// It has TLSv1.3, or nothing.
+    /// Whether `zookeeper.ssl.enabled.protocols` is empty or includes TLSv1.3.
     pub allows_1_3: bool,
 }
 
-/// Reads it; none for plain connections.
+/// Reads the TLS settings. Returns `None` if TLS is disabled or the trust store is unusable.
 pub(crate) fn tls(read: &Read<'_, '_>, errors: &mut Vec<ConfigError>) -> Option<ZookeeperTls> {
     if !read.boolean(ENABLE) {
         return None;
@@ -51,7 +51,7 @@ pub(crate) fn tls(read: &Read<'_, '_>, errors: &mut Vec<ConfigError>) -> Option<
     Some(ZookeeperTls {
         trust: trust?,
         identity,
-        // Set to nothing it means something else than not set at all.
+        // Empty disables verification, whereas unset enables it.
         verifies_host: read
             .set
             .get(HOSTS)
@@ -61,7 +61,9 @@ pub(crate) fn tls(read: &Read<'_, '_>, errors: &mut Vec<ConfigError>) -> Option<
     })
 }
 
-/// A file that must be PEM, by its type or, as Kafka has it, by its name.
+/// Returns the path of a store, which must be PEM. As in Kafka, the file extension decides if no
+/// type is set.
+// RENAME pem pem_path
 fn pem(
     read: &Read<'_, '_>,
     location: &str,

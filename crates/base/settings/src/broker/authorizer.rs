@@ -1,4 +1,4 @@
-//! Who may do what, as the file says it.
+//! Settings of the ACL authorizer.
 
 use std::collections::BTreeSet;
 
@@ -9,22 +9,25 @@ use crate::read::Read;
 
 const CLASS: &str = "authorizer.class.name";
 const SUPER_USERS: &str = "super.users";
+// RENAME BY_DEFAULT ALLOW_IF_NO_ACL
 const BY_DEFAULT: &str = "allow.everyone.if.no.acl.found";
-/// Kafka's authorizer, whose rules are in the metadata of the cluster.
+/// Kafka's KRaft authorizer, which stores ACLs in the cluster metadata.
 const STANDARD: &str = "org.apache.kafka.metadata.authorizer.StandardAuthorizer";
-/// Kafka's authorizer in a cluster that is kept in ZooKeeper, whose rules are in znodes.
+/// Kafka's ZooKeeper-mode authorizer, which stores ACLs in znodes.
+// RENAME ON_ZOOKEEPER ACL_AUTHORIZER
 const ON_ZOOKEEPER: &str = "kafka.security.authorizer.AclAuthorizer";
-/// Where that one would look for its rules, if not in the ensemble of the cluster.
+/// Makes Kafka's `AclAuthorizer` use a different ZooKeeper ensemble, which is not supported.
+// RENAME ELSEWHERE AUTHORIZER_ZOOKEEPER_URL
 const ELSEWHERE: &str = "authorizer.zookeeper.url";
 
 const CONNECT: &str = "zookeeper.connect";
 
-/// What would name clients in another way.
+/// Selects a custom mapping from clients to principals.
 const BUILDER: &str = "principal.builder.class";
+// RENAME KAFKAS_BUILDER DEFAULT_BUILDER
 const KAFKAS_BUILDER: &str =
     "org.apache.kafka.common.security.authenticator.DefaultKafkaPrincipalBuilder";
 
-/// The settings of an authorizer.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct AuthorizerConfig {
     /// `super.users`.
@@ -33,7 +36,8 @@ pub struct AuthorizerConfig {
     pub allow_everyone_if_no_acl_found: bool,
 }
 
-/// Reads the authorizer. One that cannot be honoured is an error: nobody may be let in for that.
+/// Reads the authorizer settings. An unsupported authorizer is an error, because ignoring it would
+/// grant access to everyone.
 pub(crate) fn authorizer(
     read: &Read<'_, '_>,
     on_zookeeper: bool,
@@ -62,7 +66,7 @@ pub(crate) fn authorizer(
         let error = ConfigError::new(ELSEWHERE, Some(elsewhere), reason);
         errors.push(error.remedy(format!("Remove {ELSEWHERE}, and copy the ACLs")));
     }
-    // Permissions of other names than those that clients have would let in whom they should keep out.
+    // ACLs written for a custom builder's principal names would match the wrong clients.
     let builders = read.set.iter().filter(|(name, value)| {
         name.ends_with(BUILDER) && !value.is_empty() && *value != KAFKAS_BUILDER
     });
@@ -107,7 +111,7 @@ mod tests {
     }
 
     #[test]
-    fn the_authorizer_is_kafkas_or_none() {
+    fn standard_authorizer_settings_are_read_only_if_enabled() {
         let class = super::STANDARD;
         let text = format!("authorizer.class.name={class}\nsuper.users=User:a;User:CN=b,O=c");
         let config = check(&text).expect("accepted").authorizer.expect("one");
@@ -124,7 +128,7 @@ mod tests {
     }
 
     #[test]
-    fn a_cluster_in_zookeeper_has_kafkas_authorizer_for_it() {
+    fn zookeeper_mode_accepts_acl_authorizer_on_same_ensemble() {
         let of_kafka = "broker.id=1\nzookeeper.connect=zk/a\nauthorizer.class.name=kafka.security.authorizer.AclAuthorizer\n";
         for more in ["", "authorizer.zookeeper.url=zk/a"] {
             let config = check(&format!("{of_kafka}{more}")).expect("accepted");
@@ -139,7 +143,7 @@ mod tests {
     }
 
     #[test]
-    fn an_authorizer_that_cannot_be_honoured_stops_the_start() {
+    fn unsupported_authorizer_settings_are_rejected() {
         let standard = format!("authorizer.class.name={}\n", super::STANDARD);
         for (text, why) in [
             ("authorizer.class.name=a.B", "has no such authorizer"),

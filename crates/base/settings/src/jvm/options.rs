@@ -81,7 +81,7 @@ impl JvmOptions {
     ) -> Result<(), String> {
         let options = match splitting {
             Splitting::Shell => text.split_whitespace().map(unquote).collect(),
-            Splitting::Java => split_quoted(text, false)?,
+            Splitting::Java => split_quoted(text, Comments::Disabled)?,
         };
         for option in options {
             let file = option.strip_prefix('@');
@@ -90,7 +90,7 @@ impl JvmOptions {
                 continue;
             };
             let text = elsewhere.file(Path::new(path));
-            let options = text.and_then(|text| split_quoted(&text, true));
+            let options = text.and_then(|text| split_quoted(&text, Comments::Enabled));
             for option in options.map_err(|why| format!("options file {path}: {why}"))? {
                 self.add(&option, path);
             }
@@ -195,8 +195,15 @@ fn unquote(option: &str) -> String {
     unquoted.unwrap_or_else(|| option.to_owned())
 }
 
-/// Splits at whitespace outside quotation marks. If `has_comments`, `#` before an option starts a comment.
-fn split_quoted(text: &str, has_comments: bool) -> Result<Vec<String>, String> {
+/// Whether `#` before an option starts a comment, as it does in an options file.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Comments {
+    Enabled,
+    Disabled,
+}
+
+/// Splits at whitespace outside quotation marks.
+fn split_quoted(text: &str, comments: Comments) -> Result<Vec<String>, String> {
     let mut options = Vec::new();
     let mut option = String::new();
     let mut quote = None;
@@ -205,7 +212,7 @@ fn split_quoted(text: &str, has_comments: bool) -> Result<Vec<String>, String> {
         match (quote, character) {
             (Some(open), _) if open == character => quote = None,
             (None, '"' | '\'') => quote = Some(character),
-            (None, '#') if has_comments && option.is_empty() => {
+            (None, '#') if comments == Comments::Enabled && option.is_empty() => {
                 characters.find(|next| ['\n', '\r'].contains(next));
             }
             (None, _) if character.is_whitespace() => options.push(std::mem::take(&mut option)),

@@ -1,7 +1,7 @@
 //! The Java system and security properties that affect security, and how each is handled.
 
 use super::{DEFAULT_TRUST_STORE, DEFAULT_TRUST_STORE_PASSWORD};
-use crate::authorization_server::ALLOWED as ALLOWED_URLS;
+use crate::authorization_server::ALLOWED_URLS;
 use crate::jaas::{ALLOWED_MODULES, DISALLOWED_MODULES};
 use crate::providers::ALLOWED_PROVIDERS;
 use crate::setting::list;
@@ -24,13 +24,13 @@ pub(super) enum Feature {
 pub(super) enum Action {
     /// Provides the value of this setting.
     Setting(&'static str),
-    /// Is read elsewhere, or can be ignored without weakening security.
+    /// The property is read elsewhere, or can be ignored without weakening security.
     Allow,
-    /// Is ignored with a warning. Enabling GSSAPI is an error of its own.
+    /// The property is ignored with a warning. Enabling GSSAPI is a separate error.
     Kerberos,
-    /// Is an error unless all TLS listeners check a CRL.
+    /// The property is an error unless all TLS listeners check a CRL.
     Revocation,
-    /// Is an error unless the value is one that Highwater already satisfies.
+    /// The property is an error unless Highwater already satisfies its value.
     Reject {
         unless: fn(&str) -> bool,
         remedy: &'static str,
@@ -175,7 +175,7 @@ mod tests {
     use crate::table::broker_setting;
 
     #[test]
-    fn every_row_is_reachable_and_names_an_existing_setting() {
+    fn every_row_is_reachable_and_names_existing_setting() {
         for (index, (name, _, action)) in TABLE.iter().enumerate() {
             let mut prefixes = TABLE[..index]
                 .iter()

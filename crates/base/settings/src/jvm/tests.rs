@@ -1,4 +1,4 @@
-//! JVM options and JAAS files: which take effect, which stop the start, and which are ignored.
+//! Tests of JVM options and JAAS files.
 
 use std::path::Path;
 
@@ -83,7 +83,7 @@ fn users(config: &BrokerConfig, listener: &str) -> Vec<String> {
 }
 
 #[test]
-fn variables_are_split_and_ordered_as_by_the_shell_and_java() {
+fn options_are_split_and_ordered_like_shell_and_java() {
     let read = |variables: &[(&str, &str)], file| {
         let mut errors = Vec::new();
         let options = JvmOptions::read(Program::Server, &Host(variables, file), &mut errors);
@@ -138,7 +138,7 @@ fn harmless_options_are_ignored() {
 }
 
 #[test]
-fn unsupported_tls_option_stops_only_a_node_that_uses_tls() {
+fn unsupported_tls_option_is_rejected_only_if_tls_is_used() {
     for option in [
         "com.sun.net.ssl.checkRevocation=true",
         "com.sun.security.enableCRLDP=TRUE",
@@ -178,7 +178,7 @@ fn unsupported_tls_option_stops_only_a_node_that_uses_tls() {
 }
 
 #[test]
-fn revocation_options_need_a_crl_on_every_tls_listener() {
+fn revocation_options_need_crl_on_every_tls_listener() {
     let errors = |more: String| join(&apply(&format!("{TLS}{more}"), REVOCATION, "").errors);
     assert!(errors(String::new()).contains(CRL));
     assert!(errors(format!("{CRL}=")).contains(CRL));
@@ -193,7 +193,7 @@ fn revocation_options_need_a_crl_on_every_tls_listener() {
 }
 
 #[test]
-fn kerberos_options_are_ignored_with_a_warning() {
+fn kerberos_options_are_ignored_with_warning() {
     let applied = apply("", "-Djava.security.krb5.conf=/etc/krb5.conf", "");
     assert_eq!(applied.errors, []);
     assert_eq!(
@@ -203,7 +203,7 @@ fn kerberos_options_are_ignored_with_a_warning() {
 }
 
 #[test]
-fn default_trust_store_applies_where_no_other_is_set() {
+fn default_trust_store_applies_if_no_other_is_set() {
     let options = "-Djavax.net.ssl.trustStore=/jvm -Djavax.net.ssl.trustStorePassword=hunter2 -Djavax.net.ssl.trustStoreType=jks";
     let file = |path: &str| Some(TrustSource::File(path.into()));
     let config = start(TLS, options, "").expect("accepted");
@@ -255,7 +255,7 @@ fn default_trust_store_applies_where_no_other_is_set() {
 }
 
 #[test]
-fn dynamic_trust_store_replaces_the_default_one_and_its_password() {
+fn dynamic_trust_store_replaces_default_store_and_password() {
     let options = "-Djavax.net.ssl.trustStore=/jvm -Djavax.net.ssl.trustStorePassword=hunter2";
     let config = start(TLS, options, "").expect("accepted");
     let dynamic = [("listener.name.a.ssl.truststore.certificates", "PEM")];
@@ -308,7 +308,7 @@ fn setting_overrides_listener_section_which_overrides_kafka_server() {
 }
 
 #[test]
-fn modules_of_a_section_are_merged_and_survive_dynamic_changes() {
+fn section_modules_are_merged_and_survive_dynamic_changes() {
     let file = format!(
         "KafkaServer {{ {KERBEROS} {SCRAM} required username=\"scram\" password=\"hunter2\" user_eve=\"e\";\n\
          {PLAIN} required username=\"plain\" password=\"hunter2\" user_alice=\"a\";\n\
@@ -336,7 +336,7 @@ fn modules_of_a_section_are_merged_and_survive_dynamic_changes() {
 }
 
 #[test]
-fn plain_uses_the_credentials_of_a_scram_module_but_not_its_users() {
+fn plain_uses_scram_module_credentials_but_not_its_users() {
     let file = format!(
         "KafkaServer {{ {SCRAM} required username=\"node\" password=\"n\" user_eve=\"e\"; }};"
     );
@@ -349,7 +349,7 @@ fn plain_uses_the_credentials_of_a_scram_module_but_not_its_users() {
 }
 
 #[test]
-fn unusable_jaas_file_is_an_error_only_if_it_is_needed() {
+fn unusable_jaas_file_is_rejected_only_if_needed() {
     let module = format!("{PLAIN} required username=\"node\" password=\"n\" user_node=\"n\";");
     let complete = format!(
         "{SASL}listener.name.a.plain.sasl.jaas.config={module}\nlistener.name.b.plain.sasl.jaas.config={module}\n\
@@ -384,7 +384,7 @@ fn unusable_jaas_file_is_an_error_only_if_it_is_needed() {
 }
 
 #[test]
-fn client_section_is_the_zookeeper_login() {
+fn client_section_provides_zookeeper_credentials() {
     let digest = |user: &str| {
         format!(
             "org.apache.zookeeper.server.auth.DigestLoginModule required username=\"{user}\" password=\"hunter2\";"
@@ -426,7 +426,7 @@ fn client_section_is_the_zookeeper_login() {
 }
 
 #[test]
-fn kafka_client_section_applies_unless_the_client_has_its_own_module() {
+fn kafka_client_section_applies_unless_jaas_config_is_set() {
     let file = format!(
         "KafkaClient {{ {SCRAM} required username=\"id\" password=\"hmac\" tokenauth=true; }};"
     );
@@ -464,7 +464,7 @@ fn login_module_lists_restrict_mechanisms() {
 }
 
 #[test]
-fn provider_allowlist_applies_to_clients_but_not_to_the_server_file() {
+fn provider_allowlist_applies_to_clients_but_not_server_file() {
     let class = "org.apache.kafka.common.config.provider.EnvVarConfigProvider";
     let settings = format!("config.providers=env\nconfig.providers.env.class={class}\n");
     let reference = format!("{settings}ssl.key.password=${{env:PASSWORD}}");

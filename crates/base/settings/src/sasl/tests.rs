@@ -1,4 +1,4 @@
-//! SASL settings as files have them: what is taken, and what stops the start.
+//! Tests of SASL settings.
 
 use authentication::Hash;
 
@@ -11,7 +11,8 @@ const NODE: &str = "listeners=CLIENTS://:9092,INSIDE://:9094\nlistener.security.
 const PLAIN: &str = "sasl.enabled.mechanisms=PLAIN\n\
     listener.name.clients.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required \
     user_alice=\"hunter2\";\n";
-/// The nodes log in at each other.
+/// A broker whose inter-broker listener uses SASL.
+// RENAME BETWEEN INTER_BROKER
 const BETWEEN: &str = "broker.id=1\nzookeeper.connect=zk:2181\nlisteners=SASL_PLAINTEXT://:9092\n\
     security.inter.broker.protocol=SASL_PLAINTEXT\n";
 const SCRAM: &str = "sasl.enabled.mechanisms=SCRAM-SHA-512\nsasl.mechanism.inter.broker.protocol=SCRAM-SHA-512\n\
@@ -24,7 +25,7 @@ fn check(text: &str) -> Result<BrokerConfig, Vec<ConfigError>> {
 }
 
 #[test]
-fn mechanisms_users_and_limits_are_taken_from_the_file_and_change_while_a_broker_runs() {
+fn sasl_settings_apply_from_file_and_dynamically() {
     let config = check(&format!("{NODE}{PLAIN}")).expect("accepted");
     let clients = &config.sasl["CLIENTS"];
     assert_eq!(clients.mechanisms, [Mechanism::Plain]);
@@ -60,13 +61,13 @@ fn mechanisms_users_and_limits_are_taken_from_the_file_and_change_while_a_broker
 }
 
 #[test]
-fn a_node_logs_in_at_others_with_what_its_listener_has() {
+fn inter_broker_credentials_come_from_listener_login_module() {
     let config = check(&format!("{BETWEEN}{SCRAM}")).expect("accepted");
     let own = config.sasl["SASL_PLAINTEXT"].own.as_ref().expect("a login");
     assert_eq!((&*own.user, &*own.password.0), ("node", "hunter2"));
     assert_eq!(own.mechanism, Mechanism::Scram(Hash::Sha512));
 
-    // The other mechanism needs its own module.
+    // Switching the mechanism requires a login module for the new one.
     let dynamic = [
         ("sasl.enabled.mechanisms", "SCRAM-SHA-256"),
         ("sasl.mechanism.inter.broker.protocol", "SCRAM-SHA-256"),
@@ -81,7 +82,7 @@ fn a_node_logs_in_at_others_with_what_its_listener_has() {
 }
 
 #[test]
-fn tokens_need_keys_an_audience_and_an_issuer() {
+fn oauthbearer_requires_keys_audience_and_issuer() {
     let tokens = "sasl.enabled.mechanisms=OAUTHBEARER\n\
         sasl.oauthbearer.jwks.endpoint.url=file:///etc/keys.json\n\
         listener.name.clients.oauthbearer.sasl.oauthbearer.expected.audience=kafka, other\n\
@@ -167,7 +168,7 @@ fn tokens_need_keys_an_audience_and_an_issuer() {
 }
 
 #[test]
-fn settings_that_are_missing_empty_or_contradictory_stop_the_start() {
+fn missing_empty_or_conflicting_sasl_settings_are_rejected() {
     let jaas = "listener.name.clients.plain.sasl.jaas.config=";
     let module = "org.apache.kafka.common.security.plain.PlainLoginModule required";
     let clients = |more: &str| format!("{NODE}{more}");
@@ -259,7 +260,7 @@ fn warnings_of(text: &str) -> Vec<String> {
 }
 
 #[test]
-fn plain_without_users_starts_with_a_warning() {
+fn plain_without_users_causes_warning() {
     let file = format!("{NODE}{}", PLAIN.replace("user_alice=\"hunter2\"", ""));
     assert!(
         check(&file).expect("accepted").sasl["CLIENTS"]
@@ -274,7 +275,7 @@ fn plain_without_users_starts_with_a_warning() {
 }
 
 #[test]
-fn error_of_the_inter_broker_listener_is_reported_once() {
+fn inter_broker_listener_error_is_reported_once() {
     let plain = "sasl.enabled.mechanisms=PLAIN\nsasl.mechanism.inter.broker.protocol=PLAIN";
     let errors = check(&format!("{BETWEEN}{plain}")).expect_err("no login module");
     assert_eq!(errors.len(), 1, "{errors:?}");
@@ -282,7 +283,7 @@ fn error_of_the_inter_broker_listener_is_reported_once() {
 }
 
 #[test]
-fn kerberos_settings_have_no_effect_while_no_listener_enables_gssapi() {
+fn kerberos_settings_are_ignored_unless_gssapi_is_enabled() {
     let kerberos = "sasl.kerberos.service.name=kafka\nsasl.mechanism.inter.broker.protocol=GSSAPI\n\
         listener.name.clients.gssapi.sasl.jaas.config=com.sun.security.auth.module.Krb5LoginModule required useKeyTab=true;\n";
     // GSSAPI is the default for all listeners.

@@ -5,29 +5,29 @@ use crate::setting::{Kind, Setting};
 
 pub(super) const SETTINGS: &[Setting] = &[
     Setting::broker("group.initial.rebalance.delay.ms", Kind::Int, Some("3000"))
-        .doc("How long a new group waits for further members before its first assignment."),
+        .doc("How long the coordinator waits for more members to join a new group before the first rebalance."),
     Setting::broker("group.min.session.timeout.ms", Kind::Int, Some("6000"))
-        .doc("Shortest session time-out that a member may ask for."),
+        .doc("Minimum session timeout that a group member may request."),
     Setting::broker("group.max.session.timeout.ms", Kind::Int, Some("1800000"))
-        .doc("Longest session time-out that a member may ask for."),
+        .doc("Maximum session timeout that a group member may request."),
     Setting::broker("group.max.size", Kind::Int, Some("2147483647"))
         .at_least(1)
-        .doc("Most members of one group."),
+        .doc("Maximum number of members in a group."),
     Setting::broker("offset.metadata.max.bytes", Kind::Int, Some("4096"))
         .high()
-        .doc("Longest note that may go with a committed offset."),
+        .doc("Maximum size of the metadata attached to a committed offset."),
     Setting::broker("offsets.commit.timeout.ms", Kind::Int, Some("5000"))
         .at_least(1)
         .high()
-        .doc("How long a commit waits for the replicas of the offsets topic."),
+        .doc("How long an offset commit waits for the replicas of the offsets topic."),
     Setting::broker("offsets.load.buffer.size", Kind::Int, Some("5242880"))
         .at_least(1)
         .high()
-        .doc("Bytes read at a time when a coordinator loads its groups."),
+        .doc("Number of bytes read at a time when a coordinator loads its groups."),
     Setting::broker("offsets.retention.minutes", Kind::Int, Some("10080"))
         .at_least(1)
         .high()
-        .doc("How long committed offsets outlive the last member of their group."),
+        .doc("How long committed offsets are kept after their group becomes empty."),
     Setting::broker(
         "offsets.retention.check.interval.ms",
         Kind::Long,
@@ -35,17 +35,16 @@ pub(super) const SETTINGS: &[Setting] = &[
     )
     .at_least(1)
     .high()
-    .doc("How often the broker looks for expired offsets."),
+    .doc("How often the broker checks for expired offsets."),
     Setting::broker("offsets.topic.num.partitions", Kind::Int, Some("50"))
         .at_least(1)
         .high()
-        .doc("Partitions of the offsets topic, fixed when it is first created."),
+        .doc("Number of partitions of the offsets topic. Applies only when the topic is created."),
     Setting::broker("offsets.topic.replication.factor", Kind::Short, Some("3"))
         .at_least(1)
         .high()
         .doc(
-            "Replicas of the offsets topic; capped at the registered brokers when it is first \
-             created.",
+            "Replication factor of the offsets topic, capped at the number of brokers registered when the topic is created.",
         ),
     Setting::broker("offsets.topic.segment.bytes", Kind::Int, Some("104857600"))
         .at_least(1048576)
@@ -54,7 +53,7 @@ pub(super) const SETTINGS: &[Setting] = &[
         .doc("Segment size of the offsets topic."),
     Setting::broker("offsets.topic.compression.codec", Kind::Int, Some("0"))
         .high()
-        .doc("Codec of the offsets topic's records: 0 none, 1 gzip, 2 snappy, 3 lz4, 4 zstd."),
+        .doc("Compression codec of the offsets topic: 0 none, 1 gzip, 2 snappy, 3 lz4, 4 zstd."),
     Setting::broker(
         "group.coordinator.rebalance.protocols",
         Kind::List,
@@ -62,21 +61,21 @@ pub(super) const SETTINGS: &[Setting] = &[
     )
     .each_of(&["consumer", "classic", "share", "streams"])
     .ignored(why::KIP848)
-    .doc("Which group protocols are on; the classic one always is."),
+    .doc("Enabled group protocols. The classic protocol is always enabled."),
     Setting::broker("group.coordinator.append.linger.ms", Kind::Int, Some("-1"))
         .at_least(-1)
         .ignored(why::COORDINATOR)
-        .doc("How long a coordinator gathers records before it appends them."),
+        .doc("How long a coordinator accumulates records before appending them."),
     Setting::broker("group.coordinator.threads", Kind::Int, Some("4"))
         .at_least(1)
         .high()
         .ignored(why::THREADS)
-        .doc("Threads of group coordinators."),
+        .doc("Number of group coordinator threads."),
     Setting::broker("group.coordinator.background.threads", Kind::Int, Some("2"))
         .at_least(1)
         .high()
         .ignored(why::THREADS)
-        .doc("Background threads of group coordinators."),
+        .doc("Number of group coordinator background threads."),
     Setting::broker(
         "group.coordinator.cached.buffer.max.bytes",
         Kind::Int,
@@ -85,7 +84,7 @@ pub(super) const SETTINGS: &[Setting] = &[
     .at_least(524288)
     .cluster_wide()
     .ignored(why::COORDINATOR)
-    .doc("Largest buffer that a coordinator keeps."),
+    .doc("Maximum size of a buffer that a coordinator keeps for reuse."),
     Setting::broker(
         "group.consumer.assignment.interval.ms",
         Kind::Int,

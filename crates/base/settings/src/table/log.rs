@@ -7,80 +7,75 @@ pub(super) const SETTINGS: &[Setting] = &[
     Setting::broker("log.dir", Kind::List, Some("/tmp/kafka-logs"))
         .check(Check::NotEmpty)
         .high()
-        .doc("Data directories when log.dirs is unset."),
+        .doc("Log directories to use if log.dirs is not set."),
     Setting::broker("log.dirs", Kind::List, None)
         .check(Check::NotEmpty)
         .high()
-        .doc("Data directories, separated by commas."),
+        .doc("Comma-separated list of log directories."),
     Setting::broker("cordoned.log.dirs", Kind::List, Some(""))
         .per_broker()
         .refused(why::CORDON)
-        .doc("Data directories that take no new partitions."),
+        .doc("Log directories that accept no new partitions."),
     Setting::broker("log.dir.failure.timeout.ms", Kind::Long, Some("30000"))
         .at_least(1)
         .low()
         .doc(
-            "How long a failed directory may stay unknown to the controller before the \
-             broker stops.",
+            "The broker shuts down if it cannot report a failed log directory to the controller within this time.",
         ),
     Setting::broker("num.recovery.threads.per.data.dir", Kind::Int, Some("2"))
         .at_least(1)
         .high()
         .cluster_wide()
         .ignored(why::HOSTING)
-        .doc("How many logs of one directory are recovered at a time."),
+        .doc("Number of logs per directory that are recovered concurrently."),
     Setting::broker("log.segment.bytes", Kind::Int, Some("1073741824"))
         .at_least(1048576)
         .raised_from(14)
         .high()
         .cluster_wide()
-        .doc("Size at which a segment ends."),
+        .doc("Segment size at which a new segment is rolled."),
     Setting::broker("log.roll.ms", Kind::Long, None)
         .at_least(1)
         .high()
         .cluster_wide()
-        .doc("Age at which a segment ends; unset means log.roll.hours."),
+        .doc("Segment age at which a new segment is rolled. If not set, log.roll.hours applies."),
     Setting::broker("log.roll.hours", Kind::Int, Some("168"))
         .at_least(1)
         .high()
-        .doc("Age in hours at which a segment ends."),
+        .doc("Segment age in hours at which a new segment is rolled."),
     Setting::broker("log.roll.jitter.ms", Kind::Long, None)
         .at_least(0)
         .high()
         .cluster_wide()
         .doc(
-            "Most that is taken off log.roll.ms at random, so that not all segments end at \
-             once.",
+            "Maximum random jitter subtracted from log.roll.ms, so that segments do not all roll at once.",
         ),
     Setting::broker("log.roll.jitter.hours", Kind::Int, Some("0"))
         .at_least(0)
         .high()
-        .doc("The same in hours."),
+        .doc("Maximum roll jitter in hours. Applies if log.roll.jitter.ms is not set."),
     Setting::broker("log.retention.ms", Kind::Long, None)
         .check(Check::LimitOrNone)
         .high()
         .cluster_wide()
         .doc(
-            "Age beyond which records are deleted; -1 means never, unset means \
-             log.retention.minutes.",
+            "How long records are kept; -1 means forever. If not set, log.retention.minutes applies.",
         ),
     Setting::broker("log.retention.minutes", Kind::Int, None)
         .check(Check::LimitOrNone)
         .high()
         .doc(
-            "Age in minutes beyond which records are deleted; unset means \
-             log.retention.hours.",
+            "How long records are kept, in minutes. If not set, log.retention.hours applies.",
         ),
     Setting::broker("log.retention.hours", Kind::Int, Some("168"))
         .check(Check::LimitOrNone)
         .high()
-        .doc("Age in hours beyond which records are deleted."),
+        .doc("How long records are kept, in hours."),
     Setting::broker("log.retention.bytes", Kind::Long, Some("-1"))
         .high()
         .cluster_wide()
         .doc(
-            "Size of one partition beyond which its oldest segments are deleted; -1 means \
-             no limit.",
+            "Partition size above which the oldest segments are deleted; -1 means no limit.",
         ),
     Setting::broker(
         "log.retention.check.interval.ms",
@@ -88,13 +83,12 @@ pub(super) const SETTINGS: &[Setting] = &[
         Some("300000"),
     )
     .at_least(1)
-    .doc("How often the broker looks for expired segments."),
+    .doc("How often the broker checks for expired segments."),
     Setting::broker("log.cleanup.policy", Kind::List, Some("delete"))
         .each_of(&["compact", "delete"])
         .cluster_wide()
         .doc(
-            "How old records are removed: delete drops old segments, compact keeps the newest \
-             record of each key.",
+            "How old records are removed: delete drops old segments, and compact keeps the latest record of each key.",
         ),
     Setting::broker(
         "log.flush.interval.messages",
@@ -104,14 +98,13 @@ pub(super) const SETTINGS: &[Setting] = &[
     .at_least(1)
     .high()
     .cluster_wide()
-    .doc("Records after which a log is flushed; 1 means flushed before acknowledged."),
+    .doc("Number of records after which a log is flushed to disk. With 1, every write is flushed before it is acknowledged."),
     Setting::broker("log.flush.interval.ms", Kind::Long, None)
         .at_least(0)
         .high()
         .cluster_wide()
         .doc(
-            "Age of an unflushed record at which its log is flushed; unset means \
-             log.flush.scheduler.interval.ms.",
+            "Maximum time that a record stays unflushed. If not set, log.flush.scheduler.interval.ms applies.",
         ),
     Setting::broker(
         "log.flush.scheduler.interval.ms",
@@ -120,7 +113,7 @@ pub(super) const SETTINGS: &[Setting] = &[
     )
     .at_least(0)
     .high()
-    .doc("How often logs that are due are flushed; at the default twice a second."),
+    .doc("How often the broker checks whether logs need to be flushed. At the default value, it checks twice a second."),
     Setting::broker(
         "log.flush.offset.checkpoint.interval.ms",
         Kind::Int,
@@ -142,23 +135,23 @@ pub(super) const SETTINGS: &[Setting] = &[
     Setting::broker("log.index.interval.bytes", Kind::Int, Some("4096"))
         .at_least(0)
         .cluster_wide()
-        .doc("Bytes of log between two entries of its offset index."),
+        .doc("Number of log bytes between entries in the offset index."),
     Setting::broker("log.index.size.max.bytes", Kind::Int, Some("10485760"))
         .at_least(4)
         .cluster_wide()
-        .doc("Largest size of an index."),
+        .doc("Maximum size of a segment's index."),
     Setting::broker("log.segment.delete.delay.ms", Kind::Long, Some("60000"))
         .at_least(0)
         .high()
         .cluster_wide()
-        .doc("How long a deleted file stays on disk. Segments that compaction has replaced are removed at once."),
+        .doc("Delay before a deleted file is removed from disk. Segments replaced by compaction are removed immediately."),
     Setting::broker("log.preallocate", Kind::Boolean, Some("false"))
         .cluster_wide()
-        .doc("Whether a new segment's file has its full length from the start."),
+        .doc("Whether new segment files are preallocated to their full size."),
     Setting::broker("log.message.timestamp.type", Kind::Text, Some("CreateTime"))
         .one_of(&["CreateTime", "LogAppendTime"])
         .cluster_wide()
-        .doc("Whether a record's time is the producer's or that of its append."),
+        .doc("Whether records keep the producer's timestamp or get the time at which the broker appends them."),
     Setting::broker(
         "log.message.timestamp.before.max.ms",
         Kind::Long,
@@ -166,7 +159,7 @@ pub(super) const SETTINGS: &[Setting] = &[
     )
     .at_least(0)
     .cluster_wide()
-    .doc("How far a record's time may lie in the past."),
+    .doc("How far a record's timestamp may be behind the broker's clock."),
     Setting::broker(
         "log.message.timestamp.after.max.ms",
         Kind::Long,
@@ -174,12 +167,12 @@ pub(super) const SETTINGS: &[Setting] = &[
     )
     .at_least(0)
     .cluster_wide()
-    .doc("How far a record's time may lie in the future."),
+    .doc("How far a record's timestamp may be ahead of the broker's clock."),
     Setting::broker("log.initial.task.delay.ms", Kind::Long, Some("30000"))
         .at_least(0)
         .low()
         .internal()
-        .doc("How long after the start background work on logs begins."),
+        .doc("Delay after startup before background log tasks begin."),
     Setting::broker("log.local.retention.bytes", Kind::Long, Some("-2"))
         .at_least(-2)
         .cluster_wide()
@@ -191,41 +184,41 @@ pub(super) const SETTINGS: &[Setting] = &[
         .ignored(why::TIERED)
         .doc("Local age limit with tiered storage."),
     Setting::broker("log.cleaner.enable", Kind::Boolean, Some("true"))
-        .doc("Whether logs are compacted."),
+        .doc("Whether log compaction is enabled."),
     Setting::broker("log.cleaner.threads", Kind::Int, Some("1"))
         .at_least(0)
         .cluster_wide()
-        .doc("Partitions that are compacted at a time."),
+        .doc("Number of partitions that are compacted concurrently."),
     Setting::broker("log.cleaner.backoff.ms", Kind::Long, Some("15000"))
         .at_least(0)
         .cluster_wide()
-        .doc("How often the broker looks for partitions to compact."),
+        .doc("How often the broker checks for partitions to compact."),
     Setting::broker(
         "log.cleaner.dedupe.buffer.size",
         Kind::Long,
         Some("134217728"),
     )
     .cluster_wide()
-    .doc("Memory for keys while compacting, 24 bytes each."),
+    .doc("Total memory for deduplicating keys during compaction. Each key takes 24 bytes."),
     Setting::broker("log.cleaner.io.buffer.size", Kind::Int, Some("524288"))
         .at_least(0)
         .cluster_wide()
         .ignored(why::COMPACTION)
-        .doc("Memory for reading and writing while compacting."),
+        .doc("Total memory for I/O buffers during compaction."),
     Setting::broker(
         "log.cleaner.io.buffer.load.factor",
         Kind::Double,
         Some("0.9"),
     )
     .cluster_wide()
-    .doc("How full the memory for keys may be."),
+    .doc("Fraction of the deduplication buffer that may be filled."),
     Setting::broker(
         "log.cleaner.io.max.bytes.per.second",
         Kind::Double,
         Some("1.7976931348623157E308"),
     )
     .cluster_wide()
-    .doc("Most that compaction reads and writes in a second."),
+    .doc("Maximum combined read and write rate of compaction."),
     Setting::broker(
         "log.cleaner.delete.retention.ms",
         Kind::Long,
@@ -233,15 +226,15 @@ pub(super) const SETTINGS: &[Setting] = &[
     )
     .at_least(0)
     .cluster_wide()
-    .doc("How long a compacted log keeps deletion markers."),
+    .doc("How long a compacted log keeps tombstones."),
     Setting::broker("log.cleaner.min.cleanable.ratio", Kind::Double, Some("0.5"))
         .between(0, 1)
         .cluster_wide()
-        .doc("Share of a log that must be new before it is compacted."),
+        .doc("Minimum fraction of a log that must be uncompacted before the log is compacted."),
     Setting::broker("log.cleaner.min.compaction.lag.ms", Kind::Long, Some("0"))
         .at_least(0)
         .cluster_wide()
-        .doc("Age that a record must have before it is compacted."),
+        .doc("Minimum age of a record before it can be compacted."),
     Setting::broker(
         "log.cleaner.max.compaction.lag.ms",
         Kind::Long,
@@ -249,16 +242,16 @@ pub(super) const SETTINGS: &[Setting] = &[
     )
     .at_least(1)
     .cluster_wide()
-    .doc("Age by which a record is compacted at the latest."),
+    .doc("Maximum time before a record becomes eligible for compaction."),
     Setting::broker("compression.type", Kind::Text, Some("producer"))
         .one_of(&["uncompressed", "zstd", "lz4", "snappy", "gzip", "producer"])
         .high()
         .cluster_wide()
-        .doc("Codec in which batches are stored; producer keeps the one they came in."),
+        .doc("Compression codec for stored batches. The value producer keeps the producer's codec."),
     Setting::broker("compression.gzip.level", Kind::Int, Some("-1"))
         .check(Check::GzipLevel)
         .cluster_wide()
-        .doc("Level of gzip."),
+        .doc("Compression level if compression.type is gzip."),
     Setting::broker("compression.lz4.level", Kind::Int, Some("9"))
         .between(1, 17)
         .cluster_wide()
@@ -267,12 +260,12 @@ pub(super) const SETTINGS: &[Setting] = &[
     Setting::broker("compression.zstd.level", Kind::Int, Some("3"))
         .between(-131072, 22)
         .cluster_wide()
-        .doc("Level of zstd."),
+        .doc("Compression level if compression.type is zstd."),
     Setting::broker("message.max.bytes", Kind::Int, Some("1048588"))
         .at_least(0)
         .high()
         .cluster_wide()
-        .doc("Largest record batch that is accepted, as compressed."),
+        .doc("Maximum size of a record batch, after compression."),
     Setting::broker(
         "max.decompressed.message.bytes",
         Kind::Int,
@@ -280,9 +273,9 @@ pub(super) const SETTINGS: &[Setting] = &[
     )
     .between(1, 2147483639)
     .cluster_wide()
-    .doc("Largest record of a compressed batch, as it inflates."),
+    .doc("Maximum decompressed size of a record in a compressed batch."),
     Setting::broker("num.replica.alter.log.dirs.threads", Kind::Int, None)
         .high()
         .ignored(why::THREADS)
-        .doc("Threads that move replicas between directories."),
+        .doc("Number of threads that move replicas between log directories."),
 ];

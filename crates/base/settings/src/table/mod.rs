@@ -1,9 +1,10 @@
-//! The table, in parts by what the settings are about.
+//! The table of all settings, with one module per subject.
 
 mod groups;
 mod log;
 mod network;
 mod nodes;
+// RENAME own highwater
 mod own;
 mod producers;
 mod removed;
@@ -11,6 +12,7 @@ mod replication;
 mod security;
 mod tiered;
 mod topic;
+// RENAME why reasons
 mod why;
 mod zookeeper;
 
@@ -21,20 +23,19 @@ use crate::setting::Setting;
 pub(crate) use removed::{REMOVED, why_removed};
 pub(crate) use replication::RACK_AWARE_SELECTOR;
 
-/// Milliseconds of an hour.
 pub(crate) const HOUR_MS: i64 = 3_600_000;
-/// Milliseconds of a minute.
 pub(crate) const MINUTE_MS: i64 = 60_000;
 
-/// All settings of a broker or controller, in the order of the generated document.
+/// Returns all broker and controller settings, in the order of the manual.
 pub fn broker_settings() -> impl Iterator<Item = &'static Setting> {
     parts().into_iter().flat_map(|(_, part)| part)
 }
 
-/// The settings of a broker by chapter.
+/// Returns the broker settings grouped by section of the manual.
+// RENAME parts sections
 pub(crate) fn parts() -> [(&'static str, &'static [Setting]); 10] {
     [
-        ("Highwater's own", own::SETTINGS),
+        ("Highwater-specific settings", own::SETTINGS),
         ("ZooKeeper", zookeeper::SETTINGS),
         ("Nodes, listeners, quorum and metadata", nodes::SETTINGS),
         ("Sockets, limits and metrics", network::SETTINGS),
@@ -45,23 +46,25 @@ pub(crate) fn parts() -> [(&'static str, &'static [Setting]); 10] {
             "Producers, transactions and share groups",
             producers::SETTINGS,
         ),
-        ("Encryption, identity and permission", security::SETTINGS),
+        (
+            "Encryption, authentication and authorization",
+            security::SETTINGS,
+        ),
         ("Tiered storage", tiered::SETTINGS),
     ]
 }
 
-/// All settings that a topic can have, in the order of their names.
+/// Returns all topic settings.
 pub fn topic_settings() -> impl Iterator<Item = &'static Setting> {
     topic::SETTINGS.iter()
 }
 
-/// One setting of a broker.
 pub fn broker_setting(name: &str) -> Option<&'static Setting> {
     broker_settings().find(|setting| setting.name == name)
 }
 
-/// The setting that `listener.name.NAME.KEY` sets for one listener, or `listener.name.NAME.MECHANISM.KEY` for one mechanism of SASL
-/// there.
+/// Returns the setting that `listener.name.NAME.KEY` or `listener.name.NAME.MECHANISM.KEY`
+/// overrides.
 pub(crate) fn listener_setting(name: &str) -> Option<&'static Setting> {
     let (_, key) = name.strip_prefix("listener.name.")?.split_once('.')?;
     let of_mechanism = || {
@@ -73,7 +76,6 @@ pub(crate) fn listener_setting(name: &str) -> Option<&'static Setting> {
     broker_setting(key).or_else(of_mechanism)
 }
 
-/// One setting of a topic.
 pub fn topic_setting(name: &str) -> Option<&'static Setting> {
     topic_settings().find(|setting| setting.name == name)
 }
@@ -110,7 +112,7 @@ mod tests {
     }
 
     #[test]
-    fn every_synonym_of_a_topic_is_a_setting_of_the_broker() {
+    fn every_topic_synonym_is_broker_setting() {
         for setting in topic_settings() {
             for (name, _) in setting.synonyms {
                 assert!(

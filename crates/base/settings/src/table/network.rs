@@ -9,51 +9,51 @@ pub(super) const SETTINGS: &[Setting] = &[
         .high()
         .cluster_wide()
         .ignored(why::THREADS)
-        .doc("Threads that move bytes."),
+        .doc("Number of network threads."),
     Setting::broker("num.io.threads", Kind::Int, Some("8"))
         .at_least(1)
         .high()
         .cluster_wide()
         .ignored(why::THREADS)
-        .doc("Threads that serve requests."),
+        .doc("Number of request handler threads."),
     Setting::broker("background.threads", Kind::Int, Some("10"))
         .at_least(1)
         .high()
         .cluster_wide()
         .ignored(why::THREADS)
-        .doc("Threads for work in the background."),
+        .doc("Number of threads for background tasks."),
     Setting::broker("socket.send.buffer.bytes", Kind::Int, Some("102400"))
         .at_least(-1)
         .high()
-        .doc("Send buffer of accepted connections; -1 leaves it to the operating system."),
+        .doc("Send buffer size of accepted connections; -1 uses the OS default."),
     Setting::broker("socket.receive.buffer.bytes", Kind::Int, Some("102400"))
         .ours("-1")
         .at_least(-1)
         .high()
-        .doc("Receive buffer of accepted connections; -1 leaves it to the operating system."),
+        .doc("Receive buffer size of accepted connections; -1 uses the OS default."),
     Setting::broker("socket.listen.backlog.size", Kind::Int, Some("50"))
         .ours("1024")
         .at_least(1)
-        .doc("How many connections may wait to be accepted."),
+        .doc("Maximum number of connections waiting to be accepted."),
     Setting::broker("socket.request.max.bytes", Kind::Int, Some("104857600"))
         .at_least(1)
         .high()
-        .doc("Largest request that is read; a larger one closes its connection."),
+        .doc("Maximum request size. A connection that sends a larger request is closed."),
     Setting::broker(
         "socket.connection.setup.timeout.ms",
         Kind::Long,
         Some("10000"),
     )
-    .doc("How long an attempt to connect to another node may take, including the name lookup and the TLS handshake."),
+    .doc("Timeout for connecting to another node, including the DNS lookup and TLS handshake."),
     Setting::broker(
         "socket.connection.setup.timeout.max.ms",
         Kind::Long,
         Some("30000"),
     )
     .ignored(why::DIALS)
-    .doc("Longest that an attempt to connect to another node may take after failures."),
+    .doc("Maximum timeout for connecting to another node after repeated failures."),
     Setting::broker("connections.max.idle.ms", Kind::Long, Some("600000"))
-        .doc("How long a connection may be silent before it is closed."),
+        .doc("How long a connection may be idle before it is closed."),
     Setting::broker(
         "connection.failed.authentication.delay.ms",
         Kind::Int,
@@ -61,24 +61,23 @@ pub(super) const SETTINGS: &[Setting] = &[
     )
     .at_least(0)
     .low()
-    .doc("How long a client waits to hear that its login failed."),
+    .doc("Delay before a client is notified that authentication failed."),
     Setting::broker("connections.max.reauth.ms", Kind::Long, Some("0"))
-        .doc("How long a login by SASL is valid. The client has to log in again before that. Zero: as long as the connection."),
+        .doc("Lifetime of a SASL session. Clients must re-authenticate before it expires. 0 means no limit."),
     Setting::broker("max.connections", Kind::Int, Some("2147483647"))
         .at_least(0)
         .cluster_wide()
         .doc(
-            "Most connections open at once; more wait until others end. Brokers are let in nevertheless where \
-             inter.broker.listener.name is a listener that clients do not use.",
+            "Maximum number of open connections. Additional connections wait until others close. The inter-broker listener is exempt if clients do not use it.",
         ),
     Setting::broker("max.connections.per.ip", Kind::Int, Some("2147483647"))
         .at_least(0)
         .cluster_wide()
-        .doc("Most connections open at once from one address; more are closed at once."),
+        .doc("Maximum number of open connections per IP address. Additional connections are closed immediately."),
     Setting::broker("max.connections.per.ip.overrides", Kind::Text, Some(""))
         .cluster_wide()
         .check(Check::HostLimits)
-        .doc("Other limits than max.connections.per.ip, by address or host name."),
+        .doc("Overrides of max.connections.per.ip for specific IP addresses or host names."),
     Setting::broker(
         "max.connection.creation.rate",
         Kind::Int,
@@ -87,75 +86,72 @@ pub(super) const SETTINGS: &[Setting] = &[
     .at_least(0)
     .cluster_wide()
     .doc(
-        "Most connections accepted in a second, over all listeners but one that only brokers use; more wait. \
-             listener.name.NAME.max.connection.creation.rate is for one listener.",
+        "Maximum number of connections accepted per second across all listeners, except a dedicated inter-broker listener. Additional connections wait. Use listener.name.NAME.max.connection.creation.rate to limit one listener.",
     ),
     Setting::broker("queued.max.requests", Kind::Int, Some("500"))
         .at_least(1)
         .high()
         .ignored(why::BYTES)
-        .doc("Requests that wait to be served."),
+        .doc("Maximum number of queued requests."),
     Setting::broker("queued.max.request.bytes", Kind::Long, Some("-1")).doc(
-        "Memory for requests in flight; -1 means four of the largest requests or 256 \
-             MiB, whichever is less, and never less than one. Replication and control \
-             requests may use a quarter more.",
+        "Memory limit for in-flight requests. With -1, it is four times socket.request.max.bytes, capped at 256 MiB, but always enough for one request. Replication and control requests may exceed the limit by 25 %.",
     ),
     Setting::broker("request.timeout.ms", Kind::Int, Some("30000"))
         .high()
-        .doc("How long this node waits for the answer of another."),
+        .doc("How long this node waits for a response from another node."),
     Setting::broker("max.request.partition.size.limit", Kind::Int, Some("2000"))
         .at_least(1)
-        .doc("Most partitions that one DescribeTopicPartitions answer holds."),
+        .doc("Maximum number of partitions in a DescribeTopicPartitions response."),
     Setting::broker("fetch.max.bytes", Kind::Int, Some("57671680"))
         .at_least(1024)
-        .doc("Most bytes that one fetch answers."),
+        .doc("Maximum number of bytes in a fetch response."),
     Setting::broker(
         "max.incremental.fetch.session.cache.slots",
         Kind::Int,
         Some("1000"),
     )
     .at_least(0)
-    .doc("How many fetch sessions are kept."),
+    .doc("Maximum number of incremental fetch sessions."),
     Setting::broker(
         "fetch.purgatory.purge.interval.requests",
         Kind::Int,
         Some("1000"),
     )
     .ignored(why::WAITING)
-    .doc("How often waiting fetches are tidied."),
+    .doc("Purge interval of the fetch purgatory, in requests."),
     Setting::broker(
         "producer.purgatory.purge.interval.requests",
         Kind::Int,
         Some("1000"),
     )
     .ignored(why::WAITING)
-    .doc("How often waiting produce requests are tidied."),
+    .doc("Purge interval of the produce purgatory, in requests."),
     Setting::broker(
         "delete.records.purgatory.purge.interval.requests",
         Kind::Int,
         Some("1"),
     )
     .ignored(why::WAITING)
-    .doc("How often waiting deletions are tidied."),
+    .doc("Purge interval of the DeleteRecords purgatory, in requests."),
     Setting::broker(
         "share.fetch.purgatory.purge.interval.requests",
         Kind::Int,
         Some("1000"),
     )
     .ignored(why::SHARE)
-    .doc("How often waiting share fetches are tidied."),
+    .doc("Purge interval of the share fetch purgatory, in requests."),
     Setting::broker("quota.window.num", Kind::Int, Some("11"))
         .at_least(1)
         .low()
-        .doc("How many samples the rates of client quotas and of new connections are measured over."),
+        .doc("Number of samples over which client quotas and connection rates are measured."),
     Setting::broker("quota.window.size.seconds", Kind::Int, Some("1"))
         .at_least(1)
         .low()
-        .doc("Length of such a sample."),
+        .doc("Duration of each sample for client quotas and connection rates."),
     Setting::broker("replication.quota.window.num", Kind::Int, Some("11"))
         .at_least(1)
         .low()
-        .doc("How many samples the rate of throttled replication is measured over."),
+        .doc("Number of samples over which replication throttles are measured."),
     Setting::broker(
         "replication.quota.window.size.seconds",
         Kind::Int,
@@ -163,18 +159,17 @@ pub(super) const SETTINGS: &[Setting] = &[
     )
     .at_least(1)
     .low()
-    .doc("Length of such a sample."),
+    .doc("Duration of each sample for replication throttles."),
     Setting::broker("controller.quota.window.num", Kind::Int, Some("11"))
         .at_least(1)
         .low()
         .doc(
-            "How many samples controller_mutation_rate is measured over: a client may create or delete as many partitions at once \
-             as are allowed in that time.",
+            "Number of samples over which controller_mutation_rate is measured. A client may use the quota of all samples in one burst.",
         ),
     Setting::broker("controller.quota.window.size.seconds", Kind::Int, Some("1"))
         .at_least(1)
         .low()
-        .doc("Length of such a sample."),
+        .doc("Duration of each sample for controller_mutation_rate."),
     Setting::broker(
         "alter.log.dirs.replication.quota.window.num",
         Kind::Int,
@@ -183,7 +178,7 @@ pub(super) const SETTINGS: &[Setting] = &[
     .at_least(1)
     .low()
     .ignored(why::DIRECTORIES)
-    .doc("Samples kept for quotas of moves between directories."),
+    .doc("Number of samples for throttling moves between log directories."),
     Setting::broker(
         "alter.log.dirs.replication.quota.window.size.seconds",
         Kind::Int,
@@ -192,11 +187,11 @@ pub(super) const SETTINGS: &[Setting] = &[
     .at_least(1)
     .low()
     .ignored(why::DIRECTORIES)
-    .doc("Span of a sample for quotas of moves between directories."),
+    .doc("Duration of each sample for throttling moves between log directories."),
     Setting::broker("client.quota.callback.class", Kind::Class, None)
         .low()
         .refused(why::CLASSES)
-        .doc("Class that decides quotas."),
+        .doc("Class that determines client quotas."),
     Setting::broker(
         "metric.reporters",
         Kind::List,
@@ -210,7 +205,7 @@ pub(super) const SETTINGS: &[Setting] = &[
         .at_least(1)
         .low()
         .ignored(why::JVM)
-        .doc("Samples kept for a metric."),
+        .doc("Number of samples kept for each metric."),
     Setting::broker("metrics.recording.level", Kind::Text, Some("INFO"))
         .low()
         .ignored(why::JVM)
@@ -219,7 +214,7 @@ pub(super) const SETTINGS: &[Setting] = &[
         .at_least(1)
         .low()
         .ignored(why::JVM)
-        .doc("Span of a sample of a metric."),
+        .doc("Duration of each metric sample."),
     Setting::broker("kafka.metrics.polling.interval.secs", Kind::Int, Some("10"))
         .at_least(1)
         .low()
@@ -228,10 +223,10 @@ pub(super) const SETTINGS: &[Setting] = &[
     Setting::broker("kafka.metrics.reporters", Kind::List, Some(""))
         .low()
         .ignored(why::JVM)
-        .doc("Classes that report older metrics."),
+        .doc("Classes that report Yammer metrics."),
     Setting::broker("telemetry.max.bytes", Kind::Int, Some("1048576"))
         .at_least(1)
         .low()
         .ignored(why::TELEMETRY)
-        .doc("Largest push of client metrics."),
+        .doc("Maximum size of the metrics that a client pushes."),
 ];

@@ -8,31 +8,28 @@ pub(super) const SETTINGS: &[Setting] = &[
         .at_least(0)
         .high()
         .doc(
-            "Number of this node in the cluster, the same in all its roles; an empty data \
-             directory takes 1 when none is set.",
+            "ID of this node, shared by its broker and controller roles. If not set, a node with empty log directories uses 1.",
         ),
     Setting::broker("broker.id", Kind::Int, Some("-1"))
         .high()
-        .doc("Older name of node.id; set one of them, or both to the same value."),
+        .doc("Former name of node.id. If both are set, they must be equal."),
     Setting::broker("process.roles", Kind::List, None)
         .each_of(&["broker", "controller"])
         .high()
         .doc(
-            "Roles of this process: broker, controller or both; unset means both, with \
-             itself as the only voter.",
+            "Roles of this process: broker, controller or both. If not set, the node has both roles and is the only voter.",
         ),
     Setting::broker("broker.rack", Kind::Text, None)
-        .doc("Where this broker stands; replicas of one partition are spread over racks."),
+        .doc("Rack of this broker. The replicas of a partition are spread across racks."),
     Setting::broker("listeners", Kind::List, Some("PLAINTEXT://:9092"))
         .check(Check::NotEmpty)
         .high()
-        .doc("Addresses to listen on, each as NAME://host:port; no host means every address."),
+        .doc("Addresses to listen on, each as NAME://host:port. An empty host binds all interfaces."),
     Setting::broker("advertised.listeners", Kind::List, None)
         .check(Check::NotEmpty)
         .high()
         .doc(
-            "Addresses that clients and other brokers connect to; unset means the listeners \
-             with this machine's name.",
+            "Addresses that clients and other brokers connect to. Defaults to listeners, with this machine's name for empty hosts.",
         ),
     Setting::broker(
         "listener.security.protocol.map",
@@ -44,7 +41,7 @@ pub(super) const SETTINGS: &[Setting] = &[
     .doc("Security protocol of each listener name: PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL."),
     Setting::broker("inter.broker.listener.name", Kind::Text, None)
         .check(Check::NotEmpty)
-        .doc("Listener that brokers use among themselves."),
+        .doc("Listener for communication between brokers."),
     Setting::broker(
         "security.inter.broker.protocol",
         Kind::Text,
@@ -52,21 +49,18 @@ pub(super) const SETTINGS: &[Setting] = &[
     )
     .one_of(&["PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL"])
     .doc(
-        "Protocol whose listener brokers use among themselves when \
-             inter.broker.listener.name is unset.",
+        "Security protocol for communication between brokers. Applies if inter.broker.listener.name is not set.",
     ),
     Setting::broker("controller.listener.names", Kind::List, None)
         .high()
-        .doc("Listeners that belong to the controller; brokers dial the first of them."),
+        .doc("Names of the controller listeners. Brokers connect to the first one."),
     Setting::broker("controller.quorum.voters", Kind::List, Some(""))
         .high()
         .doc("All controllers of the quorum, each as id@host:port."),
     Setting::broker("controller.quorum.bootstrap.servers", Kind::List, Some(""))
         .high()
         .doc(
-            "Addresses of controllers, each as host:port, from which a broker learns who votes. Without \
-             `controller.quorum.voters` a controller takes the voters that `kafka-storage.sh format --initial-controllers` has \
-             stored. Without these it may only name itself, and is the only voter.",
+            "Controller addresses, each as host:port, from which a broker discovers the voters. A controller without `controller.quorum.voters` uses the voters stored by `kafka-storage.sh format --initial-controllers`. If there are none, it may list only itself here, and is the only voter.",
         ),
     Setting::broker(
         "controller.quorum.election.timeout.ms",
@@ -76,7 +70,7 @@ pub(super) const SETTINGS: &[Setting] = &[
     .ours("500")
     .at_least(0)
     .high()
-    .doc("How long a candidate waits for votes before it tries again."),
+    .doc("How long a candidate waits for votes before it retries."),
     Setting::broker(
         "controller.quorum.election.backoff.max.ms",
         Kind::Int,
@@ -84,7 +78,7 @@ pub(super) const SETTINGS: &[Setting] = &[
     )
     .at_least(0)
     .high()
-    .doc("Longest pause between two elections without a winner."),
+    .doc("Maximum backoff after an election without a winner."),
     Setting::broker(
         "controller.quorum.fetch.timeout.ms",
         Kind::Int,
@@ -94,8 +88,7 @@ pub(super) const SETTINGS: &[Setting] = &[
     .at_least(0)
     .high()
     .doc(
-        "How long a voter goes without a successful fetch from the leader before it \
-             stands for election.",
+        "Maximum time without a successful fetch from the leader before a voter starts an election.",
     ),
     Setting::broker(
         "controller.quorum.request.timeout.ms",
@@ -104,17 +97,16 @@ pub(super) const SETTINGS: &[Setting] = &[
     )
     .at_least(0)
     .ignored(why::PATIENCE)
-    .doc("How long one request within the quorum may take."),
+    .doc("Timeout for requests between controllers."),
     Setting::broker("controller.quorum.retry.backoff.ms", Kind::Int, Some("20"))
         .at_least(0)
         .low()
-        .doc("Pause before a request within the quorum is tried again."),
+        .doc("Backoff before a request between controllers is retried."),
     Setting::broker("controller.quorum.append.linger.ms", Kind::Int, Some("25"))
         .at_least(0)
         .ignored(why::LINGER)
         .doc(
-            "How long the active controller gathers records before it appends them; a lone \
-             batch never waits.",
+            "How long the active controller accumulates records before appending them.",
         ),
     Setting::broker(
         "controller.quorum.fetch.max.bytes",
@@ -123,7 +115,7 @@ pub(super) const SETTINGS: &[Setting] = &[
     )
     .at_least(1)
     .low()
-    .doc("Most bytes of metadata records that one fetch asks for."),
+    .doc("Maximum number of bytes requested in one fetch of the metadata log."),
     Setting::broker(
         "controller.quorum.fetch.snapshot.max.bytes",
         Kind::Int,
@@ -131,7 +123,7 @@ pub(super) const SETTINGS: &[Setting] = &[
     )
     .at_least(1)
     .low()
-    .doc("Most bytes of a metadata snapshot that one request asks for."),
+    .doc("Maximum number of bytes requested in one fetch of a metadata snapshot."),
     Setting::broker(
         "controller.quorum.auto.join.enable",
         Kind::Boolean,
@@ -139,13 +131,13 @@ pub(super) const SETTINGS: &[Setting] = &[
     )
     .low()
     .ignored(why::MEMBERSHIP)
-    .doc("Whether a new controller joins the quorum by itself."),
+    .doc("Whether a new controller joins the quorum automatically."),
     Setting::broker("broker.heartbeat.interval.ms", Kind::Int, Some("2000"))
         .ours("500")
-        .doc("How often a broker reports to the active controller."),
+        .doc("How often a broker sends a heartbeat to the active controller."),
     Setting::broker("broker.session.timeout.ms", Kind::Int, Some("9000"))
         .ours("3000")
-        .doc("How long after its last heartbeat a broker is held to be dead."),
+        .doc("How long the controller waits for a heartbeat before it fences a broker."),
     Setting::broker(
         "initial.broker.registration.timeout.ms",
         Kind::Int,
@@ -153,19 +145,19 @@ pub(super) const SETTINGS: &[Setting] = &[
     )
     .doc("How long a starting broker tries to register before it gives up."),
     Setting::broker("controlled.shutdown.enable", Kind::Boolean, Some("true"))
-        .doc("Whether a stopping broker first hands its leaderships over."),
+        .doc("Whether a broker transfers partition leadership before it shuts down."),
     Setting::broker("metadata.log.dir", Kind::Text, None)
         .check(Check::NotEmpty)
         .high()
-        .doc("Directory of the metadata log; unset means the first of log.dirs."),
+        .doc("Directory of the metadata log. Defaults to the first entry of log.dirs."),
     Setting::broker("metadata.log.segment.bytes", Kind::Int, Some("1073741824"))
         .at_least(8388608)
         .raised_from(12)
         .high()
-        .doc("Size at which a segment of the metadata log ends."),
+        .doc("Segment size at which the metadata log rolls a new segment."),
     Setting::broker("metadata.log.segment.ms", Kind::Long, Some("604800000"))
         .high()
-        .doc("Age at which a segment of the metadata log ends."),
+        .doc("Segment age at which the metadata log rolls a new segment."),
     Setting::broker(
         "metadata.log.max.record.bytes.between.snapshots",
         Kind::Long,
@@ -173,7 +165,7 @@ pub(super) const SETTINGS: &[Setting] = &[
     )
     .at_least(1)
     .high()
-    .doc("Bytes of new metadata after which a snapshot is written."),
+    .doc("Number of bytes of new metadata records after which a snapshot is written."),
     Setting::broker(
         "metadata.log.max.snapshot.interval.ms",
         Kind::Long,
@@ -182,8 +174,7 @@ pub(super) const SETTINGS: &[Setting] = &[
     .at_least(0)
     .high()
     .doc(
-        "Longest time between snapshots while there is something new; 0 means by size \
-             alone.",
+        "Maximum time between snapshots if there are new records. 0 disables time-based snapshots.",
     ),
     Setting::broker("metadata.max.idle.interval.ms", Kind::Int, Some("500"))
         .at_least(0)
@@ -233,7 +224,7 @@ pub(super) const SETTINGS: &[Setting] = &[
     .at_least(0)
     .internal()
     .ignored(why::LOGGING)
-    .doc("Duration from which a controller event is always logged."),
+    .doc("Controller events that take longer than this are always logged."),
     Setting::broker(
         "controller.performance.sample.period.ms",
         Kind::Long,
@@ -245,7 +236,7 @@ pub(super) const SETTINGS: &[Setting] = &[
     .doc("How often the controller logs how long its events take."),
     Setting::broker("controller.socket.timeout.ms", Kind::Int, Some("30000"))
         .ignored(why::TIMEOUTS)
-        .doc("Time limit of requests between controller and brokers."),
+        .doc("Timeout for requests between the controller and brokers."),
     Setting::broker(
         "server.max.startup.time.ms",
         Kind::Long,
@@ -254,7 +245,7 @@ pub(super) const SETTINGS: &[Setting] = &[
     .at_least(0)
     .internal()
     .ignored(why::TIMEOUTS)
-    .doc("How long a start may take."),
+    .doc("Maximum startup time."),
     Setting::broker("unstable.api.versions.enable", Kind::Boolean, Some("false"))
         .high()
         .internal()
@@ -271,5 +262,5 @@ pub(super) const SETTINGS: &[Setting] = &[
     .doc("Whether feature levels still in development are offered."),
     Setting::broker("config.providers", Kind::List, Some(""))
         .low()
-        .doc("Names of providers: a value such as ${file:/etc/secrets.properties:key} is read from there."),
+        .doc("Names of the configuration providers that resolve references such as ${file:/etc/secrets.properties:key}."),
 ];

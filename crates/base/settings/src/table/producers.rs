@@ -8,7 +8,7 @@ pub(super) const SETTINGS: &[Setting] = &[
         .at_least(1)
         .low()
         .cluster_wide()
-        .doc("How long an idle producer is remembered by a partition."),
+        .doc("How long a partition keeps the state of an idle producer."),
     Setting::broker(
         "producer.id.expiration.check.interval.ms",
         Kind::Int,
@@ -18,7 +18,7 @@ pub(super) const SETTINGS: &[Setting] = &[
     .low()
     .internal()
     .ignored(why::EXPIRATION)
-    .doc("How often the broker looks for expired producers."),
+    .doc("How often the broker checks for expired producer IDs."),
     Setting::broker(
         "add.partitions.to.txn.retry.backoff.max.ms",
         Kind::Int,
@@ -26,7 +26,7 @@ pub(super) const SETTINGS: &[Setting] = &[
     )
     .at_least(0)
     .high()
-    .doc("How long a leader asks the coordinator again before the producer has to."),
+    .doc("How long a leader retries adding a partition to a transaction before it returns the error to the producer."),
     Setting::broker(
         "add.partitions.to.txn.retry.backoff.ms",
         Kind::Int,
@@ -34,7 +34,7 @@ pub(super) const SETTINGS: &[Setting] = &[
     )
     .at_least(1)
     .high()
-    .doc("How long a leader waits before it asks a coordinator again whose last transaction is still ending."),
+    .doc("Backoff before a leader retries adding a partition to a transaction while the previous transaction is still completing."),
     Setting::broker(
         "transaction.abort.timed.out.transaction.cleanup.interval.ms",
         Kind::Int,
@@ -42,11 +42,11 @@ pub(super) const SETTINGS: &[Setting] = &[
     )
     .at_least(1)
     .low()
-    .doc("How often the coordinator looks for transactions that take too long."),
+    .doc("How often the coordinator checks for transactions that have timed out."),
     Setting::broker("transaction.max.timeout.ms", Kind::Int, Some("900000"))
         .at_least(1)
         .high()
-        .doc("The longest transaction.timeout.ms that a producer may ask for."),
+        .doc("Maximum transaction.timeout.ms that a producer may request."),
     Setting::broker(
         "transaction.partition.verification.enable",
         Kind::Boolean,
@@ -54,7 +54,7 @@ pub(super) const SETTINGS: &[Setting] = &[
     )
     .low()
     .cluster_wide()
-    .doc("Whether leaders ask the coordinator before they take the first records of a transaction."),
+    .doc("Whether a leader verifies with the coordinator that a partition is part of a transaction before accepting its first records."),
     Setting::broker(
         "transaction.remove.expired.transaction.cleanup.interval.ms",
         Kind::Int,
@@ -62,7 +62,7 @@ pub(super) const SETTINGS: &[Setting] = &[
     )
     .at_least(1)
     .low()
-    .doc("How often the coordinator looks for unused transactional ids."),
+    .doc("How often the coordinator checks for expired transactional IDs."),
     Setting::broker(
         "transaction.state.log.load.buffer.size",
         Kind::Int,
@@ -70,7 +70,7 @@ pub(super) const SETTINGS: &[Setting] = &[
     )
     .at_least(1)
     .high()
-    .doc("How many bytes a new coordinator reads at a time."),
+    .doc("Number of bytes read at a time when a coordinator loads its transactions."),
     Setting::broker("transaction.state.log.min.isr", Kind::Int, Some("2"))
         .at_least(1)
         .high()
@@ -82,7 +82,7 @@ pub(super) const SETTINGS: &[Setting] = &[
     )
     .at_least(1)
     .high()
-    .doc("Partitions of __transaction_state, fixed when it is created."),
+    .doc("Number of partitions of __transaction_state. Applies only when the topic is created."),
     Setting::broker(
         "transaction.state.log.replication.factor",
         Kind::Short,
@@ -90,7 +90,7 @@ pub(super) const SETTINGS: &[Setting] = &[
     )
     .at_least(1)
     .high()
-    .doc("Replicas of __transaction_state; capped at the registered brokers when it is created."),
+    .doc("Replication factor of __transaction_state, capped at the number of brokers registered when the topic is created."),
     Setting::broker(
         "transaction.state.log.segment.bytes",
         Kind::Int,
@@ -115,7 +115,7 @@ pub(super) const SETTINGS: &[Setting] = &[
     )
     .at_least(1)
     .high()
-    .doc("How long an unused transactional id is kept."),
+    .doc("How long an unused transactional ID is kept."),
     Setting::broker("share.coordinator.append.linger.ms", Kind::Int, Some("-1"))
         .at_least(-1)
         .ignored(why::SHARE)
@@ -179,7 +179,7 @@ pub(super) const SETTINGS: &[Setting] = &[
     )
     .at_least(1)
     .high()
-    .doc("Partitions of __share_group_state, fixed when it is created."),
+    .doc("Number of partitions of __share_group_state. Applies only when the topic is created."),
     Setting::broker(
         "share.coordinator.state.topic.prune.interval.ms",
         Kind::Int,
@@ -197,7 +197,7 @@ pub(super) const SETTINGS: &[Setting] = &[
     )
     .at_least(1)
     .high()
-    .doc("Replicas of __share_group_state; capped at the registered brokers when it is created."),
+    .doc("Replication factor of __share_group_state, capped at the number of brokers registered when the topic is created."),
     Setting::broker(
         "share.coordinator.state.topic.segment.bytes",
         Kind::Int,

@@ -1,13 +1,15 @@
-//! Settings of Kafka 3 and earlier that Kafka 4 no longer has, and what to set instead.
+//! Settings that Kafka 3 or 4 removed, and their replacements.
 
 const ADDRESS: &str = "Kafka 3 removed it: set listeners instead";
 const ADVERTISED: &str = "Kafka 3 removed it: set advertised.listeners instead";
 const FORMAT: &str = "Kafka 4 removed it: records are always stored in message format v2";
+// RENAME OF_QUOTAS QUOTAS
 const OF_QUOTAS: &str = "Kafka 3 removed it: use quotas of users and client ids, which `kafka-configs` and `highwater quota` set";
 const SHUTDOWN: &str = "Kafka 4 removed it: a broker that stops asks the controller until it has answered, at most for one session";
+// RENAME TIMES TIMESTAMPS
 const TIMES: &str = "Kafka 4 removed it: set log.message.timestamp.before.max.ms and log.message.timestamp.after.max.ms instead";
 
-/// Each key with the reason why it has no effect.
+/// Removed keys, each with the reason for its warning.
 pub(crate) const REMOVED: &[(&str, &str)] = &[
     ("advertised.host.name", ADVERTISED),
     ("advertised.port", ADVERTISED),
@@ -70,7 +72,8 @@ pub(crate) const REMOVED: &[(&str, &str)] = &[
     ),
 ];
 
-/// Why a setting that Kafka removed has no effect; none for other keys.
+/// Returns the warning text for a removed setting, or `None` for any other key.
+// RENAME why_removed removal_reason
 pub(crate) fn why_removed(key: &str) -> Option<&'static str> {
     let removed = REMOVED.iter().find(|(name, _)| *name == key);
     removed.map(|(_, why)| *why)
@@ -82,7 +85,7 @@ mod tests {
     use crate::broker_setting;
 
     #[test]
-    fn removed_settings_are_in_order_and_name_settings_that_exist() {
+    fn removed_settings_are_sorted_and_replacements_exist() {
         assert!(REMOVED.is_sorted());
         for (key, why) in REMOVED {
             assert!(broker_setting(key).is_none(), "{key} is a setting");

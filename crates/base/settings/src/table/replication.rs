@@ -12,31 +12,30 @@ pub(crate) const RACK_AWARE_SELECTOR: &str =
 pub(super) const SETTINGS: &[Setting] = &[
     Setting::broker("num.partitions", Kind::Int, Some("1"))
         .at_least(1)
-        .doc("Partitions of a new topic when its creator names no number."),
+        .doc("Default number of partitions of a new topic."),
     Setting::broker("default.replication.factor", Kind::Int, Some("1"))
-        .doc("Replicas of a new topic's partitions when its creator names no number."),
+        .doc("Default replication factor of a new topic."),
     Setting::broker("min.insync.replicas", Kind::Int, Some("1"))
         .at_least(1)
         .high()
         .cluster_wide()
         .doc(
-            "How many replicas must be in sync for acks=all to be accepted; a new topic of \
-             three or more replicas gets 2 as its own setting when no level sets it.",
+            "Minimum number of in-sync replicas for a write with acks=all. If it is not set anywhere, a new topic with three or more replicas gets a topic override of 2.",
         ),
     Setting::broker("auto.create.topics.enable", Kind::Boolean, Some("true"))
         .high()
-        .doc("Whether asking for an unknown topic creates it."),
+        .doc("Whether a metadata request for an unknown topic creates it."),
     Setting::broker("delete.topic.enable", Kind::Boolean, Some("true"))
         .high()
         .doc("Whether topics may be deleted."),
     Setting::broker("create.topic.policy.class.name", Kind::Class, None)
         .low()
         .refused(why::CLASSES)
-        .doc("Class that allows or refuses new topics."),
+        .doc("Class that validates new topics."),
     Setting::broker("alter.config.policy.class.name", Kind::Class, None)
         .low()
         .refused(why::CLASSES)
-        .doc("Class that allows or refuses changes of settings."),
+        .doc("Class that validates configuration changes."),
     Setting::broker(
         "unclean.leader.election.enable",
         Kind::Boolean,
@@ -45,8 +44,7 @@ pub(super) const SETTINGS: &[Setting] = &[
     .high()
     .cluster_wide()
     .doc(
-        "Whether a replica that may lack acknowledged records may lead when no other is \
-             left.",
+        "Whether an out-of-sync replica may become leader as a last resort. This can lose acknowledged records.",
     ),
     Setting::broker(
         "unclean.leader.election.interval.ms",
@@ -55,10 +53,10 @@ pub(super) const SETTINGS: &[Setting] = &[
     )
     .at_least(1)
     .internal()
-    .doc("How often the controller checks partitions without a leader for an unclean election."),
+    .doc("How often the controller attempts unclean elections for leaderless partitions."),
     Setting::broker("auto.leader.rebalance.enable", Kind::Boolean, Some("true"))
         .high()
-        .doc("Whether leadership returns to preferred replicas by itself."),
+        .doc("Whether leadership is automatically moved back to the preferred replicas."),
     Setting::broker(
         "leader.imbalance.check.interval.seconds",
         Kind::Long,
@@ -66,33 +64,32 @@ pub(super) const SETTINGS: &[Setting] = &[
     )
     .at_least(1)
     .high()
-    .doc("How often the balance of leaders is checked."),
+    .doc("How often the controller checks for partitions that are not led by their preferred replica."),
     Setting::broker("replica.lag.time.max.ms", Kind::Long, Some("30000"))
         .ours("10000")
         .high()
         .doc(
-            "How long a follower may be behind and still be in sync. If not set, a follower leaves after 7 s if \
-             min.insync.replicas others are in sync.",
+            "How long a follower may lag before it is removed from the ISR. If not set, a follower is removed after 7 s as long as min.insync.replicas other replicas are in sync.",
         ),
     Setting::broker("replica.fetch.max.bytes", Kind::Int, Some("1048576"))
         .at_least(0)
-        .doc("Bytes that a follower asks for of one partition."),
+        .doc("Maximum number of bytes that a follower fetches per partition."),
     Setting::broker("replica.fetch.min.bytes", Kind::Int, Some("1"))
         .high()
-        .doc("Bytes for which a follower's fetch waits."),
+        .doc("Minimum number of bytes that a follower's fetch waits for."),
     Setting::broker("replica.fetch.wait.max.ms", Kind::Int, Some("500"))
         .high()
-        .doc("How long a follower's fetch waits for bytes."),
+        .doc("Maximum time that a follower's fetch waits for data."),
     Setting::broker(
         "replica.fetch.response.max.bytes",
         Kind::Int,
         Some("10485760"),
     )
     .at_least(0)
-    .doc("Most bytes that a follower asks for at once."),
+    .doc("Maximum number of bytes that a follower fetches per request."),
     Setting::broker("replica.fetch.backoff.ms", Kind::Int, Some("1000"))
         .at_least(0)
-        .doc("Pause of a follower after an error."),
+        .doc("How long a follower waits after a fetch error."),
     Setting::broker(
         "replica.high.watermark.checkpoint.interval.ms",
         Kind::Long,
@@ -102,8 +99,7 @@ pub(super) const SETTINGS: &[Setting] = &[
     .doc("How often high watermarks are written to disk."),
     Setting::broker("replica.socket.timeout.ms", Kind::Int, Some("30000"))
         .high()
-        .doc("How long a follower's fetch may receive nothing before it reconnects. If not set, this starts at 2 s or four \
-             fetch waits, and doubles up to the default while the leader is slow."),
+        .doc("How long a follower's fetch may receive no data before the follower reconnects. If not set, the timeout starts at 2 s or four times replica.fetch.wait.max.ms, and doubles up to the default while the leader is slow."),
     Setting::broker(
         "replica.socket.receive.buffer.bytes",
         Kind::Int,
@@ -111,18 +107,17 @@ pub(super) const SETTINGS: &[Setting] = &[
     )
     .high()
     .ignored(why::BUFFERS)
-    .doc("Receive buffer of a follower's connection."),
+    .doc("Receive buffer size of a follower's connection."),
     Setting::broker("num.replica.fetchers", Kind::Int, Some("1"))
         .at_least(1)
         .high()
         .cluster_wide()
         .ignored(why::FETCHERS)
-        .doc("Threads that fetch from each leader."),
+        .doc("Number of fetcher threads per leader."),
     Setting::broker("replica.selector.class", Kind::Text, None)
         .one_of(&["", LEADER_SELECTOR, RACK_AWARE_SELECTOR])
         .doc(
-            "How the replica is picked that a consumer reads from: the leader, or with the rack-aware class an in-sync \
-             replica in the consumer's rack. Other classes cannot be loaded.",
+            "Selects the replica that a consumer reads from: the leader, or with RackAwareReplicaSelector an in-sync replica in the consumer's rack. Custom classes are not supported.",
         ),
     Setting::broker(
         "follower.replication.throttled.rate",
@@ -131,7 +126,7 @@ pub(super) const SETTINGS: &[Setting] = &[
     )
     .at_least(0)
     .cluster_wide()
-    .doc("Bytes per second that all follower.replication.throttled.replicas of this broker may fetch together."),
+    .doc("Maximum total rate, in bytes per second, at which this broker fetches the replicas in follower.replication.throttled.replicas."),
     Setting::broker(
         "leader.replication.throttled.rate",
         Kind::Long,
@@ -139,7 +134,7 @@ pub(super) const SETTINGS: &[Setting] = &[
     )
     .at_least(0)
     .cluster_wide()
-    .doc("Bytes per second that followers may fetch from all leader.replication.throttled.replicas of this broker together."),
+    .doc("Maximum total rate, in bytes per second, at which followers fetch the replicas in leader.replication.throttled.replicas from this broker."),
     Setting::broker(
         "replica.alter.log.dirs.io.max.bytes.per.second",
         Kind::Long,
@@ -148,7 +143,7 @@ pub(super) const SETTINGS: &[Setting] = &[
     .at_least(0)
     .cluster_wide()
     .ignored(why::DIRECTORIES)
-    .doc("Limit of bytes per second for moves between directories."),
+    .doc("Maximum rate of moves between log directories."),
     Setting::broker(
         "follower.fetch.last.tiered.offset.enable",
         Kind::Boolean,

@@ -1,4 +1,4 @@
-//! Settings of encryption, identity and permission.
+//! Settings of encryption, authentication and authorization.
 
 use super::why;
 use crate::setting::{Kind, Setting};
@@ -7,16 +7,13 @@ pub(super) const SETTINGS: &[Setting] = &[
     Setting::broker("authorizer.class.name", Kind::Text, Some(""))
         .low()
         .doc(
-            "Class that decides who may do what: org.apache.kafka.metadata.authorizer.StandardAuthorizer, or \
-             kafka.security.authorizer.AclAuthorizer in a cluster on ZooKeeper. Without it everybody may do everything. Set it on \
-             all brokers and controllers.",
+            "Enables ACLs: org.apache.kafka.metadata.authorizer.StandardAuthorizer, or kafka.security.authorizer.AclAuthorizer in ZooKeeper mode. If not set, all clients have full access. Set it on all brokers and controllers.",
         ),
     Setting::broker("super.users", Kind::Text, Some("")).doc(
-        "Principals that may do everything, separated by semicolons, such as User:admin;User:CN=broker1. Those of the brokers and \
-         controllers belong to them.",
+        "Semicolon-separated principals that bypass ACLs, such as User:admin;User:CN=broker1. Include the principals of the brokers and controllers.",
     ),
     Setting::broker("allow.everyone.if.no.acl.found", Kind::Boolean, Some("false"))
-        .doc("Whether everybody may do everything with a resource that no ACL is about."),
+        .doc("Whether all clients may access a resource that has no ACLs."),
     Setting::broker(
         "principal.builder.class",
         Kind::Class,
@@ -24,7 +21,7 @@ pub(super) const SETTINGS: &[Setting] = &[
     )
     .per_broker()
     .ignored(why::AUTHORIZER)
-    .doc("Class that names who a connection belongs to."),
+    .doc("Class that determines the principal of a connection."),
     Setting::broker("early.start.listeners", Kind::List, None)
         .high()
         .ignored(why::EARLY)
@@ -32,7 +29,7 @@ pub(super) const SETTINGS: &[Setting] = &[
     Setting::broker("security.providers", Kind::Text, None)
         .low()
         .ignored(why::JVM)
-        .doc("Classes that provide cryptography."),
+        .doc("Java security provider classes."),
     Setting::broker(
         "delegation.token.expiry.check.interval.ms",
         Kind::Long,
@@ -54,9 +51,9 @@ pub(super) const SETTINGS: &[Setting] = &[
         Some("604800000"),
     )
     .at_least(1)
-    .doc("How long a delegation token can be renewed."),
+    .doc("Maximum lifetime of a delegation token, after which it cannot be renewed."),
     Setting::broker("delegation.token.secret.key", Kind::Password, None)
-            .doc("Key that delegation tokens are made with: the same on all brokers and controllers. Without it there are no tokens."),
+            .doc("Secret key for generating and verifying delegation tokens. It must be the same on all brokers and controllers. If not set, tokens are disabled."),
     Setting::broker("ssl.allow.dn.changes", Kind::Boolean, Some("false"))
         .low()
         .doc("Whether a dynamic change may alter the subject of the certificate on an inter-broker or controller listener."),
@@ -65,14 +62,14 @@ pub(super) const SETTINGS: &[Setting] = &[
         .doc("Whether a dynamic change may remove alternative names from the certificate on an inter-broker or controller listener."),
     Setting::broker("ssl.cipher.suites", Kind::List, Some(""))
         .per_broker()
-        .doc("Cipher suites that listeners offer, by their Java names. Empty for all that are supported."),
+        .doc("Enabled cipher suites, by their Java names. If empty, all supported suites are enabled."),
     Setting::broker("ssl.client.auth", Kind::Text, Some("none"))
         .one_of(&["required", "requested", "none"])
         .per_broker()
-        .doc("Whether clients show a certificate. On a SASL_SSL listener only its own setting counts."),
+        .doc("Whether clients must present a certificate. A SASL_SSL listener uses this setting only if it has that listener's prefix."),
     Setting::broker("ssl.enabled.protocols", Kind::List, Some("TLSv1.2,TLSv1.3"))
         .per_broker()
-        .doc("Versions of TLS that listeners offer."),
+        .doc("Enabled TLS versions."),
     Setting::broker(
         "ssl.endpoint.identification.algorithm",
         Kind::Text,
@@ -80,28 +77,28 @@ pub(super) const SETTINGS: &[Setting] = &[
     )
     .low()
     .per_broker()
-    .doc("https: the certificate of another node must name its host. Empty: it need not."),
+    .doc("With https, the certificates of other nodes must match their host names. An empty value disables this check."),
     Setting::broker("ssl.engine.factory.class", Kind::Class, None)
         .low()
         .per_broker()
         .ignored(why::JVM)
-        .doc("Java class that makes TLS connections."),
+        .doc("Java class that creates TLS engines."),
     Setting::broker("ssl.key.password", Kind::Password, None)
         .per_broker()
         .doc("Password of the private key, if it differs from that of the key store."),
     Setting::broker("ssl.keymanager.algorithm", Kind::Text, Some("SunX509"))
         .per_broker()
         .ignored(why::JVM)
-        .doc("Java algorithm that chooses keys."),
+        .doc("Algorithm of Java's key manager."),
     Setting::broker("ssl.keystore.certificate.chain", Kind::Password, None)
         .per_broker()
-        .doc("Certificate of the node and those that sign it, as text in PEM."),
+        .doc("Certificate chain of this node, as PEM text."),
     Setting::broker("ssl.keystore.key", Kind::Password, None)
         .per_broker()
-        .doc("Private key as text in PEM."),
+        .doc("Private key of this node, as PEM text."),
     Setting::broker("ssl.keystore.location", Kind::Text, None)
         .per_broker()
-        .doc("PKCS12, JKS or PEM file with the private key and its certificates. It is read again when it changes."),
+        .doc("PKCS12, JKS or PEM file with the private key and certificate chain. It is reloaded when it changes."),
     Setting::broker("ssl.keystore.password", Kind::Password, None)
         .per_broker()
         .doc("Password of the key store."),
@@ -110,11 +107,11 @@ pub(super) const SETTINGS: &[Setting] = &[
         .doc("Format of the key store."),
     Setting::broker("ssl.principal.mapping.rules", Kind::Text, Some("DEFAULT"))
         .low()
-        .doc("How the name of a client is taken from its certificate. A client to which no rule applies is refused."),
+        .doc("Rules that map a certificate's subject to a principal name. A client that matches no rule is rejected."),
     Setting::broker("ssl.protocol", Kind::Text, Some("TLSv1.3"))
         .per_broker()
         .ignored(why::VERSIONS)
-        .doc("Version of TLS."),
+        .doc("TLS version of Java's SSL context."),
     Setting::broker("ssl.provider", Kind::Text, None)
         .per_broker()
         .ignored(why::JVM)
@@ -127,14 +124,13 @@ pub(super) const SETTINGS: &[Setting] = &[
     Setting::broker("ssl.trustmanager.algorithm", Kind::Text, Some("PKIX"))
         .per_broker()
         .ignored(why::JVM)
-        .doc("Java algorithm that checks certificates."),
+        .doc("Algorithm of Java's trust manager."),
     Setting::broker("ssl.truststore.certificates", Kind::Password, None)
         .per_broker()
-        .doc("Certificates that sign those of clients, as text in PEM."),
+        .doc("Trusted CA certificates, as PEM text."),
     Setting::broker("ssl.truststore.location", Kind::Text, None)
         .per_broker()
-        .doc("PKCS12, JKS or PEM file with the certificates that sign those of clients and nodes. It is read again when it \
-             changes. Without a trust store, the machine's CAs verify servers, and no client certificate is accepted."),
+        .doc("PKCS12, JKS or PEM file with the CA certificates for verifying clients and nodes. It is reloaded when it changes. Without a trust store, servers are verified with the system CAs and no client certificates are accepted."),
     Setting::broker("ssl.truststore.password", Kind::Password, None)
         .per_broker()
         .doc("Password of the trust store."),
@@ -146,10 +142,10 @@ pub(super) const SETTINGS: &[Setting] = &[
         .doc("Part of SASL."),
     Setting::broker("sasl.enabled.mechanisms", Kind::List, Some("GSSAPI"))
         .per_broker()
-        .doc("How clients may log in: PLAIN, SCRAM-SHA-256, SCRAM-SHA-512, OAUTHBEARER. A listener with SASL needs one of them."),
+        .doc("Enabled SASL mechanisms: PLAIN, SCRAM-SHA-256, SCRAM-SHA-512 or OAUTHBEARER. A SASL listener needs at least one."),
     Setting::broker("sasl.jaas.config", Kind::Password, None)
         .per_broker()
-        .doc("Login module of a mechanism, with its users. Set it as listener.name.NAME.MECHANISM.sasl.jaas.config."),
+        .doc("JAAS login module and credentials for a mechanism. Set it as listener.name.NAME.MECHANISM.sasl.jaas.config."),
     Setting::broker(
         "sasl.kerberos.kinit.cmd",
         Kind::Text,
@@ -202,10 +198,10 @@ pub(super) const SETTINGS: &[Setting] = &[
         .doc("Part of SASL."),
     Setting::broker("sasl.login.connect.timeout.ms", Kind::Int, None)
         .low()
-        .doc("How long connecting to the server may take that gives this node its tokens."),
+        .doc("Timeout for connecting to the OAuth token endpoint."),
     Setting::broker("sasl.login.read.timeout.ms", Kind::Int, None)
         .low()
-        .doc("How long that server may take to answer."),
+        .doc("Timeout for a response from the OAuth token endpoint."),
     Setting::broker(
         "sasl.login.refresh.buffer.seconds",
         Kind::Short,
@@ -240,24 +236,24 @@ pub(super) const SETTINGS: &[Setting] = &[
     .doc("Part of SASL."),
     Setting::broker("sasl.login.retry.backoff.max.ms", Kind::Long, Some("10000"))
         .low()
-        .doc("Longest pause between two attempts to get a token for this node."),
+        .doc("Maximum backoff between attempts to fetch an OAuth token."),
     Setting::broker("sasl.login.retry.backoff.ms", Kind::Long, Some("100"))
         .low()
-        .doc("Pause after the first attempt that fails. It doubles with each further one."),
+        .doc("Initial backoff between attempts to fetch an OAuth token. It doubles after each failure."),
     Setting::broker(
         "sasl.mechanism.controller.protocol",
         Kind::Text,
         Some("GSSAPI"),
     )
     .high()
-    .doc("How nodes log in at controllers."),
+    .doc("SASL mechanism with which nodes authenticate to controllers."),
     Setting::broker(
         "sasl.mechanism.inter.broker.protocol",
         Kind::Text,
         Some("GSSAPI"),
     )
     .per_broker()
-    .doc("How brokers log in at each other."),
+    .doc("SASL mechanism with which brokers authenticate to each other."),
     Setting::broker(
         "sasl.oauthbearer.assertion.algorithm",
         Kind::Text,
@@ -324,98 +320,97 @@ pub(super) const SETTINGS: &[Setting] = &[
         Kind::Text,
         None,
     )
-    .doc("Name of this node at the server that gives it its tokens. The option clientId of the login module sets it too."),
+    .doc("OAuth client ID of this node. Overrides the clientId option of the login module."),
     Setting::broker(
         "sasl.oauthbearer.client.credentials.client.secret",
         Kind::Password,
         None,
     )
-    .doc("Password of this node at that server. The option clientSecret of the login module sets it too."),
+    .doc("OAuth client secret of this node. Overrides the clientSecret option of the login module."),
     Setting::broker(
         "sasl.oauthbearer.allow.unverified.audience",
         Kind::Boolean,
         Some("false"),
     )
-    .doc("Accepts tokens for anybody, if no audience is expected."),
+    .doc("Whether tokens for any audience are accepted if no expected audience is set."),
     Setting::broker(
         "sasl.oauthbearer.allow.unverified.issuer",
         Kind::Boolean,
         Some("false"),
     )
-    .doc("Accepts tokens of every issuer that the keys have signed, if none is expected."),
+    .doc("Whether validly signed tokens from any issuer are accepted if no expected issuer is set."),
     Setting::broker("sasl.oauthbearer.clock.skew.seconds", Kind::Int, Some("30"))
         .low()
-        .doc("How far the clock of the authorization server may be off."),
+        .doc("Allowed clock skew between this node and the authorization server."),
     Setting::broker("sasl.oauthbearer.expected.audience", Kind::List, Some(""))
         .high()
-        .doc("Whom tokens must be for: one of these."),
+        .doc("Accepted audiences. A token's aud claim must contain one of them."),
     Setting::broker("sasl.oauthbearer.expected.issuer", Kind::Text, None)
         .high()
-        .doc("Who must have made a token."),
+        .doc("Required value of a token's iss claim."),
     Setting::broker(
         "sasl.oauthbearer.jwks.endpoint.refresh.ms",
         Kind::Long,
         Some("3600000"),
     )
     .low()
-    .doc("How often the keys are fetched again."),
+    .doc("How often the signing keys (JWKS) are refreshed."),
     Setting::broker(
         "sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms",
         Kind::Long,
         Some("10000"),
     )
     .low()
-    .doc("Longest pause between two attempts to fetch the keys."),
+    .doc("Maximum backoff between attempts to fetch the signing keys."),
     Setting::broker(
         "sasl.oauthbearer.jwks.endpoint.retry.backoff.ms",
         Kind::Long,
         Some("100"),
     )
     .low()
-    .doc("Pause after the first attempt that fails. It doubles with each further one."),
+    .doc("Initial backoff between attempts to fetch the signing keys. It doubles after each failure."),
     Setting::broker("sasl.oauthbearer.jwks.endpoint.url", Kind::Text, None)
         .doc(
-            "Public keys that sign the tokens of OAUTHBEARER: a URL that \
-             org.apache.kafka.sasl.oauthbearer.allowed.urls has, or `file:///PATH`.",
+            "Location of the public keys (JWKS) that verify OAUTHBEARER tokens: `file:///PATH`, or a URL listed in org.apache.kafka.sasl.oauthbearer.allowed.urls.",
         ),
     Setting::broker(
         "sasl.oauthbearer.jwt.retriever.class",
         Kind::Class,
         Some("org.apache.kafka.common.security.oauthbearer.DefaultJwtRetriever"),
     )
-    .doc("Java class that gets the tokens of this node. Only those of Kafka that use a client id and its secret are known."),
+    .doc("Class that fetches this node's tokens. Only Kafka's built-in classes for the client credentials grant are supported."),
     Setting::broker(
         "sasl.oauthbearer.jwt.validator.class",
         Kind::Class,
         Some("org.apache.kafka.common.security.oauthbearer.DefaultJwtValidator"),
     )
     .ignored(why::CLASSES)
-    .doc("Java class that checks tokens. A listener with OAUTHBEARER does not start with another than Kafka's own."),
+    .doc("Class that validates tokens. An OAUTHBEARER listener starts only with Kafka's built-in classes."),
     Setting::broker("sasl.oauthbearer.header.urlencode", Kind::Boolean, Some("false"))
-        .doc("Whether id and secret are encoded as in a form before they are sent."),
+        .doc("Whether the client ID and secret are URL-encoded in the token request's Authorization header."),
     Setting::broker(
         "org.apache.kafka.sasl.oauthbearer.allowed.urls",
         Kind::List,
         Some(""),
     )
-    .doc("URLs of authorization servers that other settings may name. Kafka has it as a system property; KAFKA_OPTS sets it too."),
+    .doc("Authorization server URLs that other settings may use. As in Kafka, it can also be set as a system property in KAFKA_OPTS."),
     Setting::broker("org.apache.kafka.allowed.login.modules", Kind::List, None)
         .low()
-        .doc("If set, a SASL mechanism can be used only if its login module is in this list. KAFKA_OPTS sets it too."),
+        .doc("If set, a SASL mechanism can be used only if its login module is in this list. Can also be set in KAFKA_OPTS."),
     Setting::broker("org.apache.kafka.disallowed.login.modules", Kind::List, None)
         .low()
-        .doc("Login modules whose SASL mechanisms cannot be used, unless there is an allow list. KAFKA_OPTS sets it too."),
+        .doc("Login modules whose SASL mechanisms cannot be used. Ignored if there is an allow list. Can also be set in KAFKA_OPTS."),
     Setting::broker("org.apache.kafka.automatic.config.providers", Kind::List, None)
         .low()
-        .doc("If set, only providers of these classes can be referenced. KAFKA_OPTS sets it too, but not for the node's own file."),
+        .doc("If set, only providers of these classes can be referenced. Can also be set in KAFKA_OPTS, which does not restrict the node's own file."),
     Setting::broker("javax.net.ssl.trustStore", Kind::Text, None)
         .low()
-        .doc("Trust store for listeners and authorization servers that have none of their own. KAFKA_OPTS sets it too."),
+        .doc("Default trust store for listeners and authorization servers that do not configure one. Can also be set in KAFKA_OPTS."),
     Setting::broker("javax.net.ssl.trustStorePassword", Kind::Password, None)
         .low()
-        .doc("Password of javax.net.ssl.trustStore. KAFKA_OPTS sets it too."),
+        .doc("Password of javax.net.ssl.trustStore. Can also be set in KAFKA_OPTS."),
     Setting::broker("sasl.oauthbearer.scope", Kind::Text, None)
-        .doc("What the tokens of this node are for, if the server requires it."),
+        .doc("Scope that this node requests for its tokens, if the authorization server requires one."),
     Setting::broker(
         "sasl.oauthbearer.scope.claim.name",
         Kind::Text,
@@ -426,15 +421,14 @@ pub(super) const SETTINGS: &[Setting] = &[
     .doc("Part of SASL."),
     Setting::broker("sasl.oauthbearer.sub.claim.name", Kind::Text, Some("sub"))
         .low()
-        .doc("Where a token has the name of the client."),
+        .doc("Token claim that contains the principal name."),
     Setting::broker("sasl.oauthbearer.token.endpoint.url", Kind::Text, None)
         .doc(
-            "Where this node gets the tokens with which it logs in at others. \
-             org.apache.kafka.sasl.oauthbearer.allowed.urls must have it.",
+            "URL from which this node fetches tokens to authenticate to other nodes. It must be listed in org.apache.kafka.sasl.oauthbearer.allowed.urls.",
         ),
     Setting::broker("sasl.server.callback.handler.class", Kind::Class, None)
         .ignored(why::CLASSES)
-        .doc("Java class that decides who logs in. A SASL listener starts only with Kafka's OAuthBearerValidatorCallbackHandler."),
+        .doc("Class that verifies credentials. Only Kafka's OAuthBearerValidatorCallbackHandler is supported."),
     Setting::broker("sasl.server.max.receive.size", Kind::Int, Some("524288"))
-        .doc("Largest request of a client that has not logged in."),
+        .doc("Maximum request size before a client has authenticated."),
 ];

@@ -1,4 +1,4 @@
-//! Settings that a topic can have of its own.
+//! Settings that a topic can override.
 
 use super::why;
 use super::{HOUR_MS, MINUTE_MS};
@@ -9,17 +9,16 @@ pub(super) const SETTINGS: &[Setting] = &[
         .each_of(&["compact", "delete"])
         .synonyms(&[("log.cleanup.policy", 1)])
         .doc(
-            "How old records are removed: delete drops old segments, compact keeps the newest \
-             record of each key.",
+            "How old records are removed: delete drops old segments, and compact keeps the latest record of each key.",
         ),
     Setting::topic("compression.type", Kind::Text, Some("producer"))
         .one_of(&["uncompressed", "zstd", "lz4", "snappy", "gzip", "producer"])
         .synonyms(&[("compression.type", 1)])
-        .doc("Codec in which batches are stored; producer keeps the one they came in."),
+        .doc("Compression codec for stored batches. The value producer keeps the producer's codec."),
     Setting::topic("compression.gzip.level", Kind::Int, Some("-1"))
         .check(Check::GzipLevel)
         .synonyms(&[("compression.gzip.level", 1)])
-        .doc("Level of gzip."),
+        .doc("Compression level if compression.type is gzip."),
     Setting::topic("compression.lz4.level", Kind::Int, Some("9"))
         .between(1, 17)
         .synonyms(&[("compression.lz4.level", 1)])
@@ -28,11 +27,11 @@ pub(super) const SETTINGS: &[Setting] = &[
     Setting::topic("compression.zstd.level", Kind::Int, Some("3"))
         .between(-131072, 22)
         .synonyms(&[("compression.zstd.level", 1)])
-        .doc("Level of zstd."),
+        .doc("Compression level if compression.type is zstd."),
     Setting::topic("delete.retention.ms", Kind::Long, Some("86400000"))
         .at_least(0)
         .synonyms(&[("log.cleaner.delete.retention.ms", 1)])
-        .doc("How long a compacted log keeps deletion markers."),
+        .doc("How long a compacted log keeps tombstones."),
     Setting::topic(
         "errors.deadletterqueue.group.enable",
         Kind::Boolean,
@@ -43,36 +42,36 @@ pub(super) const SETTINGS: &[Setting] = &[
     Setting::topic("file.delete.delay.ms", Kind::Long, Some("60000"))
         .at_least(0)
         .synonyms(&[("log.segment.delete.delay.ms", 1)])
-        .doc("How long a deleted file stays on disk. Segments that compaction has replaced are removed at once."),
+        .doc("Delay before a deleted file is removed from disk. Segments replaced by compaction are removed immediately."),
     Setting::topic("flush.messages", Kind::Long, Some("9223372036854775807"))
         .at_least(1)
         .synonyms(&[("log.flush.interval.messages", 1)])
-        .doc("Records after which the log is flushed; 1 means flushed before acknowledged."),
+        .doc("Number of records after which a log is flushed to disk. With 1, every write is flushed before it is acknowledged."),
     Setting::topic("flush.ms", Kind::Long, Some("9223372036854775807"))
         .at_least(0)
         .synonyms(&[
             ("log.flush.interval.ms", 1),
             ("log.flush.scheduler.interval.ms", 1),
         ])
-        .doc("Age of an unflushed record at which the log is flushed."),
+        .doc("Maximum time that a record stays unflushed."),
     Setting::topic(
         "follower.replication.throttled.replicas",
         Kind::List,
         Some(""),
     )
     .check(Check::Throttled)
-    .doc("Followers that may only fetch as fast as follower.replication.throttled.rate says, each as partition:broker; * for all."),
+    .doc("Followers that follower.replication.throttled.rate applies to, each as partition:broker, or * for all."),
     Setting::topic(
         "leader.replication.throttled.replicas",
         Kind::List,
         Some(""),
     )
     .check(Check::Throttled)
-    .doc("Leaders that are only read as fast as leader.replication.throttled.rate says, each as partition:broker; * for all."),
+    .doc("Leaders that leader.replication.throttled.rate applies to, each as partition:broker, or * for all."),
     Setting::topic("index.interval.bytes", Kind::Int, Some("4096"))
         .at_least(0)
         .synonyms(&[("log.index.interval.bytes", 1)])
-        .doc("Bytes of log between two entries of its offset index."),
+        .doc("Number of log bytes between entries in the offset index."),
     Setting::topic("internal.segment.bytes", Kind::Int, None)
         .internal()
         .doc("Segment size in tests, without a lower limit."),
@@ -93,7 +92,7 @@ pub(super) const SETTINGS: &[Setting] = &[
     )
     .at_least(1)
     .synonyms(&[("log.cleaner.max.compaction.lag.ms", 1)])
-    .doc("Age by which a record is compacted at the latest."),
+    .doc("Maximum time before a record becomes eligible for compaction."),
     Setting::topic(
         "max.decompressed.message.bytes",
         Kind::Int,
@@ -101,11 +100,11 @@ pub(super) const SETTINGS: &[Setting] = &[
     )
     .between(1, 2147483639)
     .synonyms(&[("max.decompressed.message.bytes", 1)])
-    .doc("Largest record of a compressed batch, as it inflates."),
+    .doc("Maximum decompressed size of a record in a compressed batch."),
     Setting::topic("max.message.bytes", Kind::Int, Some("1048588"))
         .at_least(0)
         .synonyms(&[("message.max.bytes", 1)])
-        .doc("Largest record batch that is accepted, as compressed."),
+        .doc("Maximum size of a record batch, after compression."),
     Setting::topic(
         "message.timestamp.after.max.ms",
         Kind::Long,
@@ -113,7 +112,7 @@ pub(super) const SETTINGS: &[Setting] = &[
     )
     .at_least(0)
     .synonyms(&[("log.message.timestamp.after.max.ms", 1)])
-    .doc("How far a record's time may lie in the future."),
+    .doc("How far a record's timestamp may be ahead of the broker's clock."),
     Setting::topic(
         "message.timestamp.before.max.ms",
         Kind::Long,
@@ -121,26 +120,26 @@ pub(super) const SETTINGS: &[Setting] = &[
     )
     .at_least(0)
     .synonyms(&[("log.message.timestamp.before.max.ms", 1)])
-    .doc("How far a record's time may lie in the past."),
+    .doc("How far a record's timestamp may be behind the broker's clock."),
     Setting::topic("message.timestamp.type", Kind::Text, Some("CreateTime"))
         .one_of(&["CreateTime", "LogAppendTime"])
         .synonyms(&[("log.message.timestamp.type", 1)])
-        .doc("Whether a record's time is the producer's or that of its append."),
+        .doc("Whether records keep the producer's timestamp or get the time at which the broker appends them."),
     Setting::topic("min.cleanable.dirty.ratio", Kind::Double, Some("0.5"))
         .between(0, 1)
         .synonyms(&[("log.cleaner.min.cleanable.ratio", 1)])
-        .doc("Share of the log that must be new before it is compacted."),
+        .doc("Minimum fraction of a log that must be uncompacted before the log is compacted."),
     Setting::topic("min.compaction.lag.ms", Kind::Long, Some("0"))
         .at_least(0)
         .synonyms(&[("log.cleaner.min.compaction.lag.ms", 1)])
-        .doc("Age that a record must have before it is compacted."),
+        .doc("Minimum age of a record before it can be compacted."),
     Setting::topic("min.insync.replicas", Kind::Int, Some("1"))
         .at_least(1)
         .synonyms(&[("min.insync.replicas", 1)])
-        .doc("How many replicas must be in sync for acks=all to be accepted."),
+        .doc("Minimum number of in-sync replicas for a write with acks=all."),
     Setting::topic("preallocate", Kind::Boolean, Some("false"))
         .synonyms(&[("log.preallocate", 1)])
-        .doc("Whether a new segment's file has its full length from the start."),
+        .doc("Whether new segment files are preallocated to their full size."),
     Setting::topic("remote.copy.lag.bytes", Kind::Long, Some("-1"))
         .at_least(-1)
         .synonyms(&[("log.remote.copy.lag.bytes", 1)])
@@ -163,8 +162,7 @@ pub(super) const SETTINGS: &[Setting] = &[
     Setting::topic("retention.bytes", Kind::Long, Some("-1"))
         .synonyms(&[("log.retention.bytes", 1)])
         .doc(
-            "Size of one partition beyond which its oldest segments are deleted; -1 means \
-             no limit.",
+            "Partition size above which the oldest segments are deleted; -1 means no limit.",
         ),
     Setting::topic("retention.ms", Kind::Long, Some("604800000"))
         .at_least(-1)
@@ -173,15 +171,15 @@ pub(super) const SETTINGS: &[Setting] = &[
             ("log.retention.minutes", MINUTE_MS),
             ("log.retention.hours", HOUR_MS),
         ])
-        .doc("Age beyond which records are deleted; -1 means never."),
+        .doc("How long records are kept; -1 means forever."),
     Setting::topic("segment.bytes", Kind::Int, Some("1073741824"))
         .at_least(1048576)
         .synonyms(&[("log.segment.bytes", 1)])
-        .doc("Size at which a segment ends."),
+        .doc("Segment size at which a new segment is rolled."),
     Setting::topic("segment.index.bytes", Kind::Int, Some("10485760"))
         .at_least(4)
         .synonyms(&[("log.index.size.max.bytes", 1)])
-        .doc("Largest size of an index."),
+        .doc("Maximum size of a segment's index."),
     Setting::topic("segment.jitter.ms", Kind::Long, Some("0"))
         .at_least(0)
         .synonyms(&[
@@ -189,13 +187,12 @@ pub(super) const SETTINGS: &[Setting] = &[
             ("log.roll.jitter.hours", HOUR_MS),
         ])
         .doc(
-            "Most that is taken off segment.ms at random, so that not all segments end at \
-             once.",
+            "Maximum random jitter subtracted from segment.ms, so that segments do not all roll at once.",
         ),
     Setting::topic("segment.ms", Kind::Long, Some("604800000"))
         .at_least(1)
         .synonyms(&[("log.roll.ms", 1), ("log.roll.hours", HOUR_MS)])
-        .doc("Age at which a segment ends."),
+        .doc("Segment age at which a new segment is rolled."),
     Setting::topic(
         "unclean.leader.election.enable",
         Kind::Boolean,
@@ -203,7 +200,6 @@ pub(super) const SETTINGS: &[Setting] = &[
     )
     .synonyms(&[("unclean.leader.election.enable", 1)])
     .doc(
-        "Whether a replica that may lack acknowledged records may lead when no other is \
-             left.",
+        "Whether an out-of-sync replica may become leader as a last resort. This can lose acknowledged records.",
     ),
 ];

@@ -1,8 +1,10 @@
-//! Why a setting has no effect, or cannot be honoured: the end of a sentence that begins with its name.
+//! The reasons why settings are ignored or rejected. Each follows the setting's name in a message,
+//! and is also a value in the JSON output of `config check`.
 
 pub(super) const AUTHORIZER: &str =
     "clients are named as Kafka does by default; with an authorizer, another class stops the start";
 pub(super) const BUFFERS: &str = "the operating system gives a connection the buffer that it needs";
+// RENAME BYTES QUEUED_BYTES
 pub(super) const BYTES: &str = "requests in flight are limited by queued.max.request.bytes instead";
 pub(super) const CLASSES: &str = "Java classes cannot be loaded";
 pub(super) const COMPACTION: &str = "compaction reads and writes 1 MiB at a time";
@@ -10,25 +12,30 @@ pub(super) const CHECKPOINTS: &str =
     "it is written with the high watermarks, every replica.high.watermark.checkpoint.interval.ms";
 pub(super) const COORDINATOR: &str = "coordinators append what has arrived and do not linger";
 pub(super) const CORDON: &str = "data directories cannot be cordoned yet";
+// RENAME DIALS CONNECT_TIMEOUT
 pub(super) const DIALS: &str =
     "every attempt may take socket.connection.setup.timeout.ms, and no longer";
+// RENAME EARLY EARLY_START
 pub(super) const EARLY: &str =
     "all listeners open at once, and requests of clients wait until the ACLs are known";
 pub(super) const EXPIRATION: &str = "expired producers are removed together with expired segments, every log.retention.check.interval.ms";
 pub(super) const FETCHERS: &str =
     "one fetch session per leader serves in-sync replicas, and another those that catch up";
+// RENAME HOSTING RECOVERY
 pub(super) const HOSTING: &str =
     "a log is recovered when its partition is hosted, one after the other";
 pub(super) const IDLE: &str =
     "followers and brokers hear from the controller with every fetch; an idle one writes nothing";
 pub(super) const JVM: &str = "it configures a Java virtual machine";
 pub(super) const KIP848: &str = "the consumer group protocol of KIP-848 is not supported yet";
+// RENAME LEVEL LZ4_LEVEL
 pub(super) const LEVEL: &str = "lz4 has one level here, the fastest";
 pub(super) const LINGER: &str =
     "records are gathered while the last batch is on its way, and wait for nothing else";
 pub(super) const LOGGING: &str = "it only configures logging";
 pub(super) const MEMBERSHIP: &str =
     "the members of the quorum are fixed by controller.quorum.voters";
+// RENAME PATIENCE QUORUM_TIMEOUT
 pub(super) const PATIENCE: &str =
     "requests between controllers have the timeout controller.quorum.fetch.timeout.ms";
 pub(super) const DIRECTORIES: &str = "replicas cannot be moved between directories of a broker yet";
@@ -45,8 +52,11 @@ pub(super) const TIERED: &str = "tiered storage is not supported yet";
 pub(super) const TIMEOUTS: &str = "other time limits cover this";
 pub(super) const TWO_PHASE: &str = "producers cannot ask for two-phase commit yet, as in Kafka 4.4";
 pub(super) const UNSTABLE: &str = "versions in development are never offered";
+// RENAME WAITING PURGATORY
 pub(super) const WAITING: &str = "a request stops waiting at once and leaves nothing to tidy";
+// RENAME ZOOKEEPER_FLIGHT ZOOKEEPER_IN_FLIGHT
 pub(super) const ZOOKEEPER_FLIGHT: &str = "a session asks without waiting for answers";
+// RENAME ZOOKEEPER_STAYS ZOOKEEPER_MIGRATION
 pub(super) const ZOOKEEPER_STAYS: &str = "a cluster that is kept in ZooKeeper stays there";
 pub(super) const ZOOKEEPER_KEY: &str = "an encrypted key cannot be read; keep it plain in the PEM file, where only the broker reads it";
 pub(super) const ZOOKEEPER_REVOCATION: &str = "whether a certificate was revoked is not looked up";

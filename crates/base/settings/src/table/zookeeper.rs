@@ -1,4 +1,4 @@
-//! Settings of a cluster that is kept in ZooKeeper.
+//! Settings of ZooKeeper mode.
 
 use super::why;
 use crate::setting::{Kind, Setting};
@@ -7,65 +7,62 @@ pub(super) const SETTINGS: &[Setting] = &[
     Setting::broker("zookeeper.connect", Kind::Text, None)
         .high()
         .doc(
-            "Addresses of the ZooKeeper ensemble that holds the cluster's metadata, as \
-             host:port,host:port/path: the path is the chroot of the cluster.",
+            "Addresses of the ZooKeeper servers that store the cluster metadata, as host:port,host:port/path. The optional path is the chroot.",
         ),
     Setting::broker("zookeeper.session.timeout.ms", Kind::Int, Some("18000"))
         .ours("6000")
         .at_least(1)
-        .doc("How long ZooKeeper keeps the session of a silent node, as far as it agrees."),
+        .doc("Requested ZooKeeper session timeout. The server may adjust it."),
     Setting::broker("zookeeper.connection.timeout.ms", Kind::Int, None)
         .at_least(1)
         .doc(
-            "How long the first connection to the ensemble may take, over all its servers, before the node stops; by \
-             default zookeeper.session.timeout.ms. A node waits at least 50 seconds.",
+            "How long a node tries to make its first connection to any ZooKeeper server before it exits. Defaults to zookeeper.session.timeout.ms. A node always waits at least 50 seconds.",
         ),
     Setting::broker("broker.id.generation.enable", Kind::Boolean, Some("true")).doc(
-        "Whether ZooKeeper generates the id of a broker that has none in its settings and its log directories.",
+        "Whether ZooKeeper generates an ID for a broker that has none in its settings or log directories.",
     ),
     Setting::broker("reserved.broker.max.id", Kind::Int, Some("1000"))
         .at_least(0)
-        .doc("The highest broker id that ZooKeeper does not generate."),
+        .doc("Highest broker ID reserved for manual assignment. Generated IDs are greater."),
     Setting::broker("zookeeper.set.acl", Kind::Boolean, Some("false")).doc(
-        "Whether only brokers may change what they write into ZooKeeper. They need a name there; znodes that exist keep \
-         the ACL that they have.",
+        "Whether new znodes get ACLs that allow only brokers to change them. Brokers must authenticate to ZooKeeper. Existing znodes keep their ACLs.",
     ),
     Setting::broker("zookeeper.ssl.client.enable", Kind::Boolean, Some("false"))
-        .doc("Whether connections to ZooKeeper are encrypted."),
+        .doc("Whether connections to ZooKeeper use TLS."),
     Setting::broker("zookeeper.ssl.truststore.location", Kind::Text, None)
-        .doc("A PEM file of the certificates that sign those of the ZooKeeper servers."),
+        .doc("PEM file with the CA certificates for verifying the ZooKeeper servers."),
     Setting::broker("zookeeper.ssl.truststore.type", Kind::Text, None)
-        .doc("Type of the file: PEM. The default is PEM if its name ends in .pem."),
+        .doc("Format of the trust store, which must be PEM. Not needed if the file name ends in .pem."),
     Setting::broker("zookeeper.ssl.truststore.password", Kind::Password, None)
         .ignored(why::ZOOKEEPER_TRUST)
-        .doc("Password of the file."),
+        .doc("Password of the trust store for ZooKeeper."),
     Setting::broker("zookeeper.ssl.keystore.location", Kind::Text, None).doc(
-        "A PEM file of this node's certificate, those that sign it, and its private key, for servers that ask for one.",
+        "PEM file with this node's certificate chain and private key, for ZooKeeper servers that require a client certificate.",
     ),
     Setting::broker("zookeeper.ssl.keystore.type", Kind::Text, None)
-        .doc("Type of the file: PEM. The default is PEM if its name ends in .pem."),
+        .doc("Format of the key store, which must be PEM. Not needed if the file name ends in .pem."),
     Setting::broker("zookeeper.ssl.keystore.password", Kind::Password, None)
         .refused(why::ZOOKEEPER_KEY)
-        .doc("Password of the file."),
+        .doc("Password of the key store for ZooKeeper."),
     Setting::broker(
         "zookeeper.ssl.endpoint.identification.algorithm",
         Kind::Text,
         Some("HTTPS"),
     )
     .one_of(&["HTTPS", "https", ""])
-    .doc("Whether the certificate of a server must name its host: HTTPS, or nothing for no."),
+    .doc("With HTTPS, a ZooKeeper server's certificate must match its host name. An empty value disables this check."),
     Setting::broker("zookeeper.ssl.enabled.protocols", Kind::List, None)
         .each_of(&["TLSv1.2", "TLSv1.3"])
-        .doc("The versions of TLS that will do; by default both."),
+        .doc("Enabled TLS versions for ZooKeeper. By default both are enabled."),
     Setting::broker("zookeeper.ssl.protocol", Kind::Text, Some("TLSv1.2"))
         .ignored(why::ZOOKEEPER_VERSION)
-        .doc("The version of TLS to begin with."),
+        .doc("Default TLS version for ZooKeeper."),
     Setting::broker("zookeeper.ssl.cipher.suites", Kind::List, None)
         .refused(why::ZOOKEEPER_SUITES)
-        .doc("The cipher suites to choose from."),
+        .doc("Enabled cipher suites for ZooKeeper."),
     Setting::broker("zookeeper.ssl.crl.enable", Kind::Boolean, Some("false"))
         .refused(why::ZOOKEEPER_REVOCATION)
-        .doc("Whether lists of revoked certificates (CRL) are checked."),
+        .doc("Whether certificate revocation lists (CRLs) are checked."),
     Setting::broker("zookeeper.ssl.ocsp.enable", Kind::Boolean, Some("false"))
         .refused(why::ZOOKEEPER_REVOCATION)
         .doc("Whether the status of each certificate is checked (OCSP)."),
@@ -78,11 +75,11 @@ pub(super) const SETTINGS: &[Setting] = &[
         Some("false"),
     )
     .refused(why::ZOOKEEPER_STAYS)
-    .doc("Whether the cluster is on its way from ZooKeeper to a quorum of controllers."),
+    .doc("Whether the cluster is migrating from ZooKeeper to KRaft."),
     Setting::broker("zookeeper.max.in.flight.requests", Kind::Int, Some("10"))
         .at_least(1)
         .ignored(why::ZOOKEEPER_FLIGHT)
-        .doc("Requests to ZooKeeper at a time."),
+        .doc("Maximum number of in-flight requests to ZooKeeper."),
     Setting::broker("password.encoder.secret", Kind::Password, None)
         .doc("Secret with which this broker encrypts its dynamic passwords in ZooKeeper. Without it they cannot be set."),
     Setting::broker("password.encoder.old.secret", Kind::Password, None)

@@ -1,4 +1,5 @@
-//! Each supported setting has a test that sees its effect, on every level where it can be set: [`table`] names the tests.
+//! Checks that every supported setting has a test of its effect at each level where it can be set.
+//! The other modules list those tests.
 
 mod permissions;
 mod proof;
@@ -14,21 +15,21 @@ use proof::Proof;
 use settings::{Scope, Setting, Treatment, UpdateMode, broker_settings, topic_settings};
 use table::PROOFS;
 
-/// Where a value is set.
+/// A level at which a setting can be set.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 enum Level {
     /// In `server.properties`.
     File,
-    /// For all brokers, while they run.
+    /// As a dynamic cluster default.
     AllBrokers,
-    /// For one broker, while it runs.
+    /// As a dynamic per-broker setting.
     OneBroker,
-    /// For a topic.
+    /// As a topic override.
     Topic,
 }
 
 #[test]
-fn every_supported_setting_has_a_test_that_sees_its_effect() {
+fn every_supported_setting_has_test_of_its_effect() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../..");
     let read = |path: &str| fs::read_to_string(root.join(path)).ok();
     let settings: Vec<&Setting> = broker_settings().chain(topic_settings()).collect();
@@ -41,7 +42,7 @@ fn every_supported_setting_has_a_test_that_sees_its_effect() {
     ]
     .concat();
     let problems = problems(&settings, &proofs, read);
-    // With --nocapture this is the table.
+    // Run with `--nocapture` to print the coverage table.
     for proof in &proofs {
         for key in proof.keys {
             println!("| {key} | {:?} | {} |", proof.levels, proof.tests.join(" "));
@@ -50,7 +51,7 @@ fn every_supported_setting_has_a_test_that_sees_its_effect() {
     assert!(problems.is_empty(), "{}", problems.join("\n"));
 }
 
-/// The levels on which a supported setting has its effect.
+/// Returns the levels at which a setting takes effect.
 fn levels(setting: &Setting) -> &'static [Level] {
     match (setting.treatment, setting.scope, setting.update) {
         (Treatment::Ignored(_) | Treatment::Refused(_), ..) => &[],
@@ -80,7 +81,7 @@ fn problems(
             .collect();
         if !missing.is_empty() {
             problems.push(format!(
-                "no test sees the effect of {name} on these levels: {missing:?}. Write one and name it in \
+                "no test covers the effect of {name} on these levels: {missing:?}. Write one and name it in \
                  crates/base/settings/tests/effects/table.rs, or mark the setting as ignored"
             ));
         }
@@ -91,7 +92,8 @@ fn problems(
     problems
 }
 
-/// What is wrong with one row: tests that do not exist, and keys that they do not set.
+/// Returns the problems of one entry: tests that do not exist, and keys that the tests do not set.
+// RENAME wrong check_proof
 fn wrong(
     proof: &Proof,
     settings: &[&Setting],
@@ -102,7 +104,7 @@ fn wrong(
     for test in proof.tests {
         let (path, name) = test.split_once("::").unwrap_or((test, ""));
         let text = read(path).unwrap_or_default();
-        // Checks against other programs are functions of the conformance suites.
+        // Conformance checks are plain functions rather than `#[test]` functions.
         let is_check =
             path.starts_with("testing/conformance/") && text.contains(&format!("fn {name}("));
         if !is_check && !has_test(&text, name) {
@@ -118,7 +120,7 @@ fn wrong(
                 .any(|level| levels(setting).contains(level));
             setting.name == *key && has_level
         };
-        // A test of a topic's setting tries the broker's settings that it comes from.
+        // The test of a topic setting also covers its broker synonyms.
         let comes_from = |setting: &&Setting| {
             let mut synonyms = setting.synonyms.iter();
             synonyms.any(|(synonym, _)| synonym == key) && names(&texts, setting.name)
@@ -132,7 +134,7 @@ fn wrong(
     problems
 }
 
-/// Whether a file has a test of this name.
+/// Returns whether the source `text` defines a test called `name`.
 fn has_test(text: &str, name: &str) -> bool {
     let declared = format!("fn {name}()");
     let mut tests = text.split("#[test]").skip(1);
@@ -142,12 +144,13 @@ fn has_test(text: &str, name: &str) -> bool {
     })
 }
 
-/// Whether a text has this key, not as a part of another one.
+/// Returns whether `text` contains `key` other than as part of a longer key.
+// RENAME names mentions_key
 fn names(text: &str, key: &str) -> bool {
     let is_part = |character: char| character.is_ascii_alphanumeric() || character == '.';
     text.match_indices(key).any(|(at, _)| {
         let (before, after) = (&text[..at], &text[at + key.len()..]);
-        // The line before it in the text of a file.
+        // In a string literal, the key may directly follow an escaped newline.
         let begins = before.ends_with("\\n") || !before.ends_with(is_part);
         begins && !after.starts_with(is_part)
     })
@@ -155,6 +158,7 @@ fn names(text: &str, key: &str) -> bool {
 
 const TEST: &str = "#[test]\nfn it_ends() {\n    run(\"group.max.size=1\");\n}\n";
 
+// RENAME found problems_for
 fn found(settings: &[&str], proof: &Proof) -> Vec<String> {
     let setting = |name: &&str| broker_settings().find(|setting| setting.name == *name);
     let settings: Vec<&Setting> = settings.iter().filter_map(setting).collect();
@@ -171,10 +175,10 @@ fn proof(test: &'static [&'static str], keys: &'static [&'static str]) -> Proof 
 }
 
 #[test]
-fn a_setting_whose_effect_no_test_sees_is_found() {
+fn setting_without_test_is_reported() {
     let good = proof(&["a.rs::it_ends"], &["group.max.size"]);
     assert_eq!(found(&["group.max.size"], &good), [""; 0]);
-    // One that nothing reads: `planted` is in the table of settings and in no test.
+    // `planted` is a supported setting that no test mentions.
     let size = broker_settings().find(|setting| setting.name == "group.max.size");
     let planted = Setting {
         name: "planted",
@@ -186,12 +190,12 @@ fn a_setting_whose_effect_no_test_sees_is_found() {
     let claimed = proof(&["a.rs::it_ends"], &["planted"]);
     let claimed = problems(&[&planted], &[claimed], read);
     assert!(claimed[0].contains("do not set planted"), "{claimed:?}");
-    // A setting that has no effect needs no test.
+    // An ignored setting needs no test.
     assert_eq!(found(&["num.io.threads", "group.max.size"], &good), [""; 0]);
 }
 
 #[test]
-fn a_setting_that_changes_live_needs_a_test_on_every_level() {
+fn dynamic_setting_needs_test_at_every_level() {
     let file = proof(&["a.rs::it_ends"], &["group.max.size"]);
     let problems = found(&["group.max.size", "max.connections"], &file);
     let levels = "[File, AllBrokers, OneBroker]";
@@ -202,7 +206,7 @@ fn a_setting_that_changes_live_needs_a_test_on_every_level() {
 }
 
 #[test]
-fn a_row_names_tests_that_exist_and_supported_settings() {
+fn entry_with_missing_test_or_ignored_setting_is_reported() {
     let gone = proof(&["a.rs::it_ended"], &["group.max.size"]);
     assert_eq!(
         found(&["group.max.size"], &gone),
@@ -217,7 +221,7 @@ fn a_row_names_tests_that_exist_and_supported_settings() {
 }
 
 #[test]
-fn a_key_is_not_found_in_a_longer_one() {
+fn key_does_not_match_inside_longer_key() {
     assert!(names("set(\"log.dir\", \"/a\")", "log.dir"));
     assert!(names(r"a=1\nlog.dir=/a", "log.dir"));
     assert!(!names("log.dirs=/a", "log.dir"));

@@ -1,8 +1,7 @@
-//! The tests of the settings of permissions.
+//! The tests that cover authorization settings.
 
 use super::proof::{Proof, in_file};
 
-/// Each setting of permissions, with the tests that see its effect.
 pub(super) const PROOFS: &[Proof] = &[in_file(
     &[
         "crates/highwater/tests/permissions.rs::a_client_does_what_its_permissions_allow",

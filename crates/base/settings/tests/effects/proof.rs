@@ -1,17 +1,17 @@
-//! A row of the table: tests, and the settings whose effect they see.
+//! The entries of the coverage table.
 
 use super::Level::{self, AllBrokers, File, OneBroker, Topic};
 
-/// Tests, and the settings whose effect they see.
+/// A set of tests and the settings whose effect they verify.
 #[derive(Clone)]
 pub(super) struct Proof {
     pub(super) tests: &'static [&'static str],
-    /// Where the tests set them.
+    /// The levels at which the tests set the keys.
     pub(super) levels: &'static [Level],
     pub(super) keys: &'static [&'static str],
 }
 
-/// Settings that need a restart.
+/// Creates an entry for static broker settings.
 pub(super) const fn in_file(
     tests: &'static [&'static str],
     keys: &'static [&'static str],
@@ -23,7 +23,7 @@ pub(super) const fn in_file(
     }
 }
 
-/// Settings of brokers that change while they run.
+/// Creates an entry for dynamic broker settings.
 pub(super) const fn live(tests: &'static [&'static str], keys: &'static [&'static str]) -> Proof {
     Proof {
         tests,
@@ -32,7 +32,7 @@ pub(super) const fn live(tests: &'static [&'static str], keys: &'static [&'stati
     }
 }
 
-/// Settings of topics.
+/// Creates an entry for topic settings.
 pub(super) const fn of_topics(
     tests: &'static [&'static str],
     keys: &'static [&'static str],

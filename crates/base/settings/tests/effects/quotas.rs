@@ -1,4 +1,4 @@
-//! Which tests see the effect of the settings of quotas.
+//! The tests that cover quota settings.
 
 use super::proof::{Proof, in_file, live, of_topics};
 

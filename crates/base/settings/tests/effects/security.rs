@@ -1,4 +1,4 @@
-//! The tests that see the effect of the settings of encryption and logins.
+//! The tests that cover encryption and authentication settings.
 
 use super::Level::{File, OneBroker};
 use super::proof::{Proof, in_file};

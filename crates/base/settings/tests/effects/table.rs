@@ -1,7 +1,8 @@
-//! Which tests see the effect of which settings, and where these are set.
+//! Maps settings to the tests that verify their effect.
 //!
-//! A test is a path and a name. Several tests of one row see the effect together: the first takes the setting from the file
-//! of a node, the last sees what it changes.
+//! A test is written as `path::name`. If an entry lists several tests, they cover the setting
+//! together: the first checks that it is read from the properties file, and the last checks its
+//! effect.
 
 use super::proof::{Proof, in_file, live, of_topics};
 
@@ -14,7 +15,6 @@ const LIMITS: &str = "testing/simulator/tests/effects/changes.rs::limits_of_conn
 
 const DRIVER: &str = "crates/highwater/src/wiring.rs::the_driver_gets_the_settings_of_the_file";
 
-/// All of them, by what the tests are about.
 pub(super) const PROOFS: &[Proof] = &[
     of_topics(
         &[TOPICS],

@@ -1,8 +1,7 @@
-//! The tests of the settings of transactions.
+//! The tests that cover transaction settings.
 
 use super::proof::{Proof, in_file, live};
 
-/// Each supported setting of transactions, with the tests that see its effect.
 pub(super) const PROOFS: &[Proof] = &[
     in_file(
         &[

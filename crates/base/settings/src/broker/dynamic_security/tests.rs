@@ -50,7 +50,7 @@ fn config(more: &str) -> BrokerConfig {
 }
 
 #[test]
-fn security_keys_are_recognized_with_and_without_a_prefix() {
+fn security_keys_are_recognized_with_and_without_prefix() {
     for (key, is_security, is_password) in [
         ("ssl.client.auth", true, false),
         ("listener.name.a.ssl.key.password", true, true),
@@ -79,7 +79,7 @@ fn references_in_passwords_are_resolved() {
 }
 
 #[test]
-fn unresolved_reference_is_an_error() {
+fn unresolved_dynamic_reference_is_rejected() {
     for (value, reason) in [
         ("${env:MISSING}", "cannot be resolved"),
         ("${env:EMPTY}", "cannot be resolved"),
@@ -93,7 +93,7 @@ fn unresolved_reference_is_an_error() {
 }
 
 #[test]
-fn provider_restrictions_of_the_file_apply() {
+fn provider_restrictions_apply_to_dynamic_values() {
     for restriction in [
         "org.apache.kafka.automatic.config.providers=none",
         "config.providers.env.param.allowlist.pattern=KAFKA_.*",
