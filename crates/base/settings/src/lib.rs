@@ -80,7 +80,8 @@ pub use tokens::{KeysEndpoint, SigningKeys, TokenConfig};
 pub use topic::{CleanupPolicy, Compression, TimestampType, TopicConfig};
 pub use transactions::TransactionsConfig;
 pub use validate::{
-    corrected_topic_value, validate_broker_dynamic, validate_topic, validate_topic_all,
+    DynamicScope, corrected_topic_value, validate_broker_dynamic, validate_topic,
+    validate_topic_all,
 };
 pub use zookeeper::{ZookeeperConfig, ZookeeperLogin};
 pub use zookeeper_tls::ZookeeperTls;

@@ -301,23 +301,22 @@ fn invalid_topic_values_get_kafka_error_messages() {
 
 #[test]
 fn only_valid_dynamic_settings_can_be_changed() {
-    validate_broker_dynamic("log.retention.ms", "1000", false).expect("live");
-    validate_broker_dynamic("log.cleaner.threads", "2", true).expect("live");
-    validate_broker_dynamic("my.plugin.level", "x", false).expect("a plug-in's");
-    validate_broker_dynamic("listener.name.plaintext.max.connections", "5", false)
+    use DynamicScope::{AllBrokers, OneBroker};
+
+    validate_broker_dynamic("log.retention.ms", "1000", AllBrokers).expect("live");
+    validate_broker_dynamic("log.cleaner.threads", "2", OneBroker).expect("live");
+    validate_broker_dynamic("my.plugin.level", "x", AllBrokers).expect("a plug-in's");
+    validate_broker_dynamic("listener.name.plaintext.max.connections", "5", AllBrokers)
         .expect("one listener's");
-    for (key, value, per_broker) in [
-        ("num.partitions", "3", true),
-        ("log.retention.ms", "x", true),
-        ("ssl.provider", "a", true),
-        ("", "1", false),
-        ("listener.name.plaintext.max.connections", "x", false),
-        ("leader.replication.throttled.rate", "-1", true),
+    for (key, value, scope) in [
+        ("num.partitions", "3", OneBroker),
+        ("log.retention.ms", "x", OneBroker),
+        ("ssl.provider", "a", OneBroker),
+        ("", "1", AllBrokers),
+        ("listener.name.plaintext.max.connections", "x", AllBrokers),
+        ("leader.replication.throttled.rate", "-1", OneBroker),
     ] {
-        assert!(
-            validate_broker_dynamic(key, value, per_broker).is_err(),
-            "{key}"
-        );
+        assert!(validate_broker_dynamic(key, value, scope).is_err(), "{key}");
     }
     let (config, _) = accepted("max.connections=5");
     let changed = config.with_dynamic(|key| (key == "max.connections").then_some("9"));

@@ -54,6 +54,13 @@ pub fn validate_topic_all<'a>(
     }
 }
 
+/// The brokers that a dynamic setting applies to.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum DynamicScope {
+    OneBroker,
+    AllBrokers,
+}
+
 /// Validates a dynamic broker setting, for one broker or as a cluster default.
 ///
 /// Fails if the setting requires a restart, cannot be a cluster default, or has an invalid or
@@ -61,7 +68,7 @@ pub fn validate_topic_all<'a>(
 pub fn validate_broker_dynamic(
     key: &str,
     value: &str,
-    per_broker: bool,
+    scope: DynamicScope,
 ) -> Result<(), ConfigError> {
     if key.trim().is_empty() {
         return Err(ConfigError::new(key, None, "A setting needs a name"));
@@ -82,7 +89,7 @@ pub fn validate_broker_dynamic(
     refuse_ignored(setting, key)?;
     match setting.update {
         UpdateMode::ReadOnly => return Err(needs_restart(key)),
-        UpdateMode::PerBroker if !per_broker => {
+        UpdateMode::PerBroker if scope == DynamicScope::AllBrokers => {
             let reason = format!("Cannot update these configs at default cluster level: [{key}]");
             return Err(ConfigError::new(key, None, reason).remedy("Set it for each broker"));
         }
@@ -196,12 +203,12 @@ mod tests {
                 let mut properties = Properties::default();
                 properties.set(setting.name, value);
                 let of_file = BrokerConfig::from_properties(&properties, "box");
-                for per_broker in [true, false] {
-                    let live = validate_broker_dynamic(
-                        setting.name,
-                        value,
-                        per_broker || setting.update == UpdateMode::PerBroker,
-                    );
+                for scope in [DynamicScope::OneBroker, DynamicScope::AllBrokers] {
+                    let scope = match setting.update {
+                        UpdateMode::PerBroker => DynamicScope::OneBroker,
+                        _ => scope,
+                    };
+                    let live = validate_broker_dynamic(setting.name, value, scope);
                     assert_eq!(
                         live.is_ok(),
                         of_file.is_ok(),
@@ -214,7 +221,10 @@ mod tests {
         }
         assert!(refused > 50, "{refused}");
         for key in ["log.retention.ms", "log.roll.ms"] {
-            assert!(validate_broker_dynamic(key, "0", false).is_err(), "{key}");
+            assert!(
+                validate_broker_dynamic(key, "0", DynamicScope::AllBrokers).is_err(),
+                "{key}"
+            );
         }
     }
 }

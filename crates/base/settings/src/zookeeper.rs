@@ -51,7 +51,6 @@ pub struct ZookeeperConfig {
 
 /// SASL credentials for ZooKeeper.
 #[derive(Clone, PartialEq, Eq)]
-// RENAME ZookeeperLogin ZookeeperCredentials
 pub struct ZookeeperLogin {
     /// `highwater.zookeeper.sasl.username`.
     pub user: String,

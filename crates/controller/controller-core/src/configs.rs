@@ -357,7 +357,12 @@ fn check_values(
         let checked = if is_topic {
             settings::validate_topic(key, value)
         } else {
-            settings::validate_broker_dynamic(key, value, !all_brokers)
+            let scope = if all_brokers {
+                settings::DynamicScope::AllBrokers
+            } else {
+                settings::DynamicScope::OneBroker
+            };
+            settings::validate_broker_dynamic(key, value, scope)
         };
         checked.map_err(AlterConfigError::Invalid)?;
     }

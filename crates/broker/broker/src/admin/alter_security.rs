@@ -5,7 +5,7 @@
 use controller_core::{AlterConfigError, NewValues, VALUE_BYTES_MAX};
 use metadata::ConfigResource;
 use replicas::runtime::shared::Shared;
-use settings::{SecurityValues, security_setting, validate_broker_dynamic};
+use settings::{DynamicScope, SecurityValues, security_setting, validate_broker_dynamic};
 use types::Instant;
 
 use crate::security::listeners::ListenerSecurity;
@@ -33,7 +33,8 @@ pub(super) fn validate(
         let Some(value) = value else {
             continue;
         };
-        validate_broker_dynamic(key, value, true).map_err(|error| error.to_string())?;
+        validate_broker_dynamic(key, value, DynamicScope::OneBroker)
+            .map_err(|error| error.to_string())?;
         check_listener_name(&shared.config, key)?;
         *value = security.encode(key, value, &*shared.entropy)?;
         if value.len() > VALUE_BYTES_MAX {
