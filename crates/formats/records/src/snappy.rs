@@ -63,16 +63,15 @@ impl<'a> Reader<'a> {
 
     /// Returns the next compressed block, or `None` at the end.
     fn next_block(&mut self) -> io::Result<Option<&'a [u8]>> {
+        // Concatenated streams repeat the header between blocks.
+        while self.framed && self.rest.starts_with(&MAGIC) {
+            self.rest = self.rest.get(STREAM_HEADER..).ok_or_else(cut_short)?;
+        }
         if self.rest.is_empty() {
             return Ok(None);
         }
         if !self.framed {
             return Ok(Some(std::mem::take(&mut self.rest)));
-        }
-        // Concatenated streams repeat the header between blocks.
-        if self.rest.starts_with(&MAGIC) {
-            self.rest = self.rest.get(STREAM_HEADER..).ok_or_else(cut_short)?;
-            return self.next_block();
         }
         let (len, rest) = self.rest.split_first_chunk::<4>().ok_or_else(cut_short)?;
         let len = usize::try_from(i32::from_be_bytes(*len))
@@ -118,5 +117,21 @@ impl Read for Reader<'_> {
                 None => return Ok(0),
             }
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn many_empty_streams_do_not_overflow_the_stack() {
+        let (mut empty, mut last) = (Vec::new(), Vec::new());
+        compress(&mut &b""[..], &mut empty).unwrap();
+        compress(&mut &b"record"[..], &mut last).unwrap();
+        let input = [empty.repeat(1_000_000), last].concat();
+        let mut output = Vec::new();
+        Reader::new(&input).read_to_end(&mut output).unwrap();
+        assert_eq!(output, b"record");
     }
 }
