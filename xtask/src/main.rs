@@ -3,7 +3,6 @@
 mod bench;
 mod codegen;
 mod conform;
-mod evidence;
 mod failover;
 mod fault_table;
 mod fuzz;
@@ -68,9 +67,7 @@ const USAGE: &str = "usage: cargo xtask COMMAND
   fuzz [--seconds N | --inputs N | --for-ever] [--from N] [TARGET …]
                          damaged input for every parser
   bench kafka [--quick] | scale | one-broker | cluster | compaction | commits | micro | pairs N | start | memory
-                         figures
-  evidence one-broker | cluster | zookeeper | proof [--resume]
-                         runs what shows that something does its job; reports are in target/reports";
+                         figures";
 
 fn main() -> ExitCode {
     let arguments: Vec<String> = std::env::args().skip(1).collect();
@@ -91,7 +88,6 @@ fn main() -> ExitCode {
         "failover" => failover::run(rest),
         "overload" => overload::run(rest),
         "fuzz" => fuzz::run(rest),
-        "evidence" => evidence::run(rest),
         _ => Err(USAGE.into()),
     };
     match result {
