@@ -2,7 +2,7 @@
 
 use std::process::Command;
 
-use conformance::brokers::released;
+use conformance::harness::brokers::released;
 use conformance::{build, root};
 
 use crate::conform::today;

@@ -1,11 +1,11 @@
 //! `cargo xtask failover`: how long a producer waits when something breaks, ours beside Kafka.
 
-use conformance::brokers::{Kind, released};
-use conformance::checks::Clients;
-use conformance::cluster::Security;
-use conformance::failover::{Client, Results, Row, layout, measure, rows};
-use conformance::goal::{Goal, Verdict};
-use conformance::mission::Store;
+use conformance::harness::brokers::{Kind, released};
+use conformance::harness::cluster::Security;
+use conformance::harness::goal::{Goal, Verdict};
+use conformance::suites::checks::Clients;
+use conformance::suites::failover::{Client, Results, Row, layout, measure, rows};
+use conformance::suites::mission::Store;
 use conformance::tools;
 use conformance::write_report;
 

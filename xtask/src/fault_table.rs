@@ -3,12 +3,12 @@
 
 use std::fmt::Write as _;
 
-use conformance::brokers::{Kind, released};
-use conformance::chaos::Case;
-use conformance::chaos::availability::{GAP_MAX, Outage, describe, faults, measure};
-use conformance::checks::Clients;
-use conformance::goal::{Goal, Verdict};
-use conformance::mission::Store;
+use conformance::harness::brokers::{Kind, released};
+use conformance::harness::goal::{Goal, Verdict};
+use conformance::suites::chaos::Case;
+use conformance::suites::chaos::availability::{GAP_MAX, Outage, describe, faults, measure};
+use conformance::suites::checks::Clients;
+use conformance::suites::mission::Store;
 use conformance::{tools, write_report};
 
 type Measured = Result<Outage, String>;

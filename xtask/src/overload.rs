@@ -2,11 +2,11 @@
 
 use std::time::Duration;
 
-use conformance::brokers::released;
-use conformance::chaos::overload::measure;
-use conformance::checks::Clients;
-use conformance::goal::{Goal, Verdict};
-use conformance::mission::Store;
+use conformance::harness::brokers::released;
+use conformance::harness::goal::{Goal, Verdict};
+use conformance::suites::chaos::overload::measure;
+use conformance::suites::checks::Clients;
+use conformance::suites::mission::Store;
 
 const USAGE: &str = "usage: cargo xtask overload [--store quorum|zookeeper] [--seconds N]";
 

@@ -2,11 +2,14 @@
 
 use std::fs;
 
-use conformance::brokers::highwater;
-use conformance::process::Run;
+use conformance::harness::brokers::highwater;
+use conformance::harness::process::Run;
 use conformance::report::{Outcome, Tally};
-use conformance::smoke::manual::{self, Choice};
-use conformance::{budgets, build, procedures, root, smoke};
+use conformance::suites::budgets;
+use conformance::suites::procedures;
+use conformance::suites::smoke;
+use conformance::suites::smoke::manual::{self, Choice};
+use conformance::{build, root};
 
 use crate::steps::{Steps, cargo, cargo_with, git};
 use crate::{codegen, conform, layers, mutants, structure, tidy};

@@ -5,8 +5,8 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use bytes::Bytes;
-use conformance::brokers::{Broker, Kind};
-use conformance::process::{Run, Running};
+use conformance::harness::brokers::{Broker, Kind};
+use conformance::harness::process::{Run, Running};
 use conformance::tools::java;
 use conformance::{Failure, target};
 

@@ -5,8 +5,8 @@ use std::time::{Duration, Instant};
 
 use codec::Text;
 use conformance::Failure;
-use conformance::brokers::{Broker, Kind};
-use conformance::wire::Connection;
+use conformance::clients::wire::Connection;
+use conformance::harness::brokers::{Broker, Kind};
 use protocol::ErrorCode;
 use protocol::messages::find_coordinator::FindCoordinatorRequest;
 use protocol::messages::offset_commit::{

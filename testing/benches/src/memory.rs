@@ -5,7 +5,7 @@ use std::thread;
 use std::time::Duration;
 
 use conformance::Failure;
-use conformance::brokers::Kind;
+use conformance::harness::brokers::Kind;
 
 use crate::brokers::{highwater, kafka, start};
 use crate::burst::{self, Answers};

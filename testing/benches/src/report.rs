@@ -3,7 +3,7 @@
 use std::fmt::Write as _;
 
 use conformance::Failure;
-use conformance::goal::{self, Verdict};
+use conformance::harness::goal::{self, Verdict};
 use conformance::tools::KAFKA_VERSION;
 
 use crate::brokers::Cost;

@@ -5,7 +5,7 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use bytes::Bytes;
 use codec::{Records, Text};
 use conformance::Failure;
-use conformance::wire::Connection;
+use conformance::clients::wire::Connection;
 use protocol::encode_request;
 use protocol::messages::api_versions::ApiVersionsRequest;
 use protocol::messages::create_topics::{CreatableTopic, CreateTopicsRequest};

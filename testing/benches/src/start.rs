@@ -5,9 +5,9 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
-use conformance::brokers::Kind;
-use conformance::process::{Output, Run, Running};
-use conformance::wire::Connection;
+use conformance::clients::wire::Connection;
+use conformance::harness::brokers::Kind;
+use conformance::harness::process::{Output, Run, Running};
 use conformance::{Failure, target};
 
 use crate::brokers::{highwater, kafka};

@@ -3,43 +3,12 @@
 //! Everything that is needed is fetched into the target folder, but for a JDK, Go and Python: where one is missing,
 //! what needs it is skipped. Nothing is installed system-wide. Processes are ended by their id.
 
-pub mod brokers;
-pub mod budgets;
 pub mod build;
-pub mod chaos;
-pub mod checks;
-pub mod cluster;
-pub mod cluster_input;
-pub mod differential;
-pub mod disks;
-pub mod failover;
-pub mod goal;
-pub mod interop;
-pub mod main_job;
-pub mod mission;
-pub mod packages;
-pub mod partition;
-pub mod permissions;
-mod ports;
-pub mod procedures;
-pub mod process;
-pub mod programs;
-pub mod quotas;
-pub mod real_data;
-pub mod released;
+pub mod clients;
+pub mod harness;
 pub mod report;
-pub mod ride;
-pub mod riders;
-pub mod smoke;
-pub mod soak;
-mod stream;
-pub mod takeover;
-pub mod third_party;
+pub mod suites;
 pub mod tools;
-pub mod transactor;
-pub mod upgrade;
-pub mod wire;
-pub mod znodes;
 
 use std::path::{Path, PathBuf};
 

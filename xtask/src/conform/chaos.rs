@@ -5,10 +5,10 @@ use std::collections::btree_map::Entry;
 use std::fs;
 use std::time::Instant;
 
-use conformance::brokers::{Kind, highwater};
-use conformance::chaos::{self, Break, CASES, Results, SELECTION};
-use conformance::checks::Clients;
-use conformance::goal::Verdict;
+use conformance::harness::brokers::{Kind, highwater};
+use conformance::harness::goal::Verdict;
+use conformance::suites::chaos::{self, Break, CASES, Results, SELECTION};
+use conformance::suites::checks::Clients;
 use conformance::{target, write_report};
 
 use super::today;

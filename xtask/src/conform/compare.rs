@@ -2,9 +2,9 @@
 
 use std::fmt::Write as _;
 
-use conformance::goal::{Goal, Verdict};
+use conformance::harness::goal::{Goal, Verdict};
 use conformance::report::{Ending, Outcome, Tally};
-use conformance::third_party::unsupported;
+use conformance::suites::third_party::unsupported;
 
 use super::today;
 

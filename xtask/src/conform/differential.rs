@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use conformance::brokers::{Kind, highwater};
-use conformance::differential::{self, Choice, Shape, Summary};
+use conformance::harness::brokers::{Kind, highwater};
+use conformance::suites::differential::{self, Choice, Shape, Summary};
 use conformance::tools;
 
 const USAGE: &str = "usage: cargo xtask conformance differential [--minutes N] [--seed S [--steps N,N,…]] [--brokers one|three|separate]

@@ -2,12 +2,13 @@
 
 use std::fmt::Write as _;
 
-use conformance::brokers::{Kind, highwater};
-use conformance::checks::Clients;
-use conformance::goal::{Goal, Verdict};
+use conformance::harness::brokers::{Kind, highwater};
+use conformance::harness::goal::{Goal, Verdict};
 use conformance::report::{Ending, Outcome};
+use conformance::suites::checks::Clients;
+use conformance::suites::interop;
 use conformance::tools::{KAFKA_4_VERSIONS, kafka_4};
-use conformance::{interop, write_report};
+use conformance::write_report;
 
 use super::today;
 

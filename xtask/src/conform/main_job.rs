@@ -3,12 +3,13 @@
 use std::fmt::Write as _;
 use std::time::Duration;
 
-use conformance::brokers::{Kind, released};
-use conformance::checks::Clients;
-use conformance::cluster::Security;
-use conformance::goal::Verdict;
-use conformance::mission::Store;
-use conformance::{main_job, tools, write_report};
+use conformance::harness::brokers::{Kind, released};
+use conformance::harness::cluster::Security;
+use conformance::harness::goal::Verdict;
+use conformance::suites::checks::Clients;
+use conformance::suites::main_job;
+use conformance::suites::mission::Store;
+use conformance::{tools, write_report};
 
 use super::today;
 

@@ -1,10 +1,10 @@
 //! `cargo xtask conformance mission`: every sentence of the mission against clusters of real processes.
 
-use conformance::brokers::{Kind, highwater};
-use conformance::checks::Clients;
-use conformance::goal::{Goal, Verdict};
-use conformance::mission::{self, Sentence, Shown, Store};
+use conformance::harness::brokers::{Kind, highwater};
+use conformance::harness::goal::{Goal, Verdict};
 use conformance::report::Ending;
+use conformance::suites::checks::Clients;
+use conformance::suites::mission::{self, Sentence, Shown, Store};
 use conformance::write_report;
 
 use super::today;

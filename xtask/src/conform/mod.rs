@@ -16,12 +16,14 @@ mod transfers;
 mod upgrade;
 mod zookeeper;
 
-use conformance::brokers::{Broker, Kind, highwater};
-use conformance::checks::{Clients, SUITES};
-use conformance::goal::{Goal, Verdict};
+use conformance::harness::brokers::{Broker, Kind, highwater};
+use conformance::harness::goal::{Goal, Verdict};
 use conformance::report::{Outcome, Tally};
-use conformance::third_party::Suite as ThirdParty;
-use conformance::{real_data, third_party, write_report};
+use conformance::suites::checks::{Clients, SUITES};
+use conformance::suites::real_data;
+use conformance::suites::third_party;
+use conformance::suites::third_party::Suite as ThirdParty;
+use conformance::write_report;
 
 use compare::{Made, Suite};
 
@@ -143,10 +145,10 @@ pub(crate) fn run(arguments: &[String]) -> Result<(), String> {
 fn released(arguments: &[String]) -> Result<(), String> {
     let words: Vec<&str> = arguments.iter().map(String::as_str).collect();
     match words[..] {
-        ["--record", commit] => conformance::released::record(&highwater()?, commit),
+        ["--record", commit] => conformance::suites::released::record(&highwater()?, commit),
         [] => {
             let mut steps = Steps::new();
-            steps.extend(conformance::released::check(&highwater()?));
+            steps.extend(conformance::suites::released::check(&highwater()?));
             steps.result()
         }
         _ => Err("usage: cargo xtask conformance released [--record COMMIT]".to_owned()),
@@ -155,7 +157,7 @@ fn released(arguments: &[String]) -> Result<(), String> {
 
 /// What no honest broker sends, against a Highwater cluster.
 fn cluster_input() -> Result<(), String> {
-    let outcomes = conformance::cluster_input::run(&highwater()?)?;
+    let outcomes = conformance::suites::cluster_input::run(&highwater()?)?;
     for outcome in &outcomes {
         println!("  {}: {}", outcome.name, outcome.ending);
     }

@@ -1,8 +1,8 @@
 //! `cargo xtask conformance permissions`: what a client may do by some hundred rules, with Kafka's answers as the measure.
 
-use conformance::brokers::{Kind, highwater};
-use conformance::checks::Clients;
-use conformance::permissions::{answers, differences};
+use conformance::harness::brokers::{Kind, highwater};
+use conformance::suites::checks::Clients;
+use conformance::suites::permissions::{answers, differences};
 
 /// Runs it.
 pub(super) fn run(arguments: &[String]) -> Result<(), String> {

@@ -1,10 +1,10 @@
 //! `cargo xtask conformance programs`: what people run beside Kafka, with Highwater and with Kafka.
 
-use conformance::brokers::{Kind, highwater};
-use conformance::checks::Clients;
-use conformance::goal::{Goal, Verdict};
-use conformance::programs::{self, PROGRAMS, Program, Row};
+use conformance::harness::brokers::{Kind, highwater};
+use conformance::harness::goal::{Goal, Verdict};
 use conformance::report::Ending;
+use conformance::suites::checks::Clients;
+use conformance::suites::programs::{self, PROGRAMS, Program, Row};
 use conformance::write_report;
 
 use super::today;

@@ -1,8 +1,8 @@
 //! `cargo xtask conformance quotas`: the rates that quotas leave to clients and new replicas, beside Kafka's.
 
-use conformance::brokers::{Kind, highwater};
-use conformance::checks::Clients;
-use conformance::quotas::{clients, problems, replication};
+use conformance::harness::brokers::{Kind, highwater};
+use conformance::suites::checks::Clients;
+use conformance::suites::quotas::{clients, problems, replication};
 
 /// Runs it.
 pub(super) fn run(arguments: &[String]) -> Result<(), String> {

@@ -1,10 +1,10 @@
 //! `cargo xtask conformance riders`: five clients over a leader's death, a controller's death and a rolling restart.
 
-use conformance::brokers::{Kind, highwater};
-use conformance::checks::Clients;
-use conformance::goal::{Goal, Verdict};
+use conformance::harness::brokers::{Kind, highwater};
+use conformance::harness::goal::{Goal, Verdict};
 use conformance::report::Ending;
-use conformance::riders::{self, Journey, LIBRARIES, Library};
+use conformance::suites::checks::Clients;
+use conformance::suites::riders::{self, Journey, LIBRARIES, Library};
 use conformance::write_report;
 
 use super::today;

@@ -2,8 +2,8 @@
 
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-use conformance::brokers::highwater;
-use conformance::soak::{self, Options, Store};
+use conformance::harness::brokers::highwater;
+use conformance::suites::soak::{self, Options, Store};
 
 const USAGE: &str =
     "usage: cargo xtask conformance soak [--minutes N] [--store quorum|zookeeper] [--seed S]";

@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use conformance::brokers::{Kind, highwater};
-use conformance::chaos;
-use conformance::checks::Clients;
+use conformance::harness::brokers::{Kind, highwater};
+use conformance::suites::chaos;
+use conformance::suites::checks::Clients;
 
 /// Runs it.
 pub(super) fn run(arguments: &[String]) -> Result<(), String> {

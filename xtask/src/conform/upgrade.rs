@@ -2,11 +2,11 @@
 
 use std::cell::LazyCell;
 
-use conformance::brokers::highwater;
-use conformance::checks::Clients;
-use conformance::cluster::Layout;
-use conformance::released::RELEASES;
-use conformance::upgrade;
+use conformance::harness::brokers::highwater;
+use conformance::harness::cluster::Layout;
+use conformance::suites::checks::Clients;
+use conformance::suites::released::RELEASES;
+use conformance::suites::upgrade;
 
 use crate::steps::Steps;
 

@@ -1,12 +1,12 @@
 //! `cargo xtask conformance zookeeper` and `takeover`: what we keep in ZooKeeper beside what a Kafka 3.9 keeps there, and a Kafka
 //! 3.9 whose place we take.
 
-use conformance::brokers::{Kind, highwater};
-use conformance::goal::{Goal, Verdict};
+use conformance::harness::brokers::{Kind, highwater};
+use conformance::harness::goal::{Goal, Verdict};
 use conformance::report::{Ending, Outcome};
-use conformance::takeover;
+use conformance::suites::takeover;
+use conformance::suites::znodes::{self, Part};
 use conformance::tools::{kafka_3, kcat};
-use conformance::znodes::{self, Part};
 
 /// Runs it.
 pub(super) fn run(arguments: &[String]) -> Result<(), String> {

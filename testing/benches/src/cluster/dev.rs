@@ -2,8 +2,8 @@
 
 use std::time::{Duration, Instant};
 
-use conformance::brokers::Kind;
-use conformance::process::{Run, signal};
+use conformance::harness::brokers::Kind;
+use conformance::harness::process::{Run, signal};
 use conformance::{Failure, target};
 
 use crate::brokers::highwater;

@@ -4,7 +4,7 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use conformance::Failure;
-use conformance::cluster::{Cluster, Layout, NewTopic, until};
+use conformance::harness::cluster::{Cluster, Layout, NewTopic, until};
 
 use crate::brokers::highwater;
 use crate::measure::{processor_seconds, resident_megabytes};

@@ -3,7 +3,7 @@
 use std::fmt::Write as _;
 
 use conformance::Failure;
-use conformance::goal::{Goal, Verdict};
+use conformance::harness::goal::{Goal, Verdict};
 use conformance::tools::KAFKA_VERSION;
 
 use super::idle::Idle;

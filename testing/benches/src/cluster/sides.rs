@@ -3,10 +3,10 @@
 use std::path::PathBuf;
 
 use bytes::Bytes;
-use conformance::brokers::Kind;
-use conformance::cluster::{Cluster, Layout, NewTopic};
-use conformance::process::Running;
-use conformance::wire::Connection;
+use conformance::clients::wire::Connection;
+use conformance::harness::brokers::Kind;
+use conformance::harness::cluster::{Cluster, Layout, NewTopic};
+use conformance::harness::process::Running;
 use conformance::{Failure, target};
 
 use crate::brokers::{create_file, run_self, start_floor};

@@ -6,8 +6,8 @@ mod watch;
 use std::time::{Duration, Instant};
 
 use conformance::Failure;
-use conformance::brokers::{Broker, Kind};
-use conformance::goal::{Goal, Verdict};
+use conformance::harness::brokers::{Broker, Kind};
+use conformance::harness::goal::{Goal, Verdict};
 
 use crate::brokers::{highwater, kafka};
 use crate::measure::processor_seconds;

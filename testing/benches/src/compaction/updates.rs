@@ -4,7 +4,7 @@ use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use conformance::Failure;
-use conformance::partition::read;
+use conformance::clients::partition::read;
 use records::BatchBuilder;
 use types::Offset;
 

@@ -2,7 +2,7 @@
 
 use std::fmt::Write as _;
 
-use conformance::goal::{Goal, Verdict};
+use conformance::harness::goal::{Goal, Verdict};
 use conformance::tools::KAFKA_VERSION;
 use conformance::{Failure, root};
 

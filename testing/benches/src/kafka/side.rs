@@ -3,9 +3,11 @@
 use std::time::Duration;
 
 use conformance::Failure;
-use conformance::brokers::Kind;
-use conformance::cluster::{Cluster, Controllers, Layout, NewTopic, Node, Security, until};
-use conformance::process::Dialogue;
+use conformance::harness::brokers::Kind;
+use conformance::harness::cluster::{
+    Cluster, Controllers, Layout, NewTopic, Node, Security, until,
+};
+use conformance::harness::process::Dialogue;
 use conformance::tools::{Java, Python};
 
 use super::rows::{BASE, Figure, Load, Row};

@@ -3,8 +3,8 @@
 use bytes::Bytes;
 use codec::Text;
 use conformance::Failure;
-use conformance::cluster::{Cluster, Layout, NewTopic, until};
-use conformance::wire::Connection;
+use conformance::clients::wire::Connection;
+use conformance::harness::cluster::{Cluster, Layout, NewTopic, until};
 use protocol::messages::heartbeat::HeartbeatRequest;
 use protocol::messages::join_group::{JoinGroupRequest, JoinGroupRequestProtocol};
 use protocol::messages::sync_group::SyncGroupRequest;

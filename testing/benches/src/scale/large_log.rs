@@ -5,8 +5,8 @@ use std::os::unix::fs::FileExt as _;
 use std::path::Path;
 
 use conformance::Failure;
-use conformance::cluster::{Cluster, Layout, NewTopic, until};
-use conformance::wire::Connection;
+use conformance::clients::wire::Connection;
+use conformance::harness::cluster::{Cluster, Layout, NewTopic, until};
 use records::Batch;
 
 use super::{LIMIT, print_memory, restart, step};

@@ -7,7 +7,7 @@ mod partitions;
 use std::time::{Duration, Instant};
 
 use conformance::Failure;
-use conformance::cluster::{Cluster, Node};
+use conformance::harness::cluster::{Cluster, Node};
 
 use crate::measure::resident_megabytes;
 

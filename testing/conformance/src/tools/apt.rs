@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use super::{Missing, announce, folder, require};
-use crate::process::{Output, Run};
+use crate::harness::process::{Output, Run};
 
 /// Libraries that kcat may miss on a bare machine, and the packages that have them.
 const LIBRARIES: [(&str, &[&str]); 7] = [

@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use super::{Missing, announce, apt, folder, require};
-use crate::process::{Output, Run};
+use crate::harness::process::{Output, Run};
 
 /// Finds or fetches the root file system of a Debian with systemd, of the same release as this machine if that is one of Debian's.
 /// Nobody may change it.

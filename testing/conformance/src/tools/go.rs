@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use super::{Missing, announce, folder, require};
-use crate::process::{Output, Run};
+use crate::harness::process::{Output, Run};
 use crate::root;
 
 /// The program, built.

@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use super::maven::jars;
 use super::{Missing, require};
-use crate::process::{Output, Run};
+use crate::harness::process::{Output, Run};
 use crate::root;
 
 /// The Kafka that everything is compared with.

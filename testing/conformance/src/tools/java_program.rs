@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use super::maven::{Artifact, jars};
 use super::{Missing, require};
-use crate::process::{Output, Run};
+use crate::harness::process::{Output, Run};
 use crate::root;
 
 /// What writes the log, for all that logs over SLF4J 1.7.

@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use super::{Missing, announce, folder, require};
-use crate::process::{Output, Run};
+use crate::harness::process::{Output, Run};
 
 /// An artifact: group, name, version.
 pub(super) type Artifact<'a> = [&'a str; 3];

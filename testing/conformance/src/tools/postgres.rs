@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use super::{Missing, announce, apt, folder, require};
 use crate::Failure;
-use crate::process::{Output, Run};
+use crate::harness::process::{Output, Run};
 
 /// The user `nobody`: PostgreSQL refuses to run as root.
 const NOBODY: u32 = 65534;

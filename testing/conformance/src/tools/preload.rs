@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use super::{Missing, apt, folder, require};
-use crate::process::{Output, Run};
+use crate::harness::process::{Output, Run};
 use crate::root;
 
 /// Builds the library of `testing/conformance/native/disk.c`.

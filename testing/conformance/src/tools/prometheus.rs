@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use super::maven::jars;
 use super::{Missing, announce, apt, folder};
 use crate::Failure;
-use crate::process::{Output, Run};
+use crate::harness::process::{Output, Run};
 
 /// The exporter of Java's metrics.
 const EXPORTER: &str = "jmx_prometheus_javaagent";

@@ -5,7 +5,7 @@ use std::fmt::Write as _;
 
 use super::java::Java;
 use crate::Failure;
-use crate::process::Output;
+use crate::harness::process::Output;
 
 /// A znode as the shell shows it.
 #[derive(Clone, PartialEq, Eq, Debug)]

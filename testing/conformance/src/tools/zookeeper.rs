@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use super::maven::jars;
 use super::{Missing, require};
-use crate::process::{Run, Running};
+use crate::harness::process::{Run, Running};
 
 /// The ZooKeeper that the store is tried on.
 pub const ZOOKEEPER_VERSION: &str = "3.9.4";

@@ -4,7 +4,7 @@ use std::fs;
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
 
-use conformance::process::{Output, Run};
+use conformance::harness::process::{Output, Run};
 use conformance::root;
 
 use super::release::{Release, VERSION, copy, write};

@@ -7,7 +7,7 @@ mod release;
 
 use std::fs;
 
-use conformance::packages::{CHECKS, Packages};
+use conformance::suites::packages::{CHECKS, Packages};
 use conformance::{root, target};
 
 use crate::steps::{Steps, cargo_with};

@@ -3,8 +3,8 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use conformance::brokers::{Kind, released};
-use conformance::process::{Output, Run};
+use conformance::harness::brokers::{Kind, released};
+use conformance::harness::process::{Output, Run};
 use conformance::{root, target};
 
 use super::licences;

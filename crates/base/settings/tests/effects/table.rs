@@ -426,7 +426,7 @@ pub(super) const PROOFS: &[Proof] = &[
         &["highwater.metrics.listener"],
     ),
     in_file(
-        &["testing/conformance/src/znodes/acls.rs::run"],
+        &["testing/conformance/src/suites/znodes/acls.rs::run"],
         &[
             "highwater.zookeeper.sasl.username",
             "highwater.zookeeper.sasl.password",
@@ -434,7 +434,7 @@ pub(super) const PROOFS: &[Proof] = &[
         ],
     ),
     in_file(
-        &["testing/conformance/src/znodes/tls.rs::run"],
+        &["testing/conformance/src/suites/znodes/tls.rs::run"],
         &[
             "zookeeper.ssl.client.enable",
             "zookeeper.ssl.truststore.location",

@@ -1,0 +1,195 @@
+//! A transactional producer of single requests, for checks that need a transaction in a certain state.
+
+use std::time::Duration;
+
+use codec::Text;
+use protocol::messages::add_partitions_to_txn::{
+    AddPartitionsToTxnRequest, AddPartitionsToTxnTopic,
+};
+use protocol::messages::end_txn::EndTxnRequest;
+use protocol::messages::find_coordinator::FindCoordinatorRequest;
+use protocol::messages::init_producer_id::InitProducerIdRequest;
+use protocol::messages::metadata::{MetadataRequest, MetadataRequestTopic};
+use protocol::messages::produce::{PartitionProduceData, ProduceRequest, TopicProduceData};
+use protocol::{ErrorCode, Request};
+use records::BatchBuilder;
+use types::{Offset, ProducerEpoch, ProducerId, Timestamp};
+
+use crate::Failure;
+use crate::clients::wire::Connection;
+use crate::harness::cluster::until;
+
+/// Longest wait for a coordinator, for a leader, and for the end of the transaction before.
+const LIMIT: Duration = Duration::from_secs(60);
+/// `FindCoordinator`: of a transactional id.
+const OF_TRANSACTION: i8 = 1;
+
+/// A producer that adds partitions by itself, as clients do before `transaction.version` 2.
+#[derive(Debug)]
+pub struct Transactor {
+    bootstrap: String,
+    id: String,
+    producer_id: i64,
+    epoch: i16,
+    sequence: i32,
+}
+
+fn checked(what: &str, code: i16) -> Result<(), Failure> {
+    match ErrorCode::from_code(code) {
+        Some(ErrorCode::None) => Ok(()),
+        Some(error) => Err(format!("{what}: {error:?}")),
+        None => Err(format!("{what}: error {code}")),
+    }
+}
+
+/// The coordinator of a transactional id: where it listens, or the error and what is said of it.
+///
+/// # Errors
+/// The broker does not answer.
+pub fn coordinator(bootstrap: &str, id: &str) -> Result<Result<String, (i16, String)>, Failure> {
+    let request = FindCoordinatorRequest {
+        key_type: OF_TRANSACTION,
+        coordinator_keys: vec![Text::from(id)],
+        ..FindCoordinatorRequest::default()
+    };
+    let answer = Connection::open(bootstrap)?.call(4, &request)?;
+    let found = answer.coordinators.first().ok_or("no coordinator")?;
+    Ok(match found.error_code {
+        0 => Ok(format!("{}:{}", &*found.host, found.port)),
+        code => {
+            let said = found.error_message.as_deref().unwrap_or_default();
+            Err((code, said.to_owned()))
+        }
+    })
+}
+
+impl Transactor {
+    /// Begins as the producer of a transactional id, whose transactions may take so long.
+    ///
+    /// # Errors
+    /// There is no coordinator in time.
+    pub fn begin(bootstrap: &str, id: &str, timeout_ms: i32) -> Result<Self, Failure> {
+        let mut begun = Self {
+            bootstrap: bootstrap.to_owned(),
+            id: id.to_owned(),
+            producer_id: -1,
+            epoch: -1,
+            sequence: 0,
+        };
+        let request = InitProducerIdRequest {
+            transactional_id: Some(Text::from(id)),
+            transaction_timeout_ms: timeout_ms,
+            producer_id: -1,
+            producer_epoch: -1,
+            ..InitProducerIdRequest::default()
+        };
+        let (producer_id, epoch) = until(LIMIT, "a transactional producer", || {
+            let answer = begun.ask_coordinator(3, &request)?;
+            checked("InitProducerId", answer.error_code)?;
+            Ok(Some((answer.producer_id, answer.producer_epoch)))
+        })?;
+        (begun.producer_id, begun.epoch) = (producer_id, epoch);
+        Ok(begun)
+    }
+
+    fn ask_coordinator<R: Request>(
+        &self,
+        version: i16,
+        request: &R,
+    ) -> Result<R::Response, Failure> {
+        match coordinator(&self.bootstrap, &self.id)? {
+            Ok(address) => Connection::open(&address)?.call(version, request),
+            Err((code, said)) => Err(format!("no coordinator: error {code} {said}")),
+        }
+    }
+
+    /// Writes one record to the first partition of a topic, in the transaction.
+    ///
+    /// # Errors
+    /// The coordinator or the leader refuses it.
+    pub fn write(&mut self, topic: &str, value: &str) -> Result<(), Failure> {
+        let add = AddPartitionsToTxnRequest {
+            v3_and_below_transactional_id: Text::from(&*self.id),
+            v3_and_below_producer_id: self.producer_id,
+            v3_and_below_producer_epoch: self.epoch,
+            v3_and_below_topics: vec![AddPartitionsToTxnTopic {
+                name: Text::from(topic),
+                partitions: vec![0],
+            }],
+            ..AddPartitionsToTxnRequest::default()
+        };
+        until(LIMIT, "the partition is in the transaction", || {
+            let answer = self.ask_coordinator(3, &add)?;
+            let topics = answer.results_by_topic_v3_and_below.iter();
+            for partition in topics.flat_map(|topic| &topic.results_by_partition) {
+                checked("AddPartitionsToTxn", partition.partition_error_code)?;
+            }
+            Ok(Some(()))
+        })?;
+        let batch = BatchBuilder::new(Offset(0));
+        let (id, epoch) = (ProducerId(self.producer_id), ProducerEpoch(self.epoch));
+        let mut batch = batch.producer(id, epoch, self.sequence).transactional();
+        let now = std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH);
+        let now = now.map_or(0, |since| since.as_millis());
+        let now = Timestamp(i64::try_from(now).unwrap_or(0));
+        batch.append(now, None, Some(value.as_bytes()), &[]);
+        let partition = PartitionProduceData {
+            index: 0,
+            records: Some(batch.build().into()),
+        };
+        let request = ProduceRequest {
+            transactional_id: Some(Text::from(&*self.id)),
+            acks: -1,
+            timeout_ms: 10_000,
+            topic_data: vec![TopicProduceData {
+                name: Text::from(topic),
+                partition_data: vec![partition],
+                ..TopicProduceData::default()
+            }],
+        };
+        let answer = Connection::open(&self.leader(topic)?)?.call(9, &request)?;
+        let topics = answer.responses.iter();
+        for partition in topics.flat_map(|topic| &topic.partition_responses) {
+            checked("Produce", partition.error_code)?;
+        }
+        self.sequence += 1;
+        Ok(())
+    }
+
+    /// Where the leader of the first partition listens.
+    fn leader(&self, topic: &str) -> Result<String, Failure> {
+        let request = MetadataRequest {
+            topics: Some(vec![MetadataRequestTopic {
+                name: Some(Text::from(topic)),
+                ..MetadataRequestTopic::default()
+            }]),
+            ..MetadataRequest::default()
+        };
+        until(LIMIT, "a leader", || {
+            let answer = Connection::open(&self.bootstrap)?.call(9, &request)?;
+            let partition = answer.topics.first().and_then(|it| it.partitions.first());
+            let leader = partition.map(|partition| partition.leader_id);
+            let mut brokers = answer.brokers.iter();
+            let broker = brokers.find(|broker| Some(broker.node_id) == leader);
+            Ok(broker.map(|broker| format!("{}:{}", &*broker.host, broker.port)))
+        })
+    }
+
+    /// Ends the transaction.
+    ///
+    /// # Errors
+    /// The coordinator refuses it.
+    pub fn end(&self, commits: bool) -> Result<(), Failure> {
+        let request = EndTxnRequest {
+            transactional_id: Text::from(&*self.id),
+            producer_id: self.producer_id,
+            producer_epoch: self.epoch,
+            committed: commits,
+        };
+        until(LIMIT, "the end of a transaction", || {
+            let answer = self.ask_coordinator(3, &request)?;
+            checked("EndTxn", answer.error_code)?;
+            Ok(Some(()))
+        })
+    }
+}

@@ -1,0 +1,265 @@
+//! A small network for a cluster: a namespace for every node, and a router between them that can lose packets on request.
+//!
+//! The router is a namespace too. Each node hangs on it by a cable of its own, and so does this machine. A cut is a rule
+//! of the router that drops what goes from one address to another, silently, as a broken switch does.
+
+use std::net::{IpAddr, Ipv4Addr};
+
+use crate::Failure;
+use crate::harness::process::Run;
+
+/// The namespaces and cables; taken away when this is dropped.
+#[derive(Debug)]
+pub struct Network {
+    name: String,
+    /// The first three bytes of all addresses.
+    prefix: [u8; 3],
+    nodes: usize,
+    /// The commands that end the present faults.
+    repairs: Vec<String>,
+}
+
+impl Network {
+    /// Lays the cables for so many nodes.
+    ///
+    /// # Errors
+    /// This is not root, there is no `ip`, or namespaces are not allowed here.
+    pub fn make(nodes: usize) -> Result<Self, Failure> {
+        if nodes > 60 {
+            return Err("a network has space for 60 nodes".to_owned());
+        }
+        let id = std::process::id();
+        let byte = |value: u32| u8::try_from(value % 200).unwrap_or(0);
+        for attempt in 0..50_u32 {
+            let name = format!("hw{}x{attempt}", id % 100_000);
+            // Another cluster of this process may have the name.
+            if ip(&["netns", "add", &format!("{name}r")]).is_ok() {
+                let network = Self {
+                    name,
+                    prefix: [10, 50 + byte(id / 200 + attempt) % 200, byte(id)],
+                    nodes,
+                    repairs: Vec::new(),
+                };
+                network.lay()?;
+                return Ok(network);
+            }
+        }
+        Err("no network namespace can be made (`ip netns add` as root)".to_owned())
+    }
+
+    /// The address of this machine as the nodes see it.
+    pub fn outside(&self) -> IpAddr {
+        self.at(0, 2)
+    }
+
+    fn lay(&self) -> Result<(), Failure> {
+        let router = self.router();
+        self.on_router("sysctl -q -w net.ipv4.ip_forward=1")?;
+        for cable in 0..=self.nodes {
+            let (inner, outer) = (self.cable(cable, 'r'), self.cable(cable, 'n'));
+            ip(&[
+                "link", "add", &inner, "type", "veth", "peer", "name", &outer,
+            ])?;
+            ip(&["link", "set", &inner, "netns", &router])?;
+            let (gateway, end) = (self.at(cable, 1), self.at(cable, 2));
+            let gateway_net = format!("{gateway}/30");
+            ip(&["-n", &router, "addr", "add", &gateway_net, "dev", &inner])?;
+            ip(&["-n", &router, "link", "set", &inner, "up"])?;
+            let (end_net, gateway) = (format!("{end}/30"), gateway.to_string());
+            if cable == 0 {
+                ip(&["addr", "add", &end_net, "dev", &outer])?;
+                ip(&["link", "set", &outer, "up"])?;
+                let [a, b, c] = self.prefix;
+                ip(&[
+                    "route",
+                    "add",
+                    &format!("{a}.{b}.{c}.0/24"),
+                    "via",
+                    &gateway,
+                ])?;
+                continue;
+            }
+            let namespace = self.namespace(cable - 1);
+            ip(&["netns", "add", &namespace])?;
+            ip(&["link", "set", &outer, "netns", &namespace])?;
+            ip(&["-n", &namespace, "link", "set", "lo", "up"])?;
+            ip(&["-n", &namespace, "addr", "add", &end_net, "dev", &outer])?;
+            ip(&["-n", &namespace, "link", "set", &outer, "up"])?;
+            ip(&["-n", &namespace, "route", "add", "default", "via", &gateway])?;
+        }
+        Ok(())
+    }
+
+    fn router(&self) -> String {
+        format!("{}r", self.name)
+    }
+
+    fn cable(&self, number: usize, end: char) -> String {
+        format!("{}{end}{number}", self.name)
+    }
+
+    fn at(&self, cable: usize, end: u8) -> IpAddr {
+        let [a, b, c] = self.prefix;
+        let last = u8::try_from(cable * 4).unwrap_or(0) + end;
+        IpAddr::V4(Ipv4Addr::new(a, b, c, last))
+    }
+
+    /// The namespace of a node.
+    #[must_use]
+    pub fn namespace(&self, place: usize) -> String {
+        format!("{}n{place}", self.name)
+    }
+
+    /// The address of a node.
+    #[must_use]
+    pub fn address(&self, place: usize) -> IpAddr {
+        self.at(place + 1, 2)
+    }
+
+    /// Loses all packets between two nodes.
+    ///
+    /// # Errors
+    /// The router does not take the rule.
+    pub fn cut(&mut self, one: usize, other: usize) -> Result<(), Failure> {
+        self.lose(Some(one), Some(other))?;
+        self.lose(Some(other), Some(one))
+    }
+
+    /// Loses all packets from and to a node.
+    ///
+    /// # Errors
+    /// The router does not take the rule.
+    pub fn isolate(&mut self, node: usize) -> Result<(), Failure> {
+        self.lose(Some(node), None)?;
+        self.lose(None, Some(node))
+    }
+
+    /// Loses all packets of one direction.
+    ///
+    /// # Errors
+    /// The router does not take the rule.
+    pub fn lose(&mut self, from: Option<usize>, to: Option<usize>) -> Result<(), Failure> {
+        let all = |place: Option<usize>| {
+            place.map_or("all".to_owned(), |place| self.address(place).to_string())
+        };
+        self.drop_packets(&format!("from {} to {}", all(from), all(to)))
+    }
+
+    /// Loses the packets from one node to a TCP port of another.
+    ///
+    /// # Errors
+    /// The router does not take the rule.
+    pub fn block_port(&mut self, from: usize, to: usize, port: u16) -> Result<(), Failure> {
+        let (from, to) = (self.address(from), self.address(to));
+        self.drop_packets(&format!("from {from} to {to} ipproto tcp dport {port}"))
+    }
+
+    /// Limits the bandwidth from the router to a node.
+    ///
+    /// # Errors
+    /// There is no `tc`, or the kernel has no token bucket filter.
+    pub fn limit_bandwidth(
+        &mut self,
+        place: usize,
+        kilobits_per_second: u32,
+    ) -> Result<(), Failure> {
+        let cable = self.cable(place + 1, 'r');
+        let limit = format!("rate {kilobits_per_second}kbit burst 4kb latency 200ms");
+        self.add_fault("tc qdisc", &format!("dev {cable} root tbf {limit}"))
+    }
+
+    /// Ends all faults.
+    ///
+    /// # Errors
+    /// The router does not take a rule away.
+    pub fn heal(&mut self) -> Result<(), Failure> {
+        for command in std::mem::take(&mut self.repairs) {
+            self.on_router(&command)?;
+        }
+        Ok(())
+    }
+
+    fn drop_packets(&mut self, selector: &str) -> Result<(), Failure> {
+        self.add_fault("ip rule", &format!("{selector} priority 100 blackhole"))
+    }
+
+    fn add_fault(&mut self, command: &str, arguments: &str) -> Result<(), Failure> {
+        self.on_router(&format!("{command} add {arguments}"))?;
+        self.repairs.push(format!("{command} del {arguments}"));
+        Ok(())
+    }
+
+    fn on_router(&self, command: &str) -> Result<(), Failure> {
+        let router = self.router();
+        let mut words = vec!["netns", "exec", &router];
+        words.extend(command.split(' '));
+        ip(&words)
+    }
+}
+
+impl Drop for Network {
+    fn drop(&mut self) {
+        // What is left over is litter of a run that was killed, and has a name of its own.
+        drop(ip(&["link", "del", &self.cable(0, 'n')]));
+        for place in 0..self.nodes {
+            drop(ip(&["netns", "del", &self.namespace(place)]));
+        }
+        drop(ip(&["netns", "del", &self.router()]));
+    }
+}
+
+fn ip(arguments: &[&str]) -> Result<(), Failure> {
+    let run = Run::new("ip").args(arguments).output()?;
+    run.success()
+        .map(drop)
+        .map_err(|why| format!("ip {}: {why}", arguments.join(" ")))
+}
+
+#[cfg(test)]
+mod tests {
+    use std::io::Read;
+    use std::net::TcpStream;
+    use std::time::Duration;
+
+    use super::*;
+
+    /// Needs root and namespaces; where they are missing nothing is shown.
+    #[test]
+    fn a_cut_loses_packets_and_healing_ends_it() {
+        let Ok(mut network) = Network::make(1) else {
+            return;
+        };
+        let program = "import socket\ns=socket.create_server(('0.0.0.0',9092))\nwhile True:\n c,_=s.accept()\n c.send(b'x')";
+        let folder = std::env::temp_dir().join(format!("{}-log", network.name));
+        let Ok(_server) = Run::new("ip")
+            .args([
+                "netns",
+                "exec",
+                &network.namespace(0),
+                "python3",
+                "-c",
+                program,
+            ])
+            .start(&folder)
+        else {
+            return;
+        };
+        let address = std::net::SocketAddr::new(network.address(0), 9092);
+        let reach = |limit| {
+            let mut stream = TcpStream::connect_timeout(&address, limit).ok()?;
+            stream.set_read_timeout(Some(limit)).ok()?;
+            let mut byte = [0];
+            stream.read_exact(&mut byte).ok()
+        };
+        let reached = (0..500).any(|_| {
+            std::thread::sleep(Duration::from_millis(20));
+            reach(Duration::from_secs(1)).is_some()
+        });
+        assert!(reached);
+        network.isolate(0).unwrap();
+        assert!(reach(Duration::from_millis(300)).is_none());
+        network.heal().unwrap();
+        assert!(reach(Duration::from_secs(5)).is_some());
+        drop(std::fs::remove_file(folder));
+    }
+}

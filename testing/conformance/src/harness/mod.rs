@@ -1,0 +1,7 @@
+//! Starts, stops and inspects Highwater and Kafka processes, alone or as clusters.
+
+pub mod brokers;
+pub mod cluster;
+pub mod goal;
+pub(crate) mod ports;
+pub mod process;

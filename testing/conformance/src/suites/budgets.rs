@@ -1,0 +1,188 @@
+//! What one produced batch costs its leader and a follower, in counts that do not depend on the speed of the machine.
+//!
+//! One batch is under way at a time. On a slow machine each high watermark takes a fetch of its own, and the budgets allow for that.
+
+use std::array::from_fn;
+use std::net::SocketAddr;
+use std::path::{Path, PathBuf};
+
+use records::BatchBuilder;
+use types::{Offset, Timestamp};
+
+use crate::Failure;
+use crate::clients::partition::produce;
+use crate::clients::wire::Connection;
+use crate::harness::brokers::{Kind, free_address};
+use crate::harness::cluster::{Cluster, Layout, NewTopic, Node};
+use crate::report::Outcome;
+use crate::suites::programs::http;
+use crate::tools::{self, Strace};
+
+const TOPIC: &str = "counted";
+/// A batch is as large as those of the Java client.
+const VALUE_BYTES: usize = 16_000;
+/// The cheapest round counts: others have heartbeats and checkpoints in them.
+const ROUNDS: usize = 10;
+const BATCHES: u64 = 20;
+
+const COUNTED: [&str; 4] = ["system calls", "allocations", "copied bytes", "requests"];
+type Counts = [u64; COUNTED.len()];
+/// For one batch. Its bytes are copied twice: from the socket, and into the file. The requests of followers count at the leader.
+const BUDGETS: [(&str, Counts); 2] = [
+    ("leader", [24, 130, 58_000, 5]),
+    ("follower", [7, 45, 36_000, 0]),
+];
+
+/// The scheduler decides how often threads wait.
+const NOT_COUNTED: &str = "trace=!futex,sched_yield,/^epoll_p?wait,/^clock_";
+/// System calls that return how many bytes they copied.
+const COPYING: [&str; 6] = ["read", "pread", "recv", "write", "pwrite", "send"];
+
+/// Counts, and holds each count against its budget.
+#[must_use]
+pub fn check(kind: &Kind) -> Vec<Outcome> {
+    let measured = match tools::strace().and_then(|strace| Ok((strace, tools::counting()?))) {
+        Ok((strace, library)) => measure(kind, &strace, &library),
+        Err(missing) => return vec![Outcome::skipped("budgets", missing)],
+    };
+    let measured = match measured {
+        Ok(measured) => measured,
+        Err(why) => return vec![Outcome::of::<()>("budgets", Err(why))],
+    };
+    let mut outcomes = Vec::new();
+    for ((role, budgets), counts) in BUDGETS.into_iter().zip(measured) {
+        for ((what, budget), count) in COUNTED.into_iter().zip(budgets).zip(counts) {
+            let verdict = match count {
+                0 if budget > 0 => Err("nothing was counted".to_owned()),
+                count if count > budget => Err("above the budget".to_owned()),
+                _ => Ok(()),
+            };
+            outcomes.push(Outcome::of(
+                format!("budgets: {count} of {budget} {what} per batch on a {role}"),
+                verdict,
+            ));
+        }
+    }
+    outcomes
+}
+
+fn measure(kind: &Kind, strace: &Strace, library: &Path) -> Result<[Counts; 2], Failure> {
+    let mut cluster = Cluster::prepare(kind, &Layout::separate(3, 1))?;
+    let leader = Counter::attach(cluster.node(0)?, strace, library)?;
+    let follower = Counter::attach(cluster.node(1)?, strace, library)?;
+    cluster.launch()?;
+    cluster
+        .admin()
+        .create(&NewTopic::placed(TOPIC, &[&[0, 1, 2]]).with("retention.ms", "-1"))?;
+    let mut connection = Connection::open(&cluster.node(0)?.bootstrap())?;
+    let mut batch = BatchBuilder::new(Offset(0));
+    batch.append(Timestamp(0), None, Some(&[1; VALUE_BYTES]), &[]);
+    let batch = batch.build();
+    let mut least = [[u64::MAX; COUNTED.len()]; 2];
+    for _ in 0..ROUNDS {
+        // Metrics cost the broker something, so they are read outside of the other counts.
+        let requests = [leader.requests()?, follower.requests()?];
+        let before = [leader.costs()?, follower.costs()?];
+        let errors: Result<Vec<i16>, _> = (0..BATCHES)
+            .map(|_| produce(&mut connection, TOPIC, batch.clone()))
+            .collect();
+        let after = [leader.costs()?, follower.costs()?];
+        // A new leader may refuse the first batches.
+        if errors?.iter().any(|error| *error != 0) {
+            continue;
+        }
+        for (role, counter) in [&leader, &follower].into_iter().enumerate() {
+            let [calls, allocations, copied] = from_fn(|at| after[role][at] - before[role][at]);
+            let round = [
+                calls,
+                allocations,
+                copied,
+                counter.requests()? - requests[role],
+            ];
+            least[role] = from_fn(|at| least[role][at].min(round[at] / BATCHES));
+        }
+    }
+    Ok(least)
+}
+
+/// Where the counts of one broker are.
+struct Counter {
+    calls: PathBuf,
+    memory: PathBuf,
+    metrics: SocketAddr,
+}
+
+impl Counter {
+    fn attach(node: &mut Node, strace: &Strace, library: &Path) -> Result<Self, Failure> {
+        let counter = Self {
+            calls: node.folder().join("calls"),
+            memory: node.folder().join("counts"),
+            metrics: free_address()?,
+        };
+        node.set(&format!("highwater.metrics.listener={}", counter.metrics))?;
+        let mut words = strace.words(NOT_COUNTED, &counter.calls);
+        words.extend([
+            "env".to_owned(),
+            format!("LD_PRELOAD={}", library.display()),
+            format!("HIGHWATER_COUNTS={}", counter.memory.display()),
+        ]);
+        node.run_within(words);
+        Ok(counter)
+    }
+
+    /// System calls, allocations and copied bytes since the start.
+    fn costs(&self) -> Result<[u64; 3], Failure> {
+        let read = |path: &Path| {
+            std::fs::read(path).map_err(|error| format!("{}: {error}", path.display()))
+        };
+        let memory = read(&self.memory)?;
+        let ([allocations, copied], _) = memory.as_chunks() else {
+            return Err("the preloaded library has not counted".to_owned());
+        };
+        let (calls, by_system) = traced(&String::from_utf8_lossy(&read(&self.calls)?));
+        Ok([
+            calls,
+            u64::from_ne_bytes(*allocations),
+            u64::from_ne_bytes(*copied) + by_system,
+        ])
+    }
+
+    /// Requests that the broker has received.
+    fn requests(&self) -> Result<u64, Failure> {
+        let text = http::send("GET", self.metrics, "/metrics", "")?;
+        let lines = text
+            .lines()
+            .filter(|line| line.starts_with("kafka_network_requestmetrics_requests_total"));
+        // Each of these is counted by its sender too.
+        let once = lines.filter(|line| !line.contains("\"Fetch\""));
+        Ok(once
+            .filter_map(|line| line.rsplit(' ').next()?.parse::<u64>().ok())
+            .sum())
+    }
+}
+
+/// The finished system calls in a trace, and the bytes that they copied.
+fn traced(trace: &str) -> (u64, u64) {
+    let (mut calls, mut copied) = (0, 0);
+    for (call, result) in trace.lines().filter_map(|line| line.rsplit_once(" = ")) {
+        calls += 1;
+        let name = call.trim_start_matches(|it: char| !it.is_ascii_alphabetic());
+        if COPYING.iter().any(|copying| name.starts_with(copying)) && !name.starts_with("sendfile")
+        {
+            copied += result.parse().unwrap_or(0);
+        }
+    }
+    (calls, copied)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_interrupted_line_is_one_call_and_sendfile_copies_nothing() {
+        let trace = "7 recvfrom(9,  <unfinished ...>\n8 sendfile(9, 4, [0] => [50], 50) = 50\n7 <... recvfrom resumed>\"\"..., 99) = 30\n\
+                     7 read(3, 0x1, 8) = -1 EAGAIN (try again)\n8 pwritev(4, [...], 2, 0) = 12\n";
+        assert_eq!(traced(trace), (4, 42));
+    }
+}

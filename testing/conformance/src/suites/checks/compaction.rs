@@ -1,0 +1,224 @@
+//! Compacted topics: of each key the newest record stays, Kafka's tools read what is left, and the other kind of broker goes on with it.
+
+use std::collections::BTreeMap;
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
+
+use records::{BatchBuilder, Compression};
+use types::{Offset, Timestamp};
+
+use super::disk::{UNSUPPORTED, dump};
+use super::{Clients, expect};
+use crate::Failure;
+use crate::clients::partition::{produce, read};
+use crate::clients::wire::Connection;
+use crate::harness::brokers::{Broker, Kind, highwater};
+use crate::harness::cluster::{Admin, NewTopic, until};
+use crate::report::Outcome;
+use crate::tools::Java;
+
+/// The smallest segments that Kafka allows, cleaned as soon as there is anything to clean.
+const SETTINGS: [&str; 6] = [
+    "log.cleanup.policy=compact",
+    "log.segment.bytes=1048576",
+    "log.cleaner.min.cleanable.ratio=0.01",
+    "log.cleaner.backoff.ms=200",
+    "log.initial.task.delay.ms=500",
+    "log.segment.delete.delay.ms=1000",
+];
+const TOPIC: &str = "compacted";
+/// Keys that are written again and again. Of the records between them each has a key of its own.
+const KEYS: [&str; 3] = ["k1", "k2", "k3"];
+/// Records of each of these in a round.
+const UPDATES: usize = 300;
+/// More than a segment: what is before it can be cleaned.
+const FILLERS: usize = 24;
+const FILLER_BYTES: usize = 64 << 10;
+/// Longest wait until a topic is clean.
+const CLEAN_LIMIT: Duration = Duration::from_secs(120);
+/// `INVALID_RECORD`.
+const INVALID_RECORD: i16 = 87;
+
+/// Key and value by offset.
+type Left = BTreeMap<i64, (String, Option<String>)>;
+
+/// Starts a broker of the same kind that cleans at once, and later one of the other kind over its directory.
+pub(super) fn suite(clients: &Clients, broker: &mut Broker) -> Vec<Outcome> {
+    let java = match &clients.java {
+        Ok(java) => java,
+        Err(missing) => return vec![Outcome::skipped("compaction", missing)],
+    };
+    let other = match broker.kind().is_ours() {
+        true => Ok(Kind::Kafka(java.clone())),
+        false => highwater(),
+    };
+    let started = other.and_then(|other| {
+        let features: &[&str] = if broker.kind().is_ours() {
+            &[]
+        } else {
+            &UNSUPPORTED
+        };
+        let broker = Broker::start_with(broker.kind().clone(), &SETTINGS, features)?;
+        Ok((other, broker))
+    });
+    let (other, mut broker) = match started {
+        Ok(started) => started,
+        Err(why) => return vec![Outcome::of::<()>("compaction", Err(why))],
+    };
+    let mut outcomes = vec![
+        Outcome::of(
+            "compaction: a record without a key is refused",
+            refuses_no_key(&broker),
+        ),
+        Outcome::of(
+            "compaction: Kafka's LogCompactionTester",
+            kafka_s_tester(java, &broker),
+        ),
+    ];
+    let mut expected = Left::new();
+    let cleaned = round(&broker, &mut expected);
+    outcomes.push(Outcome::of(
+        "compaction: of each key the newest record stays",
+        cleaned.and_then(|()| broker.stop()),
+    ));
+    let dumps: [(&str, &[&str]); 3] = [
+        ("log", &["--print-data-log", "--deep-iteration"]),
+        ("index", &[]),
+        ("timeindex", &[]),
+    ];
+    for (suffix, options) in dumps {
+        outcomes.push(Outcome::of(
+            format!("compaction: kafka-dump-log reads a cleaned .{suffix}"),
+            dump(java, &broker.data(), TOPIC, suffix, options),
+        ));
+    }
+    let name = "compaction: the other kind of broker goes on with the cleaned log";
+    outcomes.push(Outcome::of(name, goes_on(other, &broker, &mut expected)));
+    outcomes
+}
+
+/// The other kind of broker has the same records, and cleans them again.
+fn goes_on(other: Kind, broker: &Broker, expected: &mut Left) -> Result<(), Failure> {
+    let mut other = Broker::adopt(other, broker)?;
+    compare(&left(&other)?, expected)?;
+    round(&other, expected)?;
+    other.stop()?;
+    other.up()?;
+    compare(&left(&other)?, expected)
+}
+
+fn now() -> Timestamp {
+    let since = SystemTime::now().duration_since(UNIX_EPOCH);
+    let now = since.map_or(0, |since| since.as_millis());
+    Timestamp(i64::try_from(now).unwrap_or(0))
+}
+
+/// Kafka names the leader of a new partition before that answers.
+fn create(broker: &Broker, topic: &str) -> Result<(), Failure> {
+    let admin = Admin::of(broker.addresses());
+    admin.create(&NewTopic::spread(topic, 1, 1))?;
+    until(CLEAN_LIMIT, "the leader answers", || {
+        admin.high_watermark(topic, 0).map(|_| Some(()))
+    })
+}
+
+fn refuses_no_key(broker: &Broker) -> Result<(), Failure> {
+    let topic = "without-keys";
+    create(broker, topic)?;
+    let mut batch = BatchBuilder::new(Offset(0));
+    batch.append(now(), None, Some(b"value"), &[]);
+    let mut connection = Connection::open(&broker.bootstrap())?;
+    let code = produce(&mut connection, topic, batch.build())?;
+    expect(
+        code == INVALID_RECORD,
+        format!("answered with error {code}"),
+    )
+}
+
+/// It writes updates and deletions of keys to topics of its own, and compares what it reads with what it wrote.
+fn kafka_s_tester(java: &Java, broker: &Broker) -> Result<(), Failure> {
+    // It leaves what it has written and read.
+    let folder = broker.data().with_file_name("tester");
+    std::fs::create_dir_all(&folder).map_err(|error| error.to_string())?;
+    let option = format!("-Djava.io.tmpdir={}", folder.display());
+    let run = java
+        .run("org.apache.kafka.tools.LogCompactionTester")
+        .env("JAVA_TOOL_OPTIONS", option)
+        .args(["--bootstrap-server", &broker.bootstrap()])
+        .args(["--messages", "200000", "--duplicates", "20"])
+        .args(["--percent-deletes", "10", "--topics", "2", "--sleep", "5"]);
+    run.limit_seconds(300).output()?.success().map(drop)
+}
+
+/// Writes a round of updates, and waits until only the newest are left of them, beside what was left before.
+fn round(broker: &Broker, expected: &mut Left) -> Result<(), Failure> {
+    if expected.is_empty() {
+        create(broker, TOPIC)?;
+    }
+    let mut connection = Connection::open(&broker.bootstrap())?;
+    let mut next = read(&broker.bootstrap(), TOPIC, Offset(0), |_| {})?.0;
+    let mut send = |records: &[(String, Option<String>)], codec| {
+        let mut batch = BatchBuilder::new(Offset(0)).compression(codec);
+        for (key, value) in records {
+            let bytes = value.as_deref().map(str::as_bytes);
+            batch.append(now(), Some(key.as_bytes()), bytes, &[]);
+            expected.retain(|_, (known, _)| known != key);
+            expected.insert(next, (key.clone(), value.clone()));
+            next += 1;
+        }
+        match produce(&mut connection, TOPIC, batch.build())? {
+            0 => Ok(()),
+            code => Err(format!("refused with error {code}")),
+        }
+    };
+    let since = now().0;
+    for update in 0..UPDATES {
+        let mut records: Vec<_> = KEYS
+            .map(|key| (key.to_owned(), Some(format!("{key} {update}"))))
+            .into();
+        // The last of the first key is a tombstone, as some before it.
+        if update % 7 == 0 || update + 1 == UPDATES {
+            records[0].1 = None;
+        }
+        records.push((format!("only-{since}-{update}"), Some("once".to_owned())));
+        let codecs = Compression::ALL;
+        send(&records, codecs[update % codecs.len()])?;
+    }
+    let filler = "f".repeat(FILLER_BYTES);
+    for number in 0..FILLERS {
+        let record = (format!("filler-{since}-{number}"), Some(filler.clone()));
+        send(&[record], Compression::None)?;
+    }
+    until(CLEAN_LIMIT, "the topic is clean", || {
+        let left = left(broker)?;
+        Ok((left.len() <= expected.len()).then_some(()))
+    })?;
+    compare(&left(broker)?, expected)
+}
+
+fn left(broker: &Broker) -> Result<Left, Failure> {
+    let mut left = Left::new();
+    read(&broker.bootstrap(), TOPIC, Offset(0), |record| {
+        let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
+        let key = record.key.as_deref().map(text).unwrap_or_default();
+        let value = record.value.as_deref().map(text);
+        left.insert(record.offset.0, (key, value));
+    })?;
+    Ok(left)
+}
+
+fn compare(left: &Left, expected: &Left) -> Result<(), Failure> {
+    let differs = |(offset, record): &(&i64, &(String, Option<String>))| {
+        left.get(*offset).is_none_or(|there| there != *record)
+    };
+    if let Some((offset, (key, _))) = expected.iter().find(differs) {
+        return Err(format!("offset {offset} with key {key} is not there"));
+    }
+    let is_old = |offset: &&i64| !expected.contains_key(*offset);
+    match left.keys().find(is_old) {
+        Some(offset) => Err(format!(
+            "offset {offset} should be gone: {:?}",
+            left.get(offset).map(|it| &it.0)
+        )),
+        None => Ok(()),
+    }
+}

@@ -1,0 +1,98 @@
+//! A compacted topic of its own: the same updates on both sides, and what is left of them when the side has cleaned its log.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use kafka_protocol::messages::ApiKey;
+use records::{BatchBuilder, Compression};
+use types::{Offset, Timestamp};
+
+use super::answer::{Answer, Said};
+use super::clients::Clients;
+use super::random::Random;
+use super::tree::Value;
+use crate::Failure;
+use crate::clients::partition::{produce, read};
+use crate::clients::wire::Connection;
+use crate::harness::cluster::{Admin, NewTopic, until};
+
+/// Batches that are written before the log is cleaned.
+const BATCHES: usize = 60;
+const KEYS: usize = 25;
+/// Together more than a segment, which is as small as it may be: what is before them can be cleaned.
+const FILLERS: i64 = 3;
+const FILLER_BYTES: usize = 600_000;
+/// Longest wait until a log is clean.
+const CLEAN_LIMIT: Duration = Duration::from_secs(120);
+
+impl Clients {
+    /// Writes what a seed stands for, and waits for the cleaner: the answers to all batches, and the records that are left.
+    ///
+    /// # Errors
+    /// There is no topic, or it is not cleaned.
+    pub(super) fn compact(&mut self, seed: u64) -> Result<Vec<Said>, Failure> {
+        let random = &mut Random::new(seed);
+        let topic = format!("{}compacted", self.known.prefix);
+        // The first broker has the only replica.
+        let address = self.brokers.first().ok_or("no broker")?.to_string();
+        let admin = Admin::of(self.brokers.iter().map(ToString::to_string).collect());
+        let codec = random.one(&["producer", "producer", "uncompressed", "gzip", "zstd"]);
+        let new = NewTopic::placed(&topic, &[&[0]])
+            .with("cleanup.policy", "compact")
+            .with("segment.bytes", "1048576")
+            .with("min.cleanable.dirty.ratio", "0")
+            .with("compression.type", codec);
+        admin.create(&new)?;
+        let mut connection = Connection::open(&address)?;
+        let mut codes = Vec::new();
+        for number in 0..BATCHES {
+            let batch = updates(random, self.known.now + i64::try_from(number).unwrap_or(0));
+            codes.push(produce(&mut connection, &topic, batch)?);
+        }
+        let end = read(&address, &topic, Offset(0), |_| {})?;
+        for number in 0..FILLERS {
+            let filler: Vec<u8> = (0..FILLER_BYTES / 8)
+                .flat_map(|_| random.next().to_be_bytes())
+                .collect();
+            let mut batch = BatchBuilder::new(Offset(0));
+            let key = format!("filler-{number}");
+            let now = Timestamp(self.known.now);
+            batch.append(now, Some(key.as_bytes()), Some(&filler), &[]);
+            codes.push(produce(&mut connection, &topic, batch.build())?);
+        }
+        let left = until(CLEAN_LIMIT, "the log of a compacted topic is clean", || {
+            let (mut keys, mut left, mut is_clean) = (BTreeSet::new(), Vec::new(), true);
+            read(&address, &topic, Offset(0), |record| {
+                if record.offset < end {
+                    is_clean &= keys.insert(record.key.clone());
+                    left.push(Value::of(&record));
+                }
+            })?;
+            Ok(is_clean.then_some(left))
+        })?;
+        admin.delete(&topic)?;
+        let codes = codes.into_iter().map(Value::leaf).collect();
+        let answer = Value::fields([
+            ("error_codes", Value::List(codes)),
+            ("records", Value::List(left)),
+        ]);
+        Ok(vec![Said {
+            request: format!("compacted-{:?} v9", ApiKey::Produce),
+            answer: Answer::Message(answer),
+        }])
+    }
+}
+
+/// A batch of updates; some delete their key, and a few have none.
+fn updates(random: &mut Random, now: i64) -> bytes::Bytes {
+    let codec = random.one(&Compression::ALL);
+    let mut batch = BatchBuilder::new(Offset(0)).compression(codec);
+    for _ in 0..=random.below(5) {
+        let key = format!("key-{}", random.below(KEYS));
+        let value = "v".repeat(random.below(300));
+        let key = (!random.percent(1)).then_some(key.as_bytes());
+        let value = (!random.percent(15)).then_some(value.as_bytes());
+        batch.append(Timestamp(now), key, value, &[(b"header", None)]);
+    }
+    batch.build()
+}

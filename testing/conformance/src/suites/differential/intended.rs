@@ -1,0 +1,115 @@
+//! Differences that are intended: `testing/conformance/golden/differential.txt` names them below their reasons.
+//!
+//! A line is `REQUEST, FIELD: KAFKA | HIGHWATER`, with `*` for any text. It matches whole values.
+
+use super::compare::Difference;
+use crate::Failure;
+use crate::suites::third_party::fits;
+
+/// The file below the workspace.
+const FILE: &str = "testing/conformance/golden/differential.txt";
+
+/// One intended difference.
+#[derive(Clone, PartialEq, Eq, Debug)]
+struct Line {
+    request: String,
+    field: String,
+    kafka: String,
+    highwater: String,
+    reason: String,
+}
+
+/// All of them.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub(crate) struct Intended(Vec<Line>);
+
+impl Intended {
+    /// Reads the file.
+    ///
+    /// # Errors
+    /// It is missing, or a line says something else.
+    pub(crate) fn read() -> Result<Self, Failure> {
+        let path = crate::root().join(FILE);
+        let text = std::fs::read_to_string(&path);
+        let text = text.map_err(|error| format!("{}: {error}", path.display()))?;
+        Self::parse(&text)
+    }
+
+    fn parse(text: &str) -> Result<Self, Failure> {
+        let (mut lines, mut reason) = (Vec::new(), String::new());
+        for line in text.lines().filter(|line| !line.trim().is_empty()) {
+            if let Some(said) = line.strip_prefix('#') {
+                said.trim().clone_into(&mut reason);
+                continue;
+            }
+            let parts = || {
+                let (what, values) = line.split_once(": ")?;
+                let (request, field) = what.split_once(", ")?;
+                let (kafka, highwater) = values.split_once(" | ")?;
+                Some([request, field, kafka, highwater].map(|part| part.trim().to_owned()))
+            };
+            let parts = parts().filter(|_| !reason.is_empty());
+            let [request, field, kafka, highwater] =
+                parts.ok_or_else(|| format!("{FILE}: no reason, or no difference: {line}"))?;
+            lines.push(Line {
+                request,
+                field,
+                kafka,
+                highwater,
+                reason: reason.clone(),
+            });
+        }
+        Ok(Self(lines))
+    }
+
+    /// Why a difference is intended, if it is.
+    #[must_use]
+    pub(crate) fn reason(&self, difference: &Difference) -> Option<&str> {
+        let name = difference.request.split(' ').next().unwrap_or_default();
+        let is_it = |line: &&Line| {
+            fits(&line.request, name)
+                && fits(&line.field, &difference.field)
+                && fits(&line.kafka, &difference.kafka)
+                && fits(&line.highwater, &difference.highwater)
+        };
+        self.0.iter().find(is_it).map(|line| line.reason.as_str())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn difference(request: &str, kafka: &str) -> Difference {
+        Difference {
+            request: request.to_owned(),
+            field: "error_code".to_owned(),
+            kafka: kafka.to_owned(),
+            highwater: "87".to_owned(),
+            within: String::new(),
+        }
+    }
+
+    #[test]
+    fn a_line_covers_its_difference_and_no_other() {
+        let text = "# The batch is at fault.\nProduce, error_code: -1 | 87\n";
+        let intended = Intended::parse(text).expect("a file");
+        assert_eq!(
+            intended.reason(&difference("Produce v9", "-1")),
+            Some("The batch is at fault.")
+        );
+        assert_eq!(intended.reason(&difference("Produce v9", "0")), None);
+        assert_eq!(intended.reason(&difference("Fetch v9", "-1")), None);
+    }
+
+    #[test]
+    fn a_line_without_a_reason_is_refused() {
+        assert!(Intended::parse("Produce, error_code: -1 | 87\n").is_err());
+        assert!(Intended::parse("# why\nProduce\n").is_err());
+    }
+
+    #[test]
+    fn the_file_is_read() {
+        Intended::read().expect("the file of the workspace");
+    }
+}

@@ -1,0 +1,297 @@
+//! Takes out of an answer what differs between any two brokers: ids, ports, times of the clock, words of errors.
+
+use super::known::Known;
+use super::tree::Value;
+
+/// Fields that depend on the machine alone.
+const DROPPED: [&str; 1] = ["throttle_time_ms"];
+/// Texts for people: what counts is whether there is one.
+const WORDS: [&str; 3] = [
+    "error_message",
+    "batch_index_error_message",
+    "documentation",
+];
+/// Begins the names of what other runs created.
+pub(crate) const RUN: &str = "run";
+
+/// The same for two brokers that behave alike.
+#[must_use]
+pub(crate) fn normal(value: Value, known: &Known) -> Value {
+    field("", value, known)
+}
+
+fn field(name: &str, value: Value, known: &Known) -> Value {
+    match value {
+        Value::Leaf(text) => Value::Leaf(leaf(name, text, known)),
+        Value::List(items) => {
+            let items = items.into_iter().filter(|item| !is_foreign(item, known));
+            let mut items: Vec<Value> = items.map(|item| field(name, item, known)).collect();
+            // Brokers answer in the order of their hash tables; that of records and replicas has a meaning.
+            let is_any_order = ["isr_nodes", PARTITIONS].contains(&name)
+                || items.iter().all(|item| matches!(item, Value::Fields(_)));
+            if name != "records" && is_any_order {
+                items = merged(items);
+                // What an element is about comes first, for its error may be another one.
+                items.sort_by(|one, other| {
+                    let about = about(one).cmp(&about(other));
+                    about.then_with(|| one.cmp(other))
+                });
+            }
+            Value::List(items)
+        }
+        Value::Fields(fields) => {
+            let kept = fields.into_iter().filter(|(name, value)| {
+                let is_empty = matches!(value, Value::Fields(fields) if fields.is_empty());
+                !(DROPPED.contains(&name.as_str()) || name == "unknown_tagged_fields" && is_empty)
+            });
+            Value::Fields(
+                kept.map(|(name, value)| {
+                    let value = field(&name, value, known);
+                    (name, value)
+                })
+                .collect(),
+            )
+        }
+    }
+}
+
+/// The names and numbers that tell an element from the others.
+fn about(item: &Value) -> Vec<&(String, Value)> {
+    const TELLS: [&str; 8] = [
+        "name",
+        "topic",
+        "topic_id",
+        "partition",
+        "partition_index",
+        "index",
+        "resource_type",
+        "resource_name",
+    ];
+    match item {
+        Value::Fields(fields) => {
+            let fields = fields.iter();
+            fields
+                .filter(|(name, _)| TELLS.contains(&name.as_str()))
+                .collect()
+        }
+        _ => Vec::new(),
+    }
+}
+
+/// Kafka answers about the partitions of one topic in several parts, if others come between them.
+fn merged(items: Vec<Value>) -> Vec<Value> {
+    let mut whole: Vec<Value> = Vec::new();
+    for item in items {
+        let part = partitions(&item);
+        let known = whole
+            .iter_mut()
+            .find(|other| part.is_some() && others_equal(other, &item));
+        match (known.and_then(partitions_mut), part) {
+            (Some(all), Some(part)) => {
+                all.extend(part.iter().cloned());
+                all.sort();
+            }
+            _ => whole.push(item),
+        }
+    }
+    whole
+}
+
+/// The field that lists the partitions of a topic.
+const PARTITIONS: &str = "partitions";
+
+fn partitions(item: &Value) -> Option<&Vec<Value>> {
+    let Value::Fields(fields) = item else {
+        return None;
+    };
+    match fields.iter().find(|(name, _)| name == PARTITIONS)? {
+        (_, Value::List(partitions)) => Some(partitions),
+        _ => None,
+    }
+}
+
+fn partitions_mut(item: &mut Value) -> Option<&mut Vec<Value>> {
+    let Value::Fields(fields) = item else {
+        return None;
+    };
+    match fields.iter_mut().find(|(name, _)| name == PARTITIONS)? {
+        (_, Value::List(partitions)) => Some(partitions),
+        _ => None,
+    }
+}
+
+fn others_equal(one: &Value, other: &Value) -> bool {
+    match (one, other) {
+        (Value::Fields(one), Value::Fields(other)) => {
+            let rest = |fields: &[(String, Value)]| -> Vec<(String, Value)> {
+                let rest = fields.iter().filter(|(name, _)| name != PARTITIONS);
+                rest.cloned().collect()
+            };
+            rest(one) == rest(other)
+        }
+        _ => false,
+    }
+}
+
+fn leaf(name: &str, text: String, known: &Known) -> String {
+    let number = || text.parse::<i64>().ok();
+    match name {
+        _ if WORDS.contains(&name) => match text.as_str() {
+            "None" | "\"\"" => "None".to_owned(),
+            _ => "said".to_owned(),
+        },
+        "cluster_id" if text != "None" => "<cluster>".to_owned(),
+        "port" => match known.ports.iter().position(|port| port.to_string() == text) {
+            Some(broker) => format!("<port of {broker}>"),
+            None => text,
+        },
+        // Where there is no controller to connect to, brokers name any of them.
+        "controller_id" if known.ports.len() > 1 && text != "-1" => "<broker>".to_owned(),
+        "session_id" if text != "0" => "<session>".to_owned(),
+        // Records are a whole number of minutes ahead, or were stamped by the broker.
+        "timestamp" | "last_timestamp"
+            if number().is_some_and(|ms| ms > known.now && (ms - known.now) % 60_000 != 0) =>
+        {
+            "<now>".to_owned()
+        }
+        "log_append_time_ms" | "transaction_start_time_ms" if number().is_some_and(|ms| ms > 0) => {
+            "<now>".to_owned()
+        }
+        "producer_id" => {
+            let mut transactors = known.transactors.iter();
+            let transactor = transactors.find(|(_, producer)| Some(producer.id) == number());
+            if let Some((number, _)) = transactor {
+                return format!("<producer of x{number}>");
+            }
+            let known = known
+                .producers
+                .iter()
+                .find(|(_, producer)| Some(producer.id) == number());
+            known.map_or(text.clone(), |(number, _)| format!("<producer {number}>"))
+        }
+        _ => {
+            if let Some((topic, _)) = known.topics.iter().find(|(_, id)| **id == text) {
+                return format!("<id of t{topic}>");
+            }
+            let is_it = |id: &str| !id.is_empty() && text == format!("{id:?}");
+            if let Some((who, _)) = known.members.iter().find(|(_, member)| is_it(&member.id)) {
+                return format!("<member {} of g{}>", who.member, who.group);
+            }
+            without_uuid(&text.replace(&known.prefix, ""))
+        }
+    }
+}
+
+/// An id that a broker makes up is a UUID, or a text that ends with one: `client-01234567-89ab-4def-8123-456789abcdef`.
+fn without_uuid(text: &str) -> String {
+    const LENGTH: usize = 36;
+    let (name, end) = text
+        .strip_suffix('"')
+        .map_or((text, ""), |name| (name, "\""));
+    let parts = name
+        .len()
+        .checked_sub(LENGTH)
+        .and_then(|at| name.split_at_checked(at));
+    match parts {
+        Some((before, uuid)) if is_made_up(uuid) => format!("{before}<uuid>{end}"),
+        _ => text.to_owned(),
+    }
+}
+
+fn is_made_up(uuid: &str) -> bool {
+    let has_form = uuid.chars().enumerate().all(|(at, c)| match at {
+        8 | 13 | 18 | 23 => c == '-',
+        _ => c.is_ascii_hexdigit(),
+    });
+    // The id that says that there is none has a meaning.
+    has_form && uuid.chars().any(|c| !matches!(c, '-' | '0'))
+}
+
+/// Whether an element is about something that another run created.
+fn is_foreign(item: &Value, known: &Known) -> bool {
+    let Value::Fields(fields) = item else {
+        return false;
+    };
+    // Several brokers got the same places for the topics of coordinators by another way.
+    const OF_COORDINATORS: [&str; 2] = ["\"__consumer_offsets\"", "\"__transaction_state\""];
+    let is_theirs = |(_, value): &(String, Value)| matches!(value, Value::Leaf(text) if OF_COORDINATORS.contains(&text.as_str()));
+    if known.ports.len() > 1 && fields.iter().any(is_theirs) {
+        return true;
+    }
+    // An election for all partitions may name a topic of which it elected nothing.
+    let is_nothing = |(name, value): &(String, Value)| {
+        name == "partition_result" && *value == Value::List(Vec::new())
+    };
+    fields.iter().any(|(_, value)| match value {
+        Value::Leaf(text) => {
+            let name = text.strip_prefix('"').unwrap_or(text);
+            name.starts_with(RUN) && !name.starts_with(&known.prefix)
+        }
+        Value::List(_) | Value::Fields(_) => false,
+    }) || fields.iter().any(is_nothing)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::suites::differential::known::Producer;
+
+    fn known() -> Known {
+        let mut known = Known::new("run7.", 0, vec![9092]);
+        known
+            .topics
+            .insert(0, "11111111-2222-4333-8444-555555555555".to_owned());
+        known.producers.insert(1, Producer { id: 4000, epoch: 0 });
+        known
+    }
+
+    fn one(name: &str, text: &str) -> String {
+        leaf(name, text.to_owned(), &known())
+    }
+
+    #[test]
+    fn what_brokers_make_up_is_named() {
+        assert_eq!(one("name", "\"run7.t0\""), "\"t0\"");
+        assert_eq!(
+            one("topic_id", "11111111-2222-4333-8444-555555555555"),
+            "<id of t0>"
+        );
+        assert_eq!(
+            one("topic_id", "99999999-2222-4333-8444-555555555555"),
+            "<uuid>"
+        );
+        let nil = "00000000-0000-0000-0000-000000000000";
+        assert_eq!(one("topic_id", nil), nil);
+        assert_eq!(
+            one("member_id", "\"c-01234567-89ab-4def-8123-456789abcdef\""),
+            "\"c-<uuid>\""
+        );
+        assert_eq!(one("port", "9092"), "<port of 0>");
+        assert_eq!(one("producer_id", "4000"), "<producer 1>");
+        assert_eq!(one("error_message", "\"No.\""), "said");
+        assert_eq!(one("error_code", "3"), "3");
+    }
+
+    #[test]
+    fn the_parts_of_a_topic_are_one() {
+        let part = |name: &str, partition: i32| {
+            let partition = Value::fields([("index", Value::leaf(partition))]);
+            Value::fields([
+                ("topic", Value::leaf(name)),
+                ("partitions", Value::List(vec![partition])),
+            ])
+        };
+        let parts = Value::List(vec![part("a", 2), part("b", 0), part("a", 1)]);
+        let found = normal(parts, &known()).to_string();
+        let wanted = "[{topic: a, partitions: [{index: 1}, {index: 2}]}, {topic: b, partitions: [{index: 0}]}]";
+        assert_eq!(found, wanted);
+    }
+
+    #[test]
+    fn what_other_runs_created_is_left_out() {
+        let group = |name: &str| Value::fields([("group_id", Value::leaf(format!("{name:?}")))]);
+        let list = Value::List(vec![group("run7.g0"), group("run70.g0"), group("other")]);
+        let wanted = Value::List(vec![group("g0"), group("other")]);
+        assert_eq!(normal(list, &known()), wanted);
+    }
+}

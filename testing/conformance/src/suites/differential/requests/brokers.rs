@@ -1,0 +1,113 @@
+//! Requests about brokers.
+
+use bytes::Bytes;
+use kafka_protocol::messages::alter_replica_log_dirs_request::{
+    AlterReplicaLogDir, AlterReplicaLogDirTopic,
+};
+use kafka_protocol::messages::describe_log_dirs_request::DescribableLogDirTopic;
+use kafka_protocol::messages::describe_quorum_request::{PartitionData, TopicData};
+use kafka_protocol::messages::update_features_request::FeatureUpdateKey;
+use kafka_protocol::messages::{
+    AlterReplicaLogDirsRequest, ConsumerGroupHeartbeatRequest, DescribeLogDirsRequest,
+    DescribeQuorumRequest, GroupId, ListConfigResourcesRequest, RequestKind,
+    SaslAuthenticateRequest, SaslHandshakeRequest, ShareGroupHeartbeatRequest, TopicName,
+    UnregisterBrokerRequest, UpdateFeaturesRequest,
+};
+use kafka_protocol::protocol::StrBytes;
+
+use super::by_topic;
+use crate::suites::differential::ask::{BrokerAsk, Place};
+use crate::suites::differential::known::Known;
+
+pub(super) fn request(ask: &BrokerAsk, version: i16, known: &Known) -> RequestKind {
+    match ask {
+        BrokerAsk::Directories(of) => {
+            let topics = of.as_ref().map(|of| {
+                let topics = by_topic(of, |place| *place).into_iter();
+                let topics = topics.map(|(topic, places)| {
+                    DescribableLogDirTopic::default()
+                        .with_topic(TopicName(known.topic(topic)))
+                        .with_partitions(partitions(&places))
+                });
+                topics.collect()
+            });
+            RequestKind::DescribeLogDirs(DescribeLogDirsRequest::default().with_topics(topics))
+        }
+        BrokerAsk::Move(places) => {
+            let topics = by_topic(places, |place| *place).into_iter();
+            let topics = topics.map(|(topic, places)| {
+                AlterReplicaLogDirTopic::default()
+                    .with_name(TopicName(known.topic(topic)))
+                    .with_partitions(partitions(&places))
+            });
+            let dir = AlterReplicaLogDir::default()
+                .with_path(StrBytes::from_static_str("/no/such/directory"))
+                .with_topics(topics.collect());
+            RequestKind::AlterReplicaLogDirs(
+                AlterReplicaLogDirsRequest::default().with_dirs(vec![dir]),
+            )
+        }
+        BrokerAsk::Quorum(topic, partition) => {
+            let partition = PartitionData::default().with_partition_index(*partition);
+            let topic = TopicData::default()
+                .with_topic_name(TopicName(StrBytes::from_static_str(topic)))
+                .with_partitions(vec![partition]);
+            RequestKind::DescribeQuorum(DescribeQuorumRequest::default().with_topics(vec![topic]))
+        }
+        BrokerAsk::Unregister(id) => RequestKind::UnregisterBroker(
+            UnregisterBrokerRequest::default().with_broker_id((*id).into()),
+        ),
+        BrokerAsk::Feature(feature, level) => {
+            let update = FeatureUpdateKey::default()
+                .with_feature(StrBytes::from_static_str(feature))
+                .with_max_version_level(*level);
+            RequestKind::UpdateFeatures(
+                UpdateFeaturesRequest::default().with_feature_updates(vec![update]),
+            )
+        }
+        BrokerAsk::Resources(kinds) => {
+            // Version 0 knows one kind.
+            let kinds = if version == 0 {
+                Vec::new()
+            } else {
+                kinds.clone()
+            };
+            RequestKind::ListConfigResources(
+                ListConfigResourcesRequest::default().with_resource_types(kinds),
+            )
+        }
+        BrokerAsk::Mechanism(mechanism) => RequestKind::SaslHandshake(
+            SaslHandshakeRequest::default().with_mechanism(StrBytes::from_static_str(mechanism)),
+        ),
+        BrokerAsk::Login => RequestKind::SaslAuthenticate(
+            SaslAuthenticateRequest::default().with_auth_bytes(Bytes::from_static(b"\0me\0word")),
+        ),
+        BrokerAsk::ConsumerMember | BrokerAsk::ShareMember => member(ask, known),
+    }
+}
+
+/// A member of a group of the new protocols.
+fn member(ask: &BrokerAsk, known: &Known) -> RequestKind {
+    let (group, topic) = (GroupId(known.group(0)), TopicName(known.topic(0)));
+    let id = StrBytes::from_static_str("AAAAAAAAAAAAAAAAAAAAAQ");
+    match ask {
+        BrokerAsk::ConsumerMember => RequestKind::ConsumerGroupHeartbeat(
+            ConsumerGroupHeartbeatRequest::default()
+                .with_group_id(group)
+                .with_member_id(id)
+                .with_rebalance_timeout_ms(60_000)
+                .with_subscribed_topic_names(Some(vec![topic]))
+                .with_topic_partitions(Some(Vec::new())),
+        ),
+        _ => RequestKind::ShareGroupHeartbeat(
+            ShareGroupHeartbeatRequest::default()
+                .with_group_id(group)
+                .with_member_id(id)
+                .with_subscribed_topic_names(Some(vec![topic])),
+        ),
+    }
+}
+
+fn partitions(places: &[Place]) -> Vec<i32> {
+    places.iter().map(|place| place.partition).collect()
+}

@@ -1,0 +1,208 @@
+//! Requests about users: ACLs, SCRAM credentials, quotas and delegation tokens.
+
+use bytes::Bytes;
+use kafka_protocol::messages::alter_client_quotas_request::{EntityData, EntryData, OpData};
+use kafka_protocol::messages::alter_user_scram_credentials_request::{
+    ScramCredentialDeletion, ScramCredentialUpsertion,
+};
+use kafka_protocol::messages::create_acls_request::AclCreation;
+use kafka_protocol::messages::create_delegation_token_request::CreatableRenewers;
+use kafka_protocol::messages::delete_acls_request::DeleteAclsFilter;
+use kafka_protocol::messages::describe_client_quotas_request::ComponentData;
+use kafka_protocol::messages::describe_delegation_token_request::DescribeDelegationTokenOwner;
+use kafka_protocol::messages::describe_user_scram_credentials_request::UserName;
+use kafka_protocol::messages::{
+    AlterClientQuotasRequest, AlterUserScramCredentialsRequest, CreateAclsRequest,
+    CreateDelegationTokenRequest, DeleteAclsRequest, DescribeAclsRequest,
+    DescribeClientQuotasRequest, DescribeDelegationTokenRequest,
+    DescribeUserScramCredentialsRequest, ExpireDelegationTokenRequest, RenewDelegationTokenRequest,
+    RequestKind,
+};
+use kafka_protocol::protocol::StrBytes;
+
+use crate::suites::differential::ask::{Acl, Credential, Entity, Name, Quota, SecurityAsk};
+use crate::suites::differential::known::Known;
+
+/// The type of principals that are users.
+const USER: StrBytes = StrBytes::from_static_str("User");
+/// What a password of every user is after hashing, as long as SHA-512 makes it.
+const HASHED: [u8; 64] = [7; 64];
+
+pub(super) fn request(ask: &SecurityAsk, known: &Known) -> RequestKind {
+    let user = |name: &Name| user(*name, known);
+    match ask {
+        SecurityAsk::Acls(_) | SecurityAsk::AddAcls(_) | SecurityAsk::RemoveAcls(_) => {
+            acls(ask, known)
+        }
+        SecurityAsk::Users(names) => {
+            let names = names.as_ref().map(|names| {
+                let names = names
+                    .iter()
+                    .map(|name| UserName::default().with_name(user(name)));
+                names.collect()
+            });
+            let request = DescribeUserScramCredentialsRequest::default();
+            RequestKind::DescribeUserScramCredentials(request.with_users(names))
+        }
+        SecurityAsk::ChangeUsers { remove, store } => change_users(remove, store, known),
+        SecurityAsk::Quotas { of, strict } => {
+            let components = of.iter().map(|(entity, kind, name)| {
+                ComponentData::default()
+                    .with_entity_type(StrBytes::from_static_str(entity))
+                    .with_match_type(*kind)
+                    .with_match(name.as_ref().map(user))
+            });
+            let request = DescribeClientQuotasRequest::default().with_strict(*strict);
+            RequestKind::DescribeClientQuotas(request.with_components(components.collect()))
+        }
+        SecurityAsk::ChangeQuotas { of, only_check } => change_quotas(of, *only_check, known),
+        SecurityAsk::CreateToken(renewers, lifetime_ms) => {
+            let renewers = renewers.iter().map(|name| {
+                let renewer = CreatableRenewers::default().with_principal_type(USER);
+                renewer.with_principal_name(user(name))
+            });
+            RequestKind::CreateDelegationToken(
+                CreateDelegationTokenRequest::default()
+                    .with_renewers(renewers.collect())
+                    .with_max_lifetime_ms(*lifetime_ms),
+            )
+        }
+        SecurityAsk::RenewToken => RequestKind::RenewDelegationToken(
+            RenewDelegationTokenRequest::default().with_hmac(Bytes::from_static(&HASHED)),
+        ),
+        SecurityAsk::ExpireToken => RequestKind::ExpireDelegationToken(
+            ExpireDelegationTokenRequest::default().with_hmac(Bytes::from_static(&HASHED)),
+        ),
+        SecurityAsk::Tokens(owners) => {
+            let owners = owners.as_ref().map(|owners| {
+                let owners = owners.iter().map(|name| {
+                    let owner = DescribeDelegationTokenOwner::default().with_principal_type(USER);
+                    owner.with_principal_name(user(name))
+                });
+                owners.collect()
+            });
+            let request = DescribeDelegationTokenRequest::default();
+            RequestKind::DescribeDelegationToken(request.with_owners(owners))
+        }
+    }
+}
+
+fn user(name: Name, known: &Known) -> StrBytes {
+    match name {
+        Name::Own(number) => known.user(number),
+        Name::Text(text) => StrBytes::from_static_str(text),
+    }
+}
+
+fn principal(name: Name, known: &Known) -> StrBytes {
+    match name {
+        Name::Own(number) => StrBytes::from_string(format!("User:{}", known.user(number))),
+        Name::Text(text) => StrBytes::from_static_str(text),
+    }
+}
+
+fn resource(name: Name, known: &Known) -> StrBytes {
+    match name {
+        Name::Own(number) => known.topic(number),
+        Name::Text(text) => StrBytes::from_static_str(text),
+    }
+}
+
+fn acls(ask: &SecurityAsk, known: &Known) -> RequestKind {
+    let named = |of: &Acl| {
+        (
+            of.resource.map(|name| resource(name, known)),
+            of.principal.map(|name| principal(name, known)),
+            of.host.map(StrBytes::from_static_str),
+        )
+    };
+    match ask {
+        SecurityAsk::AddAcls(acls) => {
+            let acls = acls.iter().map(|acl| {
+                let (resource, principal, host) = named(acl);
+                AclCreation::default()
+                    .with_resource_type(acl.kind)
+                    .with_resource_name(resource.unwrap_or_default())
+                    .with_resource_pattern_type(acl.pattern)
+                    .with_principal(principal.unwrap_or_default())
+                    .with_host(host.unwrap_or_default())
+                    .with_operation(acl.operation)
+                    .with_permission_type(acl.permission)
+            });
+            RequestKind::CreateAcls(CreateAclsRequest::default().with_creations(acls.collect()))
+        }
+        SecurityAsk::RemoveAcls(filters) => {
+            let filters = filters.iter().map(|filter| {
+                let (resource, principal, host) = named(filter);
+                DeleteAclsFilter::default()
+                    .with_resource_type_filter(filter.kind)
+                    .with_resource_name_filter(resource)
+                    .with_pattern_type_filter(filter.pattern)
+                    .with_principal_filter(principal)
+                    .with_host_filter(host)
+                    .with_operation(filter.operation)
+                    .with_permission_type(filter.permission)
+            });
+            RequestKind::DeleteAcls(DeleteAclsRequest::default().with_filters(filters.collect()))
+        }
+        SecurityAsk::Acls(filter) => {
+            let (resource, principal, host) = named(filter);
+            RequestKind::DescribeAcls(
+                DescribeAclsRequest::default()
+                    .with_resource_type_filter(filter.kind)
+                    .with_resource_name_filter(resource)
+                    .with_pattern_type_filter(filter.pattern)
+                    .with_principal_filter(principal)
+                    .with_host_filter(host)
+                    .with_operation(filter.operation)
+                    .with_permission_type(filter.permission),
+            )
+        }
+        _ => RequestKind::DescribeAcls(DescribeAclsRequest::default()),
+    }
+}
+
+fn change_users(remove: &[(Name, i8)], store: &[Credential], known: &Known) -> RequestKind {
+    let deletions = remove.iter().map(|(name, mechanism)| {
+        let deletion = ScramCredentialDeletion::default().with_name(user(*name, known));
+        deletion.with_mechanism(*mechanism)
+    });
+    let upsertions = store.iter().map(|credential| {
+        ScramCredentialUpsertion::default()
+            .with_name(user(credential.user, known))
+            .with_mechanism(credential.mechanism)
+            .with_iterations(credential.iterations)
+            .with_salt(vec![5; credential.salt_bytes].into())
+            .with_salted_password(Bytes::from_static(&HASHED))
+    });
+    RequestKind::AlterUserScramCredentials(
+        AlterUserScramCredentialsRequest::default()
+            .with_deletions(deletions.collect())
+            .with_upsertions(upsertions.collect()),
+    )
+}
+
+fn change_quotas(of: &[(Entity, Vec<Quota>)], only_check: bool, known: &Known) -> RequestKind {
+    let entries = of.iter().map(|(entity, quotas)| {
+        let entity = entity.iter().map(|(kind, name)| {
+            EntityData::default()
+                .with_entity_type(StrBytes::from_static_str(kind))
+                .with_entity_name(name.map(|name| user(name, known)))
+        });
+        let quotas = quotas.iter().map(|(key, value)| {
+            let number = value.unwrap_or(0) as f64;
+            OpData::default()
+                .with_key(StrBytes::from_static_str(key))
+                .with_value(number)
+                .with_remove(value.is_none())
+        });
+        EntryData::default()
+            .with_entity(entity.collect())
+            .with_ops(quotas.collect())
+    });
+    RequestKind::AlterClientQuotas(
+        AlterClientQuotasRequest::default()
+            .with_entries(entries.collect())
+            .with_validate_only(only_check),
+    )
+}

@@ -1,0 +1,228 @@
+//! Requests about topics and brokers.
+
+use kafka_protocol::messages::alter_partition_reassignments_request::{
+    ReassignablePartition, ReassignableTopic,
+};
+use kafka_protocol::messages::create_partitions_request::{
+    CreatePartitionsAssignment, CreatePartitionsTopic,
+};
+use kafka_protocol::messages::create_topics_request::{
+    CreatableReplicaAssignment, CreatableTopic, CreatableTopicConfig,
+};
+use kafka_protocol::messages::delete_topics_request::DeleteTopicState;
+use kafka_protocol::messages::describe_topic_partitions_request::{Cursor, TopicRequest};
+use kafka_protocol::messages::elect_leaders_request::TopicPartitions;
+use kafka_protocol::messages::list_partition_reassignments_request::ListPartitionReassignmentsTopics;
+use kafka_protocol::messages::metadata_request::MetadataRequestTopic;
+use kafka_protocol::messages::{
+    AlterPartitionReassignmentsRequest, BrokerId, CreatePartitionsRequest, CreateTopicsRequest,
+    DeleteTopicsRequest, DescribeClusterRequest, DescribeTopicPartitionsRequest,
+    ElectLeadersRequest, ListPartitionReassignmentsRequest, MetadataRequest, RequestKind,
+    TopicName,
+};
+use kafka_protocol::protocol::StrBytes;
+
+use super::{TIMEOUT_MS, by_topic};
+use crate::suites::differential::ask::{Ask, Place};
+use crate::suites::differential::known::Known;
+
+/// From this version on, topics can be deleted by id.
+const DELETE_BY_ID: i16 = 6;
+/// From this version on, topics can be described by id.
+const DESCRIBE_BY_ID: i16 = 12;
+
+pub(super) fn create(ask: &Ask, known: &Known) -> RequestKind {
+    let Ask::CreateTopic {
+        topic,
+        partitions,
+        replicas,
+        on,
+        settings,
+        only_check,
+    } = ask
+    else {
+        return RequestKind::CreateTopics(CreateTopicsRequest::default());
+    };
+    let settings = settings.iter().map(|(name, value)| {
+        CreatableTopicConfig::default()
+            .with_name(StrBytes::from_static_str(name))
+            .with_value(value.map(StrBytes::from_static_str))
+    });
+    let on = on.iter().zip(0..).map(|(brokers, partition)| {
+        CreatableReplicaAssignment::default()
+            .with_partition_index(partition)
+            .with_broker_ids(ids(brokers))
+    });
+    let topic = CreatableTopic::default()
+        .with_name(TopicName(known.topic(*topic)))
+        .with_num_partitions(*partitions)
+        .with_replication_factor(*replicas)
+        .with_assignments(on.collect())
+        .with_configs(settings.collect());
+    RequestKind::CreateTopics(
+        CreateTopicsRequest::default()
+            .with_topics(vec![topic])
+            .with_timeout_ms(TIMEOUT_MS)
+            .with_validate_only(*only_check),
+    )
+}
+
+pub(super) fn delete(topics: &[u8], by_id: bool, version: i16, known: &Known) -> RequestKind {
+    let request = DeleteTopicsRequest::default().with_timeout_ms(TIMEOUT_MS);
+    let name = |topic: &u8| TopicName(known.topic(*topic));
+    let state = |topic: &u8| match by_id {
+        true => DeleteTopicState::default()
+            .with_name(None)
+            .with_topic_id(known.topic_id(*topic).parse().unwrap_or_default()),
+        false => DeleteTopicState::default().with_name(Some(name(topic))),
+    };
+    RequestKind::DeleteTopics(match version < DELETE_BY_ID {
+        true => request.with_topic_names(topics.iter().map(name).collect()),
+        false => request.with_topics(topics.iter().map(state).collect()),
+    })
+}
+
+fn ids(brokers: &[i32]) -> Vec<BrokerId> {
+    brokers.iter().copied().map(BrokerId).collect()
+}
+
+pub(super) fn grow(ask: &Ask, known: &Known) -> RequestKind {
+    let Ask::Grow {
+        topic,
+        count,
+        on,
+        only_check,
+    } = ask
+    else {
+        return RequestKind::CreatePartitions(CreatePartitionsRequest::default());
+    };
+    let on = on
+        .iter()
+        .map(|brokers| CreatePartitionsAssignment::default().with_broker_ids(ids(brokers)));
+    let on: Vec<CreatePartitionsAssignment> = on.collect();
+    let topic = CreatePartitionsTopic::default()
+        .with_name(TopicName(known.topic(*topic)))
+        .with_count(*count)
+        .with_assignments((!on.is_empty()).then_some(on));
+    RequestKind::CreatePartitions(
+        CreatePartitionsRequest::default()
+            .with_topics(vec![topic])
+            .with_timeout_ms(TIMEOUT_MS)
+            .with_validate_only(*only_check),
+    )
+}
+
+pub(super) fn reassign(place: Place, brokers: Option<&[i32]>, known: &Known) -> RequestKind {
+    let partition = ReassignablePartition::default()
+        .with_partition_index(place.partition)
+        .with_replicas(brokers.map(ids));
+    let topic = ReassignableTopic::default()
+        .with_name(TopicName(known.topic(place.topic)))
+        .with_partitions(vec![partition]);
+    RequestKind::AlterPartitionReassignments(
+        AlterPartitionReassignmentsRequest::default()
+            .with_timeout_ms(TIMEOUT_MS)
+            .with_topics(vec![topic]),
+    )
+}
+
+pub(super) fn moves(of: Option<&[Place]>, known: &Known) -> RequestKind {
+    let topics = of.map(|of| {
+        let topics = by_topic(of, |place| *place)
+            .into_iter()
+            .map(|(topic, places)| {
+                ListPartitionReassignmentsTopics::default()
+                    .with_name(TopicName(known.topic(topic)))
+                    .with_partition_indexes(places.iter().map(|place| place.partition).collect())
+            });
+        topics.collect()
+    });
+    RequestKind::ListPartitionReassignments(
+        ListPartitionReassignmentsRequest::default()
+            .with_timeout_ms(TIMEOUT_MS)
+            .with_topics(topics),
+    )
+}
+
+pub(super) fn elect(
+    of: Option<&[Place]>,
+    unclean: bool,
+    version: i16,
+    known: &Known,
+) -> RequestKind {
+    let topics = of.map(|of| {
+        let topics = by_topic(of, |place| *place)
+            .into_iter()
+            .map(|(topic, places)| {
+                TopicPartitions::default()
+                    .with_topic(TopicName(known.topic(topic)))
+                    .with_partitions(places.iter().map(|place| place.partition).collect())
+            });
+        topics.collect()
+    });
+    RequestKind::ElectLeaders(
+        ElectLeadersRequest::default()
+            .with_election_type(i8::from(unclean && version >= 1))
+            .with_topic_partitions(topics)
+            .with_timeout_ms(TIMEOUT_MS),
+    )
+}
+
+/// No topic is created by being asked for, which old versions cannot refuse: the brokers' setting does.
+pub(super) fn metadata(
+    topics: Option<&[u8]>,
+    (by_id, operations): (bool, bool),
+    version: i16,
+    known: &Known,
+) -> RequestKind {
+    let topic = |topic: &u8| match by_id && version >= DESCRIBE_BY_ID {
+        true => MetadataRequestTopic::default()
+            .with_name(None)
+            .with_topic_id(known.topic_id(*topic).parse().unwrap_or_default()),
+        false => MetadataRequestTopic::default().with_name(Some(TopicName(known.topic(*topic)))),
+    };
+    // Version 0 has no word for all topics but an empty list.
+    let topics = topics.map(|topics| topics.iter().map(topic).collect());
+    let topics = if version == 0 {
+        Some(topics.unwrap_or_default())
+    } else {
+        topics
+    };
+    let request = MetadataRequest::default()
+        .with_topics(topics)
+        .with_allow_auto_topic_creation(version < 4);
+    RequestKind::Metadata(match version {
+        ..=7 => request,
+        8..=10 => request
+            .with_include_cluster_authorized_operations(operations)
+            .with_include_topic_authorized_operations(operations),
+        _ => request.with_include_topic_authorized_operations(operations),
+    })
+}
+
+pub(super) fn describe(
+    topics: &[u8],
+    limit: i32,
+    cursor: Option<Place>,
+    known: &Known,
+) -> RequestKind {
+    let topics = topics
+        .iter()
+        .map(|topic| TopicRequest::default().with_name(TopicName(known.topic(*topic))));
+    let cursor = cursor.map(|place| {
+        Cursor::default()
+            .with_topic_name(TopicName(known.topic(place.topic)))
+            .with_partition_index(place.partition)
+    });
+    RequestKind::DescribeTopicPartitions(
+        DescribeTopicPartitionsRequest::default()
+            .with_topics(topics.collect())
+            .with_response_partition_limit(limit)
+            .with_cursor(cursor),
+    )
+}
+
+pub(super) fn cluster(operations: bool) -> RequestKind {
+    let request = DescribeClusterRequest::default();
+    RequestKind::DescribeCluster(request.with_include_cluster_authorized_operations(operations))
+}

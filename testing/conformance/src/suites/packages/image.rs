@@ -1,0 +1,156 @@
+//! The container image, without a container engine: the steps of the `Containerfile` are carried out in a Debian system.
+
+use std::path::{Path, PathBuf};
+
+use crate::harness::cluster::until;
+use crate::{Failure, root};
+
+use super::system::System;
+use super::{COUNT, Packages, RECORDS, START_LIMIT, expect};
+
+const CLUSTER: &str = "4L6g3nShT-eMCtK--X86sw";
+
+/// Settings as people give them to Kafka's image, some of them for Java.
+const VARIABLES: [(&str, &str); 11] = [
+    ("CLUSTER_ID", CLUSTER),
+    ("KAFKA_NODE_ID", "5"),
+    ("KAFKA_PROCESS_ROLES", "broker,controller"),
+    ("KAFKA_CONTROLLER_QUORUM_VOTERS", "5@broker:29093"),
+    ("KAFKA_CONTROLLER_LISTENER_NAMES", "CONTROLLER"),
+    (
+        "KAFKA_LISTENERS",
+        "CONTROLLER://:29093,HOST://:9092,INTERNAL://:19092",
+    ),
+    (
+        "KAFKA_ADVERTISED_LISTENERS",
+        "HOST://localhost:9092,INTERNAL://broker:19092",
+    ),
+    (
+        "KAFKA_LISTENER_SECURITY_PROTOCOL_MAP",
+        "CONTROLLER:PLAINTEXT,HOST:PLAINTEXT,INTERNAL:PLAINTEXT",
+    ),
+    ("KAFKA_INTER_BROKER_LISTENER_NAME", "INTERNAL"),
+    ("KAFKA_HEAP_OPTS", "-Xmx1G -Xms1G"),
+    ("KAFKA_LOG4J_LOGGERS", "kafka.controller=DEBUG"),
+];
+
+/// An image without settings is a cluster of one node.
+pub(super) fn alone(packages: &Packages) -> Result<(), Failure> {
+    let image = Image::build(&packages.folder, "container")?;
+    image.start(&[])?;
+    image.system.shell(RECORDS)?;
+    expect(&image.system, COUNT, "1000")?;
+    image.system.shell("ls -d /var/lib/highwater/orders-*")?;
+    image.stop()
+}
+
+/// Settings of Kafka's image have the same effect.
+pub(super) fn configured(packages: &Packages) -> Result<(), Failure> {
+    let image = Image::build(&packages.folder, "broker")?;
+    image.system.shell("echo 127.0.0.1 broker >> /etc/hosts")?;
+    image.start(&VARIABLES)?;
+    let described = image.system.shell("highwater -o json cluster describe")?;
+    for expected in [CLUSTER, "localhost:9092"] {
+        if !described.contains(expected) {
+            return Err(format!("the cluster has no {expected}: {described}"));
+        }
+    }
+    image
+        .system
+        .shell("highwater -b broker:19092 topic create orders")?;
+    image.stop()
+}
+
+/// An image that was built: the system that its steps changed, and what runs in it.
+struct Image {
+    system: System,
+    user: String,
+    command: Vec<String>,
+}
+
+impl Image {
+    fn build(context: &Path, host: &str) -> Result<Self, Failure> {
+        let file = root().join("Containerfile");
+        let text = std::fs::read_to_string(&file).map_err(|error| error.to_string())?;
+        let mut image = Self {
+            system: System::boot(host, None)?,
+            user: String::new(),
+            command: Vec::new(),
+        };
+        for step in text.replace("\\\n", " ").lines() {
+            image.step(step, context)?;
+        }
+        Ok(image)
+    }
+
+    fn step(&mut self, step: &str, context: &Path) -> Result<(), Failure> {
+        let (instruction, rest) = step.split_once(' ').unwrap_or((step, ""));
+        match instruction {
+            "" | "#" | "EXPOSE" | "VOLUME" => {}
+            "FROM" if rest.contains("/debian:") => {}
+            "COPY" => {
+                let (files, folder) = rest.rsplit_once(' ').ok_or("COPY needs a destination")?;
+                self.system.shell(&format!("mkdir -p {folder}"))?;
+                for pattern in files.split(' ') {
+                    let from = self.system.take(&only_match(context, pattern)?)?;
+                    self.system.shell(&format!("mv {from} {folder}"))?;
+                }
+            }
+            "RUN" => drop(self.system.shell(rest)?),
+            "USER" => rest.clone_into(&mut self.user),
+            "CMD" => {
+                self.command = serde_json::from_str(rest).map_err(|error| error.to_string())?;
+            }
+            _ => return Err(format!("the Containerfile has an unknown step: {step}")),
+        }
+        Ok(())
+    }
+
+    /// Starts the command, and waits until it serves clients.
+    fn start(&self, variables: &[(&str, &str)]) -> Result<(), Failure> {
+        let user = format!("--uid={}", self.user);
+        let mut run = vec!["systemd-run", "--unit=image", &user];
+        let variables: Vec<String> = variables
+            .iter()
+            .map(|(name, value)| format!("--setenv={name}={value}"))
+            .collect();
+        run.extend(variables.iter().map(String::as_str));
+        run.extend(self.command.iter().map(String::as_str));
+        self.system.run(&run).output()?.success()?;
+        let served = until(START_LIMIT, "the image serves clients", || {
+            self.system.shell("highwater topic list").map(Some)
+        });
+        served.map(drop).map_err(|why| {
+            let log = self.system.shell("journalctl --unit image");
+            format!("{why}: {}", log.unwrap_or_default())
+        })
+    }
+
+    fn stop(&self) -> Result<(), Failure> {
+        self.system.shell("systemctl stop image")?;
+        let log = self.system.shell("journalctl --unit image")?;
+        match log.contains("Deactivated successfully") {
+            true => Ok(()),
+            false => Err(format!("the node did not stop in order: {log}")),
+        }
+    }
+}
+
+/// The file that a pattern such as `highwater-*/highwater` stands for.
+fn only_match(context: &Path, pattern: &str) -> Result<PathBuf, Failure> {
+    let (folder, name) = pattern
+        .split_once('/')
+        .ok_or("a pattern without a folder")?;
+    let start = folder.trim_end_matches('*');
+    let listed = std::fs::read_dir(context).map_err(|error| error.to_string())?;
+    let mut found = listed.flatten().filter(|entry| {
+        entry.file_name().to_string_lossy().starts_with(start) && entry.path().is_dir()
+    });
+    match (found.next(), found.next()) {
+        (Some(only), None) => Ok(only.path().join(name)),
+        _ => Err(format!(
+            "not exactly one folder in {} is {folder}",
+            context.display()
+        )),
+    }
+}

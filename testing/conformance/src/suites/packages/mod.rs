@@ -1,0 +1,199 @@
+//! Packages as people use them: installed in Debian systems of their own, started by systemd, upgraded and removed.
+
+mod image;
+mod system;
+
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use crate::Failure;
+use crate::harness::cluster::{Network, until};
+use crate::harness::process::{Output, Run};
+
+use system::System;
+
+const SETTINGS: &str = "/etc/highwater/server.properties";
+/// Longest wait until nodes that start together serve clients.
+const START_LIMIT: Duration = Duration::from_secs(60);
+const RECORDS: &str = "seq 1000 | highwater produce orders";
+/// Reads the records of [`RECORDS`] and counts them.
+const COUNT: &str = "highwater consume orders --from-beginning --exit-at-end | wc -l";
+
+/// What `cargo xtask package` has built.
+#[derive(Debug)]
+pub struct Packages {
+    /// The Debian package.
+    pub debian: PathBuf,
+    /// The folder of all packages, which the container image is built from.
+    pub folder: PathBuf,
+}
+
+/// One check. It needs root.
+pub type Check = fn(&Packages) -> Result<(), Failure>;
+
+/// All checks with their names.
+pub const CHECKS: [(&str, Check); 5] = [
+    ("install, start, use and stop one node", one_node),
+    ("upgrade a node in use, and remove it", upgrade),
+    ("three nodes", three_nodes),
+    ("container without settings", image::alone),
+    (
+        "container with settings of Kafka's image",
+        image::configured,
+    ),
+];
+
+fn install(system: &System, package: &Path) -> Result<(), Failure> {
+    let package = system.take(package)?;
+    // As unattended upgrades do: a file that the user has changed stays.
+    let options = "--force-confdef --force-confold";
+    system.shell(&format!("dpkg {options} --install {package}"))?;
+    Ok(())
+}
+
+/// Fails unless a command prints what is expected.
+fn expect(system: &System, command: &str, expected: &str) -> Result<(), Failure> {
+    let printed = system.shell(command)?;
+    match printed == expected {
+        true => Ok(()),
+        false => Err(format!("{command} prints {printed:?} and not {expected:?}")),
+    }
+}
+
+fn one_node(packages: &Packages) -> Result<(), Failure> {
+    let system = System::boot("host1", None)?;
+    install(&system, &packages.debian)?;
+    expect(&system, "dpkg --verify highwater", "")?;
+    // People set the id before the first start.
+    expect(&system, "systemctl is-active highwater || true", "inactive")?;
+    system.shell("systemctl start highwater")?;
+    system.shell("highwater --request-timeout 5 topic create orders")?;
+    system.shell(RECORDS)?;
+    expect(&system, COUNT, "1000")?;
+    let process = "/proc/$(systemctl show --property MainPID --value highwater)";
+    expect(&system, &format!("stat --format %U {process}"), "highwater")?;
+    let limit = system.shell(&format!("grep 'open files' {process}/limits"))?;
+    let most = system.shell("ulimit -Hn")?;
+    if !["100000", &most].contains(&limit.split_whitespace().nth(3).unwrap_or_default()) {
+        return Err(format!("the limit of LimitNOFILE=100000 is {limit}"));
+    }
+    // A mount namespace would make every crash of the process look like one of the machine.
+    let same = format!("test $(readlink {process}/ns/mnt) = $(readlink /proc/1/ns/mnt)");
+    system.shell(&same)?;
+    system.shell("systemctl stop highwater")?;
+    let result = "systemctl show --property Result --value highwater";
+    expect(&system, result, "success")?;
+    system.shell("test -e /var/lib/highwater/.kafka_cleanshutdown")?;
+    let log = system.shell("journalctl --unit highwater --priority info --output cat")?;
+    match log.contains("stopped") {
+        true => Ok(()),
+        false => Err(format!(
+            "the journal does not say that the node stopped: {log}"
+        )),
+    }
+}
+
+fn upgrade(packages: &Packages) -> Result<(), Failure> {
+    let system = System::boot("host1", None)?;
+    install(&system, &previous(&packages.debian)?)?;
+    system.shell(&format!("echo num.partitions=3 >> {SETTINGS}"))?;
+    system.shell("systemctl enable --now highwater")?;
+    system.shell(RECORDS)?;
+    let process = "systemctl show --property MainPID --value highwater";
+    let before = system.shell(process)?;
+    install(&system, &packages.debian)?;
+    if system.shell(process)? == before {
+        return Err("the node still runs the previous version".to_owned());
+    }
+    expect(&system, COUNT, "1000")?;
+    expect(
+        &system,
+        &format!("tail -n 1 {SETTINGS}"),
+        "num.partitions=3",
+    )?;
+    let result = "systemctl show --property Result --value highwater";
+    expect(&system, result, "success")?;
+
+    system.shell("dpkg --remove highwater")?;
+    expect(&system, "pidof highwater || true", "")?;
+    system.shell(&format!("test -e {SETTINGS}"))?;
+    let said = system.shell("dpkg --purge highwater")?;
+    system.shell(&format!("test ! -e {SETTINGS}"))?;
+    system.shell("ls -d /var/lib/highwater/orders-*")?;
+    match said.contains("/var/lib/highwater") {
+        true => Ok(()),
+        false => Err(format!("purge does not say where the records are: {said}")),
+    }
+}
+
+/// The package as an earlier version, with other default settings.
+fn previous(package: &Path) -> Result<PathBuf, Failure> {
+    let tree = package.with_extension("previous");
+    let previous = package.with_extension("previous.deb");
+    let run = |run: Run| run.output().and_then(Output::success).map(drop);
+    drop(std::fs::remove_dir_all(&tree));
+    run(Run::new("dpkg-deb")
+        .args(["--raw-extract"])
+        .args([package, &tree]))?;
+    let change = |file: &str, change: &dyn Fn(&str) -> String| {
+        let path = tree.join(file);
+        let text = std::fs::read_to_string(&path).map_err(|error| error.to_string())?;
+        std::fs::write(&path, change(&text)).map_err(|error| error.to_string())
+    };
+    change("DEBIAN/control", &|text| {
+        text.replace("\nVersion: ", "\nVersion: 0~")
+    })?;
+    change(SETTINGS.trim_start_matches('/'), &|text| {
+        text.replace("# Three nodes", "# More nodes")
+    })?;
+    run(Run::new("dpkg-deb")
+        .args(["--root-owner-group", "-Znone", "--build"])
+        .args([&tree, &previous]))?;
+    std::fs::remove_dir_all(&tree).map_err(|error| error.to_string())?;
+    Ok(previous)
+}
+
+/// What the comments of the settings say, on three machines.
+fn three_nodes(packages: &Packages) -> Result<(), Failure> {
+    let network = Network::make(3)?;
+    let names = ["host1", "host2", "host3"];
+    let mut systems = Vec::new();
+    for (place, name) in names.iter().enumerate() {
+        let system = System::boot(name, Some(&network.namespace(place)))?;
+        for (place, name) in names.iter().enumerate() {
+            let address = network.address(place);
+            system.shell(&format!("echo {address} {name} >> /etc/hosts"))?;
+        }
+        install(&system, &packages.debian)?;
+        let id = place + 1;
+        system.shell(&format!(
+            "sed -i -e 's/^node.id=.*/node.id={id}/' -e 's/^#\\([a-z.]*=\\)/\\1/' {SETTINGS}"
+        ))?;
+        system.shell("systemctl enable --now --no-block highwater")?;
+        systems.push(system);
+    }
+    for system in &systems {
+        until(START_LIMIT, "the service has started", || {
+            let state = system.shell("systemctl is-active highwater || true")?;
+            Ok((state == "active").then_some(()))
+        })?;
+    }
+    let [one, _, three] = &systems[..] else {
+        return Err("there are not three systems".to_owned());
+    };
+    one.shell("highwater -b host1:9092 topic create orders --partitions 6")?;
+    one.shell("seq 1000 | highwater -b host1:9092 produce orders")?;
+    three.shell("highwater -b host2:9092 cluster health")?;
+    let count = COUNT.replace("highwater", "highwater -b host3:9092");
+    expect(three, &count, "1000")?;
+    let describe = "highwater -b host3:9092 -o json topic describe orders";
+    let topic = three.shell(describe)?;
+    let topic: serde_json::Value = serde_json::from_str(&topic).map_err(|_| topic.clone())?;
+    let replicas = |partition: &serde_json::Value| partition["replicas"].as_array().map(Vec::len);
+    let partitions = topic[0]["partitions"].as_array();
+    let partitions = partitions.ok_or_else(|| format!("no partitions: {topic}"))?;
+    match partitions.iter().all(|it| replicas(it) == Some(3)) {
+        true => Ok(()),
+        false => Err(format!("not every partition has three replicas: {topic}")),
+    }
+}

@@ -1,0 +1,161 @@
+//! A Debian system of its own: a root file system, a network, and systemd as its first process. Nothing of the machine around it
+//! changes.
+
+use std::os::unix::fs::PermissionsExt as _;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use crate::harness::cluster::until;
+use crate::harness::process::{Output, Run, Running, signal};
+use crate::tools::debian;
+use crate::{Failure, target};
+
+/// Longest wait until systemd takes commands.
+const BOOT_LIMIT: Duration = Duration::from_secs(60);
+
+/// Mounts what a system needs, in namespaces of its own, and becomes its first process. The arguments are the folder of the root
+/// file system below, a folder for its changes, and its host name.
+const BOOT: &str = r#"set -e
+base=$1 changes=$2
+mount --make-rprivate /
+mount -t overlay -o "lowerdir=$base,upperdir=$changes/upper,workdir=$changes/work" overlay "$changes/root"
+cd "$changes/root"
+mount -t proc proc proc
+mount --bind proc/sys proc/sys
+mount -o remount,bind,ro proc/sys
+mount -t sysfs -o ro sysfs sys
+mount -t tmpfs tmpfs sys/fs/cgroup
+mount -t cgroup2 cgroup2 sys/fs/cgroup
+mount -t tmpfs -o mode=755 tmpfs run
+mount -t tmpfs -o mode=755 tmpfs dev
+for device in null zero full random urandom tty; do
+    touch dev/$device
+    mount --bind /dev/$device dev/$device
+done
+ln -s /proc/self/fd dev/fd
+mkdir dev/shm
+echo "$3" > etc/hostname
+echo '127.0.0.1 localhost' > etc/hosts
+ip link set lo up
+exec env -i container=highwater PATH=/usr/sbin:/usr/bin chroot . /usr/lib/systemd/systemd --unit=highwater-test.target --show-status=no
+"#;
+
+/// The target that is booted: the journal, and nothing that looks at hardware or sets up the kernel.
+const TARGET: &str = "[Unit]\nWants=systemd-journald.service\nAfter=systemd-journald.service\n";
+
+/// A running system. It ends when this is dropped, and its files go.
+#[derive(Debug)]
+pub(super) struct System {
+    name: String,
+    folder: PathBuf,
+    namespaces: Running,
+    /// The first process, as this machine counts.
+    first: u32,
+}
+
+impl System {
+    /// Boots a system with a host name; in a network namespace, or without a network.
+    pub(super) fn boot(name: &str, network: Option<&str>) -> Result<Self, Failure> {
+        let base = debian().map_err(|missing| missing.to_string())?;
+        let unique = format!("{}-{name}", std::process::id());
+        let folder = target().join("systems").join(unique);
+        for part in ["upper/etc/systemd/system", "work", "root"] {
+            let made = std::fs::create_dir_all(folder.join(part));
+            made.map_err(|error| error.to_string())?;
+        }
+        let unit = folder.join("upper/etc/systemd/system/highwater-test.target");
+        std::fs::write(unit, TARGET).map_err(|error| error.to_string())?;
+        let separate = ["--mount", "--pid", "--fork", "--cgroup", "--ipc", "--uts"];
+        let mut run = Run::new("unshare").args(separate);
+        if network.is_none() {
+            run = run.args(["--net"]);
+        }
+        run = run.args(["sh", "-c", BOOT, "sh"]);
+        run = run.args([&base, &folder]).args([name]);
+        if let Some(network) = network {
+            run = run.within(&["ip", "netns", "exec", network]);
+        }
+        let namespaces = run.start(&folder.join("log"))?;
+        let first = until(BOOT_LIMIT, "the system has a first process", || {
+            Ok(child(namespaces.id()))
+        });
+        let mut system = Self {
+            name: name.to_owned(),
+            folder,
+            first: first.unwrap_or_default(),
+            namespaces,
+        };
+        let ready = until(BOOT_LIMIT, "systemd takes commands", || {
+            let state = system.run(&["systemctl", "is-system-running"]).output()?;
+            let state = state.text();
+            Ok(["running", "degraded"]
+                .contains(&state.trim())
+                .then_some(()))
+        });
+        match ready {
+            Ok(()) => Ok(system),
+            Err(why) => {
+                let log = system.namespaces.log_text();
+                system.end();
+                Err(format!("{why}: {log}"))
+            }
+        }
+    }
+
+    /// A run of a command in the system, as root.
+    pub(super) fn run(&self, command: &[&str]) -> Run {
+        let first = self.first.to_string();
+        Run::new("nsenter")
+            .args(["--target", &first, "--all", "--root", "--wd", "--"])
+            .args(["env", "-i", "PATH=/usr/sbin:/usr/bin", "LANG=C.UTF-8"])
+            .args(["DEBIAN_FRONTEND=noninteractive"])
+            .args(command)
+            .limit_seconds(200)
+    }
+
+    /// What a shell command prints in the system.
+    pub(super) fn shell(&self, command: &str) -> Result<String, Failure> {
+        let output = self.run(&["sh", "-c", command]).output()?.success();
+        match output {
+            Ok(output) => Ok(output.text().trim().to_owned()),
+            Err(why) => Err(format!("{}: {command}: {why}", self.name)),
+        }
+    }
+
+    /// Puts a file into `/root` of the system.
+    pub(super) fn take(&self, file: &Path) -> Result<String, Failure> {
+        let name = file.file_name().unwrap_or_default().to_string_lossy();
+        let content = std::fs::read(file);
+        let content = content.map_err(|error| format!("{}: {error}", file.display()))?;
+        let is_program = std::fs::metadata(file).is_ok_and(|it| it.permissions().mode() & 1 != 0);
+        let mode = if is_program { "755" } else { "644" };
+        let path = format!("/root/{name}");
+        let install = ["install", "--mode", mode, "/dev/stdin", &path];
+        self.run(&install)
+            .stdin(content)
+            .output()
+            .and_then(Output::success)?;
+        Ok(path)
+    }
+
+    fn end(&mut self) {
+        // With the first process all others of the system end.
+        if self.first != 0 {
+            drop(signal(self.first, "KILL"));
+        }
+        let _ = self.namespaces.wait(BOOT_LIMIT);
+        drop(std::fs::remove_dir_all(&self.folder));
+    }
+}
+
+impl Drop for System {
+    fn drop(&mut self) {
+        self.end();
+    }
+}
+
+/// The only child of a process.
+fn child(process: u32) -> Option<u32> {
+    let path = format!("/proc/{process}/task/{process}/children");
+    std::fs::read_to_string(path).ok()?.trim().parse().ok()
+}

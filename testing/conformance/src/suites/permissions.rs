@@ -1,0 +1,84 @@
+//! What clients may do: one program asks Kafka and Highwater for the same things, with the same ACLs. Other libraries ask for little.
+
+mod clients;
+
+use crate::Failure;
+use crate::harness::brokers::{Broker, Kind};
+use crate::harness::process::Output;
+use crate::tools::Java;
+
+const MODULE: &str = "org.apache.kafka.common.security.plain.PlainLoginModule required";
+/// The first may do everything, the second is asked about.
+const USERS: [&str; 3] = ["admin", "alice", "bob"];
+
+/// The answers of a broker, a line for each case.
+///
+/// # Errors
+/// The broker does not start, or the program does not come to its end.
+pub fn answers(kind: &Kind, java: &Java) -> Result<Vec<String>, Failure> {
+    let users = USERS.map(|user| format!(" user_{user}=\"{user}-secret\""));
+    let users = users.concat();
+    let login = format!(
+        "listener.name.plaintext.plain.sasl.jaas.config={MODULE} username=\"admin\" password=\"admin-secret\"{users};"
+    );
+    let settings = [
+        "listener.security.protocol.map=PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT",
+        "sasl.enabled.mechanisms=PLAIN",
+        "sasl.mechanism.inter.broker.protocol=PLAIN",
+        "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+        // Nobody logs in at the controller's listener.
+        "super.users=User:admin;User:ANONYMOUS",
+        &login,
+    ];
+    let broker = Broker::start(kind.clone(), &settings)?;
+    let run = java.run("Permissions").args([
+        client_file(&broker, "admin")?,
+        client_file(&broker, "alice")?,
+        "User:alice".to_owned(),
+        "User:bob".to_owned(),
+    ]);
+    let printed = run.limit_seconds(900).output().and_then(Output::success)?;
+    let mut answers: Vec<_> = printed.text().lines().map(str::to_owned).collect();
+    answers.extend(clients::answers(&broker, java)?);
+    Ok(answers)
+}
+
+/// The settings of a Java client who is this user.
+fn client_file(broker: &Broker, user: &str) -> Result<String, Failure> {
+    let text = format!(
+        "bootstrap.servers={}\nsecurity.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN\n\
+         sasl.jaas.config={MODULE} username=\"{user}\" password=\"{user}-secret\";\n",
+        broker.bootstrap()
+    );
+    let path = broker
+        .data()
+        .with_file_name(format!("{user}.client.properties"));
+    std::fs::write(&path, text).map_err(|error| error.to_string())?;
+    Ok(path.display().to_string())
+}
+
+/// The cases in which Highwater answers otherwise than Kafka, each with both answers.
+#[must_use]
+pub fn differences(kafka: &[String], ours: &[String]) -> Vec<String> {
+    let missing = "no answer".to_owned();
+    let both = (0..kafka.len().max(ours.len())).map(|at| {
+        let answer = |answers: &[String]| answers.get(at).unwrap_or(&missing).clone();
+        (answer(kafka), answer(ours))
+    });
+    let differing = both.filter(|(kafka, ours)| kafka != ours);
+    let said = differing.map(|(kafka, ours)| format!("Kafka: {kafka}\n  Highwater: {ours}"));
+    said.collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_answer_is_compared() {
+        let lines = |text: &str| text.split(' ').map(str::to_owned).collect::<Vec<_>>();
+        assert!(differences(&lines("a b"), &lines("a b")).is_empty());
+        assert_eq!(differences(&lines("a b"), &lines("a c d")).len(), 2);
+        assert_eq!(differences(&lines("a b"), &[]).len(), 2);
+    }
+}

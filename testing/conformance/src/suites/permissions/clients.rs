@@ -1,0 +1,97 @@
+//! Clients of other libraries: each writes to a topic to which it may, and to one to which it may not.
+
+use super::client_file;
+use crate::Failure;
+use crate::harness::brokers::Broker;
+use crate::harness::process::{Output, Run};
+use crate::tools::{self, Java, Missing};
+
+const USER: &str = "bob";
+/// The topics, and what clients have to print.
+const TOPICS: [(&str, &str); 2] = [
+    ("clients-allowed", "ALLOWED"),
+    ("clients-refused", "REFUSED"),
+];
+
+/// How a program of a library is called with a topic.
+type Program<'a> = Box<dyn Fn(&str) -> Run + 'a>;
+
+/// A line for each library and topic.
+///
+/// # Errors
+/// The topics cannot be prepared; a client is missing on a build server.
+pub(super) fn answers(broker: &Broker, java: &Java) -> Result<Vec<String>, Failure> {
+    prepare(broker, java)?;
+    let mut answers = Vec::new();
+    for (library, program) in programs(&broker.bootstrap()) {
+        let program = match program {
+            Ok(program) => program,
+            Err(missing) if std::env::var_os("CI").is_some() => return Err(missing.to_string()),
+            Err(missing) => {
+                eprintln!("{library} is skipped: {missing}");
+                continue;
+            }
+        };
+        for (topic, expected) in TOPICS {
+            let output = program(topic).limit_seconds(90).output()?;
+            let said = output.text().trim().to_owned();
+            let said = match said.as_str() {
+                said if said == expected => said.to_owned(),
+                _ => return Err(format!("{library} writes to {topic}: {}", output.all())),
+            };
+            answers.push(format!("{library} writes to {topic}: {said}"));
+        }
+    }
+    Ok(answers)
+}
+
+fn prepare(broker: &Broker, java: &Java) -> Result<(), Failure> {
+    let admin = client_file(broker, "admin")?;
+    let tool = |class: &str| {
+        let run = java.run(class).args(["--command-config", &admin]);
+        run.args(["--bootstrap-server", &broker.bootstrap()])
+    };
+    for (topic, _) in TOPICS {
+        let run = tool("org.apache.kafka.tools.TopicCommand");
+        let run = run.args(["--create", "--topic", topic]);
+        run.output().and_then(Output::success)?;
+    }
+    let run = tool("org.apache.kafka.tools.AclCommand").args(["--add", "--allow-principal"]);
+    let principal = format!("User:{USER}");
+    let run = run.args([&principal, "--operation", "Write", "--topic", TOPICS[0].0]);
+    run.output().and_then(Output::success).map(drop)
+}
+
+/// The programs by the names of their libraries; Java's client has its own cases.
+fn programs(bootstrap: &str) -> Vec<(&'static str, Result<Program<'_>, Missing>)> {
+    let password = format!("{USER}-secret");
+    let words = move |first: &str, topic: &str| -> Vec<String> {
+        let words = [first, bootstrap, USER, &password, topic].into_iter();
+        let words = words.filter(|word| !word.is_empty());
+        words.map(str::to_owned).collect()
+    };
+    let of_python = |word: &'static str| {
+        let words = words.clone();
+        tools::python().map(|python| -> Program<'_> {
+            Box::new(move |topic| python.run("write_as.py").args(words(word, topic)))
+        })
+    };
+    let of_go = |word: &'static str| {
+        let words = words.clone();
+        tools::go_client()
+            .map(|go| -> Program<'_> { Box::new(move |topic| go.run().args(words(word, topic))) })
+    };
+    let of_node = {
+        let words = words.clone();
+        tools::node().map(|node| -> Program<'_> {
+            Box::new(move |topic| node.run("write_as.js").args(words("", topic)))
+        })
+    };
+    vec![
+        ("librdkafka", of_python("confluent")),
+        ("kafka-python", of_python("kafka-python")),
+        ("franz-go", of_go("write-as")),
+        ("sarama", of_go("write-as-sarama")),
+        ("kafkajs", of_node),
+    ]
+}

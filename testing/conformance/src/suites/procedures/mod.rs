@@ -1,0 +1,193 @@
+//! Runs the procedures of `docs/secure-a-cluster.md` as the page gives them, on both metadata stores.
+
+mod page;
+mod producer;
+mod site;
+
+use std::time::Duration;
+
+use crate::harness::brokers::Kind;
+use crate::report::Outcome;
+use crate::suites::soak::Store;
+use crate::tools::{self, Java};
+use crate::{Failure, root};
+use page::Step;
+use producer::Producer;
+use site::Site;
+
+/// The page, relative to the workspace.
+pub(crate) const PAGE: &str = "docs/secure-a-cluster.md";
+/// The longest wait for any step. It is generous, so that an overloaded machine passes.
+const LIMIT: Duration = Duration::from_secs(120);
+
+/// The procedures that run under load, in order. Replacing the CA includes renewing the certificates,
+/// and the restarts of the last procedure make all nodes and clients use the new ones.
+const UNDER_LOAD: [&str; 4] = [
+    "Secure a running cluster",
+    "Replace the CA",
+    "Rotate the password of a client",
+    "Rotate the password of the nodes",
+];
+
+/// Commands that a secured cluster must reject, with a part of the expected error.
+const REJECTED: [(&str, &str); 3] = [
+    (
+        "highwater -b host1:9092 --request-timeout 2 topic list",
+        "cannot reach a broker",
+    ),
+    (
+        "echo x | highwater -b host1:9094 --command-config billing.properties produce orders",
+        "AUTHORIZATION_FAILED",
+    ),
+    (
+        "highwater -b host1:9094 --command-config shop.properties topic delete orders",
+        "AUTHORIZATION_FAILED",
+    ),
+];
+
+/// Credentials that the rotations must have invalidated.
+const REVOKED: [&str; 2] = ["node-a NODE_A_PASSWORD", "billing BILLING_PASSWORD"];
+
+type Scenario = fn(&mut Runner<'_>) -> Result<(), Failure>;
+
+/// Runs all procedures. They are skipped without Java, which the load and ZooKeeper need.
+#[must_use]
+pub fn check(kind: &Kind) -> Vec<Outcome> {
+    let scenarios: [(&str, Scenario); 2] = [
+        ("secure a new cluster", new_cluster),
+        (
+            "secure a running cluster and rotate its credentials",
+            running_cluster,
+        ),
+    ];
+    let java = tools::java();
+    let mut outcomes = Vec::new();
+    for store in [Store::Quorum, Store::Zookeeper] {
+        for (name, scenario) in scenarios {
+            let name = format!("procedures: {name} ({store:?})");
+            outcomes.push(match &java {
+                Ok(java) => Outcome::of(name, run(kind, java, store, scenario)),
+                Err(missing) => Outcome::skipped(name, missing),
+            });
+        }
+    }
+    outcomes
+}
+
+fn run(kind: &Kind, java: &Java, store: Store, scenario: Scenario) -> Result<(), Failure> {
+    let page =
+        std::fs::read_to_string(root().join(PAGE)).map_err(|error| format!("{PAGE}: {error}"))?;
+    let mut runner = Runner {
+        page,
+        store,
+        java,
+        site: Site::prepare(kind, store)?,
+        producer: None,
+        written: Vec::new(),
+    };
+    scenario(&mut runner)
+        .map_err(|failure| format!("{failure}\nlogs are in {}", runner.site.cluster.keep()))
+}
+
+fn new_cluster(runner: &mut Runner<'_>) -> Result<(), Failure> {
+    runner.follow("Secure a new cluster")?;
+    runner.written.push("hello".to_owned());
+    runner.verify()
+}
+
+fn running_cluster(runner: &mut Runner<'_>) -> Result<(), Failure> {
+    runner.site.start()?;
+    runner
+        .site
+        .shell("highwater -b host1:9092 topic create orders")?;
+    runner.restart_producer()?;
+    for heading in UNDER_LOAD {
+        runner.follow(heading)?;
+    }
+    if let Some(producer) = runner.producer.take() {
+        runner.written.extend(producer.finish()?);
+    }
+    runner.verify()?;
+    for credentials in REVOKED {
+        let (user, _) = credentials.split_once(' ').unwrap_or_default();
+        let script = format!(
+            "sh client-file.sh {credentials}; highwater -b host1:9094 --command-config {user}.properties topic list"
+        );
+        runner.expect_rejection(&script, "Authentication failed")?;
+    }
+    Ok(())
+}
+
+/// Executes the steps of the page.
+struct Runner<'a> {
+    page: String,
+    store: Store,
+    java: &'a Java,
+    site: Site,
+    producer: Option<Producer>,
+    /// The records of all producers that have finished.
+    written: Vec<String>,
+}
+
+impl Runner<'_> {
+    fn follow(&mut self, heading: &str) -> Result<(), Failure> {
+        let mut reloads = Vec::new();
+        for step in page::steps(&self.page, heading, self.store)? {
+            match &step {
+                Step::Shell(script) => {
+                    reloads = self.site.reloads()?;
+                    self.site.shell(script).map(drop)
+                }
+                Step::Settings(lines) => self.site.configure(lines),
+                Step::Start => self.site.start(),
+                Step::RollingRestart => self.site.rolling_restart(),
+                Step::RestartClients => self.restart_producer(),
+                Step::AwaitReload => self.site.await_reload(&reloads),
+            }
+            .map_err(|failure| format!("{heading}: {step:?}: {failure}"))?;
+        }
+        Ok(())
+    }
+
+    fn restart_producer(&mut self) -> Result<(), Failure> {
+        if let Some(producer) = self.producer.take() {
+            self.written.extend(producer.finish()?);
+        }
+        let name = format!("after{}", self.written.len());
+        self.producer = Some(Producer::start(self.java, &self.site, name)?);
+        Ok(())
+    }
+
+    /// Checks that every record was written exactly once, and that the cluster enforces its ACLs.
+    fn verify(&mut self) -> Result<(), Failure> {
+        let output = self.site.shell(
+            "highwater -b host1:9094 --command-config billing.properties consume orders --from-beginning --exit-at-end",
+        )?;
+        let mut read: Vec<&str> = output.lines().collect();
+        read.sort_unstable();
+        self.written.sort_unstable();
+        if read != self.written {
+            let missing = self
+                .written
+                .iter()
+                .find(|record| read.binary_search(&record.as_str()).is_err());
+            return Err(format!(
+                "{} records were written, but {} were read; first missing: {missing:?}",
+                self.written.len(),
+                read.len()
+            ));
+        }
+        REJECTED
+            .into_iter()
+            .try_for_each(|(script, error)| self.expect_rejection(script, error))
+    }
+
+    fn expect_rejection(&self, script: &str, error: &str) -> Result<(), Failure> {
+        match self.site.shell(script) {
+            Err(failure) if failure.contains(error) => Ok(()),
+            other => Err(format!(
+                "`{script}` should fail with \"{error}\", but gave {other:?}"
+            )),
+        }
+    }
+}

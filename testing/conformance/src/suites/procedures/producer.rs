@@ -1,0 +1,109 @@
+//! A Java producer that writes numbered records at a steady rate while a procedure runs.
+
+use std::io::Write as _;
+use std::process::ChildStdin;
+use std::sync::mpsc::{self, RecvTimeoutError, Sender};
+use std::thread::JoinHandle;
+use std::time::Duration;
+
+use super::LIMIT;
+use super::site::Site;
+use crate::Failure;
+use crate::harness::cluster::until;
+use crate::harness::process::Running;
+use crate::tools::Java;
+
+const RECORD_INTERVAL: Duration = Duration::from_millis(5);
+/// The defaults of the Java client, which the console producer would otherwise lower.
+const CLIENT_DEFAULTS: [&str; 4] = [
+    "--message-send-max-retries",
+    "2147483647",
+    "--request-timeout-ms",
+    "30000",
+];
+
+/// A running producer. Its records are `NAME-0`, `NAME-1` and so on.
+pub(super) struct Producer {
+    name: String,
+    process: Running,
+    /// Dropping it ends the input of the process.
+    stop: Sender<()>,
+    feeder: JoinHandle<usize>,
+}
+
+impl Producer {
+    /// Starts a producer, as the user `shop` if its client file exists, and waits for its first record.
+    pub(super) fn start(java: &Java, site: &Site, name: String) -> Result<Self, Failure> {
+        let is_secure = site.folder.join("shop.properties").exists();
+        let port = if is_secure { 9094 } else { 9092 };
+        let brokers = site.localize(&format!("host1:{port},host2:{port},host3:{port}"));
+        let client_file = if is_secure {
+            &["--command-config", "shop.properties"][..]
+        } else {
+            &[]
+        };
+        let (process, input) = java
+            .run("org.apache.kafka.tools.ConsoleProducer")
+            .args(["--bootstrap-server", &brokers, "--topic", "orders"])
+            .args(CLIENT_DEFAULTS)
+            .args(client_file)
+            .folder(&site.folder)
+            .start_fed(&site.folder.join(format!("{name}.log")))?;
+        let (stop, stopped) = mpsc::channel();
+        let prefix = name.clone();
+        let feeder = std::thread::spawn(move || feed(input, &prefix, &stopped));
+        let reader = if is_secure {
+            "--command-config admin.properties"
+        } else {
+            ""
+        };
+        let read = format!(
+            "highwater -b {brokers} {reader} consume orders --from-beginning --exit-at-end"
+        );
+        until(LIMIT, &format!("the producer {name} writes"), || {
+            Ok(site
+                .shell(&read)?
+                .contains(&format!("{name}-0\n"))
+                .then_some(()))
+        })
+        .map_err(|failure| format!("{failure}: {}", process.log_text()))?;
+        Ok(Self {
+            name,
+            process,
+            stop,
+            feeder,
+        })
+    }
+
+    /// Stops the producer, and returns all records that it was given.
+    pub(super) fn finish(mut self) -> Result<Vec<String>, Failure> {
+        drop(self.stop);
+        let count = self
+            .feeder
+            .join()
+            .unwrap_or_else(|panic| std::panic::resume_unwind(panic));
+        match self.process.wait(LIMIT) {
+            Some(0) => Ok((0..count)
+                .map(|number| format!("{}-{number}", self.name))
+                .collect()),
+            code => Err(format!(
+                "the producer {} exited with {code:?}: {}",
+                self.name,
+                self.process.log_text()
+            )),
+        }
+    }
+}
+
+/// Writes lines until it is stopped or the process exits, and returns their number.
+fn feed(mut input: ChildStdin, name: &str, stopped: &mpsc::Receiver<()>) -> usize {
+    let mut count = 0;
+    while stopped.recv_timeout(RECORD_INTERVAL) == Err(RecvTimeoutError::Timeout)
+        && input
+            .write_all(format!("{name}-{count}\n").as_bytes())
+            .is_ok()
+    {
+        count += 1;
+    }
+    count
+}

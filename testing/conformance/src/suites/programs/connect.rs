@@ -1,0 +1,166 @@
+//! Kafka Connect with distributed workers: `testing/conformance/java/connect` has a sink that writes the topic `input` to files, and a
+//! source that follows these files into the topic `output`.
+
+use std::cell::RefCell;
+use std::net::SocketAddr;
+use std::time::Duration;
+
+use serde_json::{Value, json};
+
+use super::{Found, INPUT, OUTPUT, Pipeline, Site, http};
+use crate::Failure;
+use crate::harness::brokers::free_address;
+use crate::harness::cluster::until;
+use crate::harness::process::Run;
+use crate::suites::checks::Clients;
+use crate::tools::{JavaProgram, KAFKA_VERSION, Missing, java_program};
+
+/// The runtime of Kafka Connect.
+pub(super) const RUNTIME: [&str; 3] = ["org.apache.kafka", "connect-runtime", KAFKA_VERSION];
+/// Longest wait until a worker takes a connector or a task.
+const TAKE_LIMIT: Duration = Duration::from_secs(120);
+
+/// Workers of one Connect cluster.
+pub(super) struct Workers {
+    program: JavaProgram,
+    /// Kafka Connect's `exactly.once.source.support`.
+    exactly_once: &'static str,
+    /// Where each serves its REST interface, in the order of their numbers.
+    served: RefCell<Vec<SocketAddr>>,
+}
+
+impl Workers {
+    pub(super) fn new(program: JavaProgram) -> Self {
+        Self {
+            program,
+            exactly_once: "disabled",
+            served: RefCell::default(),
+        }
+    }
+
+    /// One more worker.
+    pub(super) fn worker(&self, site: &Site<'_>, number: usize) -> Result<Run, Failure> {
+        let serve = free_address()?;
+        let mut served = self.served.borrow_mut();
+        served.truncate(number);
+        served.push(serve);
+        let bootstrap = site.bootstrap();
+        let exactly_once = self.exactly_once;
+        let string = "org.apache.kafka.connect.storage.StringConverter";
+        let settings = format!(
+            "bootstrap.servers={bootstrap}\nlisteners=http://{serve}\ngroup.id=connect\n\
+             config.storage.topic=connect-configs\noffset.storage.topic=connect-offsets\nstatus.storage.topic=connect-status\n\
+             config.storage.replication.factor=3\noffset.storage.replication.factor=3\nstatus.storage.replication.factor=3\n\
+             key.converter={string}\nvalue.converter={string}\nplugin.discovery=service_load\noffset.flush.interval.ms=1000\n\
+             session.timeout.ms=6000\nheartbeat.interval.ms=2000\nscheduled.rebalance.max.delay.ms=1000\n\
+             exactly.once.source.support={exactly_once}\n"
+        );
+        let file = site.path(&format!("worker-{number}.properties"));
+        std::fs::write(&file, settings).map_err(|error| format!("{}: {error}", file.display()))?;
+        let class = "org.apache.kafka.connect.cli.ConnectDistributed";
+        Ok(self.program.run(class).args([file]))
+    }
+
+    /// Creates a connector as soon as the first worker takes it.
+    pub(super) fn create(&self, name: &str, settings: &Value) -> Result<(), Failure> {
+        let path = format!("/connectors/{name}/config");
+        let first = self.served.borrow().first().copied();
+        let first = first.ok_or("there is no worker")?;
+        until(
+            TAKE_LIMIT,
+            &format!("the connector {name} is created"),
+            || http::send("PUT", first, &path, &settings.to_string()).map(|_| Some(())),
+        )
+    }
+
+    /// The number of the worker that runs the first task of a connector.
+    pub(super) fn of_task(&self, connector: &str) -> Result<usize, Failure> {
+        let served = self.served.borrow();
+        let first = served.first().ok_or("there is no worker")?;
+        let path = format!("/connectors/{connector}/status");
+        until(TAKE_LIMIT, &format!("a worker runs {connector}"), || {
+            let status = http::send("GET", *first, &path, "")?;
+            let status: Value = serde_json::from_str(&status).map_err(|error| error.to_string())?;
+            let runs = status["tasks"][0]["worker_id"].as_str();
+            let is_it = |address: &SocketAddr| runs == Some(&address.to_string());
+            Ok(served.iter().position(is_it))
+        })
+    }
+}
+
+pub(super) fn find(_: &Clients) -> Result<Found, Missing> {
+    let program = java_program("connect", &[RUNTIME])?;
+    let version = format!("Kafka Connect {}", program.version);
+    Ok(Found::pipeline(version, Files(Workers::new(program))))
+}
+
+struct Files(Workers);
+
+impl Pipeline for Files {
+    fn worker(&self, site: &Site<'_>, number: usize) -> Result<Run, Failure> {
+        self.0.worker(site, number)
+    }
+
+    fn after_workers(&self, site: &mut Site<'_>) -> Result<(), Failure> {
+        let folder = site.path("files");
+        std::fs::create_dir(&folder).map_err(|error| format!("{}: {error}", folder.display()))?;
+        let files = [0, 1, 2, 3].map(|partition| format!("{INPUT}-{partition}"));
+        self.0.create(
+            "sink",
+            &json!({"connector.class": "LinesSink", "tasks.max": "2", "topics": INPUT, "folder": folder}),
+        )?;
+        self.0.create(
+            "source",
+            &json!({
+                "connector.class": "LinesSource", "tasks.max": "2", "topic": OUTPUT, "folder": folder, "files": files.join(","),
+            }),
+        )
+    }
+}
+
+pub(super) fn find_exact(_: &Clients) -> Result<Found, Missing> {
+    let program = java_program("connect", &[RUNTIME])?;
+    let version = format!("Kafka Connect {}", program.version);
+    let workers = Workers {
+        exactly_once: "enabled",
+        ..Workers::new(program)
+    };
+    Ok(Found::pipeline(version, ExactFiles(workers)))
+}
+
+/// A writer of our own writes the files, and a source copies each line into one record.
+struct ExactFiles(Workers);
+
+impl Pipeline for ExactFiles {
+    fn worker(&self, site: &Site<'_>, number: usize) -> Result<Run, Failure> {
+        self.0.worker(site, number)
+    }
+
+    fn writer(&self, site: &Site<'_>) -> Result<Run, Failure> {
+        let run = self.0.program.run("LinesWriter");
+        Ok(run.args([site.path("files")]).args([site.pace_us()]))
+    }
+
+    fn before_workers(&self, site: &mut Site<'_>) -> Result<(), Failure> {
+        let folder = site.path("files");
+        std::fs::create_dir(&folder).map_err(|error| format!("{}: {error}", folder.display()))
+    }
+
+    fn after_workers(&self, site: &mut Site<'_>) -> Result<(), Failure> {
+        self.0.create(
+            "source",
+            &json!({
+                "connector.class": "LinesSource", "tasks.max": "2", "topic": OUTPUT, "folder": site.path("files"),
+                "files": "lines-0,lines-1", "exactly.once.support": "required", "transaction.boundary": "poll",
+            }),
+        )
+    }
+
+    fn busy_worker(&self, _: &Site<'_>) -> Result<usize, Failure> {
+        self.0.of_task("source")
+    }
+
+    fn is_exact(&self) -> bool {
+        true
+    }
+}

@@ -1,0 +1,105 @@
+//! Debezium in Kafka Connect: rows that are inserted into a PostgreSQL become records of the topic `output`.
+
+use std::cell::Cell;
+use std::time::Duration;
+
+use serde_json::json;
+
+use super::connect::{RUNTIME, Workers};
+use super::{Found, OUTPUT, Pipeline, Site};
+use crate::Failure;
+use crate::harness::brokers::free_address;
+use crate::harness::cluster::until;
+use crate::harness::process::{Output, Run};
+use crate::suites::checks::Clients;
+use crate::tools::{JavaProgram, Missing, Postgres, java_program, postgres};
+
+const CONNECTOR: [&str; 3] = ["io.debezium", "debezium-connector-postgres", "3.7.1.Final"];
+
+/// Longest wait for the database.
+const START_LIMIT: Duration = Duration::from_secs(60);
+
+struct Debezium {
+    workers: Workers,
+    program: JavaProgram,
+    postgres: Postgres,
+    /// Where the database listens.
+    port: Cell<u16>,
+}
+
+pub(super) fn find(_: &Clients) -> Result<Found, Missing> {
+    let postgres = postgres()?;
+    let program = java_program("debezium", &[CONNECTOR, RUNTIME])?;
+    let version = format!("Debezium {}, {}", program.version, postgres.version);
+    let debezium = Debezium {
+        workers: Workers::new(program.clone()),
+        program,
+        postgres,
+        port: Cell::default(),
+    };
+    Ok(Found::pipeline(version, debezium))
+}
+
+impl Debezium {
+    fn url(&self) -> String {
+        let port = self.port.get();
+        format!("jdbc:postgresql://127.0.0.1:{port}/postgres?user=postgres")
+    }
+}
+
+impl Pipeline for Debezium {
+    fn before_workers(&self, site: &mut Site<'_>) -> Result<(), Failure> {
+        let data = site.path("database");
+        self.postgres.create(&data)?;
+        self.port.set(free_address()?.port());
+        let server = self
+            .postgres
+            .server(&data, self.port.get(), &["wal_level=logical"]);
+        site.start_beside("database", server)?;
+        until(START_LIMIT, "the database has a table", || {
+            let create = self.program.run("Rows").args([self.url()]);
+            create.output().and_then(Output::success).map(Some)
+        })?;
+        Ok(())
+    }
+
+    fn worker(&self, site: &Site<'_>, number: usize) -> Result<Run, Failure> {
+        self.workers.worker(site, number)
+    }
+
+    fn after_workers(&self, _site: &mut Site<'_>) -> Result<(), Failure> {
+        let json = "org.apache.kafka.connect.json.JsonConverter";
+        let settings = json!({
+            "connector.class": "io.debezium.connector.postgresql.PostgresConnector",
+            "plugin.name": "pgoutput",
+            "database.hostname": "127.0.0.1",
+            "database.port": self.port.get().to_string(),
+            "database.user": "postgres",
+            "database.dbname": "postgres",
+            "topic.prefix": "database",
+            "table.include.list": "public.numbers",
+            "message.key.columns": "public.numbers:key",
+            "slot.retry.delay.ms": "1000",
+            "key.converter": json, "key.converter.schemas.enable": "false",
+            "value.converter": json, "value.converter.schemas.enable": "false",
+            // A change becomes its row, the row its number.
+            "transforms": "row,number,topic",
+            "transforms.row.type": "io.debezium.transforms.ExtractNewRecordState",
+            "transforms.number.type": "org.apache.kafka.connect.transforms.ExtractField$Value",
+            "transforms.number.field": "number",
+            "transforms.topic.type": "org.apache.kafka.connect.transforms.RegexRouter",
+            "transforms.topic.regex": ".*",
+            "transforms.topic.replacement": OUTPUT,
+        });
+        self.workers.create("debezium", &settings)
+    }
+
+    fn busy_worker(&self, _site: &Site<'_>) -> Result<usize, Failure> {
+        self.workers.of_task("debezium")
+    }
+
+    fn writer(&self, site: &Site<'_>) -> Result<Run, Failure> {
+        let run = self.program.run("Rows").args([self.url()]);
+        Ok(run.args([site.pace_us()]))
+    }
+}

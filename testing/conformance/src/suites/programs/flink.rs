@@ -1,0 +1,92 @@
+//! Flink: a job manager and two task managers run the job of `testing/conformance/java/flink`, with a checkpoint every second.
+
+use std::cell::Cell;
+
+use super::{Found, Pipeline, Site};
+use crate::harness::brokers::free_address;
+use crate::harness::process::Run;
+use crate::suites::checks::Clients;
+use crate::tools::{JavaProgram, Missing, java_program};
+use crate::{Failure, root};
+
+const FLINK: &str = "2.2.1";
+const CONNECTOR: [&str; 3] = ["org.apache.flink", "flink-connector-kafka", "5.0.0-2.2"];
+/// What Flink's own scripts open to it; and time to start on a busy machine, which Flink's setting of that name does not change.
+const OPTIONS: &str = "-Dpekko.remote.classic.startup-timeout=60s \
+    --add-opens=java.base/java.lang=ALL-UNNAMED --add-opens=java.base/java.net=ALL-UNNAMED \
+    --add-opens=java.base/java.io=ALL-UNNAMED --add-opens=java.base/java.nio=ALL-UNNAMED \
+    --add-opens=java.base/sun.nio.ch=ALL-UNNAMED --add-opens=java.base/java.lang.reflect=ALL-UNNAMED \
+    --add-opens=java.base/java.text=ALL-UNNAMED --add-opens=java.base/java.time=ALL-UNNAMED \
+    --add-opens=java.base/java.util=ALL-UNNAMED --add-opens=java.base/java.util.concurrent=ALL-UNNAMED";
+
+struct Flink {
+    program: JavaProgram,
+    /// Flink's name for what it promises.
+    guarantee: &'static str,
+    /// Where the job manager listens.
+    manager: Cell<u16>,
+}
+
+pub(super) fn find(_: &Clients) -> Result<Found, Missing> {
+    find_with("AT_LEAST_ONCE")
+}
+
+/// With a transaction for each checkpoint.
+pub(super) fn find_exact(_: &Clients) -> Result<Found, Missing> {
+    find_with("EXACTLY_ONCE")
+}
+
+fn find_with(guarantee: &'static str) -> Result<Found, Missing> {
+    let artifact = |name| ["org.apache.flink", name, FLINK];
+    let artifacts = [
+        artifact("flink-clients"),
+        artifact("flink-streaming-java"),
+        artifact("flink-connector-base"),
+        artifact("flink-container"),
+        CONNECTOR,
+    ];
+    let program = java_program("flink", &artifacts)?;
+    let version = format!("Flink {FLINK}, connector {}", CONNECTOR[2]);
+    let manager = Cell::default();
+    let flink = Flink {
+        program,
+        guarantee,
+        manager,
+    };
+    Ok(Found::pipeline(version, flink))
+}
+
+impl Flink {
+    /// One of Flink's processes, with the settings that all of them share.
+    fn run(&self, site: &Site<'_>, class: &str) -> Run {
+        let settings = root().join("testing/conformance/java/flink");
+        let folder = site.path("flink").display().to_string();
+        let run = self.program.run(class).env("JDK_JAVA_OPTIONS", OPTIONS);
+        run.args(["--configDir".into(), settings]).args([
+            format!("-Djobmanager.rpc.port={}", self.manager.get()),
+            format!("-Dexecution.checkpointing.dir=file://{folder}/checkpoints"),
+            format!("-Dio.tmp.dirs={folder}"),
+        ])
+    }
+}
+
+impl Pipeline for Flink {
+    fn before_workers(&self, site: &mut Site<'_>) -> Result<(), Failure> {
+        let folder = site.path("flink");
+        std::fs::create_dir(&folder).map_err(|error| format!("{}: {error}", folder.display()))?;
+        self.manager.set(free_address()?.port());
+        let class = "org.apache.flink.container.entrypoint.StandaloneApplicationClusterEntryPoint";
+        let run = self.run(site, class);
+        let run = run.args(["--job-classname", "Copy", &site.bootstrap(), self.guarantee]);
+        site.start_beside("job-manager", run)
+    }
+
+    fn worker(&self, site: &Site<'_>, _number: usize) -> Result<Run, Failure> {
+        let class = "org.apache.flink.runtime.taskexecutor.TaskManagerRunner";
+        Ok(self.run(site, class))
+    }
+
+    fn is_exact(&self) -> bool {
+        self.guarantee == "EXACTLY_ONCE"
+    }
+}

@@ -1,0 +1,30 @@
+//! kafkajs: `testing/conformance/node/program.js` writes records, and two consumers of a group read them.
+
+use super::{Found, INPUT, Pipeline, Site};
+use crate::Failure;
+use crate::harness::process::Run;
+use crate::suites::checks::Clients;
+use crate::tools::{self, Missing, Node};
+
+struct Kafkajs(Node);
+
+pub(super) fn find(_clients: &Clients) -> Result<Found, Missing> {
+    let node = tools::node()?;
+    Ok(Found::pipeline(node.version.clone(), Kafkajs(node)))
+}
+
+impl Pipeline for Kafkajs {
+    fn writer(&self, site: &Site<'_>) -> Result<Run, Failure> {
+        let words = ["write", &site.bootstrap(), INPUT, site.pace_us()];
+        Ok(self.0.run("program.js").args(words))
+    }
+
+    fn worker(&self, site: &Site<'_>, _number: usize) -> Result<Run, Failure> {
+        let words = ["read", &site.bootstrap(), INPUT];
+        Ok(self.0.run("program.js").args(words))
+    }
+
+    fn arrived(&self, site: &Site<'_>) -> Result<Vec<u64>, Failure> {
+        Ok(site.printed())
+    }
+}

@@ -1,0 +1,364 @@
+//! Prometheus: reads the metrics of three brokers, and answers what public dashboards for Kafka ask.
+
+mod alerts;
+
+use std::collections::BTreeSet;
+use std::fmt::Write as _;
+use std::path::Path;
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
+
+use super::{Found, INPUT, Site};
+use crate::clients::ride::Rider;
+use crate::harness::brokers::{Kind, free_address};
+use crate::harness::cluster::{Cluster, Layout, until};
+use crate::harness::process::{Run, Running};
+use crate::suites::checks::Clients;
+use crate::tools::{self, Missing, Prometheus};
+use crate::{Failure, root};
+
+/// What the dashboards ask for.
+const QUESTIONS: &str = include_str!("../../../dashboards.txt");
+/// Which of them asks with the names that a broker has; the other needs `metric_relabel_configs`.
+const PLAIN: &str = "strimzi";
+const RENAMED: &str = "confluent";
+/// How the exporter names the metrics of a Kafka, as its users do.
+const EXPORTER_RULES: &str = r#"lowercaseOutputName: true
+lowercaseOutputLabelNames: true
+rules:
+  - pattern: 'kafka.(.+)<type=(.+), name=(.+)Percent, (\w+)=(.+)><>Value'
+    name: kafka_$1_$2_$3_percent
+    labels: {"$4": "$5"}
+  - pattern: 'kafka.(.+)<type=(.+), name=(.+)Percent><>(Value|MeanRate)'
+    name: kafka_$1_$2_$3_percent
+  - pattern: 'kafka.(.+)<type=(.+), name=(.+)PerSec, (\w+)=(.+), (\w+)=(.+)><>Count'
+    name: kafka_$1_$2_$3_total
+    type: COUNTER
+    labels: {"$4": "$5", "$6": "$7"}
+  - pattern: 'kafka.(.+)<type=(.+), name=(.+)PerSec, (\w+)=(.+)><>Count'
+    name: kafka_$1_$2_$3_total
+    type: COUNTER
+    labels: {"$4": "$5"}
+  - pattern: 'kafka.(.+)<type=(.+), name=(.+)PerSec><>Count'
+    name: kafka_$1_$2_$3_total
+    type: COUNTER
+  - pattern: 'kafka.(.+)<type=(.+), name=(.+), (\w+)=(.+), (\w+)=(.+)><>Value'
+    name: kafka_$1_$2_$3
+    labels: {"$4": "$5", "$6": "$7"}
+  - pattern: 'kafka.(.+)<type=(.+), name=(.+), (\w+)=(.+)><>Value'
+    name: kafka_$1_$2_$3
+    labels: {"$4": "$5"}
+  - pattern: 'kafka.(.+)<type=(.+), name=(.+)><>Value'
+    name: kafka_$1_$2_$3
+  - pattern: 'kafka.(.+)<type=(.+), name=(.+), (\w+)=(.+)><>(\d+)thPercentile'
+    name: kafka_$1_$2_$3
+    labels: {"$4": "$5", quantile: "0.$6"}
+  - pattern: 'kafka.server<type=(.+), clientSoftwareName=(.+), clientSoftwareVersion=(.+), listener=(.+), networkProcessor=(.+)><>([\w-]+)'
+    name: kafka_server_$1_$6
+    labels: {client_software_name: "$2", client_software_version: "$3", listener: "$4", processor: "$5"}
+  - pattern: 'kafka.server<type=(.+), listener=(.+), networkProcessor=(.+)><>([\w-]+)'
+    name: kafka_server_$1_$4
+    labels: {listener: "$2", processor: "$3"}
+"#;
+/// Records that are written before the first count.
+const COUNTED: usize = 400;
+/// How often Prometheus reads the metrics, in seconds. A Kafka that shares a machine with two others takes up to 15 for an answer.
+const READ_HIGHWATER_SECONDS: u64 = 1;
+const READ_KAFKA_SECONDS: u64 = 20;
+/// What a Kafka has only after a first failure begins like this.
+const AFTER_A_FAILURE: &str = "kafka_server_brokertopicmetrics_failed";
+/// Longest wait until Prometheus has seen something.
+const SEEN_LIMIT: Duration = Duration::from_secs(300);
+
+pub(super) fn find(_clients: &Clients) -> Result<Found, Missing> {
+    let prometheus = tools::prometheus()?;
+    let version = prometheus.version.clone();
+    Ok(Found::other(version, move |kind, clients| {
+        let dashboards = run(kind, clients, &prometheus)?;
+        if !kind.is_ours() {
+            return Ok(dashboards);
+        }
+        let rules = alerts::run(kind, &prometheus)?;
+        Ok(format!("{dashboards}; {rules} alert rules fire"))
+    }))
+}
+
+/// Where Prometheus serves, and what it is started with.
+struct Server<'a> {
+    kind: &'a Kind,
+    tool: &'a Prometheus,
+    address: String,
+    folder: &'a Path,
+}
+
+impl Server<'_> {
+    fn start(&self) -> Result<Running, Failure> {
+        let (settings, data) = (
+            self.folder.join("prometheus.yml"),
+            self.folder.join("prometheus"),
+        );
+        let run: Run = self.tool.server(&settings, &data, &self.address);
+        run.start(&self.folder.join("prometheus.log"))
+    }
+
+    /// The number that a question has for an answer.
+    fn number(&self, question: &str, time: Option<f64>) -> Result<Option<u64>, Failure> {
+        let answer = self.tool.ask(&self.address, question, time)?;
+        let value = answer.lines().find_map(|line| line.split("=> ").nth(1));
+        let value = value.and_then(|rest| rest.split(' ').next());
+        Ok(value.and_then(|value| value.parse().ok()))
+    }
+
+    fn until_number(&self, question: &str, expected: u64) -> Result<(), Failure> {
+        until(
+            SEEN_LIMIT,
+            &format!("{question} is {expected}"),
+            || match self.number(question, None)? {
+                Some(found) if found == expected => Ok(Some(())),
+                found => Err(format!("it is {found:?}")),
+            },
+        )
+    }
+
+    /// The places of the questions that have an answer now.
+    fn answered(&self) -> Result<BTreeSet<usize>, Failure> {
+        let answered = self.tool.ask(&self.address, "answered", None)?;
+        Ok(answered.lines().filter_map(place).collect())
+    }
+
+    /// Waits until every question of the dashboards has an answer, but for those that Highwater has no metric for.
+    fn until_answered(&self, when: &str) -> Result<BTreeSet<usize>, Failure> {
+        until(SEEN_LIMIT, "every panel has data", || {
+            let answered = self.answered()?;
+            let expected = asked()
+                .enumerate()
+                .filter(|(_, it)| it.is_expected(self.kind));
+            let without = expected.filter(|(place, _)| !answered.contains(place));
+            let without: Vec<&str> = without.map(|(_, question)| question.metric).collect();
+            match without.len() {
+                0 => Ok(Some(answered)),
+                count => Err(format!("{when}, {count} have none: {}", without.join(", "))),
+            }
+        })
+    }
+}
+
+/// The place of the question that a line of an answer belongs to.
+fn place(line: &str) -> Option<usize> {
+    let rest = line.split_once("place=\"")?.1;
+    rest.split('"').next()?.parse().ok()
+}
+
+/// What a panel asks for.
+#[derive(Clone, Copy, Debug)]
+struct Question {
+    dashboard: &'static str,
+    is_rate: bool,
+    metric: &'static str,
+    /// Why Highwater has no such metric.
+    none: Option<&'static str>,
+}
+
+fn asked() -> impl Iterator<Item = Question> {
+    let lines = QUESTIONS.lines().filter(|line| !line.starts_with('#'));
+    lines.filter_map(|line| {
+        let (line, none) = match line.split_once(" = ") {
+            Some((line, none)) => (line, Some(none)),
+            None => (line, None),
+        };
+        let mut words = line.splitn(3, ' ');
+        Some(Question {
+            dashboard: words.next()?,
+            is_rate: words.next()? == "rate",
+            metric: words.next()?,
+            none,
+        })
+    })
+}
+
+impl Question {
+    /// Whether brokers of this kind must have an answer.
+    fn is_expected(&self, kind: &Kind) -> bool {
+        let is_there = kind.is_ours() || !self.metric.starts_with(AFTER_A_FAILURE);
+        self.none.is_none() && is_there
+    }
+
+    /// In Prometheus's language, of what was read for this dashboard.
+    fn expression(&self) -> String {
+        let (name, labels) = self.metric.split_once('{').unwrap_or((self.metric, "}"));
+        let metric = format!("{name}{{job=\"{}\",{labels}", self.dashboard);
+        match self.is_rate {
+            true => format!("sum(rate({metric}[1m]))"),
+            false => format!("count({metric})"),
+        }
+    }
+}
+
+/// The rules that ask all questions each second, and those that the manual gives to operators.
+fn rules() -> Result<String, Failure> {
+    let manual = block("groups:")?;
+    let mut text = format!("{manual}  - name: dashboards\n    rules:\n");
+    for (place, question) in asked().enumerate() {
+        let _ = write!(
+            text,
+            "      - record: answered\n        expr: '{}'\n        labels: {{place: \"{place}\"}}\n",
+            question.expression()
+        );
+    }
+    Ok(text)
+}
+
+/// A block of the manual's page for operators, by its first line.
+fn block(first: &str) -> Result<String, Failure> {
+    let page = root().join("docs/monitor.md");
+    let text = std::fs::read_to_string(&page).map_err(|error| error.to_string())?;
+    let begin = format!("```yaml\n{first}\n");
+    let found = text
+        .split_once(&begin)
+        .and_then(|(_, rest)| rest.split_once("```"));
+    match found {
+        Some((lines, _)) => Ok(format!("{first}\n{lines}")),
+        None => Err(format!("{} has no block {first}", page.display())),
+    }
+}
+
+fn settings(kind: &Kind, addresses: &[String]) -> Result<String, Failure> {
+    let seconds = match kind.is_ours() {
+        true => READ_HIGHWATER_SECONDS,
+        false => READ_KAFKA_SECONDS,
+    };
+    let targets = format!(
+        "    static_configs: [{{targets: ['{}']}}]\n",
+        addresses.join("', '")
+    );
+    let renaming = block("metric_relabel_configs:")?;
+    let renaming: String = renaming
+        .lines()
+        .map(|line| format!("    {line}\n"))
+        .collect();
+    Ok(format!(
+        "global: {{scrape_interval: {seconds}s, scrape_timeout: {seconds}s, evaluation_interval: 1s}}\n\
+         rule_files: [rules.yml]\nscrape_configs:\n  - job_name: {PLAIN}\n{targets}  - job_name: {RENAMED}\n{targets}{renaming}"
+    ))
+}
+
+/// Three brokers that show their metrics, and where.
+fn cluster(kind: &Kind) -> Result<(Cluster, Vec<String>), Failure> {
+    let mut cluster = Cluster::prepare(kind, &Layout::combined(3))?;
+    let rules = cluster.folder().join("exporter.yml");
+    std::fs::write(&rules, EXPORTER_RULES).map_err(|error| error.to_string())?;
+    let mut addresses = Vec::new();
+    for id in cluster.brokers() {
+        let address = free_address()?;
+        let node = cluster.node(id)?;
+        if kind.is_ours() {
+            node.set(&format!("highwater.metrics.listener={address}"))?;
+        } else {
+            let jar = tools::java_exporter().map_err(|missing| missing.to_string())?;
+            let agent = format!("-javaagent:{}={address}:{}", jar.display(), rules.display());
+            node.set_variable("JAVA_TOOL_OPTIONS", &agent);
+        }
+        addresses.push(address.to_string());
+    }
+    cluster.launch()?;
+    Ok((cluster, addresses))
+}
+
+fn run(kind: &Kind, clients: &Clients, tool: &Prometheus) -> Result<String, Failure> {
+    let (cluster, addresses) = cluster(kind)?;
+    let mut site = Site::of(cluster, clients)?;
+    let folder = site.path("");
+    let write = |name: &str, text: String| {
+        std::fs::write(folder.join(name), text).map_err(|error| error.to_string())
+    };
+    write("prometheus.yml", settings(kind, &addresses)?)?;
+    write("rules.yml", rules()?)?;
+    let server = Server {
+        kind,
+        tool,
+        address: free_address()?.to_string(),
+        folder: &folder,
+    };
+    let mut running = server.start()?;
+
+    let mut writer = Rider::start(site.writer()?, &site.path("first-writer.log"))?;
+    writer.acknowledged_more(COUNTED)?;
+    let written = writer.finish()?.acks.len() as u64;
+    let counted = format!("kafka_server_brokertopicmetrics_messagesin_total{{topic=\"{INPUT}\"}}");
+    let count = format!("sum({counted})");
+    server.until_number(&count, written)?;
+    let counted_at = SystemTime::now().duration_since(UNIX_EPOCH);
+    let counted_at = counted_at.map_err(|error| error.to_string())?.as_secs_f64();
+    // What a broker answers has the time of the question, and may come much later.
+    let unread = format!("count({counted}) - count(timestamp({counted}) > {counted_at})");
+    server.until_number(&unread, 0)?;
+
+    site.start_beside("reader", site.reader()?)?;
+    let _load = Rider::start(site.writer()?, &site.path("writer.log"))?;
+    server.until_answered("under load")?;
+
+    running.kill();
+    running = server.start()?;
+    server.until_answered("after Prometheus was killed")?;
+    if server.number(&count, Some(counted_at))? != Some(written) {
+        return Err("after Prometheus was killed, the count of before is another one".to_owned());
+    }
+    let leader = site.leader()?;
+    site.cluster.node(leader)?.kill();
+    server.until_number(&format!("count(up{{job=\"{PLAIN}\"}} == 1)"), 2)?;
+    server.until_answered("after a broker was killed")?;
+    site.cluster.node(leader)?.up()?;
+    server.until_number(&format!("count(up{{job=\"{PLAIN}\"}} == 1)"), 3)?;
+    let answered = server.until_answered("after the broker was started again")?;
+    drop(running);
+    if kind.is_ours() {
+        none_but_listed(&answered)?;
+    }
+    Ok(format!(
+        "{written} records counted; data for {} of Strimzi's dashboard and {} of Confluent's",
+        share(PLAIN, &answered),
+        share(RENAMED, &answered)
+    ))
+}
+
+/// An error for a metric that Highwater has, though the list says that it has none.
+fn none_but_listed(answered: &BTreeSet<usize>) -> Result<(), Failure> {
+    let mut listed = asked().enumerate().filter(|(_, it)| it.none.is_some());
+    match listed.find(|(place, _)| answered.contains(place)) {
+        None => Ok(()),
+        Some((_, it)) => Err(format!("{} has data, against dashboards.txt", it.metric)),
+    }
+}
+
+/// How many queries of a dashboard have data.
+fn share(dashboard: &str, answered: &BTreeSet<usize>) -> String {
+    let asked = asked()
+        .enumerate()
+        .filter(|(_, it)| it.dashboard == dashboard);
+    let places: Vec<usize> = asked.map(|(place, _)| place).collect();
+    let with_data = places
+        .iter()
+        .filter(|place| answered.contains(place))
+        .count();
+    format!("{with_data} of {} queries", places.len())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn questions_are_asked_of_one_dashboards_metrics() {
+        let question = |is_rate, metric| Question {
+            dashboard: "d",
+            is_rate,
+            metric,
+            none: None,
+        };
+        assert_eq!(question(false, "a").expression(), "count(a{job=\"d\",})");
+        assert_eq!(
+            question(true, "a{b!=\"\"}").expression(),
+            "sum(rate(a{job=\"d\",b!=\"\"}[1m]))"
+        );
+        assert!(asked().count() > 80);
+    }
+}

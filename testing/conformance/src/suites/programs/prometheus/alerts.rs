@@ -1,0 +1,145 @@
+//! Tests the manual's alert rules: all of them on given series with `promtool`, and those whose
+//! faults are easy to cause on a real cluster.
+
+use std::collections::BTreeSet;
+use std::path::Path;
+
+use super::{SEEN_LIMIT, Server, block, cluster};
+use crate::Failure;
+use crate::harness::brokers::{Kind, free_address};
+use crate::harness::cluster::{Cluster, until};
+use crate::harness::process::Run;
+use crate::tools::Prometheus;
+
+const RULE_TESTS: &str = include_str!("../../../../alerts.yml");
+/// The topic with a single replica, on the node that fails.
+const SINGLE: &str = "single";
+const FAILING_NODE: i32 = 2;
+/// This alert depends on what else is written to the machine's disk.
+const IGNORED: &str = "DiskFullSoon";
+
+/// Returns the number of rules.
+pub(super) fn run(kind: &Kind, tool: &Prometheus) -> Result<usize, Failure> {
+    let (mut cluster, addresses) = cluster(kind)?;
+    let folder = cluster.folder().to_owned();
+    let rules = block("groups:")?;
+    write(&folder.join("rules.yml"), &rules)?;
+    write(&folder.join("alerts.yml"), RULE_TESTS)?;
+    tool.test_rules(&folder.join("alerts.yml"))?;
+
+    write(&folder.join("rules.yml"), &without_delays(&rules))?;
+    let settings = format!(
+        "global: {{scrape_interval: 1s, evaluation_interval: 1s}}\nrule_files: [rules.yml]\n\
+         scrape_configs: [{{job_name: highwater, static_configs: [{{targets: ['{}']}}]}}]\n",
+        addresses.join("', '")
+    );
+    write(&folder.join("prometheus.yml"), &settings)?;
+    let server = Server {
+        kind,
+        tool,
+        address: free_address()?.to_string(),
+        folder: &folder,
+    };
+    let _running = server.start()?;
+    create_topics(&cluster)?;
+    server.until_number("count(up == 1)", 3)?;
+    cause_faults(&mut cluster, &server)?;
+    Ok(names(&rules).count())
+}
+
+fn cause_faults(cluster: &mut Cluster, server: &Server<'_>) -> Result<(), Failure> {
+    until_firing(server, &[])?;
+    cluster.node(FAILING_NODE)?.stop()?;
+    let expected = [
+        "NodeDown",
+        "VoterMissing",
+        "BrokerFenced",
+        "PartitionsOffline",
+        "WritesRefused",
+        "PartitionsUnderReplicated",
+    ];
+    until_firing(server, &expected)?;
+
+    let segments = cluster.node(FAILING_NODE)?.segments(SINGLE, 0)?;
+    let middle = segments.get(1).ok_or("the topic has only one segment")?;
+    std::fs::remove_file(middle).map_err(|error| error.to_string())?;
+    cluster.node(FAILING_NODE)?.up()?;
+    until_firing(server, &["RecordsCorrupt"])?;
+
+    for id in cluster.brokers() {
+        cluster.node(id)?.kill();
+    }
+    until_firing(server, &["NodeDown", "NoActiveController"])
+}
+
+/// Creates a topic that needs all three brokers, and one with three segments on a single broker.
+fn create_topics(cluster: &Cluster) -> Result<(), Failure> {
+    let Kind::Highwater(program) = cluster.kind() else {
+        return Err("the alert rules are for Highwater".to_owned());
+    };
+    let cli = |arguments: &str, input: String| {
+        let run = Run::new(program).args(["-b", &cluster.bootstrap()]);
+        let output = run.args(arguments.split(' ')).stdin(input).output();
+        output?.success().map(drop)
+    };
+    for command in [
+        "topic create strict -r 3 --config min.insync.replicas=3".to_owned(),
+        format!("topic create {SINGLE} -p 1 -r 1 --config segment.bytes=1048576"),
+        format!("topic reassign {SINGLE}-0 --replicas {FAILING_NODE} --wait"),
+    ] {
+        cli(&command, String::new())?;
+    }
+    (0..3).try_for_each(|_| cli(&format!("produce {SINGLE}"), "x".repeat(600_000)))
+}
+
+/// Waits until exactly these alerts fire.
+fn until_firing(server: &Server<'_>, expected: &[&str]) -> Result<(), Failure> {
+    let expected: BTreeSet<&str> = expected.iter().copied().collect();
+    let query = format!("ALERTS{{alertstate=\"firing\",alertname!=\"{IGNORED}\"}}");
+    until(SEEN_LIMIT, &format!("{expected:?} fire"), || {
+        let response = server.tool.ask(&server.address, &query, None)?;
+        let series = response.split("alertname=\"").skip(1);
+        let firing: BTreeSet<&str> = series.filter_map(|rest| rest.split('"').next()).collect();
+        match firing == expected {
+            true => Ok(Some(())),
+            false => Err(format!("{firing:?} fire")),
+        }
+    })
+}
+
+/// Removes the `for` clauses, which the `promtool` tests cover.
+fn without_delays(rules: &str) -> String {
+    let lines = rules.lines();
+    let kept = lines.filter(|line| !line.trim_start().starts_with("for:"));
+    kept.collect::<Vec<_>>().join("\n")
+}
+
+fn names(rules: &str) -> impl Iterator<Item = &str> {
+    let lines = rules.lines();
+    lines.filter_map(|line| line.trim_start().strip_prefix("- alert: "))
+}
+
+fn write(path: &Path, text: &str) -> Result<(), Failure> {
+    std::fs::write(path, text).map_err(|error| format!("{}: {error}", path.display()))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_rule_has_a_test_and_uses_existing_metrics() {
+        let rules = block("groups:").expect("the rules");
+        for name in names(&rules) {
+            assert!(RULE_TESTS.contains(&format!(": {name},")), "{name}");
+        }
+        let table = std::fs::read_to_string(crate::root().join("docs/METRICS.md"));
+        let table = table.expect("the list of metrics");
+        let is_separator = |it: char| !it.is_ascii_alphanumeric() && it != '_';
+        let known: BTreeSet<&str> = table.split(is_separator).collect();
+        for word in rules.split(is_separator) {
+            let is_metric = word.starts_with("kafka_") || word.starts_with("highwater_");
+            assert!(!is_metric || known.contains(word), "{word}");
+        }
+    }
+}

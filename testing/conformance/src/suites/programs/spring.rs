@@ -1,0 +1,23 @@
+//! spring-kafka: two applications like `testing/conformance/java/spring` forward records, and fail some at first.
+
+use super::{Found, Pipeline, Site};
+use crate::Failure;
+use crate::harness::process::Run;
+use crate::suites::checks::Clients;
+use crate::tools::{JavaProgram, Missing, java_program};
+
+const LIBRARY: [&str; 3] = ["org.springframework.kafka", "spring-kafka", "4.1.3"];
+
+struct Spring(JavaProgram);
+
+pub(super) fn find(_: &Clients) -> Result<Found, Missing> {
+    let program = java_program("spring", &[LIBRARY])?;
+    let version = format!("spring-kafka {}", program.version);
+    Ok(Found::pipeline(version, Spring(program)))
+}
+
+impl Pipeline for Spring {
+    fn worker(&self, site: &Site<'_>, _number: usize) -> Result<Run, Failure> {
+        Ok(self.0.run("Forward").args([site.bootstrap()]))
+    }
+}

@@ -1,0 +1,26 @@
+//! Kafka Streams: two instances of `testing/conformance/java/streams` keep the latest value of each key in stores that topics back up.
+
+use super::{Found, Pipeline, Site};
+use crate::Failure;
+use crate::harness::process::Run;
+use crate::suites::checks::Clients;
+use crate::tools::{JavaProgram, KAFKA_VERSION, Missing, java_program};
+
+struct Streams(JavaProgram);
+
+pub(super) fn find(_: &Clients) -> Result<Found, Missing> {
+    let program = java_program(
+        "streams",
+        &[["org.apache.kafka", "kafka-streams", KAFKA_VERSION]],
+    )?;
+    let version = format!("Kafka Streams {}", program.version);
+    Ok(Found::pipeline(version, Streams(program)))
+}
+
+impl Pipeline for Streams {
+    fn worker(&self, site: &Site<'_>, number: usize) -> Result<Run, Failure> {
+        let state = site.path(&format!("state-{number}"));
+        let run = self.0.run("Streams").args([site.bootstrap()]);
+        Ok(run.args([state]))
+    }
+}

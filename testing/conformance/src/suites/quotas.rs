@@ -1,0 +1,144 @@
+//! What quotas do: the rates that clients and new replicas get, of Kafka and of Highwater.
+
+use std::collections::BTreeMap;
+use std::time::{Duration, Instant};
+
+use crate::Failure;
+use crate::harness::brokers::{Broker, Kind};
+use crate::harness::cluster::{Cluster, Layout, NewTopic, until};
+use crate::harness::process::Output;
+use crate::tools::Java;
+
+/// Bytes per second that clients may produce and fetch.
+pub const CLIENT_LIMIT: u64 = 2_000_000;
+/// Bytes per second at which a new replica may catch up.
+pub const REPLICATION_LIMIT: u64 = 2_000_000;
+/// Bytes that it lacks.
+const LACKING: u64 = 24_000_000;
+/// Farthest from the limit, in per cent.
+const OFF_MAX: u64 = 10;
+const TOPIC: &str = "moved";
+
+/// What was measured, by name.
+pub type Measured = BTreeMap<String, u64>;
+
+fn numbers(printed: &Output) -> Measured {
+    let text = printed.text();
+    let lines = text.lines().filter_map(|line| {
+        let (name, number) = line.split_once(' ')?;
+        Some((name.to_owned(), number.trim().parse().ok()?))
+    });
+    lines.collect()
+}
+
+/// The rates of a producer and a consumer with quotas, and for how many milliseconds another client was throttled.
+///
+/// # Errors
+/// The broker does not start, or the program does not come to its end.
+pub fn clients(kind: &Kind, java: &Java) -> Result<Measured, Failure> {
+    // Short windows: clients soon have used what is allowed before they began.
+    let broker = Broker::start(kind.clone(), &["quota.window.num=2"])?;
+    let limit = CLIENT_LIMIT.to_string();
+    let run = java.run("Quotas");
+    let run = run.args(["clients", &broker.bootstrap(), &limit]);
+    let printed = run.limit_seconds(180).output().and_then(Output::success)?;
+    Ok(numbers(&printed))
+}
+
+/// The rate at which `kafka-reassign-partitions --throttle` lets a new replica catch up, and how many throttles are left after
+/// `--verify`.
+///
+/// # Errors
+/// The cluster does not start, or the replica does not catch up.
+pub fn replication(kind: &Kind, java: &Java) -> Result<Measured, Failure> {
+    let layout = Layout::combined(2).with("replica.fetch.max.bytes=200000");
+    let mut cluster = Cluster::start(kind, &layout)?;
+    let (admin, bootstrap) = (cluster.admin(), cluster.bootstrap());
+    let ids = cluster.brokers();
+    let [first, second] = ids[..] else {
+        return Err("there are not two brokers".to_owned());
+    };
+    admin.create(&NewTopic::placed(TOPIC, &[&[first]]))?;
+    let bytes = LACKING.to_string();
+    let fill = java.run("Quotas").args(["fill", &bootstrap, TOPIC, &bytes]);
+    fill.limit_seconds(60).output().and_then(Output::success)?;
+    let plan = format!(
+        "{{\"version\":1,\"partitions\":[{{\"topic\":\"{TOPIC}\",\"partition\":0,\"replicas\":[{first},{second}]}}]}}"
+    );
+    let file = cluster.folder().join("plan.json");
+    std::fs::write(&file, plan).map_err(|error| error.to_string())?;
+    let file = file.display().to_string();
+    let tool = |arguments: &[&str]| {
+        let run = java.run("org.apache.kafka.tools.reassign.ReassignPartitionsCommand");
+        let common = [
+            "--bootstrap-server",
+            &bootstrap,
+            "--reassignment-json-file",
+            &file,
+        ];
+        let run = run.args(common).args(arguments).limit_seconds(60);
+        run.output().and_then(Output::success)
+    };
+    let limit = REPLICATION_LIMIT.to_string();
+    tool(&["--execute", "--throttle", &limit])?;
+    let follower = cluster.node(second)?;
+    let known = follower.log_bytes(TOPIC, 0)?.len() as u64;
+    let begun = Instant::now();
+    until(Duration::from_secs(120), "the replica catches up", || {
+        Ok((admin.moving()? == 0).then_some(()))
+    })?;
+    let took = u64::try_from(begun.elapsed().as_millis()).unwrap_or(u64::MAX);
+    tool(&["--verify"])?;
+    let run = java.run("Quotas").args(["throttles", &bootstrap, TOPIC]);
+    let printed = run.limit_seconds(60).output().and_then(Output::success)?;
+    let mut measured = numbers(&printed);
+    let replicated = LACKING.saturating_sub(known);
+    measured.insert("replicated".to_owned(), replicated * 1000 / took.max(1));
+    Ok(measured)
+}
+
+/// What is wrong with measurements: rates too far from their limits, another client that was throttled, throttles that are left.
+#[must_use]
+pub fn problems(measured: &Measured) -> Vec<String> {
+    let limits = [
+        ("produced", CLIENT_LIMIT),
+        ("fetched", CLIENT_LIMIT),
+        ("replicated", REPLICATION_LIMIT),
+        ("other", 0),
+        ("throttles", 0),
+    ];
+    let wrong = limits.into_iter().filter_map(|(name, limit)| {
+        let Some(&number) = measured.get(name) else {
+            return Some(format!("{name} was not measured"));
+        };
+        let is_wrong = number.abs_diff(limit) * 100 > limit * OFF_MAX;
+        is_wrong.then(|| format!("{name} is {number}, and should be {limit}"))
+    });
+    wrong.collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn rates_may_be_ten_per_cent_off_and_nobody_else_may_be_throttled() {
+        let measured = |numbers: &[(&str, u64)]| -> Measured {
+            let numbers = numbers.iter();
+            numbers
+                .map(|(name, number)| ((*name).to_owned(), *number))
+                .collect()
+        };
+        let good = [
+            ("produced", 1_900_000),
+            ("fetched", 2_100_000),
+            ("replicated", 1_850_000),
+            ("other", 0),
+            ("throttles", 0),
+        ];
+        assert!(problems(&measured(&good)).is_empty());
+        assert_eq!(problems(&measured(&good[1..])).len(), 1);
+        let bad = good.map(|(name, number)| (name, number * 2 + 1));
+        assert_eq!(problems(&measured(&bad)).len(), 5);
+    }
+}

@@ -1,0 +1,387 @@
+//! Directories that a release left behind: every record, committed offset and setting has to be there when they are opened.
+
+use std::fmt::Write as _;
+use std::path::Path;
+
+use serde_json::Value;
+
+use super::features::Features;
+use super::{RELEASES, read, write};
+use crate::Failure;
+use crate::harness::brokers::Kind;
+use crate::harness::cluster::{Cluster, Layout, Node};
+use crate::harness::process::{Output, Run};
+use crate::report::Outcome;
+use crate::tools::zookeeper;
+
+/// How a node was left, and where its cluster's metadata were.
+#[derive(Debug)]
+pub struct State {
+    /// The name of its archive.
+    pub name: &'static str,
+    in_zookeeper: bool,
+    killed: bool,
+}
+
+/// All that are recorded.
+pub const STATES: [State; 4] = [
+    State {
+        name: "quorum-stopped",
+        in_zookeeper: false,
+        killed: false,
+    },
+    State {
+        name: "quorum-killed",
+        in_zookeeper: false,
+        killed: true,
+    },
+    State {
+        name: "zookeeper-stopped",
+        in_zookeeper: true,
+        killed: false,
+    },
+    State {
+        name: "zookeeper-killed",
+        in_zookeeper: true,
+        killed: true,
+    },
+];
+
+const CODECS: [&str; 5] = ["none", "gzip", "snappy", "lz4", "zstd"];
+/// Records of each codec's topic.
+const RECORDS: usize = 500;
+/// How many of them the group has read.
+const COMMITTED: usize = 200;
+const GROUP: &str = "readers";
+/// A topic of several segments, with settings of its own.
+const LONG: &str = "long";
+const LONG_RECORDS: usize = 12_000;
+/// Offsets that were committed long ago are kept.
+const KEEP_OFFSETS: &str = "offsets.retention.minutes=2147483647";
+
+/// Questions whose answers in JSON stay: every field, and every value but those of fields that differ from start to start.
+const QUESTIONS: [&[&str]; 10] = [
+    &["group", "describe", GROUP],
+    &["group", "list"],
+    &["topic", "config", LONG],
+    &["topic", "describe", LONG],
+    &["topic", "list"],
+    &["config", "describe", "brokers"],
+    &["cluster", "describe"],
+    &["cluster", "health"],
+    &["explain", "long-0"],
+    &["consume", LONG, "--offset", "100", "-n", "1"],
+];
+const MAY_DIFFER: [&str; 11] = [
+    "address",
+    "connect",
+    "store",
+    "directory",
+    "epoch",
+    "leader_epoch",
+    "epochs",
+    "high_watermark",
+    "end_offset",
+    "caught_up",
+    "open_seconds",
+];
+
+fn layout(state: &State) -> Layout {
+    let layout = match state.in_zookeeper {
+        true => Layout::in_zookeeper(1, 1),
+        false => Layout::combined(1),
+    };
+    layout.with(KEEP_OFFSETS)
+}
+
+/// Returns the binary that the cluster runs.
+pub(super) fn program(cluster: &Cluster) -> Result<&Path, Failure> {
+    match cluster.kind() {
+        Kind::Highwater(program) => Ok(program),
+        Kind::Kafka(_) => Err("only Highwater's own releases are recorded".to_owned()),
+    }
+}
+
+/// Runs a command of the cluster's own binary against it.
+pub(super) fn cli(cluster: &Cluster, arguments: &[&str], stdin: String) -> Result<Output, Failure> {
+    let program = program(cluster)?;
+    let bootstrap = cluster.bootstrap();
+    let run = Run::new(program).args(["-b", &bootstrap]).args(arguments);
+    run.stdin(stdin).output()?.success()
+}
+
+/// Creates a topic with one partition and the given `key=value` settings.
+pub(super) fn create_topic(
+    cluster: &Cluster,
+    topic: &str,
+    settings: &[&str],
+) -> Result<(), Failure> {
+    // In ZooKeeper mode, a release may report that the topic it just created already exists.
+    let mut create = vec!["topic", "create", topic, "-p", "1", "--if-not-exists"];
+    create.extend(settings.iter().flat_map(|setting| ["-c", setting]));
+    cli(cluster, &create, String::new()).map(drop)
+}
+
+/// Fills a cluster of the release, ends it, and keeps its directories and what it answered.
+pub(super) fn record(kind: &Kind, state: &State, folder: &Path) -> Result<(), Failure> {
+    let mut cluster = Cluster::prepare(kind, &layout(state))?;
+    let features = Features::enable(&mut cluster, state.in_zookeeper)?;
+    use_relative_log_dir(cluster.node(0)?)?;
+    cluster.launch()?;
+    fill(&cluster)?;
+    features.fill(&cluster)?;
+    write(
+        &folder.join(format!("{}.txt", state.name)),
+        &(answers(&cluster)? + &features.snapshot(&cluster)?),
+    )?;
+    let node = cluster.node(0)?;
+    match state.killed {
+        true => node.kill(),
+        false => node.stop()?,
+    }
+    let mut kept = vec!["node-0/data"];
+    if state.in_zookeeper {
+        cluster.ensemble()?.kill(0);
+        kept.push("zookeeper-1/data");
+    }
+    let archive = folder.join(format!("{}.tar.gz", state.name));
+    let run = Run::new("tar").folder(cluster.folder()).env("GZIP", "-9");
+    run.args([
+        "--sparse",
+        "--owner=0",
+        "--group=0",
+        "--numeric-owner",
+        "-czf",
+    ])
+    .args([&archive])
+    .args(kept)
+    .output()?
+    .success()
+    .map(drop)
+}
+
+/// Keeps local paths out of the recording: a broker stores its log directory's path in ZooKeeper.
+fn use_relative_log_dir(node: &mut Node) -> Result<(), Failure> {
+    let chdir = format!("--chdir={}", node.folder().display());
+    node.run_within(vec!["env".to_owned(), chdir]);
+    node.set("log.dirs=data")
+}
+
+fn fill(cluster: &Cluster) -> Result<(), Failure> {
+    for codec in CODECS {
+        fill_codec(cluster, codec)?;
+    }
+    let settings = [
+        "retention.ms=-1",
+        "segment.bytes=1048576",
+        "flush.messages=1000",
+    ];
+    create_topic(cluster, LONG, &settings)?;
+    let long = (0..LONG_RECORDS).fold(String::new(), |mut text, number| {
+        let _ = writeln!(text, "{number:0200}");
+        text
+    });
+    cli(cluster, &["produce", LONG], long)?;
+    let set = ["config", "set", "brokers", "log.retention.ms=1800000000"];
+    cli(cluster, &set, String::new()).map(drop)
+}
+
+/// A topic with records that are compressed by one codec, and a group that has read some of them.
+fn fill_codec(cluster: &Cluster, codec: &str) -> Result<(), Failure> {
+    let create = [
+        "topic",
+        "create",
+        codec,
+        "-p",
+        "2",
+        "--if-not-exists",
+        "-c",
+        "retention.ms=-1",
+    ];
+    cli(cluster, &create, String::new())?;
+    let mut lines = String::new();
+    for number in 0..RECORDS {
+        // Every tenth record is a deletion marker.
+        let value = match number % 10 {
+            9 => String::new(),
+            _ => format!("value {number} of {codec}"),
+        };
+        let _ = writeln!(lines, "key {}:{value}", number % 37);
+    }
+    let keyed = ["-k", ":", "--empty-is-null", "--batch-bytes", "2000"];
+    cli(
+        cluster,
+        &[&["produce", codec, "-z", codec], &keyed[..]].concat(),
+        lines,
+    )?;
+    let read = COMMITTED.to_string();
+    let consume = [
+        "consume",
+        codec,
+        "-g",
+        GROUP,
+        "-n",
+        &read,
+        "--from-beginning",
+    ];
+    cli(cluster, &consume, String::new()).map(drop)
+}
+
+/// All records, and what the commands say.
+fn answers(cluster: &Cluster) -> Result<String, Failure> {
+    let mut text = String::new();
+    for topic in CODECS.iter().chain([&LONG]) {
+        text += &summarize_records(cluster, topic)?;
+    }
+    for arguments in QUESTIONS {
+        text += &query(cluster, arguments)?;
+    }
+    Ok(text)
+}
+
+/// Returns a line with the number of records in a topic and their checksum.
+pub(super) fn summarize_records(cluster: &Cluster, topic: &str) -> Result<String, Failure> {
+    let consume = [
+        "consume",
+        topic,
+        "--from-beginning",
+        "--exit-at-end",
+        "-f",
+        "%p %o %T %K %k %S %s\\n",
+    ];
+    let printed = cli(cluster, &consume, String::new())?.text();
+    let mut records: Vec<&str> = printed.lines().collect();
+    records.sort_unstable();
+    let sum = records.iter().fold(0, |sum, record| {
+        crc32c::crc32c_append(sum, record.as_bytes())
+    });
+    Ok(format!("{topic}: {} records, {sum:08x}\n", records.len()))
+}
+
+/// Returns a line with a command and its JSON output, without the values that vary between runs.
+pub(super) fn query(cluster: &Cluster, arguments: &[&str]) -> Result<String, Failure> {
+    let as_json = [&["-o", "json"], arguments].concat();
+    let printed = cli(cluster, &as_json, String::new())?.text();
+    let mut output: Value =
+        serde_json::from_str(&printed).map_err(|error| format!("{arguments:?}: {error}"))?;
+    clear_what_may_differ(&mut output);
+    Ok(format!("{}: {output}\n", arguments.join(" ")))
+}
+
+fn clear_what_may_differ(answer: &mut Value) {
+    match answer {
+        Value::Object(fields) => {
+            for (name, value) in fields {
+                match MAY_DIFFER.contains(&name.as_str()) {
+                    true => *value = Value::Null,
+                    false => clear_what_may_differ(value),
+                }
+            }
+        }
+        Value::Array(items) => items.iter_mut().for_each(clear_what_may_differ),
+        _ => {}
+    }
+}
+
+/// Whether an answer still has everything that an earlier one had; where it has not, the path to what is missing.
+fn covers(before: &Value, now: &Value, path: &str) -> Result<(), Failure> {
+    match (before, now) {
+        (Value::Object(before), Value::Object(now)) => {
+            for (name, value) in before {
+                let path = format!("{path}.{name}");
+                let found = now.get(name).ok_or_else(|| format!("{path} is missing"))?;
+                covers(value, found, &path)?;
+            }
+            Ok(())
+        }
+        (Value::Array(before), Value::Array(now)) if before.len() == now.len() => {
+            let mut pairs = before.iter().zip(now);
+            pairs.try_for_each(|(before, now)| covers(before, now, path))
+        }
+        _ if before == now => Ok(()),
+        _ => Err(format!("{path} was {before} and is {now}")),
+    }
+}
+
+fn same_answer(before: &str, now: &str) -> Result<(), Failure> {
+    let (Some((question, before_json)), Some((_, now_json))) =
+        (before.split_once(": "), now.split_once(": "))
+    else {
+        return Err(format!("no answer: {before}"));
+    };
+    let parse = |text: &str| serde_json::from_str::<Value>(text);
+    match (parse(before_json), parse(now_json)) {
+        (Ok(before), Ok(now)) => covers(&before, &now, question),
+        _ if before == now => Ok(()),
+        _ => Err(format!("it was {before} and is {now}")),
+    }
+}
+
+/// Opens what a release left, and compares it with what the release itself answered.
+pub(super) fn check(kind: &Kind, state: &State, release: &Path, name: &str) -> Outcome {
+    if state.in_zookeeper
+        && let Err(missing) = zookeeper()
+    {
+        return Outcome::skipped(name, missing);
+    }
+    Outcome::of(name, opens_whole(kind, state, release))
+}
+
+fn opens_whole(kind: &Kind, state: &State, release: &Path) -> Result<(), Failure> {
+    let expected = read(&release.join(format!("{}.txt", state.name)))?;
+    let mut cluster = Cluster::prepare(kind, &layout(state))?;
+    if state.in_zookeeper {
+        cluster.ensemble()?.kill(0);
+    }
+    let archive = release.join(format!("{}.tar.gz", state.name));
+    let run = Run::new("tar").folder(cluster.folder()).args(["-xzf"]);
+    run.args([archive]).output()?.success()?;
+    if state.in_zookeeper {
+        cluster.ensemble()?.start(0)?;
+    }
+    // The recording of the first release has only plain topics, groups and settings.
+    let features = match release.ends_with(RELEASES[0]) {
+        true => None,
+        false => Some(Features::enable(&mut cluster, state.in_zookeeper)?),
+    };
+    cluster.launch()?;
+    let mut found = answers(&cluster)?;
+    if let Some(features) = &features {
+        found += &features.snapshot(&cluster)?;
+    }
+    if expected.lines().count() != found.lines().count() {
+        return Err("the recorded answers are those to other questions".to_owned());
+    }
+    let mut answers = expected.lines().zip(found.lines());
+    answers.try_for_each(|(before, now)| same_answer(before, now))?;
+    if features.is_some() {
+        Features::resume(&cluster)?;
+    }
+    // The node accepts new records and shuts down cleanly.
+    cli(&cluster, &["produce", LONG], "one more\n".to_owned())?;
+    cluster.node(0)?.stop()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_answer_may_gain_fields_and_lose_none() {
+        let before = r#"group: {"lag": 3, "epoch": 1, "offsets": [{"committed": 5}]}"#;
+        let more =
+            r#"group: {"lag": 3, "epoch": 1, "more": 1, "offsets": [{"committed": 5, "end": 8}]}"#;
+        assert_eq!(same_answer(before, more), Ok(()));
+        let less = r#"group: {"lag": 3, "epoch": 1, "offsets": [{}]}"#;
+        assert_eq!(
+            same_answer(before, less),
+            Err("group.offsets.committed is missing".to_owned())
+        );
+        let other = r#"group: {"lag": 4, "epoch": 1, "offsets": [{"committed": 5}]}"#;
+        assert_eq!(
+            same_answer(before, other),
+            Err("group.lag was 3 and is 4".to_owned())
+        );
+        assert!(same_answer("gzip: 500 records, a", "gzip: 499 records, b").is_err());
+    }
+}

@@ -1,0 +1,158 @@
+//! The commands, flags, settings, metrics and requests that a release offered.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt::Write as _;
+use std::path::Path;
+
+use protocol::messages::api_versions::ApiVersionsRequest;
+
+use super::{read, write};
+use crate::Failure;
+use crate::clients::wire::Connection;
+use crate::harness::brokers::{Broker, Kind};
+use crate::harness::process::Run;
+
+type Source = fn(&Kind) -> Result<BTreeSet<String>, Failure>;
+
+/// A file with one entry a line: how the entries of a release are found, and how those of today, which may be more.
+const LISTS: [(&str, Source, Source); 4] = [
+    ("commands.txt", commands, commands),
+    ("settings.txt", settings, named_settings),
+    ("metrics.txt", metrics, named_metrics),
+    ("requests.txt", requests, requests),
+];
+
+pub(super) fn record(kind: &Kind, folder: &Path) -> Result<(), Failure> {
+    for (file, source, _) in LISTS {
+        let mut text = String::new();
+        for line in source(kind)? {
+            let _ = writeln!(text, "{line}");
+        }
+        write(&folder.join(file), &text)?;
+    }
+    Ok(())
+}
+
+/// Everything that the release offered is still there.
+pub(super) fn check(kind: &Kind, release: &Path) -> Result<(), Failure> {
+    let mut missing = Vec::new();
+    for (file, _, source) in LISTS {
+        let now = source(kind)?;
+        let before = read(&release.join(file))?;
+        missing.extend(
+            before
+                .lines()
+                .filter(|line| !now.contains(*line))
+                .map(str::to_owned),
+        );
+    }
+    match missing.is_empty() {
+        true => Ok(()),
+        false => Err(format!("no longer offered:\n{}", missing.join("\n"))),
+    }
+}
+
+fn printed(kind: &Kind, arguments: &[&str]) -> Result<String, Failure> {
+    let Kind::Highwater(program) = kind else {
+        return Err("only Highwater's own releases are recorded".to_owned());
+    };
+    Ok(Run::new(program)
+        .args(arguments)
+        .output()?
+        .success()?
+        .text())
+}
+
+/// Every command with each of its flags, as the help names them.
+fn commands(kind: &Kind) -> Result<BTreeSet<String>, Failure> {
+    let mut found = BTreeSet::new();
+    let mut left: Vec<Vec<String>> = vec![Vec::new()];
+    while let Some(command) = left.pop() {
+        let mut arguments: Vec<&str> = command.iter().map(String::as_str).collect();
+        arguments.push("--help");
+        let help = printed(kind, &arguments)?;
+        let name = command.join(" ");
+        let mut in_commands = false;
+        for line in help.lines() {
+            if !line.starts_with(' ') {
+                in_commands = line == "Commands:";
+            } else if in_commands && line.starts_with("  ") && !line.starts_with("   ") {
+                let next = line.split_whitespace().next().unwrap_or_default();
+                if next != "help" {
+                    left.push([&command[..], &[next.to_owned()]].concat());
+                }
+            } else if line.trim_start().starts_with('-') {
+                let flags = line
+                    .split_whitespace()
+                    .take_while(|word| word.starts_with('-'));
+                found.extend(flags.map(|flag| format!("{name} {}", flag.trim_end_matches(','))));
+            }
+        }
+        found.insert(name);
+    }
+    Ok(found)
+}
+
+/// The keys of `docs config`: the first column of its tables, and the keys in its lists.
+fn settings(kind: &Kind) -> Result<BTreeSet<String>, Failure> {
+    let page = printed(kind, &["docs", "config"])?;
+    let items = page.lines().filter(|line| line.starts_with("- "));
+    let mut keys = first_column(&page);
+    keys.extend(items.flat_map(quoted).filter(|name| name.contains('.')));
+    Ok(keys)
+}
+
+fn metrics(kind: &Kind) -> Result<BTreeSet<String>, Failure> {
+    Ok(first_column(&printed(kind, &["docs", "metrics"])?))
+}
+
+fn first_column(tables: &str) -> BTreeSet<String> {
+    let rows = tables.lines().filter_map(|line| line.strip_prefix("| `"));
+    let names = rows.filter_map(|row| row.split('`').next());
+    names.map(str::to_owned).collect()
+}
+
+fn named_settings(kind: &Kind) -> Result<BTreeSet<String>, Failure> {
+    Ok(quoted(&printed(kind, &["docs", "config"])?))
+}
+
+/// Metrics with their labels, and without: a metric may also get series with a label, beside the one without.
+fn named_metrics(kind: &Kind) -> Result<BTreeSet<String>, Failure> {
+    let mut names = quoted(&printed(kind, &["docs", "metrics"])?);
+    let bare: Vec<String> = names
+        .iter()
+        .filter_map(|name| name.split_once(' '))
+        .map(|(name, _)| name.to_owned())
+        .collect();
+    names.extend(bare);
+    Ok(names)
+}
+
+/// Everything between back quotes, wherever a page has it.
+fn quoted(page: &str) -> BTreeSet<String> {
+    let lines = page
+        .lines()
+        .flat_map(|line| line.split('`').skip(1).step_by(2));
+    lines.map(str::to_owned).collect()
+}
+
+/// Every version of every request that a broker answers.
+fn requests(kind: &Kind) -> Result<BTreeSet<String>, Failure> {
+    let broker = Broker::start(kind.clone(), &[])?;
+    let mut connection = Connection::open(&broker.bootstrap())?;
+    let answer = connection.call(2, &ApiVersionsRequest::default())?;
+    if answer.api_keys.is_empty() {
+        return Err(format!(
+            "no requests are listed: error {}",
+            answer.error_code
+        ));
+    }
+    let mut found = BTreeMap::new();
+    for api in &answer.api_keys {
+        found.insert(api.api_key, api.min_version..=api.max_version);
+    }
+    let versions = found.into_iter().flat_map(|(key, versions)| {
+        versions.map(move |version| format!("request {key} version {version}"))
+    });
+    Ok(versions.collect())
+}

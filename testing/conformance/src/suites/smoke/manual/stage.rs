@@ -1,0 +1,348 @@
+//! Where the commands of a page run: a folder, three brokers, and the names that the page has for them.
+
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use super::alike::narrowed;
+use crate::harness::brokers::{Kind, free_address};
+use crate::harness::cluster::{Admin, Cluster, Layout, NewTopic, until};
+use crate::harness::process::{Output, Run, Running, signal};
+use crate::tools::{java, kafka_3};
+use crate::{Failure, target};
+
+/// Longest wait for a server that a page starts.
+const START_LIMIT: Duration = Duration::from_secs(30);
+const STOP_LIMIT: Duration = Duration::from_secs(20);
+
+/// `highwater` on the path of all commands: without `-b` it asks the page's cluster.
+const HIGHWATER: &str = "#!/bin/sh\n\
+    case \" $* \" in\n\
+    *\" -b \"*) exec \"$MANUAL_PROGRAM\" \"$@\" ;;\n\
+    *) exec \"$MANUAL_PROGRAM\" -b \"$MANUAL_BROKERS\" \"$@\" ;;\n\
+    esac\n";
+
+/// Kafka's scripts that pages name, with the class that each runs.
+const SCRIPTS: [(&str, &str); 3] = [
+    ("kafka-cluster.sh", "org.apache.kafka.tools.ClusterTool"),
+    ("kafka-features.sh", "org.apache.kafka.tools.FeatureCommand"),
+    ("kafka-topics.sh", "org.apache.kafka.tools.TopicCommand"),
+];
+
+/// The place of one page.
+pub(super) struct Stage {
+    kind: Kind,
+    folder: PathBuf,
+    cluster: Option<Cluster>,
+    /// What the page's own commands started, by the ids of the nodes.
+    servers: Vec<(String, Running)>,
+    /// Addresses and folders: in the page, and here.
+    names: Vec<(String, String)>,
+    brokers: String,
+}
+
+impl Stage {
+    /// An empty folder, and nothing that runs.
+    pub(super) fn new(kind: &Kind, name: &str) -> Result<Self, Failure> {
+        let folder = target().join(format!("manual/{name}-{}", std::process::id()));
+        add_tool(&folder, "highwater", HIGHWATER)?;
+        let mut names = Vec::new();
+        for host in 1..=4 {
+            for port in [9092, 9093] {
+                names.push((format!("host{host}:{port}"), free_address()?.to_string()));
+            }
+        }
+        Ok(Self {
+            kind: kind.clone(),
+            folder,
+            cluster: None,
+            servers: Vec::new(),
+            names,
+            brokers: String::new(),
+        })
+    }
+
+    /// Starts three brokers, unless the page has started some.
+    fn be_ready(&mut self) -> Result<(), Failure> {
+        if !self.brokers.is_empty() {
+            return Ok(());
+        }
+        self.start(&self.kind.clone(), Layout::combined(3))
+    }
+
+    /// Starts a cluster in the place of the one before.
+    fn start(&mut self, kind: &Kind, mut layout: Layout) -> Result<(), Failure> {
+        layout.first_id = 1;
+        self.cluster = None;
+        let mut cluster = Cluster::start(kind, &layout)?;
+        for id in cluster.brokers() {
+            let node = cluster.node(id)?;
+            self.names
+                .retain(|(name, _)| !name.starts_with(&format!("host{id}:")));
+            self.names
+                .push((format!("host{id}:9092"), node.bootstrap()));
+            self.names
+                .push((format!("host{id}:9093"), node.controller()));
+            let data = node.data().display().to_string();
+            self.names.push(("/var/lib/highwater".to_owned(), data));
+            let file = self.folder.join(format!("broker-{id}.properties"));
+            std::fs::copy(node.folder().join("server.properties"), file)
+                .map_err(|error| error.to_string())?;
+        }
+        self.brokers = cluster.bootstrap();
+        self.cluster = Some(cluster);
+        Ok(())
+    }
+
+    /// Gives the page Kafka's scripts.
+    pub(super) fn add_scripts(&self) -> Result<(), Failure> {
+        let java = java().map_err(|missing| missing.to_string())?;
+        SCRIPTS
+            .iter()
+            .try_for_each(|(name, class)| add_tool(&self.folder, name, &java.script(class)))
+    }
+
+    /// Starts the cluster of Kafka that a page names.
+    pub(super) fn start_kafka(&mut self, which: &str) -> Result<(), Failure> {
+        let (java, layout) = match which {
+            "Kafka" => (java(), Layout::combined(3)),
+            "Kafka in ZooKeeper" => (kafka_3(), Layout::in_zookeeper(3, 1)),
+            _ => return Err(format!("unknown cluster: {which}")),
+        };
+        let java = java.map_err(|missing| missing.to_string())?;
+        self.start(&Kind::Kafka(java), layout)
+    }
+
+    /// Runs a command as a reader would type it.
+    pub(super) fn run(&mut self, command: &str) -> Result<Output, Failure> {
+        let words: Vec<&str> = command.split_whitespace().collect();
+        match words[..] {
+            ["highwater", "dev", ..] => self.start_dev(command),
+            ["highwater", "server", file, ..] => {
+                let name = file.rsplit('/').next().unwrap_or(file);
+                self.start_server(name, &command.replace(file, name))
+            }
+            ["nodes", what] => self.nodes(what),
+            ["node", what, id] => self.node(what, id),
+            ["place", topic, ..] => self.place(topic, words.get(2..).unwrap_or_default()),
+            _ => {
+                self.be_ready()?;
+                self.shell(command).output()
+            }
+        }
+    }
+
+    /// Whether there is such a command with such options. It does not run.
+    pub(super) fn exists(&self, command: &str) -> Result<(), Failure> {
+        let asked = self.shell(&format!("{command} --help")).output()?;
+        let found = match asked.all().contains("a value is required for") {
+            true => Ok(()),
+            false => asked.success().map(drop),
+        };
+        found.map_err(|why| format!("`{command}`: {why}"))
+    }
+
+    fn shell(&self, command: &str) -> Run {
+        let program = match &self.kind {
+            Kind::Highwater(program) => program.clone(),
+            Kind::Kafka(_) => PathBuf::new(),
+        };
+        let path = std::env::var("PATH").unwrap_or_default();
+        Run::new("sh")
+            .args(["-c", &self.here(command)])
+            .folder(&self.folder)
+            .env("PATH", format!("{}/bin:{path}", self.folder.display()))
+            .env("HOME", &self.folder)
+            .env("MANUAL_PROGRAM", program)
+            .env("MANUAL_BROKERS", &self.brokers)
+    }
+
+    /// Text of the page with the names of this place.
+    fn here(&self, text: &str) -> String {
+        let mut text = text.to_owned();
+        for (name, here) in &self.names {
+            text = text.replace(name, here);
+        }
+        let first = self.brokers.split(',').next().unwrap_or_default();
+        text.replace("localhost:9092", first)
+    }
+
+    /// Printed text with the names of the page. Columns stay columns.
+    pub(super) fn as_in_page(&self, text: &str) -> String {
+        let mut text = text.to_owned();
+        for (name, here) in &self.names {
+            let padding = " ".repeat(here.len().saturating_sub(name.len()));
+            text = text.replace(&format!("{here}  "), &format!("{name}{padding}  "));
+            text = text.replace(here, name);
+        }
+        narrowed(&text)
+    }
+
+    /// Writes a file of the page, for a node that runs beside others on one machine.
+    pub(super) fn write(&self, name: &str, text: &str) -> Result<(), Failure> {
+        let id = node_id(text);
+        let text = text.replace("://:", &format!("://host{id}:"));
+        let data = self.folder.join(format!("data-{id}"));
+        let text = text.replace("/var/lib/highwater", &data.display().to_string());
+        std::fs::write(self.folder.join(name), self.here(&text)).map_err(|error| error.to_string())
+    }
+
+    fn start_dev(&mut self, command: &str) -> Result<Output, Failure> {
+        let log = self.folder.join("dev.log");
+        let run = self.shell(&format!("exec {command} --port 0"));
+        let running = run.start(&log)?;
+        let text = until(START_LIMIT, "`highwater dev` is ready", || {
+            let text = running.log_text();
+            Ok(text.contains("--exit-at-end\n").then_some(text))
+        })?;
+        let brokers = text.lines().next().and_then(|line| line.split_once('='));
+        let (_, brokers) = brokers.ok_or("`highwater dev` does not say where its brokers are")?;
+        self.brokers = brokers.to_owned();
+        for (port, broker) in (9092..).zip(brokers.split(',')) {
+            self.names
+                .push((format!("127.0.0.1:{port}"), broker.to_owned()));
+        }
+        self.servers.push(("dev".to_owned(), running));
+        Ok(printed(&text.replace(&format!(" -b {brokers}"), "")))
+    }
+
+    fn start_server(&mut self, file: &str, command: &str) -> Result<Output, Failure> {
+        let log = self.folder.join(format!("{file}.log"));
+        let text = std::fs::read_to_string(self.folder.join(file));
+        let text = text.map_err(|error| format!("{file}: {error}"))?;
+        let address = text
+            .lines()
+            .find_map(|line| line.strip_prefix("advertised.listeners="));
+        let address = address.and_then(|address| address.split_once("://"));
+        let (_, address) = address.ok_or("the file advertises no listener")?;
+        let mut running = self.shell(&format!("exec {command}")).start(&log)?;
+        until(START_LIMIT, "the server answers", || {
+            let asked = self
+                .shell(&format!("highwater -b {address} topic list"))
+                .output()?;
+            match running.is_alive() {
+                true => Ok(asked.is_success().then_some(())),
+                false => Err(running.log_text()),
+            }
+        })?;
+        if self.brokers.is_empty() {
+            self.brokers = address.to_owned();
+        }
+        self.servers.push((node_id(&text).to_owned(), running));
+        Ok(printed(""))
+    }
+
+    /// `nodes highwater`: all stop, and start as brokers of the other kind on the same files.
+    fn nodes(&mut self, what: &str) -> Result<Output, Failure> {
+        let kind = match what {
+            "highwater" => self.kind.clone(),
+            "kafka" => Kind::Kafka(java().map_err(|missing| missing.to_string())?),
+            _ => return Err(format!("nodes {what}: there are highwater and kafka")),
+        };
+        let cluster = self.cluster.as_mut().ok_or("there is no cluster")?;
+        let running = cluster.running_brokers();
+        // All at once: the last controllers of Kafka wait long for the others.
+        for process in running.iter().filter_map(|id| cluster.process_id(*id)) {
+            signal(process, "TERM")?;
+        }
+        for id in running {
+            cluster.node(id)?.stop()?;
+        }
+        cluster.become_kind(&kind);
+        cluster.launch()?;
+        Ok(printed(""))
+    }
+
+    /// `place orders 1,2,3 2,3,1`: a topic whose partitions have these replicas.
+    fn place(&mut self, topic: &str, partitions: &[&str]) -> Result<Output, Failure> {
+        self.be_ready()?;
+        let mut placed = Vec::new();
+        for partition in partitions {
+            let ids = partition.split(',').map(str::parse);
+            let ids = ids.collect::<Result<Vec<i32>, _>>();
+            placed.push(ids.map_err(|_| format!("{partition} is no list of brokers"))?);
+        }
+        let placed: Vec<&[i32]> = placed.iter().map(Vec::as_slice).collect();
+        let admin = match &self.cluster {
+            Some(cluster) => cluster.admin(),
+            None => Admin::of(self.brokers.split(',').map(str::to_owned).collect()),
+        };
+        admin.create(&NewTopic::placed(topic, &placed))?;
+        Ok(printed(""))
+    }
+
+    /// `node stop 3` and the like, for the steps that an operator takes on another machine. `node become 3` starts a node of Kafka
+    /// as one of Highwater.
+    fn node(&mut self, what: &str, id: &str) -> Result<Output, Failure> {
+        let own = self.servers.iter().position(|(server, _)| server == id);
+        if let Some(own) = own.filter(|_| what == "stop") {
+            let (_, mut server) = self.servers.remove(own);
+            return match server.terminate(STOP_LIMIT) {
+                true => Ok(printed("")),
+                false => Err(format!("node {id} does not stop")),
+            };
+        }
+        self.be_ready()?;
+        let cluster = self
+            .cluster
+            .as_mut()
+            .ok_or("the page has its own brokers")?;
+        let id = id.parse().map_err(|_| format!("{id} is no node"))?;
+        let node = cluster.node(id)?;
+        match what {
+            "start" => node.up()?,
+            "stop" => node.stop()?,
+            "kill" => node.kill(),
+            "become" => {
+                node.stop()?;
+                node.become_kind(self.kind.clone());
+                node.up()?;
+            }
+            "empty" => {
+                std::fs::remove_dir_all(node.data()).map_err(|error| error.to_string())?;
+            }
+            _ => {
+                return Err(format!(
+                    "node {what}: there are start, stop, kill, empty and become"
+                ));
+            }
+        }
+        Ok(printed(""))
+    }
+}
+
+/// Which node a file is for.
+fn node_id(properties: &str) -> &str {
+    let mut lines = properties.lines();
+    let id = lines.find_map(|line| line.strip_prefix("node.id="));
+    id.unwrap_or("1")
+}
+
+fn add_tool(folder: &Path, name: &str, script: &str) -> Result<(), Failure> {
+    let tools = folder.join("bin");
+    let path = tools.join(name);
+    std::fs::create_dir_all(&tools)
+        .and_then(|()| std::fs::write(&path, script))
+        .map_err(|error| format!("{}: {error}", path.display()))?;
+    let path = path.display().to_string();
+    let made = Run::new("chmod").args(["+x", &path]).output()?;
+    made.success().map(drop)
+}
+
+/// What a command of the runner's own prints.
+fn printed(text: &str) -> Output {
+    Output {
+        code: Some(0),
+        stdout: text.as_bytes().to_vec(),
+        stderr: Vec::new(),
+    }
+}
+
+impl Drop for Stage {
+    fn drop(&mut self) {
+        for (_, server) in &mut self.servers {
+            server.terminate(STOP_LIMIT);
+        }
+        // A folder that cannot be removed is only litter in the target folder.
+        drop(std::fs::remove_dir_all(Path::new(&self.folder)));
+    }
+}

@@ -1,0 +1,109 @@
+//! The administrative workloads: reassignments, and a topic that is deleted and created again.
+
+use std::time::Duration;
+
+use bytes::Bytes;
+use records::BatchBuilder;
+use types::{Offset, Timestamp};
+
+use super::client::{Client, Error, Route};
+use super::producer::{PRODUCE_BY_ID, produce};
+use super::reader::Log;
+use super::security::{CONSUMER, PRODUCER};
+use super::topics::{CHURN, Partition};
+use super::{Context, NODES, Random, now_ms};
+use crate::harness::cluster::Admin;
+
+const REASSIGNMENT_INTERVAL: Duration = Duration::from_secs(1);
+const CHURN_INTERVAL: Duration = Duration::from_secs(1);
+const CHURN_RECORDS: usize = 8;
+/// Longer than `segment.ms`, so that the topic is being compacted when it is deleted.
+const CHURN_RECORD_INTERVAL: Duration = Duration::from_millis(30);
+
+/// Moves random partitions to two or three replicas in random order until the run ends.
+pub(super) fn reassign(context: &Context, mut random: Random) {
+    let admin = Admin::of(context.deployment.admin.clone());
+    while context.continues_after(REASSIGNMENT_INTERVAL) {
+        let partition = random.one(&context.deployment.partitions);
+        let mut replicas = NODES.to_vec();
+        replicas.rotate_left(random.below(NODES.len()));
+        if random.percent(30) {
+            replicas.pop();
+        }
+        if admin
+            .reassign(partition.topic.name, &[(partition.index, &replicas)])
+            .is_ok()
+        {
+            context.count("reassignments");
+        }
+    }
+}
+
+/// Creates, writes, verifies and deletes a topic of the same name until the run ends.
+///
+/// Any step can fail during a fault, and a request that timed out can take effect later. Records
+/// are therefore written and read by topic id, and a failed round is skipped.
+pub(super) fn churn(context: &Context, mut random: Random) {
+    let admin = Admin::of(context.deployment.admin.clone());
+    let mut clients = [PRODUCER, CONSUMER].map(|user| Client::new(context, Some(user)));
+    for client in &mut clients {
+        client.retry_limit = Duration::from_secs(3);
+    }
+    while context.continues_after(CHURN_INTERVAL) {
+        drop(admin.create(&CHURN.definition()));
+        let Ok(view) = admin.topic(CHURN.name) else {
+            continue;
+        };
+        for partition in CHURN.partitions(view.id) {
+            drop(write_and_verify(
+                context,
+                &mut clients,
+                partition,
+                &mut random,
+            ));
+        }
+        if admin.delete(CHURN.name).is_ok() {
+            context.count("topic deletions");
+        }
+    }
+}
+
+fn write_and_verify(
+    context: &Context,
+    [producer, consumer]: &mut [Client<'_>; 2],
+    partition: Partition,
+    random: &mut Random,
+) -> Result<(), Error> {
+    let value = Bytes::from(format!("{:?}", partition.topic_id));
+    let (mut keys, mut last_offset) = (Vec::new(), 0);
+    while keys.len() < CHURN_RECORDS && context.continues_after(CHURN_RECORD_INTERVAL) {
+        let key = Bytes::from(format!("{:x}", random.next()));
+        let mut batch = BatchBuilder::new(Offset(0));
+        batch.append(Timestamp(now_ms()), Some(&key), Some(&value), &[]);
+        last_offset = produce(producer, PRODUCE_BY_ID, None, partition, batch.build())?;
+        keys.push(key);
+    }
+    let mut log = Log::new(partition, String::new());
+    log.catch_up(consumer, &Route::Leader(partition))?;
+    if let Some(record) = log
+        .records
+        .iter()
+        .find(|record| record.value.as_ref() != Some(&value))
+    {
+        context.fail(format!(
+            "{partition} with id {value:?} contains a record of a deleted topic: {record:?}"
+        ));
+    }
+    // A deposed leader may report an old high watermark. A delayed retry may also have replaced a
+    // record with a copy above the position, so only a log without duplicates proves a loss.
+    if log.position > last_offset && log.position == keys.len() as i64 {
+        for key in keys
+            .iter()
+            .filter(|key| log.records.iter().all(|record| record.key != key))
+        {
+            context.fail(format!("{partition} lost the acknowledged key {key:?}"));
+        }
+        context.count("recreated topics verified");
+    }
+    Ok(())
+}

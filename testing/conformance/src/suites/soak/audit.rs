@@ -1,0 +1,54 @@
+//! Checks the audit logs of the soak test, which the nodes write while they are killed and paused.
+
+use serde_json::Value;
+
+use super::NODES;
+use crate::Failure;
+use crate::harness::cluster::Cluster;
+
+/// The name of the audit log in the folder of each node.
+pub(super) const FILE: &str = "audit.log";
+
+/// Events and actions that every run causes. A kill can lose single lines, so they are not counted.
+const EXPECTED: [(&str, &str); 4] = [
+    ("event", "login"),
+    ("action", "create_topic"),
+    ("action", "delete_topic"),
+    ("action", "reassign_partition"),
+];
+
+/// Returns what is wrong with the audit logs of all nodes. The nodes may still be writing.
+pub(super) fn violations(cluster: &mut Cluster) -> Result<Vec<Failure>, Failure> {
+    let mut lines = Vec::new();
+    for id in NODES {
+        let path = cluster.node(id)?.folder().join(FILE);
+        let text = std::fs::read_to_string(&path)
+            .map_err(|error| format!("{}: {error}", path.display()))?;
+        for line in text
+            .split_inclusive('\n')
+            .filter(|line| line.ends_with('\n'))
+        {
+            let parsed = serde_json::from_str::<Value>(line);
+            lines.push(parsed.map_err(|error| {
+                format!("node {id} wrote the invalid audit line {line}: {error}")
+            })?);
+        }
+    }
+    // Every client has the permissions that it needs.
+    let is_unexpected = |line: &&Value| {
+        matches!(
+            line["event"].as_str(),
+            Some("denied" | "login_refused" | "lost")
+        )
+    };
+    let unexpected = lines
+        .iter()
+        .filter(is_unexpected)
+        .take(3)
+        .map(|line| format!("unexpected audit line {line}"));
+    let missing = EXPECTED
+        .into_iter()
+        .filter(|(field, value)| lines.iter().all(|line| line[field] != *value))
+        .map(|(field, value)| format!("no audit line has the {field} {value}"));
+    Ok(unexpected.chain(missing).collect())
+}

@@ -1,0 +1,111 @@
+//! Kills, stops and pauses nodes at random, and detects nodes that exit on their own.
+
+use std::time::{Duration, Instant};
+
+use super::{Context, NODES, Random};
+use crate::Failure;
+use crate::harness::cluster::{Cluster, throughout};
+
+#[derive(Clone, Copy, Debug)]
+enum Fault {
+    Kill,
+    Pause,
+    Stop,
+    /// Kills all nodes at once. The page cache survives, so no acknowledged record may be lost.
+    KillAll,
+}
+
+const FAULTS: [Fault; 8] = [
+    Fault::Kill,
+    Fault::Kill,
+    Fault::Kill,
+    Fault::Pause,
+    Fault::Pause,
+    Fault::Pause,
+    Fault::Stop,
+    Fault::KillAll,
+];
+
+/// Injects one fault at a time for `duration`. All nodes are running when it returns successfully.
+pub(super) fn inject(
+    cluster: &mut Cluster,
+    context: &Context,
+    duration: Duration,
+    mut random: Random,
+) -> Result<(), Failure> {
+    let started = Instant::now();
+    loop {
+        let calm = Duration::from_millis(4_000 + random.next() % 6_000);
+        watch(
+            cluster,
+            context,
+            calm.min(duration.saturating_sub(started.elapsed())),
+        )?;
+        if started.elapsed() >= duration {
+            return Ok(());
+        }
+        let fault = random.one(&FAULTS);
+        let nodes = match fault {
+            Fault::KillAll => NODES.to_vec(),
+            _ => vec![random.one(&NODES)],
+        };
+        // Some outages end before the broker's session expires, and some after.
+        let outage = Duration::from_millis(random.next() % 7_000);
+        println!(
+            "  {:>4} s: {fault:?} {nodes:?} for {} ms",
+            started.elapsed().as_secs(),
+            outage.as_millis()
+        );
+        for id in &nodes {
+            let node = cluster.node(*id)?;
+            match fault {
+                Fault::Kill | Fault::KillAll => node.kill(),
+                Fault::Pause => node.pause()?,
+                Fault::Stop => node.stop()?,
+            }
+        }
+        watch(cluster, context, outage)?;
+        for id in &nodes {
+            match fault {
+                Fault::Pause => cluster.node(*id)?.resume()?,
+                _ => cluster.node(*id)?.spawn()?,
+            }
+        }
+        for id in &nodes {
+            cluster.node(*id)?.wait_until_up()?;
+        }
+        context.count("faults");
+    }
+}
+
+fn watch(cluster: &mut Cluster, context: &Context, duration: Duration) -> Result<(), Failure> {
+    throughout(duration, || match context.has_failed() {
+        true => Err("the run stopped early".to_owned()),
+        false => check_alive(cluster),
+    })
+}
+
+/// Fails if a node has exited on its own.
+pub(super) fn check_alive(cluster: &mut Cluster) -> Result<(), Failure> {
+    NODES
+        .into_iter()
+        .try_for_each(|id| cluster.node(id)?.complain_if_ended())
+}
+
+/// Returns the first lines of each node's log that report a panic or damaged data.
+///
+/// The test damages no files, so a repair would only hide a bug from the other checks.
+pub(super) fn logged_failures(cluster: &mut Cluster) -> Result<Vec<String>, Failure> {
+    let is_failure = |line: &&str| {
+        ["panicked", "corrupt", "cannot compact"]
+            .iter()
+            .any(|text| line.contains(text))
+    };
+    let mut failures = Vec::new();
+    for id in NODES {
+        let log = cluster.node(id)?.log_text();
+        let lines = log.lines().filter(is_failure).take(3);
+        failures.extend(lines.map(|line| format!("node {id} logged: {line}")));
+    }
+    Ok(failures)
+}

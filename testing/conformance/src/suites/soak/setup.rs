@@ -1,0 +1,212 @@
+//! Starts the cluster of the soak test: short background intervals, TLS, SASL and least-privilege ACLs.
+
+use std::sync::Arc;
+
+use codec::Text;
+use protocol::messages::api_versions::ApiVersionsRequest;
+use protocol::messages::create_acls::{AclCreation, CreateAclsRequest};
+use rustls::ClientConfig;
+
+use super::security::{self, CONSUMER, PRODUCER};
+use super::topics::{INTERNAL, LEDGER, OFFSETS, Partition, TRACKED, TRANSACTIONS};
+use super::{LIMIT, NODES, Store, audit};
+use crate::Failure;
+use crate::clients::transactor;
+use crate::clients::wire::Connection;
+use crate::harness::brokers::{Kind, free_address};
+use crate::harness::cluster::{Cluster, Layout, until};
+
+/// Background intervals and delays that are set to 1, the smallest value that keeps them periodic.
+const INTERVALS: [&str; 13] = [
+    "log.cleaner.backoff.ms",
+    "log.initial.task.delay.ms",
+    "log.retention.check.interval.ms",
+    "log.segment.delete.delay.ms",
+    "log.flush.scheduler.interval.ms",
+    "replica.high.watermark.checkpoint.interval.ms",
+    "highwater.scrub.interval.ms",
+    "metadata.log.max.snapshot.interval.ms",
+    "leader.imbalance.check.interval.seconds",
+    "offsets.retention.check.interval.ms",
+    "transaction.abort.timed.out.transaction.cleanup.interval.ms",
+    "transaction.remove.expired.transaction.cleanup.interval.ms",
+    "delegation.token.expiry.check.interval.ms",
+];
+
+const SETTINGS: [&str; 10] = [
+    "min.insync.replicas=2",
+    "auto.create.topics.enable=false",
+    "log.cleaner.threads=2",
+    "log.cleaner.min.cleanable.ratio=0",
+    "log.cleaner.dedupe.buffer.size=4194304",
+    "log.roll.ms=200",
+    "log.flush.interval.ms=1000",
+    "highwater.scrub.bytes.per.second=65536",
+    "replica.fetch.backoff.ms=100",
+    "initial.broker.registration.timeout.ms=600000",
+];
+
+// Resource types, pattern types, operations and the permission type, as the protocol encodes them.
+const TOPIC: i8 = 2;
+const GROUP: i8 = 3;
+const CLUSTER: i8 = 4;
+const TRANSACTIONAL_ID: i8 = 5;
+const LITERAL: i8 = 3;
+const PREFIXED: i8 = 4;
+const READ: i8 = 3;
+const WRITE: i8 = 4;
+const CLUSTER_ACTION: i8 = 9;
+const ALLOW: i8 = 3;
+
+/// All ACLs. Brokers are not super users, and have only the permissions that they need.
+const ACLS: [(&str, i8, i8, i8, &str); 7] = [
+    ("node", CLUSTER_ACTION, CLUSTER, LITERAL, "kafka-cluster"),
+    (PRODUCER, WRITE, TOPIC, PREFIXED, "soak-"),
+    (PRODUCER, WRITE, TRANSACTIONAL_ID, PREFIXED, "soak-"),
+    // Committing offsets in a transaction requires these two.
+    (PRODUCER, READ, GROUP, PREFIXED, "soak-"),
+    (PRODUCER, READ, TOPIC, LITERAL, LEDGER.name),
+    (CONSUMER, READ, TOPIC, PREFIXED, "soak-"),
+    (CONSUMER, READ, GROUP, PREFIXED, "soak-"),
+];
+
+/// The addresses and partitions of a started cluster. Addresses are indexed by node id.
+#[derive(Debug)]
+pub(super) struct Deployment {
+    /// The SASL_SSL listeners, for applications and replication.
+    pub(super) sasl: Vec<String>,
+    /// Trusts the certificate of those listeners.
+    pub(super) tls: Arc<ClientConfig>,
+    /// The plaintext listeners, whose anonymous user is a super user.
+    pub(super) admin: Vec<String>,
+    /// The partitions of the tracked and the internal topics.
+    pub(super) partitions: Vec<Partition>,
+    /// Whether the cluster has finalized `transaction.version` 2.
+    pub(super) has_transactions_v2: bool,
+}
+
+/// Creates the directories of the cluster without starting its nodes.
+pub(super) fn prepare(kind: &Kind, store: Store) -> Result<Cluster, Failure> {
+    let (mut layout, authorizer) = match store {
+        Store::Quorum => (
+            Layout::combined(NODES.len()),
+            "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+        ),
+        Store::Zookeeper => (
+            Layout::in_zookeeper(NODES.len(), 1),
+            "kafka.security.authorizer.AclAuthorizer",
+        ),
+    };
+    layout
+        .settings
+        .extend(INTERVALS.map(|name| format!("{name}=1")));
+    layout.settings.extend(SETTINGS.map(str::to_owned));
+    layout.settings.extend([
+        format!("offsets.topic.num.partitions={}", OFFSETS.partitions),
+        format!(
+            "transaction.state.log.num.partitions={}",
+            TRANSACTIONS.partitions
+        ),
+        format!("authorizer.class.name={authorizer}"),
+        "super.users=User:ANONYMOUS;User:controller".to_owned(),
+        // Brokers could not form a cluster without this until their ACL exists.
+        "allow.everyone.if.no.acl.found=true".to_owned(),
+    ]);
+    Cluster::prepare(kind, &layout)
+}
+
+/// Starts the nodes, creates topics and ACLs, and restarts the nodes with everything else denied.
+pub(super) fn start(cluster: &mut Cluster) -> Result<Deployment, Failure> {
+    let (settings, tls) = security::prepare(cluster.folder())?;
+    let mut deployment = Deployment {
+        sasl: Vec::new(),
+        tls,
+        admin: Vec::new(),
+        partitions: Vec::new(),
+        has_transactions_v2: false,
+    };
+    for id in NODES {
+        let (node, address) = (cluster.node(id)?, free_address()?.to_string());
+        node.add_listener("SASL", &address)?;
+        node.set(&settings)?;
+        let audit_log = node.folder().join(audit::FILE);
+        node.set(&format!("highwater.audit.log={}", audit_log.display()))?;
+        deployment.sasl.push(address);
+        deployment.admin.push(node.bootstrap());
+    }
+    cluster.launch()?;
+    deployment.partitions = create_topics(cluster, &deployment.admin[0])?;
+    until(LIMIT, "the ACLs are created", || {
+        create_acls(&deployment.admin[0]).map(Some)
+    })?;
+    for id in NODES {
+        cluster.node(id)?.kill();
+        cluster
+            .node(id)?
+            .set("allow.everyone.if.no.acl.found=false")?;
+    }
+    cluster.launch()?;
+    let versions = until(LIMIT, "a broker reports its features", || {
+        let request = ApiVersionsRequest {
+            client_software_name: Text::from("soak"),
+            client_software_version: Text::from("1"),
+            ..ApiVersionsRequest::default()
+        };
+        Connection::open(&deployment.admin[0])?
+            .call(3, &request)
+            .map(Some)
+    })?;
+    let mut features = versions.finalized_features.iter();
+    deployment.has_transactions_v2 = features
+        .any(|feature| &*feature.name == "transaction.version" && feature.max_version_level >= 2);
+    Ok(deployment)
+}
+
+fn create_topics(cluster: &Cluster, address: &str) -> Result<Vec<Partition>, Failure> {
+    let admin = cluster.admin();
+    // Looking up a coordinator creates its internal topic.
+    until(LIMIT, "both coordinators are available", || {
+        admin.coordinator("soak")?;
+        Ok(transactor::coordinator(address, "soak")?.ok())
+    })?;
+    let mut partitions = Vec::new();
+    for topic in TRACKED.into_iter().chain(INTERNAL) {
+        let view = until(LIMIT, "a topic is created", || {
+            if TRACKED.contains(&topic) && admin.topic(topic.name).is_err() {
+                admin.create(&topic.definition())?;
+            }
+            admin.topic(topic.name).map(Some)
+        })?;
+        partitions.extend(topic.partitions(view.id));
+    }
+    Ok(partitions)
+}
+
+fn create_acls(address: &str) -> Result<(), Failure> {
+    let creations = ACLS.map(
+        |(user, operation, resource_type, pattern, name)| AclCreation {
+            resource_type,
+            resource_name: Text::from(name),
+            resource_pattern_type: pattern,
+            principal: Text::from(&*format!("User:{user}")),
+            host: Text::from("*"),
+            operation,
+            permission_type: ALLOW,
+        },
+    );
+    let request = CreateAclsRequest {
+        creations: creations.to_vec(),
+    };
+    let response = Connection::open(address)?.call(2, &request)?;
+    match response
+        .results
+        .iter()
+        .find(|result| result.error_code != 0)
+    {
+        Some(result) => Err(format!(
+            "CreateAcls failed with error {}",
+            result.error_code
+        )),
+        None => Ok(()),
+    }
+}

@@ -1,0 +1,111 @@
+//! The topics of the soak test and their cleanup policies.
+
+use std::fmt;
+
+use protocol::Uuid;
+
+use crate::harness::cluster::NewTopic;
+
+/// `retention.ms` of the topics that delete by age.
+pub(super) const RETENTION_MS: i64 = 15_000;
+/// `delete.retention.ms` of the compacted topics. Some faults keep a replica away for longer.
+const TOMBSTONE_RETENTION_MS: i64 = 2_000;
+
+/// A topic with three replicas per partition.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(super) struct Topic {
+    pub(super) name: &'static str,
+    pub(super) partitions: i32,
+    pub(super) is_compacted: bool,
+    pub(super) has_retention: bool,
+}
+
+/// Keeps every record. Each transaction writes here, which reveals whether it was committed.
+pub(super) const LEDGER: Topic = Topic::new("soak-ledger", 3);
+/// Holds the long transactions, which would otherwise block the last stable offset of other topics.
+pub(super) const LONG: Topic = Topic::new("soak-long", 3);
+pub(super) const TABLE: Topic = Topic::new("soak-table", 6).compacted();
+pub(super) const EVENTS: Topic = Topic::new("soak-events", 2).with_retention();
+pub(super) const WINDOW: Topic = Topic::new("soak-window", 2).compacted().with_retention();
+/// Is deleted and created again throughout the run.
+pub(super) const CHURN: Topic = Topic::new("soak-churn", 1).compacted();
+pub(super) const OFFSETS: Topic = Topic::new("__consumer_offsets", 2).compacted();
+pub(super) const TRANSACTIONS: Topic = Topic::new("__transaction_state", 2).compacted();
+
+/// The topics whose records the history tracks.
+pub(super) const TRACKED: [Topic; 5] = [LEDGER, LONG, TABLE, EVENTS, WINDOW];
+/// The topics that the coordinators write.
+pub(super) const INTERNAL: [Topic; 2] = [OFFSETS, TRANSACTIONS];
+
+impl Topic {
+    const fn new(name: &'static str, partitions: i32) -> Self {
+        Self {
+            name,
+            partitions,
+            is_compacted: false,
+            has_retention: false,
+        }
+    }
+
+    const fn compacted(self) -> Self {
+        Self {
+            is_compacted: true,
+            ..self
+        }
+    }
+
+    const fn with_retention(self) -> Self {
+        Self {
+            has_retention: true,
+            ..self
+        }
+    }
+
+    /// Returns the definition with which the topic is created.
+    pub(super) fn definition(self) -> NewTopic {
+        let (policy, segment_ms) = match (self.is_compacted, self.has_retention) {
+            (true, true) => ("compact,delete", "20"),
+            (true, false) => ("compact", "20"),
+            (false, true) => ("delete", "500"),
+            // Segments of these topics are never removed, so each one costs file descriptors.
+            (false, false) => ("delete", "10000"),
+        };
+        let retention_ms = if self.has_retention { RETENTION_MS } else { -1 };
+        NewTopic::spread(self.name, self.partitions, 3)
+            .with("cleanup.policy", policy)
+            .with("segment.ms", segment_ms)
+            .with("retention.ms", &retention_ms.to_string())
+            .with("delete.retention.ms", &TOMBSTONE_RETENTION_MS.to_string())
+    }
+
+    /// Returns all partitions of the topic with this id.
+    pub(super) fn partitions(self, topic_id: Uuid) -> impl Iterator<Item = Partition> {
+        (0..self.partitions).map(move |index| Partition {
+            topic: self,
+            topic_id,
+            index,
+        })
+    }
+}
+
+/// A partition of one incarnation of a topic.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(super) struct Partition {
+    pub(super) topic: Topic,
+    pub(super) topic_id: Uuid,
+    pub(super) index: i32,
+}
+
+impl fmt::Display for Partition {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}-{}", self.topic.name, self.index)
+    }
+}
+
+/// Returns the partitions that belong to one of `topics`.
+pub(super) fn select(partitions: &[Partition], topics: &[Topic]) -> Vec<Partition> {
+    let selected = partitions
+        .iter()
+        .filter(|partition| topics.contains(&partition.topic));
+    selected.copied().collect()
+}

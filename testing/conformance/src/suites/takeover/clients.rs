@@ -1,0 +1,290 @@
+//! ACLs, users and quotas of a Kafka 3.9 that is taken over: they hold afterwards, and so does what Kafka's tools write into ZooKeeper
+//! meanwhile. A Kafka 3.9 that starts on the same znodes again obeys what Highwater has written.
+
+use std::path::PathBuf;
+
+use super::LIMIT;
+use crate::Failure;
+use crate::harness::brokers::{Kind, free_address};
+use crate::harness::cluster::{Cluster, Layout, NewTopic, until};
+use crate::harness::process::{Output, Run};
+use crate::report::Outcome;
+use crate::tools::Java;
+
+const BROKER: i32 = 0;
+const MODULE: &str = "org.apache.kafka.common.security.scram.ScramLoginModule required";
+const ACLS: &str = "kafka.admin.AclCommand";
+const CONFIGS: &str = "kafka.admin.ConfigCommand";
+/// The harness and the broker itself use a listener without logins.
+const SETTINGS: [&str; 5] = [
+    "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CLIENTS:SASL_PLAINTEXT",
+    "inter.broker.listener.name=PLAINTEXT",
+    "sasl.enabled.mechanisms=SCRAM-SHA-256",
+    "authorizer.class.name=kafka.security.authorizer.AclAuthorizer",
+    "super.users=User:ANONYMOUS",
+];
+
+type Step = (&'static str, fn(&mut Scene<'_>) -> Result<(), Failure>);
+
+const STEPS: [Step; 4] = [
+    (
+        "after the import users of SCRAM log in with their passwords, and ACLs and quotas are those of Kafka",
+        taken_over,
+    ),
+    (
+        "ACLs and users that Kafka's tools write into ZooKeeper hold without a restart",
+        written_beside,
+    ),
+    (
+        "Kafka's tools change ACLs, users and quotas through Highwater, which refuses names that ZooKeeper cannot store",
+        changed,
+    ),
+    (
+        "a Kafka 3.9 that starts on the same znodes again obeys what Highwater has written",
+        obeyed_by_kafka,
+    ),
+];
+
+/// A cluster of one broker with two listeners.
+struct Scene<'a> {
+    ours: &'a Kind,
+    kafka: &'a Java,
+    cluster: Cluster,
+    /// Where clients have to log in.
+    clients: String,
+    /// What Kafka said of its ACLs and quotas.
+    said: [String; 2],
+}
+
+/// Fills a Kafka, ends it in order, and takes it over.
+///
+/// # Errors
+/// The cluster of Kafka does not come up, or cannot be filled.
+pub(super) fn run(ours: &Kind, kafka: &Java) -> Result<Vec<Outcome>, Failure> {
+    let theirs = Kind::Kafka(kafka.clone());
+    let mut cluster = Cluster::prepare(&theirs, &Layout::in_zookeeper(1, 1))?;
+    let clients = free_address()?.to_string();
+    let node = cluster.node(BROKER)?;
+    let plain = node.bootstrap();
+    node.set(&format!(
+        "listeners=PLAINTEXT://{plain},CLIENTS://{clients}"
+    ))?;
+    node.set(&format!(
+        "listener.name.clients.scram-sha-256.sasl.jaas.config={MODULE};"
+    ))?;
+    for line in SETTINGS {
+        node.set(line)?;
+    }
+    cluster.launch()?;
+    let mut scene = Scene {
+        ours,
+        kafka,
+        cluster,
+        clients,
+        said: Default::default(),
+    };
+    scene.fill()?;
+    scene.cluster.node(BROKER)?.stop()?;
+    let mut outcomes = Vec::new();
+    for (name, step) in STEPS {
+        let result = step(&mut scene);
+        let goes_on = result.is_ok();
+        outcomes.push(Outcome::of(name, result));
+        if !goes_on {
+            eprintln!("the cluster is kept at {}", scene.cluster.keep());
+            break;
+        }
+    }
+    Ok(outcomes)
+}
+
+impl Scene<'_> {
+    /// One of Kafka's tools, as somebody who may do everything.
+    fn tool(&self, class: &str) -> Run {
+        let bootstrap = self.cluster.bootstrap();
+        let run = self.kafka.run(class).limit_seconds(90);
+        run.args(["--bootstrap-server", &bootstrap])
+    }
+
+    fn fill(&mut self) -> Result<(), Failure> {
+        let admin = self.cluster.admin();
+        for topic in ["orders", "payments"] {
+            admin.create(&NewTopic::spread(topic, 1, 1))?;
+        }
+        self.make_user("alice")?;
+        self.make_user("bob")?;
+        self.allow("alice", "orders", "literal")?;
+        self.allow("bob", "pay", "prefixed")?;
+        self.set_quota("alice", "producer_byte_rate=1048576")?;
+        self.said = self.say()?;
+        Ok(())
+    }
+
+    fn make_user(&self, user: &str) -> Result<(), Failure> {
+        let credentials = format!("SCRAM-SHA-256=[iterations=4096,password={user}-secret]");
+        let words = ["--alter", "--entity-type", "users", "--entity-name", user];
+        let run = self.tool(CONFIGS).args(words);
+        let run = run.args(["--add-config", &credentials]);
+        run.output()?.success().map(drop)
+    }
+
+    fn set_quota(&self, user: &str, quota: &str) -> Result<(), Failure> {
+        let words = ["--alter", "--entity-type", "users", "--entity-name", user];
+        let run = self.tool(CONFIGS).args(words).args(["--add-config", quota]);
+        run.output()?.success().map(drop)
+    }
+
+    fn allow(&self, user: &str, topic: &str, pattern: &str) -> Result<(), Failure> {
+        let run = self.tool(ACLS).args(acl("--add", user, topic, pattern));
+        run.output()?.success().map(drop)
+    }
+
+    /// All ACLs, and the quotas of alice, in the words of Kafka's tools.
+    fn say(&self) -> Result<[String; 2], Failure> {
+        let acls = self.tool(ACLS).args(["--list"]).output()?.success()?;
+        let words = ["--describe", "--entity-type", "users"];
+        let run = self.tool(CONFIGS).args(words);
+        let quotas = run.args(["--entity-name", "alice"]).output()?.success()?;
+        let sorted = |output: Output| {
+            let text = output.text();
+            let mut lines: Vec<_> = text.lines().map(str::trim).collect();
+            lines.sort_unstable();
+            lines.join("\n")
+        };
+        Ok([sorted(acls), sorted(quotas)])
+    }
+
+    /// The topics that a user sees, or why it is not let in.
+    fn topics_of(&mut self, user: &str, password: &str) -> Result<String, Failure> {
+        let text = format!(
+            "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=SCRAM-SHA-256\n\
+             sasl.jaas.config={MODULE} username=\"{user}\" password=\"{password}\";\n"
+        );
+        let path: PathBuf = self.cluster.folder().join("client.properties");
+        std::fs::write(&path, text).map_err(|error| error.to_string())?;
+        let run = self.kafka.run("org.apache.kafka.tools.TopicCommand");
+        let run = run.args(["--bootstrap-server", &self.clients, "--list"]);
+        let run = run.args(["--command-config", &path.display().to_string()]);
+        let output = run.limit_seconds(90).output()?.success()?;
+        let text = output.text();
+        Ok(text.split_whitespace().collect::<Vec<_>>().join(" "))
+    }
+
+    /// Waits until a user sees these topics.
+    fn until_seen(&mut self, user: &str, topics: &str) -> Result<(), Failure> {
+        let password = format!("{user}-secret");
+        let mut last = String::new();
+        let seen = until(LIMIT, "the topics of a user", || {
+            last = self.topics_of(user, &password).unwrap_or_else(|why| why);
+            Ok((last == topics).then_some(()))
+        });
+        seen.map_err(|why| format!("{why}: {user} sees {last}, and not {topics}"))
+    }
+}
+
+/// The words that add or remove an ACL.
+fn acl(change: &str, user: &str, topic: &str, pattern: &str) -> Vec<String> {
+    let principal = format!("User:{user}");
+    let words = [
+        change,
+        "--force",
+        "--allow-principal",
+        &principal,
+        "--operation",
+        "Describe",
+        "--topic",
+        topic,
+        "--resource-pattern-type",
+        pattern,
+    ];
+    words.map(str::to_owned).to_vec()
+}
+
+fn taken_over(scene: &mut Scene<'_>) -> Result<(), Failure> {
+    let Kind::Highwater(program) = scene.ours else {
+        return Err("only Highwater takes a cluster over".to_owned());
+    };
+    let file = scene.cluster.node(BROKER)?.folder();
+    let file = file.join("server.properties");
+    let run = Run::new(program).args(["cluster", "import-zookeeper"]);
+    let said = run.args([file]).output()?.success()?.text();
+    for part in ["2 ACLs", "2 SCRAM users", "1 quota"] {
+        if !said.contains(part) {
+            return Err(format!("the import does not name {part}: {said}"));
+        }
+    }
+    scene.cluster.become_kind(scene.ours);
+    scene.cluster.launch()?;
+    scene.until_seen("alice", "orders")?;
+    scene.until_seen("bob", "payments")?;
+    let refused = scene.topics_of("alice", "wrong");
+    if !matches!(&refused, Err(why) if why.contains("uthentication failed")) {
+        return Err(format!("a wrong password ends with {refused:?}"));
+    }
+    let said = scene.say()?;
+    match said == scene.said {
+        true => Ok(()),
+        false => Err(format!(
+            "Kafka said {:?}, Highwater says {said:?}",
+            scene.said
+        )),
+    }
+}
+
+fn written_beside(scene: &mut Scene<'_>) -> Result<(), Failure> {
+    let connect = scene.cluster.ensemble()?.connect();
+    for (change, seen) in [("--add", "orders payments"), ("--remove", "orders")] {
+        let run = scene.kafka.run(ACLS).args(["--authorizer-properties"]);
+        let run = run.args([format!("zookeeper.connect={connect}")]);
+        let run = run.args(acl(change, "alice", "payments", "literal"));
+        run.limit_seconds(90).output()?.success()?;
+        scene.until_seen("alice", seen)?;
+    }
+    let run = scene.kafka.run(CONFIGS).args(["--zookeeper", &connect]);
+    let run = run.args(["--alter", "--entity-type", "users", "--entity-name", "bob"]);
+    let credentials = "SCRAM-SHA-256=[iterations=4096,password=another]";
+    let run = run.args(["--add-config", credentials]).limit_seconds(90);
+    run.output()?.success()?;
+    let seen = until(LIMIT, "the new password holds", || {
+        Ok(scene.topics_of("bob", "another").ok())
+    })?;
+    match (seen.as_str(), scene.topics_of("bob", "bob-secret")) {
+        ("payments", Err(_)) => Ok(()),
+        other => Err(format!("with another password bob sees {other:?}")),
+    }
+}
+
+fn changed(scene: &mut Scene<'_>) -> Result<(), Failure> {
+    scene.make_user("carol")?;
+    scene.allow("carol", "ord", "prefixed")?;
+    scene.until_seen("carol", "orders")?;
+    let removal = acl("--remove", "alice", "orders", "literal");
+    scene.tool(ACLS).args(removal).output()?.success()?;
+    scene.until_seen("alice", "")?;
+    scene.allow("alice", "payments", "literal")?;
+    scene.set_quota("carol", "consumer_byte_rate=2097152")?;
+    let words = ["--add", "--allow-principal", "User:carol", "--operation"];
+    let run = scene.tool(ACLS).args(words);
+    let refused = run.args(["Read", "--group", "a/b"]).output()?;
+    match refused.all().contains("ZooKeeper cannot store an ACL") {
+        true => Ok(()),
+        false => Err(format!("a name with a slash: {}", refused.all())),
+    }
+}
+
+fn obeyed_by_kafka(scene: &mut Scene<'_>) -> Result<(), Failure> {
+    let said = scene.say()?;
+    let folder = scene.cluster.folder().join("kafka-again");
+    let node = scene.cluster.node(BROKER)?;
+    node.stop()?;
+    node.set(&format!("log.dirs={}", folder.display()))?;
+    scene.cluster.become_kind(&Kind::Kafka(scene.kafka.clone()));
+    scene.cluster.launch()?;
+    scene.until_seen("alice", "payments")?;
+    scene.until_seen("carol", "orders")?;
+    let again = scene.say()?;
+    match again == said {
+        true => Ok(()),
+        false => Err(format!("Highwater said {said:?}, Kafka says {again:?}")),
+    }
+}

@@ -1,0 +1,74 @@
+//! The binary of an earlier commit, built from the repository.
+
+use std::path::Path;
+use std::process::Command;
+
+use crate::harness::brokers::Kind;
+use crate::harness::process::{Output, Run};
+use crate::{Failure, root, target};
+
+/// The binary of an earlier release: a file, or a commit that is built unless it was built before.
+///
+/// # Errors
+/// The repository does not have the commit, or it does not build.
+pub fn binary_of(commit: &str) -> Result<Kind, Failure> {
+    if Path::new(commit).is_file() {
+        return Ok(Kind::Highwater(commit.into()));
+    }
+    let folder = target().join("released").join(commit);
+    let binary = folder.join("highwater");
+    if !binary.exists() {
+        let source = folder.join("source");
+        std::fs::create_dir_all(&source).map_err(|error| error.to_string())?;
+        unpack(commit, &source)?;
+        println!("building {commit}");
+        build(commit, &source)?;
+        let built = source.join("target/debug/highwater");
+        std::fs::copy(&built, &binary).map_err(|error| format!("{}: {error}", built.display()))?;
+        std::fs::remove_dir_all(&source).map_err(|error| error.to_string())?;
+    }
+    Ok(Kind::Highwater(binary))
+}
+
+fn unpack(commit: &str, source: &Path) -> Result<(), Failure> {
+    let archive = source.with_extension("tar");
+    let (folder, archive) = (root().display().to_string(), archive.display().to_string());
+    let source = source.display().to_string();
+    for (program, arguments) in [
+        (
+            "git",
+            ["-C", &folder, "archive", "--output", &archive, commit],
+        ),
+        (
+            "tar",
+            [
+                "--extract",
+                "--file",
+                &archive,
+                "--directory",
+                &source,
+                "--overwrite",
+            ],
+        ),
+    ] {
+        let run = Run::new(program).args(arguments);
+        run.output().and_then(Output::success)?;
+    }
+    std::fs::remove_file(archive).map_err(|error| error.to_string())
+}
+
+/// Builds into a folder of its own: in that of this workspace, Cargo would take today's crates for those of the commit.
+fn build(commit: &str, source: &Path) -> Result<(), Failure> {
+    let built = Command::new(env!("CARGO"))
+        .current_dir(source)
+        .env("CARGO_TARGET_DIR", source.join("target"))
+        .env("HIGHWATER_COMMIT", commit)
+        .env("CARGO_PROFILE_DEV_OPT_LEVEL", "0")
+        .args(["build", "--quiet", "--locked", "--package", "highwater"])
+        .status()
+        .map_err(|error| format!("cargo: {error}"))?;
+    match built.success() {
+        true => Ok(()),
+        false => Err(format!("{} does not build", source.display())),
+    }
+}
