@@ -4,9 +4,7 @@ use std::fmt::Write as _;
 use std::io::{BufRead, BufReader};
 use std::process::{Command, Stdio};
 
-use conformance::{root, write_report};
-
-use crate::conform::today;
+use devtools::{root, today, write_report};
 
 /// Builds it and runs it. A run of all targets that comes to its end is written down.
 pub(crate) fn run(arguments: &[String]) -> Result<(), String> {

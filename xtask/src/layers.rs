@@ -2,14 +2,13 @@
 
 use std::collections::BTreeMap;
 
+use devtools::steps::cargo;
 use serde_json::Value;
-
-use crate::steps::cargo;
 
 /// The crates by layer, without the prefix of their packages. A new edge that does not go down needs a decision record
 /// and a new place in this table.
 const LAYERS: [&[&str]; 12] = [
-    &["types"],
+    &["types", "devtools"],
     &["authentication", "codec"],
     &[
         "records",

@@ -4,7 +4,7 @@
 use std::fs;
 use std::path::Path;
 
-use conformance::root;
+use devtools::root;
 
 const BROKER_SOURCES: &str = "crates/broker/broker/src/";
 

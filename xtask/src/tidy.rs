@@ -3,10 +3,10 @@
 use std::fs;
 use std::path::Path;
 
-use conformance::root;
+use devtools::root;
+use devtools::steps::git;
 
 use crate::codegen;
-use crate::steps::git;
 
 const FILE_LINES_MAX: usize = 600;
 const FUNCTION_LINES_MAX: usize = 70;

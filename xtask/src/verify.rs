@@ -1,18 +1,14 @@
 //! `cargo xtask verify`: everything that must hold before a change is taken. It never writes outside the target folder.
 
 use std::fs;
+use std::io::{BufRead, BufReader};
+use std::process::{Command, Stdio};
 
-use conformance::harness::brokers::highwater;
-use conformance::harness::process::Run;
-use conformance::report::{Outcome, Tally};
-use conformance::suites::budgets;
-use conformance::suites::procedures;
-use conformance::suites::smoke;
-use conformance::suites::smoke::manual::{self, Choice};
-use conformance::{build, root};
+use devtools::report::Tally;
+use devtools::steps::{Steps, cargo, cargo_with, git};
+use devtools::{build, root};
 
-use crate::steps::{Steps, cargo, cargo_with, git};
-use crate::{codegen, conform, layers, mutants, structure, tidy};
+use crate::{CONFORMANCE, codegen, layers, mutants, structure, tidy};
 
 /// Something that can fail.
 type Step = fn() -> Result<(), String>;
@@ -58,7 +54,7 @@ const TESTS: [&str; 7] = [
 
 /// About two minutes on two cores.
 const HISTORIES: &str = "150";
-const SIMULATION_SECONDS_MAX: u64 = 1800;
+const SIMULATION_SECONDS_MAX: &str = "1800";
 
 /// Each commit that changes the crates gets new seeds, and the same ones on every machine.
 fn first_seed() -> Result<u64, String> {
@@ -71,19 +67,27 @@ fn first_seed() -> Result<u64, String> {
 
 fn simulate() -> Result<(), String> {
     let from = first_seed()?.to_string();
-    let run = Run::new(build::debug("sim")?).args(["--from", &from, "--histories", HISTORIES]);
-    // From ten minutes on the simulator demands that every fault happens.
-    let run = run.args(["--minutes", "9"]);
-    let output = run.limit_seconds(SIMULATION_SECONDS_MAX).output()?;
-    output
-        .is_success()
-        .then_some(())
-        .ok_or_else(|| output.all())
+    let output = Command::new("timeout")
+        .arg(SIMULATION_SECONDS_MAX)
+        .arg(build::debug("sim")?)
+        // From ten minutes on the simulator demands that every fault happens.
+        .args(["--from", &from, "--histories", HISTORIES, "--minutes", "9"])
+        .output()
+        .map_err(|error| format!("cannot run the simulator: {error}"))?;
+    if output.status.success() {
+        return Ok(());
+    }
+    let printed = [output.stdout, output.stderr].concat();
+    Err(format!(
+        "{}{}",
+        String::from_utf8_lossy(&printed),
+        output.status
+    ))
 }
 
 fn soak() -> Result<(), String> {
     let seed = first_seed()?.to_string();
-    conform::soak::run(&["--minutes", "2", "--seed", &seed].map(str::to_owned))
+    crate::conformance(&["soak", "--minutes", "2", "--seed", &seed], &[])
 }
 
 /// Selects the whole workspace, as the tests do: one package alone would have other features, and be built again.
@@ -96,7 +100,7 @@ fn decode_mutants() -> Result<(), String> {
 pub(crate) fn run(only: &[String]) -> Result<(), String> {
     let wanted =
         |name: &str| only.is_empty() || only.iter().any(|word| name.contains(word.as_str()));
-    let mut steps = Steps::new();
+    let mut steps = Steps::default();
     let quick: [(&str, Step); 7] = [
         ("format", || {
             cargo(&["fmt", "--all", "--", "--check", "-l"]).map(drop)
@@ -105,7 +109,10 @@ pub(crate) fn run(only: &[String]) -> Result<(), String> {
         ("tidy", || tidy::check().and(structure::check())),
         ("places of planted bugs", mutants::check),
         ("generated code is fresh", || {
-            codegen::run(&["--check".to_owned()])
+            codegen::run(codegen::Options {
+                check: true,
+                ..Default::default()
+            })
         }),
         ("docs/CONFIG.md is fresh", config_is_fresh),
         ("docs/METRICS.md is fresh", metrics_are_fresh),
@@ -136,22 +143,12 @@ pub(crate) fn run(only: &[String]) -> Result<(), String> {
     if wanted("simulation") {
         steps.step("simulation", simulate);
     }
-    if wanted("manual") {
-        gather(&mut steps, "manual", examples());
-    }
-    if wanted("procedures") {
-        let outcomes = highwater().map(|kind| procedures::check(&kind));
-        gather(&mut steps, "procedures", outcomes);
-    }
-    if wanted("budgets") {
-        gather(
-            &mut steps,
-            "budgets",
-            highwater().map(|kind| budgets::check(&kind)),
-        );
-    }
-    if wanted("smoke") {
-        gather(&mut steps, "smoke", smoke::run());
+    for suite in ["manual", "procedures", "budgets", "smoke"] {
+        if wanted(suite) {
+            let mut counted = Tally::default();
+            steps.step(suite, || run_suite(suite, &mut counted));
+            steps.count(counted);
+        }
     }
     if wanted("soak") {
         steps.step("soak", soak);
@@ -159,22 +156,32 @@ pub(crate) fn run(only: &[String]) -> Result<(), String> {
     steps.result()
 }
 
-/// Takes over the outcomes of a suite, or why it did not run.
-fn gather(steps: &mut Steps, name: &str, made: Result<Vec<Outcome>, String>) {
-    match made {
-        Ok(outcomes) => steps.extend(outcomes),
-        Err(why) => steps.step(name, || Err(why)),
+/// Runs a conformance suite. Prints its output, except for the final counts, which go to `counted`.
+fn run_suite(suite: &str, counted: &mut Tally) -> Result<(), String> {
+    let mut command = Command::new(build::debug(CONFORMANCE)?);
+    command.arg(suite).stdout(Stdio::piped());
+    let mut child = command.spawn().map_err(|error| error.to_string())?;
+    let lines = child
+        .stdout
+        .take()
+        .into_iter()
+        .flat_map(|stdout| BufReader::new(stdout).lines());
+    for line in lines.map_while(Result::ok) {
+        match Tally::parse(&line) {
+            Some(tally) => *counted = tally,
+            None => println!("{line}"),
+        }
     }
-}
-
-/// Runs the examples of the manual.
-fn examples() -> Result<Vec<Outcome>, String> {
-    manual::check(&highwater()?, &Choice::from_environment())
+    let status = child.wait().map_err(|error| error.to_string())?;
+    status
+        .success()
+        .then_some(())
+        .ok_or_else(|| status.to_string())
 }
 
 /// `cargo xtask fix`: writes what can be written by a program.
 pub(crate) fn fix() -> Result<(), String> {
-    codegen::run(&[])?;
+    codegen::run(codegen::Options::default())?;
     fs::create_dir_all(root().join("docs")).map_err(|error| error.to_string())?;
     fs::write(root().join("docs/CONFIG.md"), settings::markdown())
         .map_err(|error| error.to_string())?;

@@ -17,30 +17,31 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use devtools::root;
+
 /// Text of files by their path below the workspace.
 pub(crate) type Files = BTreeMap<String, String>;
 
-/// Runs the command.
-///
-/// # Errors
-/// A message for the person at the terminal.
-pub(crate) fn run(arguments: &[String]) -> Result<(), String> {
-    let mut check = false;
-    let mut golden = false;
-    let mut jars = None;
-    let mut arguments = arguments.iter();
-    while let Some(argument) = arguments.next() {
-        match argument.as_str() {
-            "--check" => check = true,
-            "--golden" => golden = true,
-            "--jars" => {
-                jars = Some(PathBuf::from(
-                    arguments.next().ok_or("--jars needs a directory")?,
-                ))
-            }
-            other => return Err(format!("codegen does not know {other:?}")),
-        }
-    }
+#[derive(Default, clap::Args)]
+pub(crate) struct Options {
+    /// Write nothing, and fail if the committed code is stale
+    #[arg(long)]
+    pub(crate) check: bool,
+    /// Regenerate the golden files with Kafka's serializers instead
+    #[arg(long)]
+    pub(crate) golden: bool,
+    /// Directory with Kafka's jars, from which the schemas are regenerated first
+    #[arg(long, value_name = "DIR")]
+    pub(crate) jars: Option<PathBuf>,
+}
+
+pub(crate) fn run(
+    Options {
+        check,
+        golden,
+        jars,
+    }: Options,
+) -> Result<(), String> {
     let root = root();
     if golden {
         let jars = jars.ok_or("--golden needs --jars DIR with Kafka's jars")?;
@@ -64,14 +65,6 @@ pub(crate) fn run(arguments: &[String]) -> Result<(), String> {
     } else {
         replace(&root, &files, &output::FOLDERS)
     }
-}
-
-/// The workspace's folder.
-fn root() -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR"))
-        .parent()
-        .unwrap_or(Path::new("."))
-        .to_owned()
 }
 
 /// Writes `files`, and removes what else lies in `folders`.

@@ -16,9 +16,9 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::time::{Instant, SystemTime};
 
-use conformance::{root, target};
+use devtools::steps::git;
+use devtools::{root, target};
 
-use crate::steps::git;
 use availability::AVAILABILITY;
 use consistency::CONSISTENCY;
 use disks::DISKS;
@@ -257,11 +257,11 @@ fn with_bugs(
 
 fn build(tree: &Path) -> Result<PathBuf, String> {
     // What is printed is seen where it fails only: the compiler warns of most bugs.
-    let built = conformance::build::cargo()
+    let built = devtools::build::cargo()
         .current_dir(tree)
         .env("CARGO_TARGET_DIR", tree.join("target"))
         .args(["build", "--quiet", "--locked"])
-        .args(conformance::build::as_in_tests("sim"))
+        .args(devtools::build::as_in_tests("sim"))
         .stdin(Stdio::null())
         .output()
         .map_err(|error| format!("cargo: {error}"))?;

@@ -1,91 +1,139 @@
-//! A producer that writes the lines of the data set to partition 0 of a topic, over and over.
+//! A producer that repeatedly writes the lines of the data set to partition 0 of a topic.
 
-use std::process::ChildStdin;
+use std::fmt;
+use std::ops::Range;
 use std::time::Duration;
 
+use super::{Clients, Worker, require};
 use crate::harness::cluster::Cluster;
-use crate::harness::process::Running;
-use crate::suites::checks::Clients;
-use crate::suites::real_data::Digest;
+use crate::harness::process::Run;
 use crate::{Failure, tools};
 
-/// The output of the producer.
-#[derive(Debug, Default)]
-pub(crate) struct Reported {
-    /// Unix second, bytes offered and acknowledged in it.
-    pub(crate) seconds: Vec<(u64, u64, u64)>,
-    pub(crate) gaps: Vec<(u64, u64)>,
-    pub(crate) errors: Vec<String>,
-    pub(crate) sent: Option<Digest>,
+/// The size and 64-bit FNV-1a hash of a sequence of lines, including their line feeds.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) struct Digest {
+    pub(crate) lines: u64,
+    pub(crate) bytes: u64,
+    hash: u64,
 }
 
-impl Reported {
-    pub(crate) fn parse(text: &str) -> Self {
-        let mut reported = Self::default();
-        for line in text.lines() {
-            let words: Vec<&str> = line.split(' ').collect();
-            let number = |at: usize| {
-                words
-                    .get(at)
-                    .and_then(|word| word.parse().ok())
-                    .unwrap_or(0)
+impl Default for Digest {
+    fn default() -> Self {
+        Self {
+            lines: 0,
+            bytes: 0,
+            hash: 0xcbf2_9ce4_8422_2325,
+        }
+    }
+}
+
+impl Digest {
+    pub(crate) fn add(&mut self, line: &[u8]) {
+        self.lines += 1;
+        self.bytes += line.len() as u64 + 1;
+        for byte in line.iter().chain(b"\n") {
+            self.hash = (self.hash ^ u64::from(*byte)).wrapping_mul(0x0100_0000_01b3);
+        }
+    }
+
+    /// Runs a consumer and checks that its output has this digest.
+    pub(crate) fn check_output(self, consumer: Run) -> Result<(), Failure> {
+        let mut actual = Self::default();
+        consumer.lines(|line| actual.add(line))?;
+        if actual == self {
+            Ok(())
+        } else {
+            Err(format!("read {actual}"))
+        }
+    }
+}
+
+impl fmt::Display for Digest {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(
+            f,
+            "{} lines, {} bytes, {:016x}",
+            self.lines, self.bytes, self.hash
+        )
+    }
+}
+
+/// The load that was offered and acknowledged in one second, in bytes or records.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Sample {
+    pub(crate) second: u64,
+    pub(crate) offered: u64,
+    pub(crate) acknowledged: u64,
+}
+
+/// The parsed output of a [`TextProducer`]. Times are Unix times.
+#[derive(Debug, Default)]
+pub(crate) struct StreamLog {
+    pub(crate) samples: Vec<Sample>,
+    /// Periods of more than 200 ms without an acknowledgement.
+    pub(crate) gaps_us: Vec<Range<u64>>,
+    pub(crate) errors: Vec<String>,
+    pub(crate) sent: Digest,
+}
+
+impl StreamLog {
+    pub(crate) fn parse(output: &str) -> Self {
+        let mut log = Self::default();
+        for (tag, rest) in output.lines().filter_map(|line| line.split_once(' ')) {
+            let field = |index, radix| {
+                let text = rest.split(' ').nth(index).unwrap_or_default();
+                u64::from_str_radix(text, radix).unwrap_or(0)
             };
-            match words.first() {
-                Some(&"S") => reported.seconds.push((number(1), number(2), number(3))),
-                Some(&"G") => reported.gaps.push((number(1), number(2))),
-                Some(&"E") => reported.errors.push(line.chars().skip(2).collect()),
-                Some(&"DONE") => {
-                    let hash = words
-                        .get(3)
-                        .and_then(|word| u64::from_str_radix(word, 16).ok());
-                    reported.sent = Some(Digest::reported(number(1), number(2), hash.unwrap_or(0)));
+            let (first, second) = (field(0, 10), field(1, 10));
+            match tag {
+                "S" => log.samples.push(Sample {
+                    second: first,
+                    offered: second,
+                    acknowledged: field(2, 10),
+                }),
+                "G" => log.gaps_us.push(first..second),
+                "E" => log.errors.push(rest.to_owned()),
+                "DONE" => {
+                    log.sent = Digest {
+                        lines: first,
+                        bytes: second,
+                        hash: field(2, 16),
+                    }
                 }
                 _ => {}
             }
         }
-        reported
+        log
     }
 }
 
-/// A running producer.
-pub(crate) struct Stream {
-    running: Running,
-    input: Option<ChildStdin>,
-}
+/// A running `stream` program.
+pub(crate) struct TextProducer(Worker);
 
-impl Stream {
-    /// Starts to write to the topic `name` at `rate` bytes per second, or unthrottled if that is zero.
+impl TextProducer {
+    /// Starts writing `rate` bytes per second, or unthrottled if `rate` is zero.
     pub(crate) fn start(
         cluster: &Cluster,
         clients: &Clients,
         rate: u64,
-        name: &str,
+        topic: &str,
     ) -> Result<Self, Failure> {
-        let go = clients.go.as_ref().map_err(ToString::to_string)?;
-        let texts = tools::data_set().map_err(|missing| missing.to_string())?;
         let run = cluster
-            .client(go.run().args(["stream"]))
-            .args([name, &rate.to_string()])
-            .args(texts);
-        let (running, input) =
-            run.start_fed(&cluster.folder().join(format!("stream-{name}.log")))?;
-        Ok(Self {
-            running,
-            input: Some(input),
-        })
+            .client(require(&clients.go)?.run().args(["stream"]))
+            .args([topic, &rate.to_string()])
+            .args(require(&tools::data_set())?);
+        Worker::start(run, &cluster.folder().join(format!("stream-{topic}.log"))).map(Self)
     }
 
     /// Stops the producer and waits for its last acknowledgement.
-    pub(crate) fn finish(mut self) -> Result<Reported, Failure> {
-        drop(self.input.take());
-        let code = self.running.wait(Duration::from_secs(180));
-        let reported = Reported::parse(&self.running.log_text());
-        match (code, &reported.sent) {
-            (Some(0), Some(_)) => Ok(reported),
-            (code, _) => Err(format!(
-                "the producer ended with {code:?}: {:?}",
-                reported.errors.first()
-            )),
+    pub(crate) fn finish(mut self) -> Result<StreamLog, Failure> {
+        let log = StreamLog::parse(&self.0.finish(Duration::from_secs(180))?);
+        if log.sent.lines == 0 {
+            return Err(format!(
+                "the producer sent nothing: {:?}",
+                log.errors.first()
+            ));
         }
+        Ok(log)
     }
 }

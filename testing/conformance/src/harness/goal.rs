@@ -1,7 +1,4 @@
-//! What was to be reached, and what was: one line of a program's output, and one row of a table of evidence.
-//!
-//! A program that measures prints `GOAL figure | goal | measured | met | reason` for each goal. `cargo xtask evidence`
-//! gathers these lines from whatever it runs.
+//! A measured figure and its goal, printed as `GOAL figure | goal | measured | met | reason`.
 
 use std::fmt;
 
@@ -26,12 +23,6 @@ impl Verdict {
     #[must_use]
     pub fn of(held: bool) -> Self {
         if held { Self::Met } else { Self::Missed }
-    }
-
-    fn parse(word: &str) -> Option<Self> {
-        [Self::Met, Self::Missed, Self::Missing]
-            .into_iter()
-            .find(|verdict| verdict.to_string() == word)
     }
 }
 
@@ -84,20 +75,6 @@ impl Goal {
         self.reason = reason.into();
         self
     }
-
-    /// The goal of a printed line; none of a line that is not one.
-    #[must_use]
-    pub fn parse(line: &str) -> Option<Self> {
-        let mut fields = line.strip_prefix(MARK)?.splitn(5, BETWEEN).map(str::trim);
-        let mut next = || fields.next().map(str::to_owned);
-        Some(Self {
-            figure: next()?,
-            goal: next()?,
-            measured: next()?,
-            verdict: Verdict::parse(&next()?)?,
-            reason: next().unwrap_or_default(),
-        })
-    }
 }
 
 impl fmt::Display for Goal {
@@ -118,28 +95,18 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_printed_goal_is_read_again() {
-        let met = Goal::new("time to start", "≤ 100 ms", "98.9 ms", Verdict::Met);
-        assert_eq!(Goal::parse(&met.to_string()), Some(met));
-        let missed =
+    fn goal_is_printed_with_its_reason() {
+        let goal =
             Goal::new("cost", "≤ 0.5", "0.59", Verdict::Missed).because("the floor is at 0.57");
-        let line = missed.to_string();
         assert_eq!(
-            line,
+            goal.to_string(),
             "GOAL cost | ≤ 0.5 | 0.59 | missed | the floor is at 0.57"
         );
-        assert_eq!(Goal::parse(&line), Some(missed));
-        assert_eq!(Goal::parse("GOAL half a line"), None);
-        assert_eq!(Goal::parse("GOAL a | b | c | perhaps"), None);
     }
 
     #[test]
-    fn no_field_runs_into_the_next() {
-        let odd = Goal::new("a|b", "c", "two\nlines", Verdict::Missing);
-        let read = Goal::parse(&odd.to_string()).expect("a goal");
-        assert_eq!(
-            (read.figure.as_str(), read.measured.as_str()),
-            ("a/b", "two lines")
-        );
+    fn separators_in_fields_are_replaced() {
+        let goal = Goal::new("a|b", "c", "two\nlines", Verdict::Missing);
+        assert_eq!(goal.to_string(), "GOAL a/b | c | two lines | missing");
     }
 }

@@ -4,11 +4,11 @@
 use std::time::Duration;
 
 use crate::Failure;
+use crate::clients::Clients;
 use crate::harness::brokers::Kind;
 use crate::harness::cluster::{Admin, Cluster, FIRST_CONTROLLER, Layout, NewTopic, until};
 use crate::harness::process::Output;
 use crate::report::Outcome;
-use crate::suites::checks::Clients;
 
 const TOPIC: &str = "shared";
 /// Ours among theirs.

@@ -3,12 +3,11 @@
 pub mod manual;
 
 use crate::Failure;
-use crate::harness::brokers::{Broker, Kind, highwater};
-use crate::report::{Ending, Outcome};
-use crate::suites::chaos;
+use crate::harness::brokers::{Broker, highwater};
+use crate::report::Outcome;
 use crate::suites::checks::{bad_input, fetch, kcat_smoke, program};
 use crate::suites::disks;
-use crate::suites::mission;
+use crate::suites::faults;
 use crate::suites::released;
 use crate::tools;
 
@@ -43,30 +42,6 @@ pub fn run() -> Result<Vec<Outcome>, Failure> {
     outcomes.push(Outcome::of("smoke: a clean stop", broker.stop()));
     outcomes.extend(disks::suite(&kind));
     outcomes.extend(released::check(&kind));
-    outcomes.push(several_at_once(&kind));
-    outcomes.push(on_zookeeper(&kind));
+    outcomes.extend(faults::smoke(&kind));
     Ok(outcomes)
-}
-
-/// Three brokers that are written to and read from by several clients at once, while a leader is killed.
-fn several_at_once(kind: &Kind) -> Outcome {
-    const NAME: &str = "smoke: several clients on three brokers, a leader killed";
-    match tools::go_client() {
-        Ok(go) => Outcome::of(NAME, chaos::several_clients(kind, &go)),
-        Err(missing) => Outcome::skipped(NAME, missing),
-    }
-}
-
-/// Three brokers on a ZooKeeper, one of which is killed.
-fn on_zookeeper(kind: &Kind) -> Outcome {
-    const NAME: &str = "smoke: three brokers on a ZooKeeper";
-    if let Err(missing) = tools::zookeeper() {
-        return Outcome::skipped(NAME, missing);
-    }
-    let shown = mission::serves_on_zookeeper(kind);
-    match shown.ending {
-        Ending::Passed => Outcome::of(NAME, Ok(())),
-        Ending::Failed(why) => Outcome::of::<()>(NAME, Err(why)),
-        Ending::Skipped(why) => Outcome::skipped(NAME, why),
-    }
 }

@@ -1,15 +1,15 @@
 //! Test suites of other projects, pointed at a broker.
 //!
-//! Each is a script in the folder that `HIGHWATER_SUITES` names, or in `shared/suites` beside the workspace. It takes
+//! Each is a script in the directory that `--third-party DIR` names; the scripts are not in this repository. It takes
 //! `BOOTSTRAP`, `SUITE_CACHE` and `LIMIT`, prints a line for each test that did not pass (some for each that did), and ends
 //! with `N passed, N failed, N skipped`.
 
-use std::path::PathBuf;
+use std::path::Path;
 
 use crate::harness::brokers::{Broker, Kind};
 use crate::harness::process::Run;
 use crate::report::{Ending, Outcome, Tally};
-use crate::{Failure, root, target};
+use crate::{Failure, target};
 
 /// Longest time to fetch and build what a suite needs, once, on a busy machine.
 const FETCH_SECONDS: u64 = 3600;
@@ -83,8 +83,8 @@ pub(crate) fn fits(pattern: &str, name: &str) -> bool {
 
 /// Runs one suite against a fresh broker, or a cluster of so many: the tests that it names, and how many there were of all.
 #[must_use]
-pub fn run(kind: &Kind, suite: &Suite, nodes: usize) -> (Vec<Outcome>, Tally) {
-    match print(kind, suite, nodes) {
+pub fn run(kind: &Kind, suite: &Suite, scripts: &Path, nodes: usize) -> (Vec<Outcome>, Tally) {
+    match print(kind, suite, scripts, nodes) {
         Ok(printed) => read(suite.name, &printed),
         Err(why) => {
             let outcomes = vec![Outcome::of::<()>(end(suite.name), Err(why))];
@@ -99,25 +99,10 @@ fn end(suite: &str) -> String {
     format!("{suite}: comes to its end")
 }
 
-/// The folder of the scripts.
-fn folder() -> Result<PathBuf, Failure> {
-    let named = std::env::var_os("HIGHWATER_SUITES").map(PathBuf::from);
-    let beside = || root().parent().map(|parent| parent.join("shared/suites"));
-    named
-        .or_else(beside)
-        .filter(|folder| folder.is_dir())
-        .ok_or_else(|| {
-            "missing: let HIGHWATER_SUITES name the folder of the suites' scripts".to_owned()
-        })
-}
-
-fn print(kind: &Kind, suite: &Suite, nodes: usize) -> Result<String, Failure> {
-    let script = folder()?.join(suite.name).with_extension("sh");
+fn print(kind: &Kind, suite: &Suite, scripts: &Path, nodes: usize) -> Result<String, Failure> {
+    let script = scripts.join(suite.name).with_extension("sh");
     if !script.is_file() {
-        return Err(format!(
-            "missing: there is no {}.sh among the suites' scripts",
-            suite.name
-        ));
+        return Err(format!("the script {} does not exist", script.display()));
     }
     let broker = match nodes {
         1 => Broker::start(kind.clone(), suite.settings)?,

@@ -3,6 +3,15 @@
 use super::Security;
 use crate::tools::ServerOptions;
 
+/// Where a cluster stores its metadata.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, clap::ValueEnum)]
+pub enum Store {
+    /// A Raft quorum of controllers.
+    Quorum,
+    /// A ZooKeeper ensemble that starts with the cluster.
+    Zookeeper,
+}
+
 /// Where the controllers are.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Controllers {
@@ -70,6 +79,19 @@ impl Layout {
             controllers: Controllers::Separate(controllers),
             ..Self::combined(brokers)
         }
+    }
+
+    /// Adapts the layout to a store. On ZooKeeper every broker is a controller.
+    #[must_use]
+    pub fn stored_in(mut self, store: Store) -> Self {
+        if store == Store::Zookeeper {
+            if let Controllers::Separate(count) = self.controllers {
+                self.brokers = self.brokers.max(count);
+            }
+            self.controllers = Controllers::Combined;
+            self.zookeepers = self.zookeepers.max(1);
+        }
+        self
     }
 
     /// The same, with an address for every node.

@@ -6,7 +6,7 @@ mod names;
 mod network;
 mod node;
 mod patience;
-mod security;
+pub(crate) mod security;
 mod views;
 
 use std::fmt::Write as _;
@@ -21,7 +21,7 @@ use crate::tools::{ZookeeperServers, zookeeper};
 use crate::{Failure, target};
 
 pub use admin::Admin;
-pub use layout::{Controllers, Layout};
+pub use layout::{Controllers, Layout, Store};
 pub use network::Network;
 pub use node::Node;
 pub use patience::{throughout, until};

@@ -2,7 +2,24 @@
 
 use std::time::{Duration, Instant};
 
+use super::Admin;
 use crate::Failure;
+
+impl Admin {
+    /// Waits until the ISR of every partition of a topic contains all replicas.
+    pub fn until_in_sync(&self, topic: &str, timeout: Duration) -> Result<(), Failure> {
+        until(timeout, "all replicas are in sync", || {
+            let partitions = self.topic(topic)?.partitions;
+            match partitions
+                .iter()
+                .find(|view| view.isr.len() < view.replicas.len())
+            {
+                Some(view) => Err(format!("{view:?}")),
+                None => Ok(Some(())),
+            }
+        })
+    }
+}
 
 /// Asks until there is an answer: what `ask` says in the end.
 ///

@@ -11,7 +11,7 @@ use crate::harness::process::Run;
 /// The listener of clients, and of replication where that is protected too.
 pub(super) const LISTENER: &str = "SECURE";
 const MODULES: &str = "org.apache.kafka.common.security";
-const CLIENT: (&str, &str) = ("client", "client-secret");
+const CLIENT: &str = "client";
 
 /// What protects the connections of a cluster.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -29,15 +29,6 @@ fn certificate(folder: &Path) -> PathBuf {
 }
 
 impl Security {
-    /// What the names of reports end with.
-    #[must_use]
-    pub fn suffix(self) -> &'static str {
-        match self {
-            Self::Plaintext => "",
-            Self::Ssl | Self::SaslSsl => "-secure",
-        }
-    }
-
     /// Creates a certificate for `hosts` in the folder of a cluster. Returns the settings of every node.
     pub(super) fn prepare(
         self,
@@ -50,20 +41,10 @@ impl Security {
             Self::Ssl => ("SSL,CONTROLLER:PLAINTEXT", "PLAINTEXT", String::new()),
             Self::SaslSsl => ("SASL_SSL,CONTROLLER:SASL_SSL", LISTENER, logins(kind)),
         };
-        let made = rcgen::generate_simple_self_signed(hosts).map_err(|error| error.to_string())?;
-        let (trusted, own) = (certificate(folder), folder.join("key.pem"));
-        std::fs::write(&trusted, made.cert.pem())
-            .and_then(|()| {
-                std::fs::write(&own, made.signing_key.serialize_pem() + &made.cert.pem())
-            })
-            .map_err(|error| format!("{}: {error}", folder.display()))?;
+        let (tls, _) = create_certificate(folder, hosts)?;
         Ok(format!(
             "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,{LISTENER}:{protocols}\n\
-             inter.broker.listener.name={replication}\n\
-             ssl.keystore.type=PEM\nssl.keystore.location={}\n\
-             ssl.truststore.type=PEM\nssl.truststore.location={}\n{logins}",
-            own.display(),
-            trusted.display()
+             inter.broker.listener.name={replication}\n{tls}{logins}"
         ))
     }
 
@@ -74,8 +55,8 @@ impl Security {
             Self::Plaintext => run,
             Self::Ssl => trusting(run),
             Self::SaslSsl => trusting(run)
-                .env("CLIENT_USER", CLIENT.0)
-                .env("CLIENT_PASSWORD", CLIENT.1),
+                .env("CLIENT_USER", CLIENT)
+                .env("CLIENT_PASSWORD", format!("{CLIENT}-secret")),
         }
     }
 }
@@ -87,19 +68,59 @@ fn logins(kind: &Kind) -> String {
     } else {
         "PLAIN"
     };
-    let node = "required username=\"node\" password=\"node-secret\"";
-    let (user, password) = CLIENT;
-    let modules = [LISTENER, "CONTROLLER"].map(|listener| {
-        let prefix = format!("listener.name.{}", listener.to_lowercase());
-        format!(
-            "{prefix}.scram-sha-512.sasl.jaas.config={MODULES}.scram.ScramLoginModule {node};\n\
-             {prefix}.plain.sasl.jaas.config={MODULES}.plain.PlainLoginModule {node} user_node=\"node-secret\" user_{user}=\"{password}\";\n"
-        )
-    });
+    let users = ["node", CLIENT];
+    let modules = [LISTENER, "CONTROLLER"].map(|listener| jaas_settings(listener, "node", &users));
+    mechanism_settings(between_nodes) + &modules.concat()
+}
+
+/// Writes a self-signed certificate and its key to `dir`. Returns the `ssl.*` settings that make a
+/// node present and trust it, and the certificate.
+pub(crate) fn create_certificate(
+    dir: &Path,
+    hosts: Vec<String>,
+) -> Result<(String, rcgen::Certificate), Failure> {
+    let generated = rcgen::generate_simple_self_signed(hosts).map_err(|error| error.to_string())?;
+    let (truststore, keystore) = (certificate(dir), dir.join("key.pem"));
+    let pem = generated.cert.pem();
+    std::fs::write(&truststore, &pem)
+        .and_then(|()| std::fs::write(&keystore, generated.signing_key.serialize_pem() + &pem))
+        .map_err(|error| format!("{}: {error}", dir.display()))?;
+    let settings = format!(
+        "ssl.keystore.type=PEM\nssl.keystore.location={}\n\
+         ssl.truststore.type=PEM\nssl.truststore.location={}\n",
+        keystore.display(),
+        truststore.display()
+    );
+    Ok((settings, generated.cert))
+}
+
+/// Returns the settings that enable SCRAM and PLAIN, and select the mechanism between nodes.
+pub(crate) fn mechanism_settings(between_nodes: &str) -> String {
     format!(
         "sasl.enabled.mechanisms=SCRAM-SHA-512,PLAIN\n\
          sasl.mechanism.inter.broker.protocol={between_nodes}\n\
-         sasl.mechanism.controller.protocol={between_nodes}\n{}",
-        modules.concat()
+         sasl.mechanism.controller.protocol={between_nodes}\n"
     )
+}
+
+/// Returns a listener's JAAS settings: nodes authenticate as `node_user`, and `plain_users` may use
+/// PLAIN. Each password is the user name followed by `-secret`.
+pub(crate) fn jaas_settings(listener: &str, node_user: &str, plain_users: &[&str]) -> String {
+    let prefix = format!("listener.name.{}", listener.to_lowercase());
+    let login = format!("username=\"{node_user}\" password=\"{node_user}-secret\"");
+    let mut settings = format!(
+        "{prefix}.scram-sha-512.sasl.jaas.config={MODULES}.scram.ScramLoginModule required {login};\n"
+    );
+    if !plain_users.is_empty() {
+        // A node needs its own PLAIN login only if it is one of the users.
+        let login = plain_users.contains(&node_user).then_some(login);
+        let users = plain_users
+            .iter()
+            .map(|user| format!("user_{user}=\"{user}-secret\""));
+        let options = login.into_iter().chain(users).collect::<Vec<_>>().join(" ");
+        settings += &format!(
+            "{prefix}.plain.sasl.jaas.config={MODULES}.plain.PlainLoginModule required {options};\n"
+        );
+    }
+    settings
 }

@@ -13,56 +13,11 @@ mod logins;
 mod python;
 
 use crate::Failure;
+use crate::clients::Clients;
 use crate::harness::brokers::Broker;
 use crate::harness::process::Output;
 use crate::report::{Outcome, parse};
-use crate::tools::{self, GoClient, Java, Kcat, Missing, Python};
-
-/// The clients that are there.
-#[derive(Clone, Debug)]
-pub struct Clients {
-    /// The command-line client over librdkafka.
-    pub kcat: Result<Kcat, Missing>,
-    /// Kafka's own tools and client.
-    pub java: Result<Java, Missing>,
-    /// franz-go.
-    pub go: Result<GoClient, Missing>,
-    /// confluent-kafka and kafka-python.
-    pub python: Result<Python, Missing>,
-}
-
-impl Clients {
-    /// Finds or fetches all of them.
-    #[must_use]
-    pub fn find() -> Self {
-        Self {
-            kcat: tools::kcat(),
-            java: tools::java(),
-            go: tools::go_client(),
-            python: tools::python(),
-        }
-    }
-
-    /// What they say about themselves.
-    #[must_use]
-    pub fn versions(&self) -> Vec<String> {
-        fn one<T>(tool: &Result<T, Missing>, version: impl Fn(&T) -> String) -> String {
-            tool.as_ref().map_or_else(ToString::to_string, version)
-        }
-        vec![
-            one(&self.kcat, |kcat| kcat.version.clone()),
-            one(&self.java, |java| {
-                format!(
-                    "Kafka {} tools, Java {}",
-                    tools::KAFKA_VERSION,
-                    java.version
-                )
-            }),
-            one(&self.go, |go| go.version.clone()),
-            one(&self.python, |python| python.version.clone()),
-        ]
-    }
-}
+use crate::tools::{Kcat, Missing};
 
 /// All checks of one client.
 type Suite = fn(&Clients, &mut Broker) -> Vec<Outcome>;

@@ -63,7 +63,7 @@ const NOT_ENCODED: [i16; 2] = [88, 94];
 const FEATURES: [&str; 3] = ["group.version=0", "share.version=0", "streams.version=0"];
 
 /// Where the requests go.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, clap::ValueEnum)]
 pub enum Shape {
     /// One broker, which is the controller.
     One,

@@ -13,6 +13,9 @@ use crate::{Failure, target};
 /// Longest wait until systemd takes commands.
 const BOOT_LIMIT: Duration = Duration::from_secs(60);
 
+/// Directory in the guest system that receives files from the host.
+const UPLOAD_DIR: &str = "/var/tmp/uploads";
+
 /// Mounts what a system needs, in namespaces of its own, and becomes its first process. The arguments are the folder of the root
 /// file system below, a folder for its changes, and its host name.
 const BOOT: &str = r#"set -e
@@ -122,15 +125,15 @@ impl System {
         }
     }
 
-    /// Puts a file into `/root` of the system.
+    /// Copies a file into the guest system and returns its path there.
     pub(super) fn take(&self, file: &Path) -> Result<String, Failure> {
         let name = file.file_name().unwrap_or_default().to_string_lossy();
         let content = std::fs::read(file);
         let content = content.map_err(|error| format!("{}: {error}", file.display()))?;
         let is_program = std::fs::metadata(file).is_ok_and(|it| it.permissions().mode() & 1 != 0);
         let mode = if is_program { "755" } else { "644" };
-        let path = format!("/root/{name}");
-        let install = ["install", "--mode", mode, "/dev/stdin", &path];
+        let path = format!("{UPLOAD_DIR}/{name}");
+        let install = ["install", "-D", "--mode", mode, "/dev/stdin", &path];
         self.run(&install)
             .stdin(content)
             .output()

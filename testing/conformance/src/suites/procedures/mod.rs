@@ -7,8 +7,8 @@ mod site;
 use std::time::Duration;
 
 use crate::harness::brokers::Kind;
+use crate::harness::cluster::Store;
 use crate::report::Outcome;
-use crate::suites::soak::Store;
 use crate::tools::{self, Java};
 use crate::{Failure, root};
 use page::Step;

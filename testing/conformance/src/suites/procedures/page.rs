@@ -1,7 +1,7 @@
 //! Reads the steps of a procedure from its page in the manual.
 
 use crate::Failure;
-use crate::suites::soak::Store;
+use crate::harness::cluster::Store;
 
 /// One step of a procedure.
 #[derive(PartialEq, Eq, Debug)]

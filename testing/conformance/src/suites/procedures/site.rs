@@ -8,9 +8,8 @@ use std::path::{Path, PathBuf};
 use super::LIMIT;
 use crate::Failure;
 use crate::harness::brokers::{Kind, free_address};
-use crate::harness::cluster::{Cluster, Layout, until};
+use crate::harness::cluster::{Cluster, Layout, Store, until};
 use crate::harness::process::{Output, Run};
-use crate::suites::soak::Store;
 
 const NODES: [i32; 3] = [1, 2, 3];
 /// What a node logs when it starts to serve clients.

@@ -9,10 +9,10 @@ use serde_json::{Value, json};
 
 use super::{Found, INPUT, OUTPUT, Pipeline, Site, http};
 use crate::Failure;
+use crate::clients::Clients;
 use crate::harness::brokers::free_address;
 use crate::harness::cluster::until;
 use crate::harness::process::Run;
-use crate::suites::checks::Clients;
 use crate::tools::{JavaProgram, KAFKA_VERSION, Missing, java_program};
 
 /// The runtime of Kafka Connect.

@@ -8,10 +8,10 @@ use serde_json::json;
 use super::connect::{RUNTIME, Workers};
 use super::{Found, OUTPUT, Pipeline, Site};
 use crate::Failure;
+use crate::clients::Clients;
 use crate::harness::brokers::free_address;
 use crate::harness::cluster::until;
 use crate::harness::process::{Output, Run};
-use crate::suites::checks::Clients;
 use crate::tools::{JavaProgram, Missing, Postgres, java_program, postgres};
 
 const CONNECTOR: [&str; 3] = ["io.debezium", "debezium-connector-postgres", "3.7.1.Final"];

@@ -2,8 +2,8 @@
 
 use super::{Found, INPUT, OUTPUT, Pipeline, Site};
 use crate::Failure;
+use crate::clients::Clients;
 use crate::harness::process::Run;
-use crate::suites::checks::Clients;
 use crate::tools::{self, Missing, Python};
 
 struct Faust(Python);

@@ -3,9 +3,9 @@
 use std::cell::Cell;
 
 use super::{Found, Pipeline, Site};
+use crate::clients::Clients;
 use crate::harness::brokers::free_address;
 use crate::harness::process::Run;
-use crate::suites::checks::Clients;
 use crate::tools::{JavaProgram, Missing, java_program};
 use crate::{Failure, root};
 

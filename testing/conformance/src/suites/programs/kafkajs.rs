@@ -2,8 +2,8 @@
 
 use super::{Found, INPUT, Pipeline, Site};
 use crate::Failure;
+use crate::clients::Clients;
 use crate::harness::process::Run;
-use crate::suites::checks::Clients;
 use crate::tools::{self, Missing, Node};
 
 struct Kafkajs(Node);

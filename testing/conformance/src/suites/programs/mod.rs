@@ -22,9 +22,9 @@ mod words;
 use std::fmt;
 
 use crate::Failure;
+use crate::clients::Clients;
 use crate::harness::brokers::Kind;
 use crate::report::Outcome;
-use crate::suites::checks::Clients;
 use crate::tools::Missing;
 
 pub use count::Count;

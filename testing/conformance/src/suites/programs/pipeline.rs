@@ -5,11 +5,11 @@ use std::time::Duration;
 use super::count::{Count, missing};
 use super::site::{OUTPUT, Site};
 use crate::Failure;
-use crate::clients::ride::Rider;
+use crate::clients::Clients;
+use crate::clients::producer::PacedProducer;
 use crate::harness::brokers::Kind;
 use crate::harness::cluster::until;
 use crate::harness::process::{Run, Running};
-use crate::suites::checks::Clients;
 
 /// How many workers run at a time.
 const WORKERS: usize = 2;
@@ -94,9 +94,9 @@ pub(super) fn run(
         workers.push(start(program, &site, number)?);
     }
     program.after_workers(&mut site)?;
-    let mut writer = Rider::start(program.writer(&site)?, &site.path("writer.log"))?;
+    let mut writer = PacedProducer::start(program.writer(&site)?, &site.path("writer.log"))?;
     let mut written_arrives = |site: &Site<'_>, workers: &mut [Running], after: &str| {
-        writer.acknowledged_more(BETWEEN)?;
+        writer.wait_for_acks(BETWEEN)?;
         all_arrive(program, site, workers, &acknowledged(&writer))
             .map_err(|why| format!("after {after}: {why}"))
     };
@@ -136,8 +136,8 @@ fn start(program: &dyn Pipeline, site: &Site<'_>, number: usize) -> Result<Runni
     program.worker(site, number)?.start(&site.workers_log())
 }
 
-fn acknowledged(writer: &Rider) -> Vec<u64> {
-    let acks = writer.so_far().acks;
+fn acknowledged(writer: &PacedProducer) -> Vec<u64> {
+    let acks = writer.log().acks;
     acks.iter().map(|ack| ack.sequence).collect()
 }
 

@@ -8,11 +8,11 @@ use std::path::Path;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use super::{Found, INPUT, Site};
-use crate::clients::ride::Rider;
+use crate::clients::Clients;
+use crate::clients::producer::PacedProducer;
 use crate::harness::brokers::{Kind, free_address};
 use crate::harness::cluster::{Cluster, Layout, until};
 use crate::harness::process::{Run, Running};
-use crate::suites::checks::Clients;
 use crate::tools::{self, Missing, Prometheus};
 use crate::{Failure, root};
 
@@ -280,8 +280,8 @@ fn run(kind: &Kind, clients: &Clients, tool: &Prometheus) -> Result<String, Fail
     };
     let mut running = server.start()?;
 
-    let mut writer = Rider::start(site.writer()?, &site.path("first-writer.log"))?;
-    writer.acknowledged_more(COUNTED)?;
+    let mut writer = PacedProducer::start(site.writer()?, &site.path("first-writer.log"))?;
+    writer.wait_for_acks(COUNTED)?;
     let written = writer.finish()?.acks.len() as u64;
     let counted = format!("kafka_server_brokertopicmetrics_messagesin_total{{topic=\"{INPUT}\"}}");
     let count = format!("sum({counted})");
@@ -293,7 +293,7 @@ fn run(kind: &Kind, clients: &Clients, tool: &Prometheus) -> Result<String, Fail
     server.until_number(&unread, 0)?;
 
     site.start_beside("reader", site.reader()?)?;
-    let _load = Rider::start(site.writer()?, &site.path("writer.log"))?;
+    let _load = PacedProducer::start(site.writer()?, &site.path("writer.log"))?;
     server.until_answered("under load")?;
 
     running.kill();

@@ -3,10 +3,10 @@
 use std::path::PathBuf;
 
 use crate::Failure;
+use crate::clients::Clients;
 use crate::harness::brokers::Kind;
 use crate::harness::cluster::{Cluster, Layout, NewTopic};
 use crate::harness::process::{Output, Run, Running};
-use crate::suites::checks::Clients;
 
 /// The topic that records are written to, with 4 partitions.
 pub const INPUT: &str = "input";

@@ -2,8 +2,8 @@
 
 use super::{Found, Pipeline, Site};
 use crate::Failure;
+use crate::clients::Clients;
 use crate::harness::process::Run;
-use crate::suites::checks::Clients;
 use crate::tools::{JavaProgram, Missing, java_program};
 
 const LIBRARY: [&str; 3] = ["org.springframework.kafka", "spring-kafka", "4.1.3"];

@@ -2,8 +2,8 @@
 
 use super::{Found, Pipeline, Site};
 use crate::Failure;
+use crate::clients::Clients;
 use crate::harness::process::Run;
-use crate::suites::checks::Clients;
 use crate::tools::{JavaProgram, KAFKA_VERSION, Missing, java_program};
 
 struct Streams(JavaProgram);

@@ -1,4 +1,5 @@
-//! Kafka Streams with `exactly_once_v2`: two instances of `testing/conformance/java/streams` count the words of a text, while one of them and
+//! Kafka Streams with `exactly_once_v2`: two instances of `testing/conformance/java/streams` count the words of a text,
+//! while one of them and
 //! a broker are killed. The counts have to be those of a plain count.
 
 use std::collections::BTreeMap;
@@ -6,11 +7,11 @@ use std::path::Path;
 use std::time::Duration;
 
 use super::{Found, OUTPUT, Site};
-use crate::clients::ride::Rider;
+use crate::clients::Clients;
+use crate::clients::producer::PacedProducer;
 use crate::harness::brokers::Kind;
 use crate::harness::cluster::until;
 use crate::harness::process::{Output, Running};
-use crate::suites::checks::Clients;
 use crate::tools::{JavaProgram, KAFKA_VERSION, Missing, java_program};
 use crate::{Failure, root};
 
@@ -42,16 +43,16 @@ fn run(kind: &Kind, clients: &Clients, program: &JavaProgram) -> Result<String, 
     }
     let writer = program.run("Lines").args([site.bootstrap()]);
     let writer = writer.args([text.clone()]).args([site.pace_us()]);
-    let mut writer = Rider::start(writer, &site.path("writer.log"))?;
-    writer.acknowledged_more(BETWEEN)?;
+    let mut writer = PacedProducer::start(writer, &site.path("writer.log"))?;
+    writer.wait_for_acks(BETWEEN)?;
     if let Some(instance) = instances.first_mut() {
         instance.kill();
         *instance = start(program, &site, 2)?;
     }
-    writer.acknowledged_more(BETWEEN)?;
+    writer.wait_for_acks(BETWEEN)?;
     let leader = site.leader()?;
     site.cluster.node(leader)?.kill();
-    writer.acknowledged_more(BETWEEN)?;
+    writer.wait_for_acks(BETWEEN)?;
     site.cluster.node(leader)?.up()?;
     site.cluster.wait_until_formed()?;
     let sent = writer.finish()?.sent.unwrap_or_default();

@@ -26,7 +26,7 @@ use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use crate::Failure;
 use crate::harness::brokers::Kind;
-use crate::harness::cluster::Cluster;
+use crate::harness::cluster::{Cluster, Store};
 use crate::suites::differential::random::Random;
 use history::History;
 use producer::Mode;
@@ -46,15 +46,6 @@ const REQUIRED: [&str; 6] = [
     "topic deletions",
     "faults",
 ];
-
-/// Where the cluster stores its metadata.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Store {
-    /// In a quorum of the three nodes.
-    Quorum,
-    /// In ZooKeeper.
-    Zookeeper,
-}
 
 /// The parameters of a run.
 #[derive(Clone, Copy, Debug)]

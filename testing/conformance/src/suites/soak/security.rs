@@ -1,12 +1,12 @@
 //! The certificate, users and security settings of the soak test.
 
-use std::error::Error;
 use std::path::Path;
 use std::sync::Arc;
 
 use rustls::{ClientConfig, RootCertStore};
 
 use crate::Failure;
+use crate::harness::cluster::security::{create_certificate, jaas_settings, mechanism_settings};
 
 /// The user that may write. Its password, like the consumer's, is the name followed by `-secret`.
 pub(super) const PRODUCER: &str = "producer";
@@ -15,38 +15,22 @@ pub(super) const CONSUMER: &str = "consumer";
 
 /// Writes a certificate into `folder`. Returns the settings of every node and the TLS configuration of clients.
 pub(super) fn prepare(folder: &Path) -> Result<(String, Arc<ClientConfig>), Failure> {
-    let client = create_certificate(folder)
-        .map_err(|error| format!("cannot create a certificate: {error}"))?;
-    let folder = folder.display();
-    let modules = "org.apache.kafka.common.security";
-    let scram = format!("scram-sha-512.sasl.jaas.config={modules}.scram.ScramLoginModule required");
-    let users =
-        format!("user_{PRODUCER}=\"{PRODUCER}-secret\" user_{CONSUMER}=\"{CONSUMER}-secret\"");
+    let (tls, certificate) = create_certificate(folder, vec!["127.0.0.1".to_owned()])?;
     let settings = format!(
         "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:SASL_SSL,SASL:SASL_SSL\n\
          inter.broker.listener.name=SASL\n\
-         ssl.keystore.type=PEM\nssl.keystore.location={folder}/node.pem\n\
-         ssl.truststore.type=PEM\nssl.truststore.location={folder}/trusted.pem\n\
-         sasl.enabled.mechanisms=SCRAM-SHA-512,PLAIN\n\
-         sasl.mechanism.inter.broker.protocol=SCRAM-SHA-512\n\
-         sasl.mechanism.controller.protocol=SCRAM-SHA-512\n\
-         listener.name.controller.sasl.enabled.mechanisms=SCRAM-SHA-512\n\
-         listener.name.controller.{scram} username=\"controller\" password=\"controller-secret\";\n\
-         listener.name.sasl.{scram} username=\"node\" password=\"node-secret\";\n\
-         listener.name.sasl.plain.sasl.jaas.config={modules}.plain.PlainLoginModule required {users};"
+         listener.name.controller.sasl.enabled.mechanisms=SCRAM-SHA-512\n{tls}{}{}{}",
+        mechanism_settings("SCRAM-SHA-512"),
+        jaas_settings("CONTROLLER", "controller", &[]),
+        jaas_settings("SASL", "node", &[PRODUCER, CONSUMER]),
     );
+    let client = client_config(&certificate).map_err(|error| error.to_string())?;
     Ok((settings, Arc::new(client)))
 }
 
-fn create_certificate(folder: &Path) -> Result<ClientConfig, Box<dyn Error>> {
-    let node = rcgen::generate_simple_self_signed(["127.0.0.1".to_owned()])?;
-    std::fs::write(folder.join("trusted.pem"), node.cert.pem())?;
-    std::fs::write(
-        folder.join("node.pem"),
-        node.signing_key.serialize_pem() + &node.cert.pem(),
-    )?;
+fn client_config(trusted: &rcgen::Certificate) -> Result<ClientConfig, rustls::Error> {
     let mut roots = RootCertStore::empty();
-    roots.add(node.cert.der().clone())?;
+    roots.add(trusted.der().clone())?;
     let provider = Arc::new(rustls::crypto::ring::default_provider());
     Ok(ClientConfig::builder_with_provider(provider)
         .with_safe_default_protocol_versions()?

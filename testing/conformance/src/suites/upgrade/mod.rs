@@ -6,16 +6,14 @@ pub mod transactions;
 
 use std::time::Duration;
 
-use history::Entry;
+use history::{Entry, Promises};
 
 use crate::Failure;
+use crate::clients::Clients;
+use crate::clients::load::{Load, PARTITIONS, TOPIC, Workload, is_acknowledged, monotonic_nanos};
 use crate::harness::brokers::Kind;
-use crate::harness::cluster::{Cluster, Layout, NewTopic, until};
+use crate::harness::cluster::{Cluster, Layout, NewTopic};
 use crate::report::{Outcome, Tally};
-use crate::suites::chaos::judge::{self, monotonic};
-use crate::suites::chaos::load::{self, HISTORIES, Load, is_acknowledged};
-use crate::suites::chaos::scene::{PARTITIONS, TOPIC};
-use crate::suites::checks::Clients;
 
 pub use build::binary_of;
 
@@ -48,10 +46,10 @@ pub fn run(
 ) -> Result<Vec<Outcome>, Failure> {
     let mut cluster = Cluster::start(from, layout)?;
     let brokers = cluster.brokers();
-    let replicas = vec![brokers.as_slice(); usize::try_from(PARTITIONS).unwrap_or(1)];
+    let replicas = vec![brokers.as_slice(); PARTITIONS];
     let topic = NewTopic::placed(TOPIC, &replicas).with("min.insync.replicas", "2");
     cluster.admin().create(&topic)?;
-    let load = Load::start(&cluster, clients, RATE, false)?;
+    let mut load = Load::start(&cluster, clients, &Workload::mixed(RATE))?;
     std::thread::sleep(QUIET);
     let mut outcomes = Vec::new();
     let mut rounds = Vec::new();
@@ -61,7 +59,7 @@ pub fn run(
         ("downgraded node by node", from),
         ("upgraded again", to),
     ] {
-        let begun = monotonic();
+        let begun = monotonic_nanos();
         let made = restart_all(&mut cluster, kind, TOPIC);
         let has_failed = made.is_err();
         outcomes.push(Outcome::of(says, made));
@@ -71,14 +69,14 @@ pub fn run(
         rounds.push(Round {
             says,
             from: begun,
-            to: monotonic(),
+            to: monotonic_nanos(),
         });
     }
     std::thread::sleep(QUIET);
     outcomes.push(Outcome::of("every client ends well", load.finish()));
-    let read = whole(&cluster, TOPIC).and_then(|()| load::read_last(&cluster, clients));
+    let read = whole(&cluster, TOPIC).and_then(|()| load.read_to_end());
     outcomes.push(Outcome::of("all of it is read at the end", read));
-    let entries = load::gather(&cluster.folder().join("history"), &HISTORIES)?;
+    let entries = load.history()?;
     outcomes.push(Outcome::of("nothing acknowledged is lost", kept(&entries)));
     outcomes.push(Outcome::of(
         "no gap is longer than that of a restart",
@@ -111,19 +109,11 @@ fn restart_all(cluster: &mut Cluster, kind: &Kind, topic: &str) -> Result<(), Fa
 }
 
 fn whole(cluster: &Cluster, topic: &str) -> Result<(), Failure> {
-    until(WHOLE_LIMIT, "all replicas are in sync", || {
-        let view = cluster.admin().topic(topic)?;
-        let is_out =
-            |view: &&crate::harness::cluster::PartitionView| view.isr.len() < view.replicas.len();
-        match view.partitions.iter().find(is_out) {
-            None => Ok(Some(())),
-            Some(view) => Err(format!("{view:?}")),
-        }
-    })
+    cluster.admin().until_in_sync(topic, WHOLE_LIMIT)
 }
 
 fn kept(entries: &[Entry]) -> Result<(), Failure> {
-    let report = judge::check(entries);
+    let report = history::check(entries, &Promises::default());
     println!(
         "{} records acknowledged, {} read",
         report.acknowledged, report.read

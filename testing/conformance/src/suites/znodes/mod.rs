@@ -202,26 +202,17 @@ fn play(kind: &Kind, shell: &Java) -> Result<Vec<(&'static str, Tree)>, Failure>
 }
 
 /// What is looked at.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, clap::ValueEnum)]
 pub enum Part {
     /// Both trees after every act.
     Trees,
     /// What ours do where a tree is corrupt.
+    #[value(name = "corrupt")]
     Corruption,
     /// What ours do where the servers ask who is there.
     Acls,
     /// What ours do where the servers want TLS.
     Tls,
-}
-
-impl Part {
-    /// All, with their names.
-    pub const ALL: [(&'static str, Self); 4] = [
-        ("trees", Self::Trees),
-        ("corrupt", Self::Corruption),
-        ("acls", Self::Acls),
-        ("tls", Self::Tls),
-    ];
 }
 
 /// Looks at one part.

@@ -1,0 +1,70 @@
+//! `cargo xtask conformance differential`: random requests to Highwater and to Kafka, answer by answer.
+
+use std::time::Duration;
+
+use crate::harness::brokers::{Kind, highwater};
+use crate::suites::differential::{self, Choice, Shape, Summary};
+use crate::tools;
+
+#[derive(Debug, clap::Args)]
+pub(super) struct Options {
+    /// Run consecutive seeds for this long [default: one seed]
+    #[arg(long)]
+    minutes: Option<u64>,
+    /// The first seed
+    #[arg(long, default_value_t = 1)]
+    seed: u64,
+    /// Run only these steps of the seed
+    #[arg(long, value_delimiter = ',')]
+    steps: Option<Vec<usize>>,
+    /// Cluster layouts, which share the time
+    #[arg(long, default_values = Shape::ALL.map(Shape::name))]
+    brokers: Vec<Shape>,
+}
+
+pub(super) fn run(options: &Options) -> Result<(), String> {
+    let shapes = &options.brokers;
+    let kafka = Kind::Kafka(tools::java().map_err(|missing| missing.to_string())?);
+    let ours = highwater()?;
+    let mut failed = 0;
+    for shape in shapes {
+        let time = options
+            .minutes
+            .map(|minutes| share(Duration::from_secs(minutes * 60), *shape, shapes.len()));
+        let choice = Choice {
+            shape: *shape,
+            time,
+            seed: options.seed,
+            steps: options.steps.clone(),
+        };
+        let summary = differential::run(&kafka, &ours, &choice)?;
+        print(*shape, choice.seed, &summary);
+        failed += summary.found.len();
+    }
+    match failed {
+        0 => Ok(()),
+        failed => Err(format!("{failed} differences are not intended")),
+    }
+}
+
+/// Where there are several kinds of clusters, one broker gets a quarter of the time: it is faster than three.
+fn share(time: Duration, shape: Shape, shapes: usize) -> Duration {
+    match (shapes, shape) {
+        (1, _) => time,
+        (_, Shape::One) => time / 4,
+        _ => time * 3 / 8,
+    }
+}
+
+fn print(shape: Shape, seed: u64, summary: &Summary) {
+    println!(
+        "brokers {}, from seed {seed}: {} sequences, {} requests, {} kinds of differences that are not intended",
+        shape.name(),
+        summary.sequences,
+        summary.requests,
+        summary.found.len()
+    );
+    for (reason, times) in &summary.intended {
+        println!("  intended, {times} times: {reason}");
+    }
+}

@@ -1,0 +1,104 @@
+//! `cargo xtask conformance interop`: our broker among Java brokers, and Java brokers under our controller.
+
+use std::fmt::Write as _;
+
+use crate::clients::Clients;
+use crate::harness::brokers::{Kind, highwater};
+use crate::harness::goal::{Goal, Verdict};
+use crate::report::{Ending, Outcome};
+use crate::suites::interop;
+use crate::today;
+use crate::tools::{KAFKA_4_VERSIONS, kafka_4};
+use crate::write_report;
+
+use super::is_selected;
+
+/// The experiment that has to succeed.
+const AMONG: &str = "among Java brokers";
+
+/// Runs both with each release of Kafka that is named, or with all, and writes a report.
+pub(super) fn run(selected: &[String]) -> Result<(), String> {
+    let is_selected = |version: &&str| is_selected(selected, version);
+    let versions = KAFKA_4_VERSIONS.into_iter().filter(is_selected);
+    let clients = Clients::find();
+    let ours = highwater()?;
+    let mut outcomes = Vec::new();
+    for version in versions {
+        outcomes.extend(beside(version, &ours, &clients)?);
+    }
+    let mut missed = 0;
+    for outcome in &outcomes {
+        // The reverse is tried and reported; nothing is promised of it.
+        let must = outcome.name.contains(AMONG);
+        let held = outcome.ending == Ending::Passed;
+        missed += usize::from(must && !held);
+        let goal = if must { "it works" } else { "it is tried" };
+        let figure = format!("interop: {}", outcome.name);
+        let verdict = Verdict::of(held || !must);
+        println!(
+            "{}",
+            Goal::new(figure, goal, outcome.ending.to_string(), verdict)
+        );
+    }
+    write_report("interop.md", &document(&clients, &outcomes))?;
+    match missed {
+        0 => Ok(()),
+        _ => Err(format!("{missed} steps do not work")),
+    }
+}
+
+/// Both experiments with the nodes of one release.
+fn beside(version: &'static str, ours: &Kind, clients: &Clients) -> Result<Vec<Outcome>, String> {
+    let kafka = Kind::Kafka(kafka_4(version).map_err(|missing| missing.to_string())?);
+    let experiments = [
+        (AMONG, interop::among_theirs(ours, &kafka, clients)),
+        (
+            "under our controller",
+            interop::under_ours(ours, &kafka, clients),
+        ),
+    ];
+    let mut outcomes = Vec::new();
+    for (name, made) in experiments {
+        let made = made.unwrap_or_else(|why| {
+            let name = format!("{name}: the cluster comes up");
+            vec![Outcome::of::<()>(name, Err(why))]
+        });
+        outcomes.extend(made.into_iter().map(|outcome| Outcome {
+            name: format!("Kafka {version}, {}", outcome.name),
+            ..outcome
+        }));
+    }
+    Ok(outcomes)
+}
+
+fn document(clients: &Clients, outcomes: &[Outcome]) -> String {
+    let mut text = format!(
+        "# Among Kafka's nodes\n\nWritten by `cargo xtask conformance interop`. First a cluster of one Java controller and two Java \
+         brokers, into which a Highwater broker comes as the third; then Highwater's controller and broker, to which a Java \
+         broker comes. \
+         Each step builds on the one before; after one that fails the rest is not tried. All nodes have the same \
+         `server.properties` but for ids and ports.\n\nMade on {} with {}.\n\n| step | |\n|---|---|\n",
+        today(),
+        clients.versions().join("; ")
+    );
+    for outcome in outcomes {
+        let said = outcome
+            .ending
+            .to_string()
+            .replace('|', "/")
+            .replace('\n', " ");
+        let said: String = said.chars().take(400).collect();
+        let _ = writeln!(text, "| {} | {said} |", outcome.name);
+    }
+    let _ = write!(
+        text,
+        "\n## What to mind\n\n\
+         - The Java cluster is formatted with unsupported features at level 0: `{}`. A Highwater broker says in its registration which \
+         levels it knows; a cluster at a higher one refuses it.\n\
+         - Internal topics for transactions and share groups are to be kept on Java brokers: a Highwater broker that led a partition of \
+         `__transaction_state` or `__share_group_state` would hold its records and coordinate nothing.\n\
+         - `flush.messages=1` holds on our replicas; Java replicas cannot promise that what they acknowledge is flushed.\n",
+        interop::UNSUPPORTED.join("`, `")
+    );
+    text
+}

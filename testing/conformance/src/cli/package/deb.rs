@@ -1,0 +1,134 @@
+//! The Debian package of a release, which `dpkg-deb` writes.
+
+use std::fs;
+use std::os::unix::fs::PermissionsExt as _;
+use std::path::{Path, PathBuf};
+
+use crate::harness::process::{Output, Run};
+use crate::root;
+
+use super::release::{Release, VERSION, copy, write};
+
+const SETTINGS: &str = "etc/highwater/server.properties";
+const SCRIPTS: [&str; 3] = ["postinst", "prerm", "postrm"];
+
+/// Files of a release and their places in a system.
+const PLACES: [(&str, &str); 9] = [
+    ("highwater", "usr/bin/highwater"),
+    ("server.properties", SETTINGS),
+    (
+        "highwater.service",
+        "usr/lib/systemd/system/highwater.service",
+    ),
+    ("LICENSE", "usr/share/doc/highwater/LICENSE"),
+    ("NOTICE", "usr/share/doc/highwater/copyright"),
+    (
+        "THIRD-PARTY-LICENSES",
+        "usr/share/doc/highwater/THIRD-PARTY-LICENSES",
+    ),
+    (
+        "completions/bash",
+        "usr/share/bash-completion/completions/highwater",
+    ),
+    (
+        "completions/fish",
+        "usr/share/fish/vendor_completions.d/highwater.fish",
+    ),
+    (
+        "completions/zsh",
+        "usr/share/zsh/vendor-completions/_highwater",
+    ),
+];
+
+impl Release {
+    /// Writes the package.
+    pub(super) fn deb(&self) -> Result<PathBuf, String> {
+        let tree = self.packages().join("deb");
+        drop(fs::remove_dir_all(&tree));
+        for (from, to) in PLACES {
+            copy(&self.folder.join(from), &tree.join(to))?;
+        }
+        let pages = tree.join("usr/share/man/man1");
+        for page in files(&self.folder.join("man"))? {
+            copy(&page, &pages.join(page.file_name().unwrap_or_default()))?;
+        }
+        run(Run::new("gzip").args(["-9n"]).args(files(&pages)?))?;
+        let architecture = run(Run::new("dpkg").args(["--print-architecture"]))?;
+        let architecture = architecture.trim();
+        let control = control(architecture, &tree)?;
+        write(&tree.join("DEBIAN/control"), &control)?;
+        write(&tree.join("DEBIAN/conffiles"), &format!("/{SETTINGS}\n"))?;
+        for script in SCRIPTS {
+            let to = tree.join("DEBIAN").join(script);
+            copy(&root().join("packaging").join(script), &to)?;
+            let executable = fs::Permissions::from_mode(0o755);
+            fs::set_permissions(&to, executable).map_err(|error| error.to_string())?;
+        }
+        let package = format!("highwater_{VERSION}_{architecture}.deb");
+        let package = self.packages().join(package);
+        let build = ["--root-owner-group", "-Zxz", "--build"];
+        run(Run::new("dpkg-deb").args(build).args([&tree, &package]))?;
+        fs::remove_dir_all(&tree).map_err(|error| error.to_string())?;
+        Ok(package)
+    }
+}
+
+fn control(architecture: &str, tree: &Path) -> Result<String, String> {
+    let binary = fs::read(tree.join("usr/bin/highwater")).map_err(|error| error.to_string())?;
+    let glibc = glibc(&binary).ok_or("the binary does not name the glibc that it needs")?;
+    let size = run(Run::new("du").args(["-sk"]).args([tree]))?;
+    let size = size.split_whitespace().next().unwrap_or("0");
+    Ok(format!(
+        "Package: highwater\n\
+         Version: {VERSION}\n\
+         Architecture: {architecture}\n\
+         Maintainer: Highwater contributors\n\
+         Depends: libc6 (>= {glibc}), libgcc-s1, passwd\n\
+         Installed-Size: {size}\n\
+         Section: net\n\
+         Priority: optional\n\
+         Description: replicated, partitioned log that speaks Kafka's protocol\n \
+         Broker, controller and command line in one binary, without Java.\n \
+         Kafka's clients, tools and server.properties work unchanged.\n"
+    ))
+}
+
+/// The newest version of glibc whose symbols a binary uses.
+fn glibc(binary: &[u8]) -> Option<String> {
+    let prefix = b"\0GLIBC_2.";
+    let after = binary.windows(prefix.len()).enumerate();
+    let after = after.filter(|(_, bytes)| bytes == prefix);
+    let minor = after.filter_map(|(at, _)| {
+        let rest = binary.get(at + prefix.len()..)?;
+        let digits: Vec<u8> = rest
+            .iter()
+            .copied()
+            .take_while(u8::is_ascii_digit)
+            .collect();
+        String::from_utf8(digits).ok()?.parse::<u32>().ok()
+    });
+    minor.max().map(|minor| format!("2.{minor}"))
+}
+
+fn files(folder: &Path) -> Result<Vec<PathBuf>, String> {
+    let listed = fs::read_dir(folder).map_err(|error| format!("{}: {error}", folder.display()))?;
+    Ok(listed.flatten().map(|entry| entry.path()).collect())
+}
+
+fn run(run: Run) -> Result<String, String> {
+    run.output()
+        .and_then(Output::success)
+        .map(|output| output.text())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_newest_glibc_counts() {
+        let binary = b"x\0GLIBC_2.9\0GLIBC_2.34\0GLIBC_2.2.5\0GLIBC_PRIVATE\0";
+        assert_eq!(glibc(binary).as_deref(), Some("2.34"));
+        assert_eq!(glibc(b"static"), None);
+    }
+}

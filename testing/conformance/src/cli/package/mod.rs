@@ -1,0 +1,73 @@
+//! `cargo xtask conformance package`: builds a Debian package, and an archive for other Linux systems, in `target/package`. It then
+//! uses them as people do, and installs from a Git repository.
+
+mod deb;
+mod licences;
+mod release;
+
+use std::fs;
+
+use crate::steps::{Steps, cargo_with};
+use crate::suites::packages::{CHECKS, Packages};
+use crate::{root, target};
+
+use release::Release;
+
+/// Of the binary that `cargo install` builds. With debug information it has 100 MB.
+const BYTES_MAX: u64 = 16_000_000;
+
+const INSTALL: &str = "cargo install --git";
+
+/// Writes the packages.
+pub(super) fn build() -> Result<(), String> {
+    let release = Release::build()?;
+    for file in [release.archive()?, release.deb()?] {
+        let file_size = fs::metadata(&file).map_err(|error| error.to_string())?;
+        println!("{} ({} KB)", file.display(), file_size.len() / 1000);
+    }
+    Ok(())
+}
+
+/// Runs the checks; with words, only the checks that have one of them in their names.
+pub(super) fn run(only: &[String]) -> Result<(), String> {
+    let is_wanted =
+        |name: &str| only.is_empty() || only.iter().any(|word| name.contains(word.as_str()));
+    let release = Release::build()?;
+    let packages = Packages {
+        debian: release.deb()?,
+        folder: release.packages().to_owned(),
+    };
+    let mut steps = Steps::default();
+    for (name, check) in CHECKS.iter().filter(|(name, _)| is_wanted(name)) {
+        steps.step(name, || check(&packages));
+    }
+    if is_wanted(INSTALL) {
+        steps.step(INSTALL, install);
+    }
+    steps.result()
+}
+
+/// Installs the last commit of this repository.
+fn install() -> Result<(), String> {
+    let repository = format!("file://{}", root().display());
+    let folder = target().join("install");
+    let (to, target) = (folder.display().to_string(), target().display().to_string());
+    let arguments = [
+        "install",
+        "--locked",
+        "--git",
+        &repository,
+        "--root",
+        &to,
+        "highwater",
+    ];
+    cargo_with(&arguments, &[("CARGO_TARGET_DIR", &target)])?;
+    let binary = fs::metadata(folder.join("bin/highwater")).map_err(|error| error.to_string())?;
+    fs::remove_dir_all(&folder).map_err(|error| error.to_string())?;
+    match binary.len() {
+        0..=BYTES_MAX => Ok(()),
+        bytes => Err(format!(
+            "the binary has {bytes} bytes, more than {BYTES_MAX}"
+        )),
+    }
+}

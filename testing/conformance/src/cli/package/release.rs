@@ -1,0 +1,86 @@
+//! Everything that a release consists of, and an archive of it.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use crate::harness::brokers::{Kind, released};
+use crate::harness::process::{Output, Run};
+use crate::{root, target};
+
+use super::licences;
+
+pub(super) const VERSION: &str = env!("CARGO_PKG_VERSION");
+
+const SHELLS: [&str; 3] = ["bash", "fish", "zsh"];
+
+/// Everything that a release consists of, in one folder.
+pub(super) struct Release {
+    pub(super) folder: PathBuf,
+}
+
+impl Release {
+    /// Builds the binary, and gathers everything in an empty folder.
+    pub(super) fn build() -> Result<Self, String> {
+        let Kind::Highwater(binary) = released()? else {
+            return Err("this is no binary of Highwater".to_owned());
+        };
+        let packages = target().join("package");
+        drop(fs::remove_dir_all(&packages));
+        let name = format!("highwater-{VERSION}-linux-{}", std::env::consts::ARCH);
+        let folder = packages.join(name);
+        copy(&binary, &folder.join("highwater"))?;
+        for file in [
+            "LICENSE",
+            "NOTICE",
+            "packaging/server.properties",
+            "packaging/highwater.service",
+        ] {
+            let name = Path::new(file).file_name().unwrap_or_default();
+            copy(&root().join(file), &folder.join(name))?;
+        }
+        write(&folder.join("THIRD-PARTY-LICENSES"), &licences::text()?)?;
+        let docs = |arguments: &[&str]| {
+            let run = Run::new(&binary).args(["docs"]).args(arguments);
+            run.output().and_then(Output::success)
+        };
+        docs(&["man", &folder.join("man").display().to_string()])?;
+        for shell in SHELLS {
+            let script = docs(&["completions", shell])?.text();
+            write(&folder.join("completions").join(shell), &script)?;
+        }
+        Ok(Self { folder })
+    }
+
+    /// Packs the folder.
+    pub(super) fn archive(&self) -> Result<PathBuf, String> {
+        let archive = self.folder.with_added_extension("tar.gz");
+        let name = self.folder.file_name().unwrap_or_default();
+        let run = Run::new("tar")
+            .args(["--sort=name", "--owner=0", "--group=0", "--numeric-owner"])
+            .args(["-C".as_ref(), self.packages().as_os_str()])
+            .args(["-czf".as_ref(), archive.as_os_str(), name]);
+        run.output().and_then(Output::success)?;
+        Ok(archive)
+    }
+
+    /// The folder of all packages.
+    pub(super) fn packages(&self) -> &Path {
+        self.folder.parent().unwrap_or(&self.folder)
+    }
+}
+
+pub(super) fn copy(from: &Path, to: &Path) -> Result<(), String> {
+    make_folder_of(to)?;
+    let copied = fs::copy(from, to).map(drop);
+    copied.map_err(|error| format!("{} to {}: {error}", from.display(), to.display()))
+}
+
+pub(super) fn write(path: &Path, text: &str) -> Result<(), String> {
+    make_folder_of(path)?;
+    fs::write(path, text).map_err(|error| format!("{}: {error}", path.display()))
+}
+
+fn make_folder_of(path: &Path) -> Result<(), String> {
+    let folder = path.parent().unwrap_or(path);
+    fs::create_dir_all(folder).map_err(|error| format!("{}: {error}", folder.display()))
+}

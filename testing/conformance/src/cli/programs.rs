@@ -1,0 +1,61 @@
+//! `cargo xtask conformance programs`: what people run beside Kafka, with Highwater and with Kafka.
+
+use crate::clients::Clients;
+use crate::harness::goal::{Goal, Verdict};
+use crate::report::Ending;
+use crate::suites::programs::{self, PROGRAMS, Row};
+use crate::today;
+use crate::write_report;
+
+use super::{Brokers, Product, is_selected};
+
+/// Runs it. All programs with both kinds of broker make a report.
+pub(super) fn run(only: Option<Product>, names: &[String]) -> Result<(), String> {
+    let is_whole = names.is_empty() && only.is_none();
+    let chosen = PROGRAMS
+        .iter()
+        .copied()
+        .filter(|program| is_selected(names, program.name));
+    let clients = Clients::find();
+    let Brokers { ours, kafka } = Brokers::find(only, &clients)?;
+    let mut rows = Vec::new();
+    for program in chosen {
+        println!("{}: {}", program.name, program.work);
+        rows.push(programs::run(
+            program,
+            &clients,
+            ours.as_ref(),
+            kafka.as_ref(),
+        ));
+    }
+    let text = programs::document(&format!("Made on {}.", today()), &rows);
+    println!("{text}");
+    if is_whole {
+        write_report("programs.md", &text)?;
+    }
+    judge(&rows)
+}
+
+fn judge(rows: &[Row]) -> Result<(), String> {
+    let mut missed = 0;
+    for row in rows {
+        let Some(worked) = row.ours.as_ref().or(row.kafka.as_ref()) else {
+            continue;
+        };
+        let (measured, verdict) = match &worked.outcome.ending {
+            Ending::Passed => (worked.counted.clone(), Verdict::Met),
+            Ending::Failed(why) => (why.clone(), Verdict::Missed),
+            Ending::Skipped(why) => (why.clone(), Verdict::Missing),
+        };
+        missed += usize::from(verdict == Verdict::Missed);
+        let goal = "goes on after a worker and a broker were killed, and loses nothing";
+        println!(
+            "{}",
+            Goal::new(&worked.outcome.name, goal, measured, verdict)
+        );
+    }
+    match missed {
+        0 => Ok(()),
+        _ => Err(format!("{missed} programs do not work")),
+    }
+}

@@ -1,0 +1,59 @@
+//! `cargo xtask conformance upgrade`: clusters of an earlier release that are upgraded while they run.
+
+use std::cell::LazyCell;
+
+use crate::clients::Clients;
+use crate::harness::brokers::highwater;
+use crate::harness::cluster::Layout;
+use crate::steps::Steps;
+use crate::suites::released::RELEASES;
+use crate::suites::upgrade;
+
+type NewLayout = fn() -> Layout;
+
+/// Which clusters are upgraded.
+const LAYOUTS: [(&str, NewLayout); 3] = [
+    ("combined", || Layout::combined(3)),
+    ("separate", || Layout::separate(3, 3)),
+    ("zookeeper", || Layout::in_zookeeper(3, 1)),
+];
+
+/// The check of transactions, which needs one cluster.
+const TRANSACTIONS: &str = "transactions";
+
+#[derive(Debug, clap::Args)]
+pub(super) struct Options {
+    /// Commit or binary to upgrade from [default: every earlier release]
+    #[arg(long)]
+    from: Option<String>,
+    /// Checks to run [default: all]
+    #[arg(value_parser = ["combined", "separate", "zookeeper", TRANSACTIONS])]
+    checks: Vec<String>,
+}
+
+/// Builds each earlier release, and upgrades a cluster of each layout.
+pub(super) fn run(options: &Options) -> Result<(), String> {
+    let releases = options
+        .from
+        .as_deref()
+        .map_or(RELEASES.to_vec(), |from| vec![from]);
+    let today = highwater()?;
+    // The check of transactions needs none.
+    let clients = LazyCell::new(Clients::find);
+    let mut steps = Steps::default();
+    let is_wanted = |name: &str| super::is_selected(&options.checks, name);
+    for release in releases {
+        let earlier = upgrade::binary_of(release)?;
+        if is_wanted(TRANSACTIONS) {
+            println!("from {release}, {TRANSACTIONS}:");
+            steps.extend(upgrade::transactions::run(&earlier, &today)?);
+        }
+        for (name, layout) in LAYOUTS {
+            if is_wanted(name) {
+                println!("from {release}, {name}:");
+                steps.extend(upgrade::run(&earlier, &today, &layout(), &clients)?);
+            }
+        }
+    }
+    steps.result()
+}

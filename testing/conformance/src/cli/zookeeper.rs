@@ -1,0 +1,61 @@
+//! `cargo xtask conformance zookeeper` and `takeover`: what we keep in ZooKeeper beside what a Kafka 3.9 keeps there, and a Kafka
+//! 3.9 whose place we take.
+
+use crate::harness::brokers::{Kind, highwater};
+use crate::harness::goal::{Goal, Verdict};
+use crate::report::{Ending, Outcome};
+use crate::suites::takeover;
+use crate::suites::znodes::{self, Part};
+use crate::tools::{kafka_3, kcat};
+
+#[derive(Debug, clap::Args)]
+pub(super) struct Options {
+    /// Compare Kafka with itself, to validate the comparison
+    #[arg(long, conflicts_with = "parts")]
+    kafka_alone: bool,
+    /// Parts to run
+    #[arg(default_values = ["trees", "corrupt", "acls", "tls"])]
+    parts: Vec<Part>,
+}
+
+pub(super) fn run(options: &Options) -> Result<(), String> {
+    let kafka = kafka_3().map_err(|missing| missing.to_string())?;
+    if options.kafka_alone {
+        // Two runs of Kafka must not differ, or the comparison says nothing.
+        let theirs = Kind::Kafka(kafka.clone());
+        return tell("zookeeper", &znodes::run(Part::Trees, &theirs, &kafka)?);
+    }
+    let ours = highwater()?;
+    let mut outcomes = Vec::new();
+    for &part in &options.parts {
+        outcomes.extend(znodes::run(part, &ours, &kafka)?);
+    }
+    tell("zookeeper", &outcomes)
+}
+
+/// A stopped Kafka 3.9 becomes a Highwater cluster.
+pub(super) fn takeover(only: Option<&str>) -> Result<(), String> {
+    let kafka = kafka_3().map_err(|missing| missing.to_string())?;
+    let (ours, mut outcomes) = (highwater()?, Vec::new());
+    if only.is_none() {
+        let kcat = kcat().map_err(|missing| missing.to_string())?;
+        outcomes.extend(takeover::run(&ours, &kafka, &kcat)?);
+    }
+    outcomes.extend(takeover::run_with_clients(&ours, &kafka)?);
+    tell("takeover", &outcomes)
+}
+
+fn tell(what: &str, outcomes: &[Outcome]) -> Result<(), String> {
+    let mut missed = 0;
+    for outcome in outcomes {
+        let held = outcome.ending == Ending::Passed;
+        missed += usize::from(!held);
+        let figure = format!("{what}: {}", outcome.name);
+        let (said, verdict) = (outcome.ending.to_string(), Verdict::of(held));
+        println!("{}", Goal::new(figure, "it holds", said, verdict));
+    }
+    match missed {
+        0 => Ok(()),
+        _ => Err(format!("{missed} of {} do not hold", outcomes.len())),
+    }
+}
