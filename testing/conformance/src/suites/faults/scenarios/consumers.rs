@@ -47,7 +47,10 @@ fn follower_reads(context: &Context<'_>) -> Result<String, Failure> {
     create_topic(&cluster)?;
     let leader = cluster.node(0)?.bootstrap();
     let expect_on_follower = |expected: &[Records]| {
-        let output = context.run_consumer(&leader, &[FOLLOWER_RACK])?;
+        let output = context
+            .consumer(&leader, &[FOLLOWER_RACK])?
+            .output()?
+            .success()?;
         ensure_same(&output_lines(&output), &values(expected))
     };
     let (committed, pending) = (records("committed-", 100), records("pending-", 100));
@@ -71,8 +74,11 @@ fn follower_reads(context: &Context<'_>) -> Result<String, Failure> {
     })?;
     expect_on_follower(&[committed])?;
     context.expect_records(&leader, &[committed])?;
-    let debug_log = context
-        .run_consumer(&leader, &[FOLLOWER_RACK, "debug=fetch,topic"])?
+    let consumer = context.consumer(&leader, &[FOLLOWER_RACK])?;
+    let debug_log = consumer
+        .args(["-d", "fetch,topic"])
+        .output()?
+        .success()?
         .stderr;
     let was_redirected = String::from_utf8_lossy(&debug_log).contains("preferred replica");
     ensure(

@@ -14,7 +14,7 @@ pub(super) fn cases() -> Vec<Case> {
         .sabotage("unclean.leader.election.enable=true"),
         scenario(
             "power-loss",
-            "After all replicas lose power, only the last leader is elected, and its loss is reported",
+            "After all replicas lose power, elections wait for the last leader, and its loss is reported",
             power_loss,
         )
         .sabotage("the brokers shut down cleanly"),
@@ -115,13 +115,15 @@ fn power_loss(context: &Context<'_>) -> Result<String, Failure> {
         view.leader == -1
     })?;
     ensure_stays_leaderless(&cluster)?;
+    // Highwater would elect broker 1 for its longer log if it were up when broker 0 returns.
+    cluster.node(1)?.kill();
     cluster.node(0)?.up()?;
     let leader = wait_for(&cluster, "a leader is elected", |view| view.leader >= 0)?.leader;
     ensure(
         leader == 0,
         format!("broker {leader} was elected instead of the last leader"),
     )?;
-    cluster.node(2)?.up()?;
+    start_nodes(&mut cluster, &[1, 2])?;
     wait_for_replication(&mut cluster)?;
     let (consumed, written) = (
         context.consume(&cluster.bootstrap())?,
@@ -166,7 +168,7 @@ fn reported_loss(cluster: &mut Cluster) -> Result<String, Failure> {
         Run::new(program).args(["explain", "t-0", "--bootstrap-server", &cluster.bootstrap()]);
     let output = explain.limit_seconds(30).output()?.success()?.text();
     let (_, loss) = output
-        .split_once("what was lost\n")
+        .split_once("lost records\n")
         .ok_or_else(|| format!("`explain` does not report the loss: {output}"))?;
     Ok(format!(
         "; lost: {}",

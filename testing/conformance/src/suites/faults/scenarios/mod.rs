@@ -203,18 +203,15 @@ impl Context<'_> {
             .map(drop)
     }
 
-    /// Reads the test topic's first partition to its end.
-    fn run_consumer(&self, bootstrap: &str, settings: &[&str]) -> Result<Output, Failure> {
+    /// Returns a command that reads the test topic's first partition to its end.
+    fn consumer(&self, bootstrap: &str, settings: &[&str]) -> Result<Run, Failure> {
         let args = ["-C", "-t", TOPIC, "-p", "0", "-o", "beginning", "-e", "-q"];
-        self.kcat(bootstrap, settings)?
-            .args(args)
-            .limit_seconds(30)
-            .output()?
-            .success()
+        Ok(self.kcat(bootstrap, settings)?.args(args).limit_seconds(30))
     }
 
     fn consume(&self, bootstrap: &str) -> Result<Vec<String>, Failure> {
-        Ok(output_lines(&self.run_consumer(bootstrap, &[])?))
+        let output = self.consumer(bootstrap, &[])?.output()?.success()?;
+        Ok(output_lines(&output))
     }
 
     /// Returns the sequence numbers that a [`PacedProducer`] has written to the topic `t`.
