@@ -14,15 +14,16 @@ use replicas::locked;
 use replicas::runtime::context::Context;
 use replicas::runtime::sync::Mutex;
 
-/// The id of the [`Output::Defer`] that passes the ownership on. Disk jobs count from one.
+/// ID of the [`Output::Defer`] that passes the ownership on. Disk job IDs start at 1.
 pub(crate) const HANDOVER: JobId = JobId(0);
 
 type Task<B> = Box<dyn FnOnce(&B, &mut Context<'_>) + Send>;
 
-/// The ownership of the background state, and the tasks that wait for it. A leaf lock.
+/// Tracks who owns the background state and which tasks are waiting for it. Its mutex is a leaf
+/// lock.
 ///
-/// Tasks receive a `&B`. It is the broker, but a type parameter lets features queue tasks without
-/// depending on it.
+/// Tasks receive a `&B`. `B` is always the broker; the type parameter lets features queue tasks
+/// without depending on it.
 pub(crate) struct Background<B> {
     state: Mutex<State<B>>,
 }
@@ -30,7 +31,7 @@ pub(crate) struct Background<B> {
 struct State<B> {
     /// Whether a task is running or a handover is in flight.
     is_owned: bool,
-    /// In order of arrival. Empty unless the state is owned.
+    /// Waiting tasks in arrival order. Empty unless `is_owned` is set.
     queued: VecDeque<Task<B>>,
 }
 
@@ -85,7 +86,10 @@ impl<B> Background<B> {
     pub(crate) fn resume(&self, broker: &B, cx: &mut Context<'_>) {
         let task = {
             let mut state = locked(&self.state);
-            assert!(state.is_owned, "a handover without ownership");
+            assert!(
+                state.is_owned,
+                "handover completed while the state has no owner"
+            );
             state.queued.pop_front()
         };
         let Some(task) = task else {

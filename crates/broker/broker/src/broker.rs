@@ -1,4 +1,8 @@
-//! The broker as its driver sees it, and the one place where what follows from a change is carried out.
+//! The [`Broker`] type, which builds all features and routes the driver's events to them.
+//!
+//! A feature that changes state under a lock does not call other features. It records the follow-up
+//! work as `Effects` in the `Context`. Every entry point ends with [`Broker::run_effects`], which
+//! performs that work after all locks have been released.
 
 use std::sync::{Arc, OnceLock};
 use std::{fmt, io};
@@ -48,29 +52,30 @@ use crate::transactions::producer_ids::{ProducerIdAllocator, ProducerIds};
 use crate::transactions::verification::Verifications;
 use crate::transactions::{self, TransactionCoordinator, write_txn_markers};
 
-/// Everything that a broker is made of, general to specific.
+/// Dependencies and configuration needed to create a [`Broker`].
 pub struct BrokerParts {
-    /// For ids that nobody may guess or repeat.
+    /// Source of randomness for IDs that must be unique and unpredictable.
     pub entropy: Arc<dyn Entropy>,
-    /// For the time that requests take.
+    /// Measures request handling time for client quotas.
     pub clock: Arc<dyn Clock>,
     /// Loads key stores and resolves config providers for dynamic settings.
     pub security: Arc<dyn SecurityPlatform>,
-    /// The typed settings of the file.
+    /// Static configuration from the properties file.
     pub config: Arc<BrokerConfig>,
-    /// The cluster that the directories belong to; none while they are new, and the controllers are to say.
+    /// Cluster ID stored in the log directories. `None` if they are new, in which case the broker
+    /// fetches it from a controller.
     pub cluster_id: Option<String>,
     /// The opened log directories, in the order of `log.dirs`.
     pub directories: Vec<LogDirectory>,
-    /// Those that cannot be used.
+    /// Log directories that could not be opened.
     pub offline_directories: Vec<OfflineDirectory>,
-    /// Where clients and brokers find this broker: what it registers.
+    /// Advertised listeners that the broker registers with the controller.
     pub endpoints: Vec<Endpoint>,
-    /// The controllers.
+    /// IDs and addresses of the controllers.
     pub voters: Vec<Voter>,
 }
 
-/// Why a broker cannot start.
+/// An error that prevents the broker from starting.
 #[derive(Debug, thiserror::Error)]
 #[error("{0}")]
 pub struct StartError(pub String);
@@ -96,6 +101,7 @@ pub struct Broker {
     pub(crate) group_coordinator: Arc<GroupCoordinator>,
     pub(crate) txn_coordinator: Arc<TransactionCoordinator>,
     pub(crate) producer_ids: ProducerIdAllocator,
+    // RENAME refused_transactions rejected_transactions
     pub(crate) refused_transactions: RefusedTransactions,
     pub(crate) verifications: Verifications,
     pub(crate) markers: MarkerSender,
@@ -134,10 +140,8 @@ fn new_shared(parts: &BrokerParts) -> Shared {
 }
 
 impl Broker {
-    /// A broker over opened directories. It hosts nothing until metadata tells it to.
-    ///
-    /// # Errors
-    /// Without a log directory.
+    /// Creates a broker from opened log directories. It hosts no replicas until it has received
+    /// metadata. Fails if no log directory is usable.
     pub fn new(parts: BrokerParts) -> Result<Self, StartError> {
         if parts.directories.is_empty() {
             let why =
@@ -204,7 +208,9 @@ impl Broker {
         })
     }
 
-    /// Carries out what changes have called for, until nothing is left. No lock is held here.
+    /// Runs the effects collected in `cx`, including any that they produce in turn. The caller must
+    /// not hold a lock.
+    // RENAME carry_out run_effects
     pub(crate) fn carry_out(&self, cx: &mut Context<'_>) {
         while !cx.effects.is_empty() {
             let round = std::mem::take(&mut cx.effects);
@@ -246,7 +252,8 @@ impl Broker {
         }
     }
 
-    /// Tells the request that waited for an append or a deletion what became of it.
+    /// Reports the outcome of an append or deletion to the request or coordinator that is waiting
+    /// for it.
     fn on_settled(
         &self,
         cx: &mut Context<'_>,
@@ -269,6 +276,7 @@ impl Broker {
         }
     }
 
+    // RENAME on_due on_deadline
     fn on_due(&self, cx: &mut Context<'_>, due: Due) {
         match due {
             Due::Fetch(session, serial) => self.fetches.expire(cx, &session, serial),
@@ -317,7 +325,7 @@ impl Broker {
         }
     }
 
-    /// Handles one request, and carries out what follows from it.
+    /// Handles one request and runs its effects.
     pub(crate) fn serve(
         &self,
         now: Now,
@@ -333,15 +341,15 @@ impl Broker {
     }
 }
 
-/// For those who watch a broker from outside.
+/// Accessors and hooks for the process or simulator that hosts the broker.
 impl Broker {
-    /// What this run of the process registers as.
+    /// Returns the incarnation ID that this process registers with.
     #[must_use]
     pub fn incarnation(&self) -> types::IncarnationId {
         self.lifecycle.incarnation()
     }
 
-    /// Whether a controller has confirmed the registration of this run of the process.
+    /// Returns whether a controller has accepted the registration of this process.
     #[must_use]
     pub fn is_registered(&self) -> bool {
         self.shared.controllers.broker_epoch().is_some()
@@ -360,30 +368,31 @@ impl Broker {
         self.carry_out(&mut cx);
     }
 
-    /// The TLS and SASL settings that are in effect.
+    /// Returns the TLS and SASL settings that are in effect.
     #[must_use]
     pub fn listener_security(&self) -> Arc<ListenerSecurity> {
         Arc::clone(&self.security)
     }
 
-    /// All replicas that this broker hosts.
+    /// Returns a snapshot of every replica that this broker hosts.
     #[must_use]
     pub fn replica_views(&self) -> Vec<ReplicaView> {
         self.replicas.views()
     }
 
-    /// Losses since the process started, oldest first; of many the newest.
+    /// Returns the most recent data losses since the process started, oldest first.
     pub fn losses(&self) -> Vec<Loss> {
         self.replicas.losses()
     }
 
-    /// Records that were lost since the process started.
+    /// Returns the number of records lost since the process started.
     pub fn lost_records(&self) -> u64 {
         self.replicas.lost_records()
     }
 }
 
 /// Handles an expired deadline.
+// RENAME fire fire_deadline
 pub(crate) fn fire(broker: &Broker, cx: &mut Context<'_>, due: Due) {
     if due.is_background() {
         broker
@@ -491,7 +500,9 @@ impl Node for Broker {
         request: Bytes,
         out: &mut Vec<Output>,
     ) -> Reply {
-        // The controller behind the same listeners works before its broker is let in, and nodes ask for versions first.
+        // In ZooKeeper mode, the controller shares the broker's listeners and must be reachable
+        // before the broker is unfenced. Other nodes start every connection with ApiVersions, so
+        // that request bypasses the startup gate.
         let has_controller = self.shared.config.zookeeper.is_some();
         if has_controller && request.starts_with(&ApiKey::ApiVersions.code().to_be_bytes()) {
             return self.serve(now, from, id, request, out);
@@ -515,7 +526,7 @@ impl Node for Broker {
                 self.producer_ids.forget(connection);
                 self.fetches.end_follower_sessions(connection);
             }
-            // The store is the controller's.
+            // Only the controller uses ZooKeeper.
             Event::Ensemble(_) => {}
             Event::Stop => self.lifecycle.begin_stop(self, &mut cx),
         }

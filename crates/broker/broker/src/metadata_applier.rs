@@ -1,4 +1,4 @@
-//! From committed metadata to what this broker does: act on what differs between two images.
+//! Applies committed metadata: publishes each new image and passes its changes to the features.
 
 use std::sync::Arc;
 
@@ -11,7 +11,7 @@ use crate::discovery::{leader_queries, topic_creation};
 use crate::transactions::verification;
 
 impl Broker {
-    /// The metadata that this broker has applied.
+    /// Returns the metadata image that this broker has applied.
     #[must_use]
     pub fn image(&self) -> Image {
         Image::clone(&self.shared.image.load())
@@ -33,7 +33,8 @@ impl MetadataListener for Broker {
     }
 }
 
-/// Puts a new image in force and acts on what differs. Acting is idempotent: the same image again changes nothing.
+/// Publishes `image` and acts on the changes in `delta`. Applying the same image twice has no
+/// further effect.
 fn apply(broker: &Broker, cx: &mut Context<'_>, image: Image, delta: &Delta) {
     assert!(cx.owns_background, "metadata updates are background work");
     broker
@@ -41,7 +42,8 @@ fn apply(broker: &Broker, cx: &mut Context<'_>, image: Image, delta: &Delta) {
         .leader_queries
         .fenced
         .note(cx.now.instant, delta);
-    // Before the image is published: that releases the response to a change, which must be in effect by then.
+    // Update the listeners first. Publishing the image releases the response to the config change,
+    // and the change must be in effect by then.
     if broker.metadata_log.is_acting() {
         broker.listener_settings.update(&image, delta);
     }
@@ -58,6 +60,7 @@ fn apply(broker: &Broker, cx: &mut Context<'_>, image: Image, delta: &Delta) {
         return;
     }
     broker.replicas.losses.note_elections(delta);
+    // RENAME since_nothing full_delta
     let since_nothing;
     let acting = broker
         .metadata_log
@@ -90,7 +93,8 @@ fn apply(broker: &Broker, cx: &mut Context<'_>, image: Image, delta: &Delta) {
         broker.is_some_and(|broker| broker.in_controlled_shutdown && !broker.fenced)
     };
     if delta.brokers.keys().any(|id| is_transferring(*id)) {
-        // A stopping broker waits until all others know the new leaders: they say how much they have applied.
+        // A broker in controlled shutdown waits until all others know the new leaders. The
+        // heartbeat reports this broker's metadata offset.
         broker.lifecycle.heartbeat_now(broker, cx);
     }
     let affects_elections = !delta.brokers.is_empty() || !delta.topics.is_empty();

@@ -1,6 +1,6 @@
-//! What this broker tells of itself when it is asked.
+//! Exports the broker's metrics.
 //!
-//! Counting takes no lock. Telling takes each partition's lock for a moment, one after the other.
+//! Updating a counter takes no lock. A scrape briefly locks each partition in turn.
 
 use group_core::GroupState;
 use metadata::Image;
@@ -9,7 +9,7 @@ use metrics::{Exposition, metric};
 use crate::broker::Broker;
 
 impl Broker {
-    /// Writes down what this broker has counted and how it is.
+    /// Writes the broker's counters and gauges to `text`.
     pub fn expose(&self, text: &mut Exposition) {
         let image = self.shared.image.load();
         let partitions = self.replicas.partitions.all();
@@ -26,7 +26,8 @@ impl Broker {
     }
 }
 
-/// Kafka's numbers for the states of a broker.
+/// Returns the value of Kafka's `BrokerState`: 1 (starting), 3 (running) or 6 (pending controlled
+/// shutdown).
 fn state_number(broker: &Broker, image: &Image) -> u64 {
     if broker.lifecycle.is_stopping() {
         6
@@ -39,7 +40,7 @@ fn state_number(broker: &Broker, image: &Image) -> u64 {
 
 fn expose_groups(broker: &Broker, text: &mut Exposition) {
     let mut states = Vec::new();
-    // Groups of partitions that are still being loaded are not known.
+    // The counts are incomplete while a partition is loading.
     let _ = broker
         .group_coordinator
         .see_all(|groups| states.extend(groups.list().map(|it| it.state)));
@@ -59,7 +60,7 @@ fn expose_groups(broker: &Broker, text: &mut Exposition) {
 fn expose_transactions(broker: &Broker, text: &mut Exposition) {
     let (mut open, mut oldest) = (0, None);
     let (mut waiting, mut unrecorded) = (0, 0);
-    // Transactions of partitions that are still being loaded are not known.
+    // The counts are incomplete while a partition is loading.
     let _ = broker.txn_coordinator.see_all(|transactions| {
         for transaction in transactions.open() {
             open += 1;

@@ -1,5 +1,5 @@
-//! Requests that come before the cluster has let this broker in wait until it has: earlier, they would learn of a cluster
-//! without brokers.
+//! Holds back requests until the broker is unfenced for the first time. Clients that were served
+//! earlier could see a cluster without brokers.
 
 use bytes::Bytes;
 use environment::{ConnectionId, ConnectionInfo, Output, Reply, RequestId};
@@ -8,7 +8,6 @@ use replicas::runtime::context::Context;
 use replicas::runtime::sync::{AtomicBool, Mutex, Ordering};
 use types::Now;
 
-/// A request as it came.
 #[derive(Debug)]
 struct HeldRequest {
     from: ConnectionInfo,
@@ -16,15 +15,18 @@ struct HeldRequest {
     request: Bytes,
 }
 
-/// Closed until the broker is let in for the first time, then open for good.
+/// Closed until the broker is unfenced for the first time, then permanently open.
 #[derive(Debug, Default)]
 pub(crate) struct StartupGate {
     open: AtomicBool,
+    // RENAME early held
     early: Mutex<Vec<HeldRequest>>,
 }
 
 impl StartupGate {
-    /// Keeps a request that came too early; gives it back when it did not.
+    /// Queues the request and returns `None` if the gate is closed. Otherwise hands the request
+    /// back.
+    // RENAME keep hold_if_closed
     pub(crate) fn keep(
         &self,
         from: &ConnectionInfo,
@@ -43,14 +45,15 @@ impl StartupGate {
         None
     }
 
-    /// A client hung up.
+    /// Drops the queued requests of a closed connection.
     pub(crate) fn forget(&self, connection: ConnectionId) {
         if !self.open.load(Ordering::Acquire) {
             locked(&self.early).retain(|early| early.from.id != connection);
         }
     }
 
-    /// What has come so far; the last time, when nothing has, the gate is open.
+    /// Takes the queued requests, or opens the gate if there are none.
+    // RENAME take take_or_open
     fn take(&self) -> Vec<HeldRequest> {
         let mut early = locked(&self.early);
         if early.is_empty() {
@@ -59,8 +62,9 @@ impl StartupGate {
         std::mem::take(&mut early)
     }
 
-    /// Serves what came too early, in the order in which it came. The gate opens when nothing of it is left, so that no
-    /// request overtakes an earlier one of its connection. Called once.
+    /// Serves the queued requests in arrival order. The gate opens only once the queue is empty, so
+    /// no request overtakes an earlier one on its connection. Called once.
+    // RENAME admit drain_and_open
     pub(crate) fn admit(
         &self,
         cx: &mut Context<'_>,

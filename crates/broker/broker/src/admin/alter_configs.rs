@@ -1,6 +1,8 @@
-//! Checks changes of settings before they are forwarded to the controller. Only this broker can validate its TLS and SASL settings
-//! and the steps of its thread counts, because both depend on its files. The controller receives the request without the rejected
-//! resources, and their errors are added to its response.
+//! Validates config changes before they are forwarded to the controller.
+//!
+//! Only this broker can validate its TLS and SASL settings and changes to its thread counts,
+//! because both depend on its local files. The controller receives the request without the rejected
+//! resources, and their errors are merged into its response.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -28,22 +30,22 @@ use crate::api::request::Request;
 use crate::background::Background;
 use crate::security::listeners::ListenerSecurity;
 
-/// The type of a broker's settings in requests.
+/// Resource type code for broker configs.
 const BROKER: i8 = 4;
-/// The operation that gives a key a value.
+/// Code of the SET operation in IncrementalAlterConfigs.
 const SET: i8 = 0;
 
 /// A resource that a request changes.
 pub(crate) struct Resource {
     kind: i8,
     name: Text,
-    /// The keys that are set, with their values.
+    /// Key-value pairs that the request sets.
     values: Vec<(Text, Text)>,
 }
-/// Resources that are refused here, by their places in the request.
-pub(crate) type Refused = BTreeMap<usize, Rejection>;
+/// Resources that this broker has rejected, keyed by their index in the request.
+pub(crate) type Rejections = BTreeMap<usize, Rejection>;
 
-/// The error of one resource.
+/// The error for a rejected resource.
 #[derive(Debug)]
 pub(crate) struct Rejection {
     /// The name of the broker resource.
@@ -62,19 +64,19 @@ impl Rejection {
     }
 }
 
-/// A request that changes settings: AlterConfigs and IncrementalAlterConfigs differ in their types only.
-pub(crate) trait Alter: WireRequest + NewBrokerValues + Send + 'static {
+/// Common interface of AlterConfigs and IncrementalAlterConfigs requests.
+pub(crate) trait AlterRequest: WireRequest + NewBrokerValues + Send + 'static {
     fn resources(&self) -> Vec<Resource>;
     fn is_validate_only(&self) -> bool;
     /// Replaces the passwords of the resource at `index` with their stored form.
     fn replace_passwords(&mut self, index: usize, encoded: &SecurityValues);
-    fn leave_out(&mut self, refused: &Refused);
-    fn complete(response: &mut Self::Response, refused: &Refused);
+    fn remove_rejected(&mut self, refused: &Rejections);
+    fn add_rejections(response: &mut Self::Response, refused: &Rejections);
 }
 
 macro_rules! alter {
     ($request:ty, $response:ident, $sets:expr) => {
-        impl Alter for $request {
+        impl AlterRequest for $request {
             fn resources(&self) -> Vec<Resource> {
                 let resources = self.resources.iter().map(|resource| {
                     let set = resource.configs.iter().filter($sets);
@@ -103,7 +105,7 @@ macro_rules! alter {
                 }
             }
 
-            fn leave_out(&mut self, refused: &Refused) {
+            fn remove_rejected(&mut self, refused: &Rejections) {
                 let mut places = 0..;
                 self.resources.retain(|_| {
                     places
@@ -112,7 +114,7 @@ macro_rules! alter {
                 });
             }
 
-            fn complete(response: &mut Self::Response, refused: &Refused) {
+            fn add_rejections(response: &mut Self::Response, refused: &Rejections) {
                 for (place, rejection) in refused {
                     let refusal = $response::response::AlterConfigsResourceResponse {
                         error_code: rejection.error.code(),
@@ -165,8 +167,8 @@ fn broker_resource(name: &str) -> ConfigResource {
     ConfigResource::new(ConfigResourceType::BROKER, name)
 }
 
-/// Sends a change of settings to the controller, without what this broker refuses.
-pub(crate) fn alter_configs<R: Alter, B>(
+/// Forwards a config change to the controller, omitting the resources that this broker rejects.
+pub(crate) fn alter_configs<R: AlterRequest, B>(
     shared: &Arc<Shared>,
     security: &Arc<ListenerSecurity>,
     forwarding: &Arc<Forwarding>,
@@ -176,16 +178,17 @@ pub(crate) fn alter_configs<R: Alter, B>(
     body: R,
 ) -> Reply {
     let resources = body.resources();
-    // The controller refuses who may not alter brokers, without a word about their settings.
+    // Leave unauthorized clients to the controller, which denies them without revealing any config
+    // values.
     let allowed = (request.access(&shared.image.load()))
         .may(Operation::AlterConfigs, access::Resource::CLUSTER);
-    // It also refuses a resource that is named twice, and has to see both.
+    // The controller rejects duplicate resources, so both entries must be forwarded.
     let mut times: BTreeMap<(i8, Text), u32> = BTreeMap::new();
     for Resource { kind, name, .. } in &resources {
         *times.entry((*kind, name.clone())).or_default() += 1;
     }
     let is_once = |kind: i8, name: &Text| times.get(&(kind, name.clone())) == Some(&1);
-    let mut refused = Refused::new();
+    let mut refused = Rejections::new();
     let mut own_change = None;
     for (index, Resource { kind, name, values }) in resources.into_iter().enumerate() {
         if kind != BROKER || !is_once(kind, &name) {
@@ -234,14 +237,14 @@ pub(crate) fn alter_configs<R: Alter, B>(
 fn security_change(
     shared: &Shared,
     request: &Request<'_>,
-    body: &impl Alter,
+    body: &impl AlterRequest,
     index: usize,
     name: &Text,
 ) -> Result<Option<NewValues>, Rejection> {
     let (image, empty) = (shared.image.load(), Config::new());
     let current = image.config(&broker_resource(name)).unwrap_or(&empty);
     let values = body.new_values(index, current).unwrap_or_default();
-    // The controller decides on cluster-wide defaults.
+    // The controller validates cluster-wide defaults.
     if name.is_empty() || !values.keys().any(|key| security_setting(key).is_some()) {
         return Ok(None);
     }
@@ -264,17 +267,18 @@ fn security_change(
 }
 
 /// A request that has not been forwarded yet.
+// RENAME Pending PendingAlter
 struct Pending<R> {
     from: ConnectionInfo,
     to: ReturnAddress,
     client_id: Option<Text>,
     body: R,
-    refused: Refused,
+    refused: Rejections,
 }
 
-impl<R: Alter> Pending<R> {
+impl<R: AlterRequest> Pending<R> {
     fn forward(mut self, forwarding: &Forwarding, cx: &mut Context<'_>) -> Reply {
-        self.body.leave_out(&self.refused);
+        self.body.remove_rejected(&self.refused);
         let client = self.client_id.as_ref().map(Text::as_str);
         let encoded = encode_request(self.to.version, self.to.correlation_id, client, &self.body);
         match encoded.map(Frame::into_bytes) {
@@ -283,12 +287,17 @@ impl<R: Alter> Pending<R> {
                 let respond = Box::new(move |response| complete::<R>(to, response, &refused));
                 forwarding.forward_with(cx, &self.from, to, frame, RequestKind::Mutating, respond)
             }
-            _ => Reply::Close(format!("{} cannot be encoded again", R::KEY.name())),
+            _ => Reply::Close(format!(
+                "{} cannot be re-encoded for forwarding",
+                R::KEY.name()
+            )),
         }
     }
 }
 
-/// What is wrong with the first change of a number of threads of this broker, or of all brokers, whose step is too large.
+/// Returns an error message if the request changes a thread count by too large a step, either for
+/// this broker or as the cluster-wide default.
+// RENAME thread_step thread_count_error
 fn thread_step(shared: &Shared, name: &Text, values: &[(Text, Text)]) -> Option<String> {
     if !(name.is_empty() || **name == *shared.id.0.to_string()) {
         return None;
@@ -304,18 +313,19 @@ fn thread_step(shared: &Shared, name: &Text, values: &[(Text, Text)]) -> Option<
     })
 }
 
-/// The controller's answer with the resources that were refused here.
-fn complete<R: Alter>(to: ReturnAddress, answer: Bytes, refused: &Refused) -> Reply {
+/// Merges the locally rejected resources into the controller's response.
+// RENAME complete merge_response
+fn complete<R: AlterRequest>(to: ReturnAddress, answer: Bytes, refused: &Rejections) -> Reply {
     if refused.is_empty() {
         return to.pass_on(Frame::from(answer));
     }
     match decode_response::<R>(to.version, answer) {
         Ok((_, mut response)) => {
-            R::complete(&mut response, refused);
+            R::add_rejections(&mut response, refused);
             to.reply(&response)
         }
         Err(error) => Reply::Close(format!(
-            "the controller's answer cannot be decoded: {error}"
+            "the controller's response cannot be decoded: {error}"
         )),
     }
 }

@@ -1,5 +1,8 @@
-//! AlterReplicaLogDirs: where replicas of this broker shall lie (KIP-113). One that is not here yet comes there when it does;
-//! one that is here may be assigned to where it is. Nothing is moved, so that every other place is refused.
+//! Handles AlterReplicaLogDirs (KIP-113).
+//!
+//! For a replica that this broker does not host yet, the requested directory is remembered and used
+//! when the replica is created. Moving an existing replica is not supported, so only its current
+//! directory is accepted.
 
 use std::path::Path;
 
@@ -59,7 +62,8 @@ pub(crate) fn alter_replica_log_dirs(
     })
 }
 
-/// Whether a replica lies in a directory, or will.
+/// Assigns a replica to the log directory `path` and returns the error code for its partition.
+// RENAME place assign_directory
 fn place(
     shared: &Shared,
     replicas: &Replicas,
@@ -83,7 +87,8 @@ fn place(
         return ErrorCode::UnknownTopicOrPartition;
     };
     match replicas.partitions.get(known.id, index) {
-        // The old code for a replica of another broker, which Kafka keeps here alone.
+        // This is the only API in which Kafka still returns REPLICA_NOT_AVAILABLE for a replica
+        // that is not hosted locally.
         None => {
             replicas.requested_directories.add(known.id, index, named);
             let change = Change::of("set_log_dir", Resource::topic(topic));
@@ -96,7 +101,7 @@ fn place(
         }
         Some(hosted) if hosted.directory == named => ErrorCode::None,
         Some(hosted) => {
-            // The answer has no space for a reason.
+            // The response has no field for an error message.
             tracing::warn!(
                 partition = %hosted.name, to = %path.display(),
                 "moving a replica between log directories of one broker is not supported: reassign it to another broker, request \

@@ -1,4 +1,4 @@
-//! DescribeConfigs and ListConfigResources: settings, each with where its value comes from (KIP-133, KIP-226, KIP-1142).
+//! Handles DescribeConfigs and ListConfigResources (KIP-133, KIP-226, KIP-1142).
 
 use std::cell::OnceCell;
 use std::collections::BTreeSet;
@@ -30,14 +30,17 @@ const CLIENT_METRICS: i8 = ConfigResourceType::CLIENT_METRICS.0;
 const TOPIC: i8 = ConfigResourceType::TOPIC.0;
 const BROKER: i8 = ConfigResourceType::BROKER.0;
 const GROUP: i8 = ConfigResourceType::GROUP.0;
-/// With the number of a partition behind it: what of a topic's partition is asked for beside its settings.
+/// Prefix of a diagnostic topic key. Followed by a partition index, it requests that partition's
+/// data losses.
+// RENAME LOSSES LOSSES_KEY_PREFIX
 const LOSSES: &str = "highwater.losses.";
-/// A topic key that is not a setting: it requests the problems of this broker's replicas.
+/// Diagnostic topic key that requests the problems of this broker's replicas.
 const PROBLEMS: &str = "highwater.replica.problems";
-/// A broker key that is not a setting: it requests the listeners whose dynamic settings are unusable.
+/// Diagnostic broker key that requests the listeners whose dynamic settings are unusable.
 const LISTENER_PROBLEMS: &str = "highwater.listener.problems";
 
-/// What a resource that cannot be described gets.
+/// Error code and message for a resource that cannot be described.
+// RENAME Refusal ResourceError
 type Refusal = (ErrorCode, String);
 
 pub(crate) fn describe_configs(
@@ -89,7 +92,8 @@ pub(crate) fn describe_configs(
     })
 }
 
-/// Whether the client may see the settings of a resource. Those of brokers and of client metrics belong to the cluster.
+/// Checks that the client may describe a resource's configs. Broker and client metrics configs are
+/// authorized against the cluster resource.
 fn may_describe(access: Access<'_>, resource: &DescribeConfigsResource) -> Result<(), Refusal> {
     let name = &*resource.resource_name;
     let described = match resource.resource_type {
@@ -178,8 +182,10 @@ fn describe_resource(
     }
 }
 
-/// What replicas here had to give up, of each partition of a topic whose losses are asked for by name. It is no setting, so
-/// nobody else learns of it; a broker that does not know it leaves it out, as it does any other name.
+/// Returns the data losses of the local replicas whose diagnostic keys the request names. The keys
+/// are not configs, so they never appear otherwise. A broker that does not support them ignores
+/// them like any unknown key.
+// RENAME losses_asked_for requested_losses
 fn losses_asked_for(
     replicas: &Replicas,
     image: &Image,
@@ -255,7 +261,7 @@ fn diagnostic_entry(key: &str, value: String) -> DescribeConfigsResourceResult {
     answered(&described, &DescribeConfigsRequest::default())
 }
 
-/// The settings of a topic as they hold; also what a successful creation is answered with.
+/// Returns the effective configs of a topic.
 pub(crate) fn describe_topic_configs(
     shared: &Shared,
     image: &Image,
@@ -285,7 +291,7 @@ pub(crate) fn list_config_resources(
         });
     }
     let known = [TOPIC, BROKER, BROKER_LOGGER, CLIENT_METRICS, GROUP];
-    // Version 0 lists client metrics only and has no field to ask for others.
+    // Version 0 has no resource type filter and lists only client metrics.
     let asked: BTreeSet<i8> = match (request.version(), body.resource_types.as_slice()) {
         (0, _) => BTreeSet::from([CLIENT_METRICS]),
         (_, []) => known.into(),
@@ -341,6 +347,7 @@ fn look_up<'a>(config: Option<&'a Config>, key: &str) -> Option<&'a str> {
         .map(|value| &**value)
 }
 
+// RENAME wanted is_key_requested
 fn wanted(resource: &DescribeConfigsResource, name: &str) -> bool {
     resource
         .configuration_keys
@@ -348,7 +355,8 @@ fn wanted(resource: &DescribeConfigsResource, name: &str) -> bool {
         .is_none_or(|keys| keys.is_empty() || keys.iter().any(|key| &**key == name))
 }
 
-/// A setting of a resource whose keys are not in the table of settings.
+/// Describes a stored config of a group or client metrics resource, for which there is no config
+/// definition.
 fn stored_setting(key: &str, value: &str) -> Described {
     Described {
         name: key.to_owned(),
@@ -362,6 +370,7 @@ fn stored_setting(key: &str, value: &str) -> Described {
     }
 }
 
+// RENAME answered to_response_entry
 fn answered(setting: &Described, body: &DescribeConfigsRequest) -> DescribeConfigsResourceResult {
     let synonyms = setting
         .synonyms
@@ -386,7 +395,8 @@ fn answered(setting: &Described, body: &DescribeConfigsRequest) -> DescribeConfi
     }
 }
 
-/// Kafka's `DescribeConfigsResponse.ConfigSource`.
+/// Returns the code of Kafka's `DescribeConfigsResponse.ConfigSource`.
+// RENAME source source_code
 fn source(source: Source) -> i8 {
     match source {
         Source::Topic => 1,
@@ -397,7 +407,8 @@ fn source(source: Source) -> i8 {
     }
 }
 
-/// Kafka's `DescribeConfigsResponse.ConfigType`.
+/// Returns the code of Kafka's `DescribeConfigsResponse.ConfigType`.
+// RENAME kind type_code
 fn kind(kind: Kind) -> i8 {
     match kind {
         Kind::Boolean => 1,

@@ -1,4 +1,5 @@
-//! DescribeLogDirs: what lies where, and how much space is left (KIP-113, KIP-827).
+//! Handles DescribeLogDirs, which reports the replicas and free space of each log directory
+//! (KIP-113, KIP-827).
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -42,7 +43,7 @@ pub(crate) fn describe_log_dirs(
     let directories = replicas.online_directories();
     let results = directories.into_iter().map(|(place, directory)| {
         let usage = directory.usage().unwrap_or_default();
-        // What is kept for metadata is free, but no record can use it.
+        // A full disk still has space reserved for metadata, but records cannot use it.
         let usable = match replicas.full_disks.contains(place) {
             true => 0,
             false => usage.available,
@@ -62,7 +63,7 @@ pub(crate) fn describe_log_dirs(
             ..DescribeLogDirsResult::default()
         }
     });
-    // Nobody knows what was in a directory that failed.
+    // The contents of an offline directory are unknown.
     let offline = replicas.offline.paths().into_iter();
     let offline = offline.map(|path| DescribeLogDirsResult {
         error_code: ErrorCode::KafkaStorageError.code(),
@@ -78,6 +79,7 @@ pub(crate) fn describe_log_dirs(
 
 fn sizes_by_directory(
     replicas: &Replicas,
+    // RENAME asked requested
     asked: Option<&BTreeSet<(Text, i32)>>,
 ) -> BTreeMap<usize, BTreeMap<String, Vec<DescribeLogDirsPartition>>> {
     let mut by_directory: BTreeMap<usize, BTreeMap<_, Vec<_>>> = BTreeMap::new();

@@ -1,4 +1,9 @@
-//! Admin requests on their way to the active controller, in an envelope with the client's name (KIP-590).
+//! Forwards admin requests to the active controller in an Envelope request that carries the
+//! client's principal (KIP-590).
+//!
+//! A request is retried until a controller accepts it or the request timeout expires. The response
+//! to a mutating request is held briefly until this broker has applied the change, so that a client
+//! sees its own change in its next request to the same broker.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -21,10 +26,11 @@ use types::{BrokerId, Instant, Offset};
 use crate::api::request::Request;
 use crate::cluster::metadata_log::{MetadataFetcher, metadata_end};
 
-/// How long an answer waits for its change to be applied here.
+/// Maximum time that a response is held while this broker applies the change.
+// RENAME APPLY_PATIENCE APPLY_TIMEOUT
 const APPLY_PATIENCE: Duration = Duration::from_secs(1);
 
-/// Requests that a controller has not answered yet, or whose change is not applied here yet.
+/// Tracks forwarded requests until their responses have been sent to the client.
 pub(crate) struct Forwarding {
     shared: Arc<Shared>,
     metadata_log: Arc<MetadataFetcher>,
@@ -47,19 +53,24 @@ type Respond = Box<dyn Fn(Bytes) -> Reply + Send>;
 
 #[derive(Default)]
 struct State {
+    // RENAME next last_request_number
     next: u64,
+    // RENAME open pending
     open: BTreeMap<u64, Forwarded>,
 }
 
+// RENAME Forwarded ForwardedRequest
 struct Forwarded {
     to: ReturnAddress,
     kind: RequestKind,
     envelope: EnvelopeRequest,
     deadline: Instant,
-    /// It found no controller and is sent again later.
+    /// Whether the last attempt found no active controller and a retry is scheduled.
+    // RENAME idle needs_retry
     idle: bool,
-    /// The controller's answer, and the end of the metadata log that this broker must have applied before the client gets it:
-    /// a client that changes something through a broker sees the change when it asks that broker next.
+    /// The controller's response, and the metadata end offset that this broker must reach before
+    /// sending it. The offset is `None` until it has been fetched.
+    // RENAME answer held_response
     answer: Option<(Reply, Option<Offset>)>,
     respond: Respond,
 }
@@ -78,7 +89,7 @@ impl Forwarding {
         }
     }
 
-    /// Sends a client's request on; the controller's answer goes back as it comes.
+    /// Forwards a request to the controller and relays the response unchanged.
     pub(crate) fn forward(
         &self,
         cx: &mut Context<'_>,
@@ -152,6 +163,7 @@ impl Forwarding {
         cx: &mut Context<'_>,
         controller: BrokerId,
         number: u64,
+        // RENAME answer call_result
         answer: Result<EnvelopeResponse, CallError>,
     ) {
         let answered = match answer {
@@ -178,7 +190,9 @@ impl Forwarding {
         }
     }
 
-    /// Sends the controller's answer on: what only reads at once, what changes something when the change is applied here.
+    /// Relays the response to a read-only request immediately. For a mutating request, holds the
+    /// response and fetches the end offset of the metadata log.
+    // RENAME on_controller_answer on_controller_response
     fn on_controller_answer(&self, cx: &mut Context<'_>, number: u64, frame: Bytes) {
         let mut state = locked(&self.state);
         let Some(forwarded) = state.open.get_mut(&number) else {
@@ -205,7 +219,8 @@ impl Forwarding {
         });
     }
 
-    /// The controller has said where the metadata log ends, at the earliest after the change of request `number`.
+    /// Records the end offset of the metadata log. It was read after the response to request
+    /// `number`, so it covers that request's change.
     fn on_metadata_end(&self, cx: &mut Context<'_>, number: u64, end: Option<Offset>) {
         let mut state = locked(&self.state);
         let Some(forwarded) = state.open.get_mut(&number) else {
@@ -218,7 +233,7 @@ impl Forwarding {
         self.release(cx);
     }
 
-    /// Sends the answers whose changes are applied here, or whose time is over.
+    /// Sends the held responses whose changes have been applied or whose deadline has passed.
     pub(crate) fn release(&self, cx: &mut Context<'_>) {
         let applied = self.shared.image.load().position().offset.next();
         let mut state = locked(&self.state);
@@ -243,7 +258,8 @@ impl Forwarding {
         }
     }
 
-    /// No controller took it: again in a moment, until its time is over.
+    /// Schedules a retry, or closes the client's connection if the retry would miss the deadline.
+    // RENAME keep_for_later schedule_retry
     fn keep_for_later(&self, cx: &mut Context<'_>, number: u64) {
         let mut state = locked(&self.state);
         let Some(forwarded) = state.open.get_mut(&number) else {
@@ -264,7 +280,8 @@ impl Forwarding {
             .enter(at, Due::Task(Task::Forward), cx.out);
     }
 
-    /// Sends everything again that found no controller.
+    /// Releases the responses that are due and resends the requests that found no active
+    /// controller.
     pub(crate) fn resend(&self, cx: &mut Context<'_>) {
         self.release(cx);
         let again: Vec<(u64, EnvelopeRequest, Instant)> = {
@@ -284,7 +301,7 @@ impl Forwarding {
         }
     }
 
-    /// A client hung up: nobody waits for the answers any more.
+    /// Drops the pending requests of a closed connection.
     pub(crate) fn forget(&self, connection: environment::ConnectionId) {
         locked(&self.state)
             .open
@@ -292,7 +309,8 @@ impl Forwarding {
     }
 }
 
-/// The client's address as bytes; all zero where it is not an address.
+/// Returns the octets of the client's IP address, or those of `0.0.0.0` if `host` is not an IP
+/// address.
 fn address_bytes(host: &str) -> Vec<u8> {
     match host.parse() {
         Ok(std::net::IpAddr::V4(address)) => address.octets().to_vec(),

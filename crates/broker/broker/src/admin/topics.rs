@@ -17,7 +17,8 @@ use crate::api::request::Request;
 
 const MIN_IN_SYNC_REPLICAS: &str = "min.insync.replicas";
 
-/// A request for new topics, which get `min.insync.replicas` of this broker's file unless they have their own.
+/// Rewrites a CreateTopics request with [`add_local_min_isr`].
+// RENAME add_own_minimum_to_request add_local_min_isr_to_request
 pub(crate) fn add_own_minimum_to_request(
     shared: &Shared,
     _: &Request<'_>,
@@ -36,7 +37,8 @@ pub(crate) fn add_own_minimum_to_request(
     Ok(changed().unwrap_or(frame))
 }
 
-/// Adds `min.insync.replicas` of this broker's file to topics that do not name it.
+/// Adds `min.insync.replicas` from this broker's properties file to the topics that do not set it.
+// RENAME add_own_minimum add_local_min_isr
 pub(crate) fn add_own_minimum(shared: &Shared, topics: &mut [CreatableTopic]) {
     let Some(minimum) = own_minimum(shared) else {
         return;
@@ -52,8 +54,12 @@ pub(crate) fn add_own_minimum(shared: &Shared, topics: &mut [CreatableTopic]) {
     }
 }
 
-/// `min.insync.replicas` of this broker's file, where the controllers are other nodes, whose files may not have it, and
-/// nobody has set another value for all brokers. Leader and controller need the same value, so it becomes the topic's own.
+/// Returns `min.insync.replicas` from this broker's properties file, unless this node is also a
+/// controller or a cluster-wide default overrides it.
+///
+/// The leader and the controller must use the same value, and a dedicated controller's file may not
+/// have it. The value is therefore stored as a topic config.
+// RENAME own_minimum local_min_isr
 fn own_minimum(shared: &Shared) -> Option<&str> {
     let minimum = shared.config.set_value(MIN_IN_SYNC_REPLICAS)?;
     if shared.config.roles.controller || shared.config.zookeeper.is_some() {
@@ -62,7 +68,7 @@ fn own_minimum(shared: &Shared) -> Option<&str> {
     let image = shared.image.load();
     let all_brokers = image.config(&ConfigResource::all_brokers());
     let at_run_time = all_brokers.and_then(|config| config.get(MIN_IN_SYNC_REPLICAS));
-    // A new cluster records the default.
+    // A new cluster stores the built-in default, which does not count as an override.
     let is_default = |value: &str| {
         let setting = settings::broker_setting(MIN_IN_SYNC_REPLICAS);
         setting.is_some_and(|setting| setting.is_default(value))
@@ -72,8 +78,9 @@ fn own_minimum(shared: &Shared) -> Option<&str> {
         .then_some(minimum)
 }
 
-/// Answers where `delete.topic.enable` is false in the file of this broker, which the controllers' files may not have. Clients of
-/// versions below 3 do not know the error code.
+/// Rejects a DeleteTopics request if `delete.topic.enable` is false in this broker's properties
+/// file. Versions below 3 do not support TOPIC_DELETION_DISABLED and get INVALID_REQUEST.
+// RENAME refuse_deletion_if_disabled reject_deletion_if_disabled
 pub(crate) fn refuse_deletion_if_disabled(
     shared: &Shared,
     request: &Request<'_>,
@@ -85,6 +92,7 @@ pub(crate) fn refuse_deletion_if_disabled(
     }
 }
 
+// RENAME refuse_deletion reject_deletion
 fn refuse_deletion(request: &Request<'_>, frame: Bytes) -> Reply {
     let body = decode_request_header(frame)
         .ok()

@@ -1,7 +1,8 @@
-//! What clients may do.
+//! Authorization of client requests.
 //!
-//! Handlers get topics from here and never from the image, and ask here before they answer about groups, transactional ids, the
-//! cluster, tokens and users, so that no check can be forgotten. Without an authorizer everybody may do everything.
+//! Handlers look up topics through [`Topics`] instead of the metadata image, so an ACL check cannot
+//! be forgotten. They use [`Access`] for groups, transactional IDs, the cluster, delegation tokens
+//! and users. Without an authorizer, everything is allowed.
 
 use std::sync::Arc;
 
@@ -15,10 +16,10 @@ use types::{PartitionIndex, TopicId};
 
 pub(crate) use authorizer_core::{Operation, Resource};
 
-/// The authorized operations in a response if the request did not include them.
+/// Value of an authorized operations field when the client did not request it.
 pub(crate) const OPERATIONS_OMITTED: i32 = i32::MIN;
 
-/// None where everybody may do everything.
+/// Returns the configured authorizer, or `None` if authorization is disabled.
 pub(crate) fn authorizer(config: &BrokerConfig) -> Option<Authorizer<'_>> {
     let settings = config.authorizer.as_ref()?;
     let by_default = settings.allow_everyone_if_no_acl_found;
@@ -39,7 +40,7 @@ pub(crate) fn is_for_brokers(shared: &Shared, from: &ConnectionInfo) -> bool {
     from.privileged || shared.image.load().is_inter_broker_listener(&from.listener)
 }
 
-/// What one client may do, as the present metadata say.
+/// The permissions of one client according to a metadata image.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Access<'a> {
     image: &'a Image,
@@ -69,10 +70,8 @@ impl<'a> Access<'a> {
         self.access.may(operation, resource)
     }
 
-    /// Authorizes an operation that the client requested, and records a denial.
-    ///
-    /// # Errors
-    /// With the code for this type of resource where it may not.
+    /// Authorizes an operation that the client requested. A denial is recorded and returned as the
+    /// error code for the resource type.
     pub(crate) fn check(
         self,
         operation: Operation,
@@ -82,28 +81,32 @@ impl<'a> Access<'a> {
         checked.map_err(|Denied| denied(resource.resource_type))
     }
 
-    /// Whether the client may do something with at least one topic.
+    /// Returns whether the client may perform `operation` on at least one topic.
+    // RENAME may_with_any_topic may_on_any_topic
     pub(crate) fn may_with_any_topic(self, operation: Operation) -> bool {
         self.access.may_any(operation, ResourceType::Topic)
     }
 
-    /// What the client may do with a resource, as a set of bits: bit n stands for the operation that Kafka numbers n.
+    /// Returns the authorized operations on `resource` as a bit set, indexed by Kafka's
+    /// `AclOperation` code.
     pub(crate) fn operations(self, resource: Resource<'_>) -> i32 {
         self.access.operations(resource)
     }
 
-    /// As [`Access::operations`] of the cluster, which shows none to who may not describe it.
+    /// Like [`Access::operations`] for the cluster, but empty if the client may not describe the
+    /// cluster.
     pub(crate) fn cluster_operations(self) -> i32 {
         self.access.cluster_operations()
     }
 
-    /// The topics as this client sees them.
+    /// Returns a topic lookup that enforces this client's ACLs.
     pub(crate) fn topics(self) -> Topics<'a> {
         Topics(self)
     }
 }
 
-/// Kafka's answer to who may not use a resource.
+/// Returns Kafka's authorization error for a resource type.
+// RENAME denied authorization_error
 fn denied(resource_type: ResourceType) -> ErrorCode {
     match resource_type {
         ResourceType::Topic => ErrorCode::TopicAuthorizationFailed,
@@ -116,17 +119,18 @@ fn denied(resource_type: ResourceType) -> ErrorCode {
     }
 }
 
-/// The topics as one client sees them. Who may not do what it wants with a topic does not learn whether that exists.
+/// Looks up topics on behalf of a client. An unauthorized client cannot tell whether a topic name
+/// exists.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Topics<'a>(Access<'a>);
 
 impl<'a> Topics<'a> {
-    /// As the broker itself sees them.
+    /// Creates a lookup for the broker's own use, without ACL checks.
     pub(crate) fn new(image: &'a Image) -> Self {
         Self(Access::new(None, &Requester::Trusted, image))
     }
 
-    /// A topic that brokers keep their own state in. They need no permission for what they do with it.
+    /// Looks up an internal topic without an ACL check.
     pub(crate) fn internal(self, name: &str) -> Option<&'a Arc<Topic>> {
         self.0.image.topic(name)
     }
@@ -141,7 +145,8 @@ impl<'a> Topics<'a> {
         topic.ok_or(ErrorCode::UnknownTopicOrPartition)
     }
 
-    /// Ids are no secret: nobody guesses one.
+    /// Looks up a topic by ID. Existence is checked before authorization, which reveals nothing
+    /// because IDs cannot be guessed.
     pub(crate) fn by_id(
         self,
         id: TopicId,
@@ -154,7 +159,7 @@ impl<'a> Topics<'a> {
         Ok(topic)
     }
 
-    /// The topic of a partition that exists.
+    /// Like [`Topics::by_name`], but also fails if the partition does not exist.
     pub(crate) fn with_partition(
         self,
         name: &str,
@@ -168,7 +173,7 @@ impl<'a> Topics<'a> {
         }
     }
 
-    /// All that the client may know of, by name.
+    /// Returns the topics that the client may describe, ordered by name.
     pub(crate) fn all(self) -> impl Iterator<Item = &'a Arc<Topic>> {
         let topics = self.0.image.topics().iter();
         topics.filter(move |topic| {
@@ -178,7 +183,9 @@ impl<'a> Topics<'a> {
     }
 }
 
-/// A topic that the broker itself needs: one that it keeps its own state in, or that a client was let into before.
+/// Looks up a topic without an ACL check. Use it only for internal topics or after authorizing the
+/// client.
+// RENAME own_topic topic_without_acl_check
 pub(crate) fn own_topic<'a>(image: &'a Image, name: &str) -> Option<&'a Arc<Topic>> {
     image.topic(name)
 }

@@ -10,7 +10,8 @@ pub(crate) struct ClientEndpoint {
     pub(crate) rack: Option<Text>,
 }
 
-/// Host, port and rack of a broker for clients of a listener; none where the broker is fenced or has no such listener.
+/// Returns a broker's address on `listener`, or `None` if the broker is unknown, fenced or lacks
+/// that listener.
 pub(crate) fn client_endpoint(
     image: &Image,
     broker: BrokerId,

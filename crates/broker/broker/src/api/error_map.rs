@@ -1,4 +1,4 @@
-//! From typed outcomes to Kafka's error codes.
+//! Maps internal errors to Kafka error codes.
 
 use group_core::GroupError;
 use log_state::SequenceError;
@@ -10,7 +10,7 @@ use replicas::partitions::{AppendFailure, ReadFailure};
 use transaction_core::TransactionError;
 use types::TopicPartition;
 
-/// Code and message for an append that failed.
+/// Returns the error code and message for a failed append.
 pub(crate) fn append_failure(
     partition: &TopicPartition,
     failure: &AppendFailure,
@@ -32,7 +32,7 @@ fn append_refusal(partition: &TopicPartition, refusal: &AppendRefusal) -> (Error
         AppendRefusal::Isolated => (
             ErrorCode::NotLeaderOrFollower,
             format!(
-                "this broker hears neither a controller nor the followers of {partition}, which may have another leader by now: \
+                "this broker has lost contact with the controller and the followers of {partition}, which may have another leader by now: \
                  use another broker, or restore the connections of this one"
             ),
         ),
@@ -70,7 +70,8 @@ fn sequence_error(error: &SequenceError) -> ErrorCode {
 pub(crate) fn log_error(error: &LogError) -> ErrorCode {
     match error {
         LogError::Storage { .. } | LogError::Closed => ErrorCode::KafkaStorageError,
-        // Retriable for every client: the disk may have space again, and another broker may lead meanwhile.
+        // All clients retry this error. By then the disk may have space again, or another broker
+        // may be the leader.
         LogError::DiskFull { .. } | LogError::TooManyOpenFiles { .. } => {
             ErrorCode::KafkaStorageError
         }
@@ -91,7 +92,7 @@ pub(crate) fn read_failure(failure: &ReadFailure) -> ErrorCode {
     }
 }
 
-/// Code and message for an append whose wait is over.
+/// Returns the error code and message for an append that has completed or timed out.
 pub(crate) fn ack_outcome(
     partition: &TopicPartition,
     outcome: AckOutcome,
@@ -115,14 +116,14 @@ pub(crate) fn ack_outcome(
     }
 }
 
-/// The text of a produce that took longer than its time-out.
+/// Returns the error message for a produce request that timed out.
+// RENAME timed_out timeout_message
 pub(crate) fn timed_out(partition: &TopicPartition) -> String {
     format!(
         "the in-sync replicas of {partition} did not replicate the record within the request's timeout"
     )
 }
 
-/// Why a coordinator refused.
 pub(crate) fn group_error(error: GroupError) -> ErrorCode {
     match error {
         GroupError::InvalidGroupId => ErrorCode::InvalidGroupId,
@@ -147,7 +148,6 @@ pub(crate) fn group_error(error: GroupError) -> ErrorCode {
     }
 }
 
-/// Why a coordinator of transactions refused.
 pub(crate) fn transaction_error(error: TransactionError) -> ErrorCode {
     match error {
         TransactionError::InvalidTimeout => ErrorCode::InvalidTransactionTimeout,
@@ -155,7 +155,7 @@ pub(crate) fn transaction_error(error: TransactionError) -> ErrorCode {
         TransactionError::ProducerFenced => ErrorCode::ProducerFenced,
         TransactionError::ConcurrentTransactions => ErrorCode::ConcurrentTransactions,
         TransactionError::InvalidState => ErrorCode::InvalidTxnState,
-        // As in Kafka: clients ask again.
+        // As in Kafka, this error makes the client retry.
         TransactionError::NoProducerId => ErrorCode::CoordinatorLoadInProgress,
         TransactionError::NotAvailable => ErrorCode::CoordinatorNotAvailable,
         TransactionError::NotCoordinator => ErrorCode::NotCoordinator,

@@ -5,9 +5,9 @@ use std::sync::Arc;
 use replicas::locked;
 use replicas::runtime::sync::Mutex;
 
-/// The parts of a response that come from several coordinators.
+/// Collects the parts of a response from several coordinators.
 pub(crate) struct Parts<T> {
-    /// With the number of those that are still to come. A leaf lock.
+    /// The parts and the number that are still outstanding. A leaf lock.
     state: Mutex<(Vec<T>, usize)>,
 }
 
@@ -19,7 +19,8 @@ impl<T> Parts<T> {
         })
     }
 
-    /// Completes one part. Returns all of them with the last.
+    /// Completes the part at `index`. Returns all parts once the last one is complete.
+    // RENAME place index
     pub(crate) fn complete(&self, place: usize, change: impl FnOnce(&mut T)) -> Option<Vec<T>> {
         let (parts, open) = &mut *locked(&self.state);
         parts.get_mut(place).map(change);
@@ -31,7 +32,7 @@ impl<T> Parts<T> {
 /// The result for one partition of a request that may wait for replication or a flush.
 pub(crate) struct PartitionResult<T> {
     pub(crate) response: T,
-    /// Whether `response` is provisional until the partition settles the wait.
+    /// Whether `response` is provisional because the partition's outcome is still pending.
     pub(crate) is_waiting: bool,
 }
 

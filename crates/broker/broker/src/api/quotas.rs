@@ -1,7 +1,7 @@
-//! Quotas of clients on this broker: what requests use, and for how long their clients are throttled.
+//! Client quotas: records usage and computes throttle times.
 //!
-//! A client that is above a quota gets its answer at once. The answer says for how long the client is throttled, and for so long
-//! nothing more is taken from its connection.
+//! A client that exceeds a quota receives its response immediately. The response carries the
+//! throttle time, and the connection is muted for that long.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -16,13 +16,14 @@ use replicas::runtime::sync::{AtomicBool, Mutex, Ordering};
 use settings::QuotaWindows;
 use types::{Instant, Principal};
 
-/// So many clients are reported by name.
+/// Maximum number of clients per quota type that appear in the metrics.
+// RENAME REPORTED_MAX REPORTED_CLIENTS_MAX
 const REPORTED_MAX: usize = 1000;
 
-/// One type of quota. A leaf lock.
+/// Limits and usage for one quota type. Its mutex is a leaf lock.
 #[derive(Debug)]
 struct Quota {
-    /// Without a quota, requests cost no lock.
+    /// Whether any limit is configured. Lets requests skip the lock otherwise.
     is_set: AtomicBool,
     used: Mutex<RateQuota>,
 }
@@ -46,7 +47,7 @@ impl Quota {
         self.is_set.load(Ordering::Relaxed)
     }
 
-    /// Nothing where nobody has such a quota.
+    /// Runs `act` under the lock, or returns `T::default()` if no limit is configured.
     fn with<T: Default>(&self, act: impl FnOnce(&mut RateQuota) -> T) -> T {
         match self.is_set() {
             true => act(&mut locked(&self.used)),
@@ -55,7 +56,8 @@ impl Quota {
     }
 }
 
-/// A client as quotas distinguish it.
+/// Returns the user and client ID that quotas are matched against.
+// RENAME name client_name
 pub(crate) fn name<'a>(principal: &'a Principal, client_id: Option<&'a Text>) -> ClientName<'a> {
     ClientName {
         user: &principal.name,
@@ -63,7 +65,7 @@ pub(crate) fn name<'a>(principal: &'a Principal, client_id: Option<&'a Text>) ->
     }
 }
 
-/// The quotas of clients, and what they have used lately.
+/// Produce, fetch and request time quotas, with each client's recent usage.
 pub(crate) struct ClientQuotas {
     clock: Arc<dyn Clock>,
     window: Duration,
@@ -85,14 +87,16 @@ impl ClientQuotas {
         }
     }
 
-    /// Takes the quotas of new metadata.
+    /// Updates the limits from new metadata.
     pub(crate) fn apply(&self, quotas: &SecurityAndQuotas) {
         self.produce.apply(quotas, QuotaType::Produce);
         self.fetch.apply(quotas, QuotaType::Fetch);
         self.request_time.apply(quotas, QuotaType::RequestTime);
     }
 
-    /// For how long a client is throttled because of the time that its requests took: one window at most, as in Kafka.
+    /// Returns the throttle time under the request time quota. As in Kafka, it is capped at one
+    /// window.
+    // RENAME throttle_by_time request_time_throttle
     pub(crate) fn throttle_by_time(&self, client: ClientName<'_>, now: Instant) -> Duration {
         let time = self
             .request_time
@@ -100,7 +104,9 @@ impl ClientQuotas {
         time.min(self.window)
     }
 
-    /// Notes the time that a request took since it came.
+    /// Records the time spent on a request since `received_at`.
+    // RENAME note_time record_request_time
+    // RENAME came received_at
     pub(crate) fn note_time(&self, client: ClientName<'_>, came: Instant) {
         self.request_time.with(|quota| {
             let now = self.clock.now().instant;
@@ -109,18 +115,21 @@ impl ClientQuotas {
         });
     }
 
-    /// Notes what a producer sends, and says for how long it is throttled.
+    /// Records produced bytes and returns the throttle time.
+    // RENAME produced record_produce
     pub(crate) fn produced(&self, client: ClientName<'_>, bytes: usize, now: Instant) -> Duration {
         self.produce
             .with(|quota| quota.record(client, amount(bytes as u64), now))
     }
 
-    /// Whether fetches of consumers have to ask [`ClientQuotas::fetched`].
+    /// Returns whether consumer fetches must call [`ClientQuotas::record_fetch`].
     pub(crate) fn limits_fetches(&self) -> bool {
         self.fetch.is_set() || self.request_time.is_set()
     }
 
-    /// Notes what a consumer is to get. If it is throttled, it gets nothing, and that does not count.
+    /// Records the size of a fetch response and returns the throttle time. A throttled consumer
+    /// receives an empty response, so its bytes are not counted.
+    // RENAME fetched record_fetch
     pub(crate) fn fetched(&self, client: ClientName<'_>, bytes: u64) -> Duration {
         let now = self.clock.now().instant;
         let by_time = self.throttle_by_time(client, now);
@@ -134,18 +143,18 @@ impl ClientQuotas {
         by_bytes.max(by_time)
     }
 
-    /// The most that one fetch of a consumer can get without being throttled for it.
+    /// Returns the largest response, in bytes, that a consumer can receive without being throttled.
     pub(crate) fn fetch_bytes_max(&self, client: ClientName<'_>) -> Option<u64> {
         let most = self.fetch.with(|quota| quota.value_max(client))?;
         #[allow(
             clippy::cast_possible_truncation,
             clippy::cast_sign_loss,
-            reason = "no quota is below zero, and one above all numbers limits nothing"
+            reason = "quotas are never negative, and saturating a huge quota is harmless"
         )]
         Some(most as u64)
     }
 
-    /// Reports what clients use that have a quota.
+    /// Exports the usage of clients that have a quota.
     pub(crate) fn expose(&self, text: &mut Exposition) {
         let now = self.clock.now().instant;
         let types: [(&Quota, &'static Metric, &'static Metric); 3] = [
@@ -178,7 +187,7 @@ impl ClientQuotas {
     }
 }
 
-/// A time as answers say it.
+/// Converts a duration to the milliseconds of a response field, saturating on overflow.
 pub(crate) fn milliseconds(time: Duration) -> i32 {
     i32::try_from(time.as_millis()).unwrap_or(i32::MAX)
 }

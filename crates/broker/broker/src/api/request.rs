@@ -1,4 +1,4 @@
-//! A decoded request on its way through the broker, and where its answer goes.
+//! The context of a request: its sender, its permissions and its return address.
 
 use std::cell::Cell;
 use std::sync::Arc;
@@ -16,13 +16,14 @@ use types::Principal;
 use super::access::{Access, Operation, Resource, Topics};
 use super::quotas;
 
-/// What every handler receives beside the body of the request.
+/// The context that every handler receives along with the request body.
 pub(crate) struct Request<'a> {
     pub(crate) from: &'a ConnectionInfo,
     pub(crate) to: ReturnAddress,
-    /// How long it is.
+    /// Size of the request in bytes.
     pub(crate) bytes: usize,
-    /// Whether the time that it takes counts for the quota of its client.
+    /// Whether the handling time counts towards the client's request time quota.
+    // RENAME takes_time counts_toward_time_quota
     pub(crate) takes_time: Cell<bool>,
     pub(crate) client_id: Option<Text>,
     /// The current metadata image, which holds the ACLs.
@@ -32,20 +33,17 @@ pub(crate) struct Request<'a> {
 }
 
 impl Request<'_> {
-    /// What the client may do, by an image.
+    /// Returns the client's permissions according to `image`.
     pub(crate) fn access<'i>(&'i self, image: &'i Image) -> Access<'i> {
         Access::new(self.authorizer, &self.requester, image)
     }
 
-    /// The topics, for what the client may do with them.
+    /// Returns a topic lookup that enforces the client's ACLs.
     pub(crate) fn topics<'i>(&'i self, image: &'i Image) -> Topics<'i> {
         self.access(image).topics()
     }
 
-    /// Whether the client may do something that it asks for.
-    ///
-    /// # Errors
-    /// With the code for this type of resource where it may not.
+    /// Authorizes an operation against the current metadata image. See [`Access::check`].
     pub(crate) fn check(
         &self,
         operation: Operation,
@@ -60,7 +58,7 @@ impl Request<'_> {
         }
     }
 
-    /// The same request, whose client is throttled for so many milliseconds.
+    /// Returns a copy of this request whose response carries the given throttle time.
     pub(crate) fn throttled(&self, throttle_time_ms: i32) -> Self {
         Self {
             from: self.from,
@@ -77,7 +75,7 @@ impl Request<'_> {
         }
     }
 
-    /// The client as quotas distinguish it.
+    /// Returns the user and client ID that quotas are matched against.
     pub(crate) fn client(&self) -> ClientName<'_> {
         quotas::name(&self.from.principal, self.client_id.as_ref())
     }
@@ -87,30 +85,30 @@ impl Request<'_> {
         Origin::new(&self.from.principal, &self.from.host, self.to.api.name())
     }
 
-    /// Who asks.
     pub(crate) fn principal(&self) -> &Arc<Principal> {
         &self.from.principal
     }
 
-    /// The answer, at once.
+    /// Encodes `response` as an immediate reply.
     pub(crate) fn reply<M: Message>(&self, response: &M) -> Reply {
         self.to.reply(response)
     }
 
-    /// The version that the client speaks.
+    /// Returns the API version of the request.
     pub(crate) fn version(&self) -> i16 {
         self.to.version
     }
 }
 
-/// The part of a request behind its header.
+/// A request body that has not been decoded yet.
 pub(crate) struct Body<'a> {
     pub(crate) header: &'a RequestHeader,
     pub(crate) reader: Reader,
 }
 
 impl Body<'_> {
-    /// One that cannot be decoded ends the connection, as in Kafka: nothing after it can be trusted.
+    /// Decodes the body. As in Kafka, a malformed request closes the connection, because the bytes
+    /// that follow it cannot be trusted.
     pub(crate) fn decode<R: WireRequest>(self) -> Result<R, Reply> {
         decode_request(self.header, self.reader).map_err(|error| {
             Reply::Close(format!(

@@ -6,7 +6,8 @@ pub(crate) mod metadata_log;
 
 use settings::BrokerConfig;
 
-/// The setting that says where the controllers are.
+/// Returns the name of the setting through which this broker finds the controllers.
+// RENAME finds_controllers_by controller_address_setting
 fn finds_controllers_by(config: &BrokerConfig) -> &'static str {
     match config.zookeeper {
         Some(_) => "zookeeper.connect",

@@ -1,4 +1,9 @@
-//! The coordinators of one internal topic, from the beginning of a leadership to its end.
+//! Runs the coordinators of one internal topic.
+//!
+//! Each partition that this broker leads goes from `Loading` to `Active` to `Resigned`. A new
+//! leader epoch starts again with empty state. Every request gets a ticket and is parked until the
+//! coordinator returns a result for that ticket, which may happen immediately, on a commit or on a
+//! timeout.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -19,12 +24,12 @@ use super::loading::{Loading, PAUSE, Progress};
 use super::log::PartitionWriter;
 use super::{AnyKind, Schedule, Stored};
 
-/// Why this broker cannot answer for a key now.
+/// The reason why this broker cannot currently serve a group or transactional ID.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Unavailable {
-    /// Its partition is not led here.
+    /// This broker does not lead the key's partition.
     NotCoordinator,
-    /// Its partition is still being read.
+    /// The key's partition is still loading.
     Loading,
 }
 
@@ -37,26 +42,30 @@ impl Unavailable {
     }
 }
 
-/// Makes the response of an answer; [`Reply::Later`] as long as the request needs other answers, too.
+/// Builds the reply from a coordinator's result. Returns [`Reply::Later`] while other parts of the
+/// request are outstanding.
 type Respond<A> = Box<dyn FnOnce(Result<A, Unavailable>) -> Reply + Send>;
 
-/// The coordinators of the partitions of one topic that are led here.
+/// The coordinators for the partitions of one internal topic that this broker leads.
+// RENAME Kind CoordinatorRuntime
 pub(crate) struct Kind<S: Stored> {
     schedule: Arc<Schedule>,
-    /// Makes the state of an empty partition.
+    /// Creates the state of an empty partition.
     new_shard: Box<dyn Fn() -> S + Send + Sync>,
     /// A leaf lock.
+    // RENAME led partitions
     led: Mutex<BTreeMap<PartitionIndex, Arc<Led<S>>>>,
 }
 
-/// One leadership of one partition.
+/// The coordinator of one partition for one leader epoch.
+// RENAME Led LedPartition
 pub(super) struct Led<S: Stored> {
     pub(super) partition: Arc<HostedPartition>,
     leader_epoch: LeaderEpoch,
     state: Mutex<State<S>>,
 }
 
-/// Which partition is led here, and since which epoch.
+/// A partition and the leader epoch in which this broker leads it.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(crate) struct Leadership {
     pub(crate) partition: PartitionIndex,
@@ -69,12 +78,14 @@ enum State<S: Stored> {
     Resigned,
 }
 
-/// A coordinator at work, and who waits for its answers.
+/// A loaded coordinator and the requests that are waiting for its results.
+// RENAME Active ActiveCoordinator
 struct Active<S: Stored> {
     coordinator: Coordinator<S>,
     waiting: Waiting<S::Answer>,
 }
 
+// RENAME Waiting ParkedRequests
 struct Waiting<A> {
     last_ticket: u64,
     requests: BTreeMap<Ticket, (RequestId, Respond<A>)>,
@@ -88,10 +99,12 @@ impl<A> Waiting<A> {
         ticket
     }
 
-    /// Sends the responses; the one to `asking` is returned.
+    /// Sends the responses for `answers`, except that the reply for the `current` request is
+    /// returned.
     fn respond(
         &mut self,
         answers: Vec<(Ticket, A)>,
+        // RENAME asking current
         asking: Option<Ticket>,
         out: &mut Vec<Output>,
     ) -> Reply {
@@ -117,7 +130,8 @@ fn send(request: RequestId, reply: Reply, out: &mut Vec<Output>) {
     }
 }
 
-/// Java's `String.hashCode`, made positive as Kafka does, modulo the partitions: which one a key belongs to.
+/// Returns the partition for a key as Kafka does: the absolute value of Java's `String.hashCode`,
+/// modulo the partition count.
 pub(crate) fn partition_of(key: &str, partitions: usize) -> PartitionIndex {
     let hash = key.encode_utf16().fold(0_i32, |hash, unit| {
         hash.wrapping_mul(31).wrapping_add(i32::from(unit))
@@ -150,7 +164,9 @@ impl<S: Stored> Kind<S> {
         led.get(&partition_of(key, partitions)).cloned()
     }
 
-    /// Puts a request to the coordinator of its key, and makes the response of the answer.
+    /// Runs `act` on the coordinator for `key`, and builds the response from its result with
+    /// `respond`.
+    // RENAME ask submit
     pub(crate) fn ask<M: Message>(
         &self,
         cx: &mut Context<'_>,
@@ -162,7 +178,9 @@ impl<S: Stored> Kind<S> {
         self.ask_part(cx, to, key, act, |answer| Some(respond(answer)))
     }
 
-    /// Puts one part of a request to the coordinator of its key. `respond` makes the response with the last part, whichever it is.
+    /// Like [`Self::submit`], for one part of a request that spans several keys. `respond` returns
+    /// the response for whichever part completes last.
+    // RENAME ask_part submit_part
     pub(crate) fn ask_part<M: Message>(
         &self,
         cx: &mut Context<'_>,
@@ -175,7 +193,9 @@ impl<S: Stored> Kind<S> {
         self.ask_led(cx, to, led, Verification::NotAsked, act, respond)
     }
 
-    /// As [`Kind::ask_part`], for a request of a transaction about which its own coordinator was asked.
+    /// Like [`Self::submit`], for a transactional write. `verification` is the result of checking
+    /// it with the transaction coordinator.
+    // RENAME ask_in_transaction submit_transactional
     pub(crate) fn ask_in_transaction<M: Message>(
         &self,
         cx: &mut Context<'_>,
@@ -190,7 +210,8 @@ impl<S: Stored> Kind<S> {
         self.ask_led(cx, to, led, verification, act, respond)
     }
 
-    /// As [`Kind::ask_part`], for what concerns a whole partition.
+    /// Like [`Self::submit_part`], but selects the coordinator by partition.
+    // RENAME ask_partition submit_to_partition
     pub(crate) fn ask_partition<M: Message>(
         &self,
         cx: &mut Context<'_>,
@@ -203,6 +224,7 @@ impl<S: Stored> Kind<S> {
         self.ask_led(cx, to, led, Verification::NotAsked, act, respond)
     }
 
+    // RENAME ask_led submit_to
     fn ask_led<M: Message>(
         &self,
         cx: &mut Context<'_>,
@@ -232,7 +254,9 @@ impl<S: Stored> Kind<S> {
         }
     }
 
-    /// Looks at the state that a key belongs to.
+    /// Runs a read-only function on the shard for `key`.
+    // RENAME see read
+    // RENAME look visit
     pub(crate) fn see<T>(&self, key: &str, look: impl FnOnce(&S) -> T) -> Result<T, Unavailable> {
         let led = self
             .coordinator_of(key)
@@ -244,12 +268,17 @@ impl<S: Stored> Kind<S> {
         }
     }
 
-    /// Looks at everything that is coordinated here.
+    /// Runs a read-only function on every shard. Stops with an error at the first one that is still
+    /// loading.
+    // RENAME see_all read_all
+    // RENAME look visit
     pub(crate) fn see_all(&self, mut look: impl FnMut(&S)) -> Result<(), Unavailable> {
         self.see_each(|_, shard| look(shard))
     }
 
-    /// Like [`Kind::see_all`], and also passes the partition and leader epoch of each shard.
+    /// Like [`Self::read_all`], but also passes the partition and leader epoch of each shard.
+    // RENAME see_each read_all_with_leadership
+    // RENAME look visit
     pub(crate) fn see_each(&self, mut look: impl FnMut(Leadership, &S)) -> Result<(), Unavailable> {
         for led in self.all() {
             match &*locked(&led.state) {
@@ -261,7 +290,8 @@ impl<S: Stored> Kind<S> {
         Ok(())
     }
 
-    /// Has the coordinator of a partition decide on something that no request asks for, if it is at work.
+    /// Runs an operation that has no client request on a partition's coordinator, if it is active.
+    // RENAME act_on write_to_partition
     pub(crate) fn act_on(
         &self,
         cx: &mut Context<'_>,
@@ -276,7 +306,8 @@ impl<S: Stored> Kind<S> {
         }
     }
 
-    /// Has a coordinator decide on something that no request asks for.
+    /// Runs an operation that has no client request.
+    // RENAME act write
     fn act(
         &self,
         cx: &mut Context<'_>,
@@ -289,12 +320,14 @@ impl<S: Stored> Kind<S> {
         });
     }
 
-    /// Calls a coordinator with its log, and does what follows. Returns the response to `asking`.
+    /// Calls the coordinator with a writer for its log, sends the resulting responses and schedules
+    /// its next deadline. Returns the reply to the `current` request.
     fn run(
         &self,
         cx: &mut Context<'_>,
         led: &Led<S>,
         active: &mut Active<S>,
+        // RENAME asking current
         asking: Option<(Ticket, Verification)>,
         call: impl FnOnce(&mut Coordinator<S>, Now, &mut PartitionWriter<'_>) -> Answers<S>,
     ) -> Reply {
@@ -314,7 +347,8 @@ impl<S: Stored> Kind<S> {
         reply
     }
 
-    /// Has every coordinator act for which the broker has something to do.
+    /// Runs `act` on every active shard that has pending work.
+    // RENAME work for_each_with_work
     pub(crate) fn work(&self, cx: &mut Context<'_>, mut act: impl FnMut(Leadership, &mut S)) {
         for led in self.all() {
             if let State::Active(active) = &mut *locked(&led.state)
@@ -326,7 +360,8 @@ impl<S: Stored> Kind<S> {
         }
     }
 
-    /// Has the coordinator act that has this leadership, if it still has it.
+    /// Runs `act` on the coordinator for `leadership`, unless that leader epoch has ended.
+    // RENAME act_under write_in_epoch
     pub(crate) fn act_under(
         &self,
         cx: &mut Context<'_>,
@@ -341,7 +376,9 @@ impl<S: Stored> Kind<S> {
         }
     }
 
-    /// Coordinates exactly these partitions, each under its epoch.
+    /// Starts and resigns coordinators so that exactly the `wanted` partitions and leader epochs
+    /// remain.
+    // RENAME lead update_leaderships
     fn lead(
         &self,
         cx: &mut Context<'_>,
@@ -384,7 +421,8 @@ impl<S: Stored> Kind<S> {
         }
     }
 
-    /// Reads on, and serves when the end is reached.
+    /// Loads the next chunk of the partition, and activates the coordinator when loading is
+    /// complete.
     fn load(&self, cx: &mut Context<'_>, led: &Led<S>) {
         let mut state = locked(&led.state);
         let State::Loading(loading) = &mut *state else {
@@ -429,7 +467,9 @@ impl<S: Stored> Kind<S> {
         }
     }
 
-    /// Says once that all are loaded, not once for each. No coordinator's lock may be held.
+    /// Logs one message once all partitions are loaded. The caller must not hold a coordinator's
+    /// lock.
+    // RENAME note_loaded log_if_all_loaded
     fn note_loaded(&self) {
         let all = self.all();
         let is_loading = |led: &Arc<Led<S>>| matches!(*locked(&led.state), State::Loading(_));
@@ -539,7 +579,8 @@ impl<S: Stored> Led<S> {
         }
     }
 
-    /// The leadership is over: waiting clients look for the next coordinator.
+    /// Ends the leadership and fails the parked requests, so that their clients look for the new
+    /// coordinator.
     fn resign(&self, cx: &mut Context<'_>) {
         let state = std::mem::replace(&mut *locked(&self.state), State::Resigned);
         let State::Active(Active {
@@ -561,8 +602,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn keys_belong_to_the_partitions_that_kafka_puts_them_in() {
-        // Values of Java's String.hashCode: "g1" is 3242, "" is 0, "polygenelubricants" is the smallest integer.
+    fn key_partitioning_matches_kafka() {
+        // Java's String.hashCode is 3242 for "g1", 0 for "" and Integer.MIN_VALUE for
+        // "polygenelubricants".
         assert_eq!(partition_of("g1", 50), PartitionIndex(3242 % 50));
         assert_eq!(partition_of("", 50), PartitionIndex(0));
         assert_eq!(partition_of("polygenelubricants", 50), PartitionIndex(0));

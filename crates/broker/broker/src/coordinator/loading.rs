@@ -1,7 +1,8 @@
-//! A new coordinator reads its partition from start to end before it serves.
+//! Rebuilds a coordinator's state by replaying its partition.
 //!
-//! Only what is committed is read. Right after an election the watermark may still lie below the end of the log; the
-//! coordinator serves when it has come to the end that the leadership began with, so that nothing is shown as it was.
+//! Only committed records are read. Right after an election, the high watermark may still be below
+//! the log end offset. Loading continues until it reaches the log end offset from the start of the
+//! leadership, so the coordinator never serves stale state.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -16,9 +17,10 @@ use types::{LeaderEpoch, Offset};
 use super::Stored;
 use crate::api::error_map;
 
-/// How often the watermark is looked at while it is below the end.
+/// Delay between loading steps, which is also how often a lagging high watermark is polled.
+// RENAME PAUSE LOAD_STEP_INTERVAL
 pub(super) const PAUSE: Duration = Duration::from_millis(10);
-/// The most that a batch of a coordinator may inflate to.
+/// Maximum decompressed size of a batch.
 const INFLATED_BYTES_MAX: u64 = 256 << 20;
 
 pub(super) enum Progress {
@@ -26,12 +28,13 @@ pub(super) enum Progress {
     Loaded,
 }
 
-/// A log that is being read.
+/// Replays a partition into a shard.
+// RENAME Loading ShardLoader
 pub(super) struct Loading<S> {
     shard: S,
-    /// Where to go on; none before the first step.
+    /// Next offset to read, or `None` before the first step.
     next: Option<Offset>,
-    /// Where the leadership began.
+    /// Log end offset at the start of the leadership.
     end: Offset,
 }
 
@@ -71,7 +74,7 @@ impl<S: Stored> Loading<S> {
                 is_repair: false,
             }),
             offset,
-            // The thread does other things between two steps.
+            // Limit each step so that the thread can do other work in between.
             max_bytes: S::storage(&shared.config).read_bytes_max,
             at_least_one: true,
             current_leader_epoch: LeaderEpoch::NONE,
@@ -106,6 +109,7 @@ impl<S: Stored> Loading<S> {
         }
     }
 
+    // RENAME take replay_batch
     fn take(&mut self, batch: &Batch) -> Result<(), String> {
         let header = *batch.header();
         batch.verify_crc().map_err(|error| error.to_string())?;
@@ -129,7 +133,8 @@ impl<S: Stored> Loading<S> {
     }
 }
 
-/// A corrupt record is ignored, so that it does not block everything.
+/// Decodes a record. Corrupt and unknown records are skipped, so that one of them cannot block the
+/// whole partition.
 fn decode<S: Stored>(record: Record) -> Option<S::Record> {
     match S::decode(record.key?, record.value) {
         Ok(Some(decoded)) => Some(decoded),

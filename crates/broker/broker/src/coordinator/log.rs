@@ -1,4 +1,4 @@
-//! Writes what a coordinator decides to its partition.
+//! Appends a coordinator's records to its partition.
 
 use std::sync::Arc;
 
@@ -15,17 +15,17 @@ use types::{Now, Offset};
 use super::{Storage, Stored};
 use crate::api::error_map;
 
-/// The partition of a coordinator, at one moment.
+/// Write access to a coordinator's partition for the duration of one operation.
 pub(super) struct PartitionWriter<'a> {
     pub(super) shared: &'a Shared,
     pub(super) partition: &'a Arc<HostedPartition>,
     pub(super) now: Now,
     pub(super) effects: &'a mut Effects,
-    /// What the coordinator of the transaction has said that the request belongs to.
+    /// Result of verifying the request's transaction with the transaction coordinator.
     pub(super) verification: Verification,
 }
 
-/// No sequence: a coordinator writes in a producer's name.
+/// A coordinator writes on behalf of a producer, so its batches have no sequence number.
 const NO_SEQUENCE: i32 = -1;
 
 impl<S: Stored> Log<S> for PartitionWriter<'_> {
@@ -89,6 +89,7 @@ impl PartitionWriter<'_> {
         self.written::<S>(appended, i64::from(batch.header().record_count))
     }
 
+    // RENAME written to_write_result
     fn written<S: Stored>(
         &mut self,
         appended: Result<Appended, AppendFailure>,
@@ -114,7 +115,8 @@ impl PartitionWriter<'_> {
     }
 }
 
-/// Records as one batch, not placed in a log yet; none when one of them cannot be encoded.
+/// Builds a batch with base offset 0. Returns `None` if a record cannot be encoded.
+// RENAME batch build_batch
 fn batch<S: Stored>(
     now: Now,
     storage: &Storage,
@@ -136,7 +138,7 @@ pub(super) fn is_committed(outcome: AckOutcome) -> bool {
     )
 }
 
-/// What it means for a coordinator that its records were not appended.
+/// Maps an append failure to the coordinator's error type.
 fn not_committed(failure: &AppendFailure) -> NotCommitted {
     match failure {
         AppendFailure::Refused(AppendRefusal::NotLeader) => NotCommitted::NotCoordinator,
@@ -152,7 +154,7 @@ fn not_committed(failure: &AppendFailure) -> NotCommitted {
             SequenceError::OutOfOrderSequence { .. } => NotCommitted::Refused,
         },
         AppendFailure::Batch(_) => NotCommitted::Refused,
-        // Another broker may lead meanwhile.
+        // Another broker may have become the leader.
         AppendFailure::Log(error)
             if error_map::log_error(error) == protocol::ErrorCode::KafkaStorageError =>
         {

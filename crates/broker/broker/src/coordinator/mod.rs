@@ -1,12 +1,17 @@
-//! Coordinators: states that are kept in partitions of internal topics, and decide on requests where these are led.
+//! The runtime shared by the group and transaction coordinators, whose state is stored in internal
+//! topics.
 //!
-//! A [`Kind`] has one coordinator for each partition of its topic that is led here, for one leader epoch. The coordinator reads
-//! the partition, decides, appends what is decided, and lets an answer go when the records that it rests on are committed. A new
-//! kind is a [`coordinator_core::Shard`], its [`Stored`] records, and a call of [`Coordinators::register`].
+//! A [`CoordinatorRuntime`] has one coordinator for each partition of its topic that this broker
+//! leads, valid for one leader epoch. The coordinator first loads the partition. It then handles
+//! requests, appends the resulting records, and releases each response once the records that it
+//! depends on are committed. To add a coordinator type, implement [`coordinator_core::Shard`] and
+//! [`StoredShard`] and call [`Coordinators::register`].
 //!
-//! A coordinator's lock comes before the lock of its partition: nothing here is called under a partition's lock. Answers are
-//! encoded under it, and leave as outputs.
+//! A coordinator's lock must be taken before its partition's lock, so nothing in this module may be
+//! called with a partition locked. Responses are encoded under the coordinator's lock and emitted
+//! as outputs.
 
+// RENAME kind runtime
 mod kind;
 mod loading;
 mod log;
@@ -31,45 +36,50 @@ use types::{Instant, Offset, TopicName};
 
 pub(crate) use kind::{Kind, Leadership, Unavailable, partition_of};
 
-/// A state that is kept in an internal topic, with the form of its records there.
+/// Coordinator state that is stored in an internal topic, together with its record format.
+// RENAME Stored StoredShard
 pub(crate) trait Stored: Shard {
-    /// The topic.
+    /// Name of the internal topic.
     const TOPIC: &'static str;
-    /// What is kept in it, for messages to the operator.
+    /// Description of the topic's contents, for log messages.
     const CONTENT: &'static str;
 
-    /// How partitions are read and written.
+    /// Returns the settings for reading and writing the topic.
     fn storage(config: &BrokerConfig) -> Storage;
 
-    /// Key and value of a record.
+    /// Encodes a record as a key and a value.
     fn encode(record: &Self::Record) -> Result<(Bytes, Option<Bytes>), EncodeError>;
 
-    /// The record of a key and a value; none when it is of a type that is not known here, which a downgraded broker finds.
+    /// Decodes a record. Returns `None` for an unknown record type, which can occur after a
+    /// downgrade.
     fn decode(key: Bytes, value: Option<Bytes>) -> Result<Option<Self::Record>, DecodeError>;
 
-    /// These are the features of the cluster now. Called before the state serves, and when features change.
+    /// Updates the finalized feature levels. Called after loading and whenever they change.
     fn set_features(&mut self, _image: &Image) {}
 
-    /// Whether the broker has something to do for the state, beside what requests ask for.
+    /// Returns whether the shard has pending work for the broker, such as transaction markers to
+    /// send.
     fn has_work(&self) -> bool {
         false
     }
 
-    /// Topics are gone from the cluster.
+    /// Called when topics have been deleted.
     fn topics_deleted(&mut self, _topics: &[TopicName], _step: &mut Step<'_, Self>) {}
 }
 
-/// How the partitions of a kind are read and written.
+/// Settings for reading and writing a coordinator's partitions.
+// RENAME Storage StorageConfig
 pub(crate) struct Storage {
     pub(crate) compression: Compression,
-    /// How much is read at a time.
+    /// Maximum number of bytes read per loading step.
     pub(crate) read_bytes_max: usize,
-    /// How long an answer waits for its records to be committed.
+    /// Maximum time that a response waits for its records to be committed.
     pub(crate) commit_timeout: Duration,
 }
 
-/// Passes timer, commit and metadata events to all registered kinds of coordinators.
+/// Passes timer, commit and metadata events to all registered coordinator runtimes.
 pub(crate) struct Coordinators {
+    // RENAME kinds runtimes
     kinds: Vec<Arc<dyn AnyKind + Send + Sync>>,
     schedule: Arc<Schedule>,
 }
@@ -86,7 +96,7 @@ impl Coordinators {
         }
     }
 
-    /// Adds a kind of coordinator. `new_shard` creates the state of an empty partition.
+    /// Adds a coordinator type. `new_shard` creates the state of an empty partition.
     pub(crate) fn register<S: Stored>(
         &mut self,
         new_shard: impl Fn(&BrokerConfig) -> S + Send + Sync + 'static,
@@ -100,7 +110,7 @@ impl Coordinators {
         kind
     }
 
-    /// Leaderships of internal topics may have come or gone, and topics that coordinators know of.
+    /// Applies leadership changes of the internal topics, feature changes and topic deletions.
     pub(crate) fn apply(
         &self,
         cx: &mut Context<'_>,
@@ -113,8 +123,9 @@ impl Coordinators {
         }
     }
 
-    /// A wait of a coordinator is over: the high watermark of its partition has come to `until`. A leadership that has ended
-    /// needs nothing here, the metadata that ended it has made the coordinator resign.
+    /// Handles the outcome of a coordinator's append that ends at `until`. A lost leadership needs
+    /// no handling here, because the metadata change has already made the coordinator resign.
+    // RENAME settled on_append_settled
     pub(crate) fn settled(
         &self,
         cx: &mut Context<'_>,
@@ -129,14 +140,15 @@ impl Coordinators {
         }
     }
 
-    /// The log of a partition is gone from here before the metadata say so: clients look for another coordinator.
+    /// Resigns the coordinator of a partition whose log went offline before the metadata reflects
+    /// it, so that clients look for a new coordinator.
     pub(crate) fn resign(&self, cx: &mut Context<'_>, partition: &Arc<HostedPartition>) {
         for kind in &self.kinds {
             kind.resign(cx, partition);
         }
     }
 
-    /// Time-outs, and the loading that goes on.
+    /// Handles expired timeouts and continues loading.
     pub(crate) fn tick(&self, cx: &mut Context<'_>) {
         if self.schedule.begin(cx.now.instant) {
             for kind in &self.kinds {
@@ -146,7 +158,8 @@ impl Coordinators {
     }
 }
 
-/// What every kind does, whatever it keeps.
+/// The part of [`CoordinatorRuntime`] that does not depend on the shard type.
+// RENAME AnyKind AnyRuntime
 trait AnyKind {
     fn apply(&self, cx: &mut Context<'_>, image: &Image, delta: &Delta, partitions: &Table);
     fn committed(&self, cx: &mut Context<'_>, partition: &Arc<HostedPartition>, until: Offset);
@@ -154,14 +167,14 @@ trait AnyKind {
     fn tick(&self, cx: &mut Context<'_>);
 }
 
-/// When coordinators have something to do next: one entry in the wheel for all.
+/// The earliest deadline of all coordinators. They share one timer.
 struct Schedule {
     shared: Arc<Shared>,
     next: AtomicU64,
 }
 
 impl Schedule {
-    /// Has the coordinators looked at no later than `at`.
+    /// Ensures that the coordinators are ticked no later than `at`.
     fn wake_at(&self, at: Instant, out: &mut Vec<Output>) {
         if at < Instant(self.next.fetch_min(at.0, Ordering::Relaxed)) {
             let due = Due::Task(Task::Coordinators);
@@ -169,7 +182,9 @@ impl Schedule {
         }
     }
 
-    /// Whether something is due; false for an entry of the wheel that an earlier one has made pointless.
+    /// Clears the deadline and returns `true` if it has passed. Returns `false` for a timer that an
+    /// earlier one has superseded.
+    // RENAME begin take_if_due
     fn begin(&self, now: Instant) -> bool {
         let is_due = Instant(self.next.load(Ordering::Relaxed)) <= now;
         if is_due {

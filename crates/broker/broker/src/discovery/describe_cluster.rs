@@ -1,4 +1,5 @@
-//! DescribeCluster: the brokers, or none of the controllers (which answer for themselves) (KIP-700, KIP-919, KIP-1073).
+//! Handles DescribeCluster for brokers (KIP-700, KIP-1073). Only controllers describe controller
+//! endpoints (KIP-919).
 
 use codec::Text;
 use environment::Reply;

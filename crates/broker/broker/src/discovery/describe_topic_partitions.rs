@@ -1,4 +1,5 @@
-//! DescribeTopicPartitions: partitions page by page, with their eligible leaders (KIP-966).
+//! Handles DescribeTopicPartitions, which returns paginated partition metadata including the ELR
+//! (KIP-966).
 
 use codec::Text;
 use environment::Reply;
@@ -88,7 +89,8 @@ pub(crate) fn describe_topic_partitions(
     request.reply(&response)
 }
 
-/// The whole request refused for one reason.
+/// Builds a response that fails every requested topic with `error`.
+// RENAME refused error_response
 fn refused(
     body: &DescribeTopicPartitionsRequest,
     error: ErrorCode,
@@ -106,6 +108,7 @@ fn refused(
     }
 }
 
+// RENAME unknown topic_error
 fn unknown(
     access: Access<'_>,
     name: Text,
@@ -132,7 +135,9 @@ fn unknown(
     }
 }
 
-/// Up to `limit` partitions from `from` on, and where the next page begins.
+/// Describes up to `limit` partitions starting at index `from`. Also returns the first index of the
+/// next page, if there is one.
+// RENAME page describe_page
 fn page(
     image: &Image,
     listener: &str,
@@ -157,6 +162,7 @@ fn page(
     (described, next)
 }
 
+// RENAME described describe_partition
 fn described(
     image: &Image,
     listener: &str,

@@ -1,4 +1,5 @@
-//! FindCoordinator: which broker leads the partition that a group is kept in. The topic is made when it is first asked for.
+//! Handles FindCoordinator, which returns the leader of the internal partition that stores a group
+//! or transactional ID. The internal topic is created on first use.
 
 use authorizer_core::Requester;
 use codec::Text;
@@ -21,15 +22,17 @@ use crate::api::request::Request;
 use crate::coordinator::partition_of;
 use crate::transactions::availability::{self, RefusedTransactions};
 
-/// Kinds of coordinators, as they are numbered in requests.
+/// Values of the request's `key_type` field.
 const GROUP: i8 = 0;
 const TRANSACTION: i8 = 1;
-/// From here on a request names many keys.
+/// First version that supports multiple keys per request.
 const BATCHED_VERSION: i16 = 4;
-/// So many errors of an answer have a message: a key of one byte must not cost a hundred.
+/// Only this many keys in a response can carry an error message, so that one-byte keys cannot
+/// inflate the response a hundredfold.
+// RENAME EXPLAINED_MAX ERROR_MESSAGES_MAX
 const EXPLAINED_MAX: usize = 100;
 
-/// Where a coordinator is.
+// RENAME Place CoordinatorAddress
 struct Place {
     node_id: i32,
     host: Text,
@@ -38,6 +41,7 @@ struct Place {
 
 pub(crate) fn find_coordinator(
     discovery: &Discovery,
+    // RENAME refused_transactions rejected_transactions
     refused_transactions: &RefusedTransactions,
     cx: &mut Context<'_>,
     request: &Request<'_>,
@@ -55,7 +59,7 @@ pub(crate) fn find_coordinator(
         body.key_type != TRANSACTION
             || availability::check(&discovery.shared, refused_transactions, request, key).is_ok()
     };
-    // Nobody has a topic made for keys that it may not use.
+    // Do not create the internal topic for keys that the client cannot use.
     if !keys().any(may_find) || !keys().all(has_coordinator) {
         let response = coordinator_response(
             &discovery.shared,
@@ -79,7 +83,7 @@ pub(crate) fn find_coordinator(
     leader_queries::answer_or_park(discovery, cx, request)
 }
 
-/// What a client must be allowed to describe if it is to find the coordinator.
+/// Returns the resource on which the client needs DESCRIBE permission.
 fn resource(key_type: i8, key: &str) -> Option<Resource<'_>> {
     match key_type {
         GROUP => Some(Resource::group(key)),
@@ -88,7 +92,7 @@ fn resource(key_type: i8, key: &str) -> Option<Resource<'_>> {
     }
 }
 
-/// The topic that the keys of a request belong to.
+/// Returns the internal topic for a key type.
 pub(crate) fn topic_of(key_type: i8) -> Option<&'static str> {
     match key_type {
         GROUP => Some(CONSUMER_OFFSETS),
@@ -97,7 +101,7 @@ pub(crate) fn topic_of(key_type: i8) -> Option<&'static str> {
     }
 }
 
-/// The answer from the present image.
+/// Builds the response from the current metadata image.
 pub(crate) fn coordinator_response(
     shared: &Shared,
     to: ReturnAddress,
@@ -182,6 +186,7 @@ fn find_one(
     place.map_err(|error| (error, Text::from(message(error))))
 }
 
+// RENAME place locate_coordinator
 fn place(image: &Image, listener: &str, topic: &str, key: &str) -> Result<Place, ErrorCode> {
     let topic = Topics::new(image).internal(topic);
     let partition =

@@ -1,4 +1,5 @@
-//! Metadata: brokers, topics, leaders. A topic that is to be made on demand is made before the answer leaves.
+//! Handles Metadata requests. If a request triggers automatic topic creation, the response waits
+//! for the new topic.
 
 use std::collections::BTreeSet;
 
@@ -23,7 +24,7 @@ use super::{Discovery, topic_creation};
 use crate::api::access::{Access, OPERATIONS_OMITTED, Operation, Resource};
 use crate::api::request::Request;
 
-/// From here on topics may be named by their ids (KIP-516).
+/// First version that supports topic IDs (KIP-516).
 const TOPIC_ID_VERSION: i16 = 12;
 
 pub(crate) fn metadata(
@@ -56,7 +57,7 @@ pub(crate) fn metadata(
     Reply::Later
 }
 
-/// The answer from the present image.
+/// Builds the response from the current metadata image.
 pub(crate) fn metadata_response(
     discovery: &Discovery,
     now: Now,
@@ -67,7 +68,8 @@ pub(crate) fn metadata_response(
 ) -> MetadataResponse {
     let image = discovery.shared.image.load();
     let access = Access::of(&discovery.shared.config, requester, &image);
-    // A client that asks for brokers alone, such as Kafka's tools, may send a request to each of them.
+    // Recently fenced brokers are omitted from a request for brokers only, because tools may then
+    // contact every listed broker.
     let asks_for_topics = body.topics.as_ref().is_none_or(|it| !it.is_empty());
     let fenced = &discovery.leader_queries.fenced;
     let limit = discovery.shared.config.session_timeout;
@@ -88,7 +90,7 @@ pub(crate) fn metadata_response(
         discovery.shared.config.replica.auto_create_topics && body.allow_auto_topic_creation;
     let mut topics = match &body.topics {
         None => all_topics(access, &image, listener),
-        // Version 0 has no null: an empty list asks for all.
+        // Version 0 has no null list, so an empty list means all topics.
         Some(topics) if topics.is_empty() && to.version == 0 => {
             all_topics(access, &image, listener)
         }
@@ -109,7 +111,8 @@ pub(crate) fn metadata_response(
     let mut brokers: Vec<_> = brokers.collect();
     let is_useless =
         disown_isolated_partitions(&discovery.shared, &discovery.replicas, &image, &mut topics);
-    // Clients keep asking a broker that they are connected to for as long as it is listed.
+    // Clients keep using a connected broker for as long as it is listed, so an isolated broker
+    // omits itself.
     if is_useless && body.topics.is_some() {
         brokers.retain(|listed| listed.node_id != discovery.shared.id.0);
     }
@@ -127,8 +130,10 @@ pub(crate) fn metadata_response(
     }
 }
 
-/// Names no leader for partitions that this broker may have lost without learning of it. Returns
-/// whether there are such partitions, and this broker leads none of the others in `topics`.
+/// Reports no leader for the partitions whose leadership this broker may have lost without knowing
+/// it. Returns `true` if there are such partitions and this broker leads no other partition in
+/// `topics`.
+// RENAME disown_isolated_partitions hide_isolated_leaderships
 fn disown_isolated_partitions(
     shared: &Shared,
     replicas: &Replicas,
@@ -153,8 +158,9 @@ fn disown_isolated_partitions(
     disowns && !leads
 }
 
-/// Adds what the client may do with each topic. As in Kafka, an unknown topic id has none, nor has a topic that the client may not
-/// see.
+/// Adds the authorized operations of each topic. As in Kafka, they are omitted for unknown topic
+/// IDs and unauthorized topics.
+// RENAME add_operations add_authorized_operations
 fn add_operations(access: Access<'_>, topics: &mut [MetadataResponseTopic]) {
     let without = [
         ErrorCode::UnknownTopicId,
@@ -168,8 +174,10 @@ fn add_operations(access: Access<'_>, topics: &mut [MetadataResponseTopic]) {
     }
 }
 
-/// In a quorum brokers forward to the controller, so any of them may be named as such; Kafka names one at random. In ZooKeeper
-/// the controller is a broker, and Kafka names it.
+/// Returns the controller ID to report to clients. In KRaft mode every broker forwards to the
+/// controller, so any active broker will do (Kafka picks one at random). In ZooKeeper mode the
+/// controller is a broker and is reported as such.
+// RENAME shown_controller advertised_controller
 pub(crate) fn shown_controller(shared: &Shared, image: &Image) -> BrokerId {
     if shared.config.zookeeper.is_some() {
         return shared.controllers.active().0;
@@ -189,11 +197,13 @@ fn all_topics(access: Access<'_>, image: &Image, listener: &str) -> Vec<Metadata
         .collect()
 }
 
+// RENAME asked_topic describe_requested_topic
 fn asked_topic(
     discovery: &Discovery,
     access: Access<'_>,
     image: &Image,
     listener: &str,
+    // RENAME asked requested
     asked: &MetadataRequestTopic,
     creates: bool,
 ) -> MetadataResponseTopic {
@@ -228,7 +238,7 @@ fn asked_topic(
     };
     MetadataResponseTopic {
         error_code: error.code(),
-        // Where an id is given it alone counts.
+        // A topic ID takes precedence over the name.
         name: asked.name.clone().filter(|_| !by_id),
         topic_id: asked.topic_id,
         is_internal: asked
@@ -240,7 +250,8 @@ fn asked_topic(
     }
 }
 
-/// The whole request refused for one reason.
+/// Builds a response that fails every requested topic with `error`.
+// RENAME refused error_response
 fn refused(body: &MetadataRequest, error: ErrorCode) -> MetadataResponse {
     let topics = body.topics.iter().flatten();
     let topics = topics.map(|asked| MetadataResponseTopic {
@@ -259,16 +270,16 @@ fn refused(body: &MetadataRequest, error: ErrorCode) -> MetadataResponse {
     }
 }
 
-/// Whether a client may have a topic created that it names.
+/// Returns whether the client is authorized to create the topic.
 fn is_creatable(access: Access<'_>, name: &str) -> bool {
     let topic = Resource::topic(name);
     access.may(Operation::Create, Resource::CLUSTER)
         || access.check(Operation::Create, topic).is_ok()
 }
 
-/// Topics that the request names, that do not exist, and that may be made.
+/// Returns the requested topics that do not exist and that the client may create.
 fn missing_topics(access: Access<'_>, version: i16, body: &MetadataRequest) -> BTreeSet<TopicName> {
-    // Before version 4 every request for a topic made it.
+    // Versions below 4 always allow automatic creation.
     let topics = access.topics();
     let may_create = version < 4 || body.allow_auto_topic_creation;
     let asked = body
@@ -286,7 +297,8 @@ fn missing_topics(access: Access<'_>, version: i16, body: &MetadataRequest) -> B
         .collect()
 }
 
-/// Whether a replica serves nobody on a listener: its broker is fenced or not there, or its log directory is offline.
+/// Returns whether a replica is offline: its broker is unknown, fenced or lacks `listener`, or its
+/// log directory is offline.
 pub(crate) fn is_offline(
     image: &Image,
     listener: &str,
@@ -302,6 +314,7 @@ pub(crate) fn is_offline(
     broker.fenced || broker.endpoint(listener).is_none() || !is_stored
 }
 
+// RENAME described describe_topic
 fn described(image: &Image, listener: &str, topic: &Topic) -> MetadataResponseTopic {
     let partitions = topic.partitions.iter().map(|(index, registered)| {
         let ids = |brokers: &[BrokerId]| brokers.iter().map(|id| id.0).collect::<Vec<i32>>();

@@ -1,4 +1,4 @@
-//! ApiVersions: what is served, from the one table that dispatch uses too (KIP-35, KIP-511, KIP-584).
+//! Handles ApiVersions, using the same table as request dispatch (KIP-35, KIP-511, KIP-584).
 
 use codec::Text;
 use environment::Reply;
@@ -34,7 +34,9 @@ pub(crate) fn api_versions(
     })
 }
 
-/// Whether the client expects another broker or cluster here: its metadata is stale (KIP-1242).
+/// Returns whether the client expects a different broker or cluster, which means that its metadata
+/// is stale (KIP-1242).
+// RENAME is_mistaken_for_another is_misrouted
 fn is_mistaken_for_another(shared: &Shared, body: &ApiVersionsRequest) -> bool {
     body.cluster_id.as_deref().is_some_and(|expected| {
         let own = shared.cluster_id();
@@ -42,7 +44,8 @@ fn is_mistaken_for_another(shared: &Shared, body: &ApiVersionsRequest) -> bool {
     })
 }
 
-/// The answer to an ApiVersions request of an unknown version: in version 0, with what is known.
+/// Responds to an unsupported ApiVersions version with a version 0 response that lists the
+/// supported APIs.
 pub(crate) fn api_versions_unsupported(shared: &Shared, to: ReturnAddress) -> Reply {
     to.reply(&versions_response(
         shared,
@@ -60,7 +63,8 @@ fn versions_response(shared: &Shared, error: ErrorCode, version: i16) -> ApiVers
         min_version: served.lowest,
         max_version: served.highest,
     });
-    // Clients that speak version 3 fail on a lowest level of 0: such features are left out, as in Kafka.
+    // Version 3 clients fail on a minimum level of 0, so such features are omitted for them, as in
+    // Kafka.
     let supported_features = controller_features()
         .into_iter()
         .filter(|(_, lowest, highest)| *highest > 0 && (*lowest > 0 || version >= 4))

@@ -32,25 +32,26 @@ use crate::transactions::{
     init_producer_id, list_transactions, txn_offset_commit, write_txn_markers,
 };
 
-/// One served API, with all its stable versions.
+/// A supported API. All of its stable versions are served.
 pub(crate) struct Api {
     pub(crate) key: ApiKey,
     pub(crate) route: Route,
 }
 
-/// Who answers.
+/// Where a request is handled.
 #[derive(Clone, Copy)]
 pub(crate) enum Route {
-    /// This broker.
+    /// Handled by this broker.
     Here(Handler),
-    /// The active controller. Its answer leaves when this broker has applied the change.
+    /// Forwarded to the active controller. The response is held until this broker has applied the
+    /// change.
     Controller(Prepare),
-    /// The active controller, which changes nothing.
+    /// Forwarded to the active controller as a read-only request.
     ControllerReads,
 }
 
 type Handler = fn(&Broker, &mut Context<'_>, &Request<'_>, Body<'_>) -> Reply;
-/// Changes a request before it goes to the controller, or answers it.
+/// Rewrites a request before it is forwarded, or rejects it with a reply.
 type Prepare = fn(&Broker, &Request<'_>, Bytes) -> Result<Bytes, Reply>;
 
 fn unchanged(_: &Request<'_>, frame: Bytes) -> Result<Bytes, Reply> {
@@ -84,7 +85,7 @@ macro_rules! api {
     };
 }
 
-/// In the order in which ApiVersions lists them.
+/// All supported APIs, in the order in which ApiVersions lists them.
 pub(crate) const APIS: &[Api] = &[
     api!(Produce, here produce::produce, [shared, replicas, quotas, verifications]),
     api!(Fetch, here FetchHandler::fetch, [fetches]),

@@ -1,4 +1,4 @@
-//! From the bytes of a request to its handler.
+//! Decodes request headers and routes each request to its handler.
 
 mod api_versions;
 pub(crate) mod apis;
@@ -22,7 +22,7 @@ use crate::api::quotas;
 use crate::api::request::{Body, Request};
 use crate::broker::Broker;
 
-/// Decodes a request and hands it to who answers it.
+/// Decodes a request and passes it to its handler or forwards it to the controller.
 pub(crate) fn dispatch(
     broker: &Broker,
     cx: &mut Context<'_>,
@@ -42,7 +42,8 @@ pub(crate) fn dispatch(
         return Reply::Close(versions::refusal(key, version));
     };
     broker.shared.counters.request(key);
-    // What nodes ask of each other is not limited. Produce and Fetch look after their quotas themselves.
+    // Requests from this process and WriteTxnMarkers are exempt from quotas. Produce and Fetch
+    // apply their own quotas.
     let is_limited = from.login != LoginState::OwnProcess && key != ApiKey::WriteTxnMarkers;
     let throttle_time = match key {
         _ if !is_limited => Duration::ZERO,
@@ -90,8 +91,9 @@ pub(crate) fn dispatch(
     reply
 }
 
-/// What a request gets whose header leads nowhere: clients learn the versions from ApiVersions, and for everything else
-/// Kafka closes the connection.
+/// Handles an invalid or unsupported request header. An ApiVersions request receives the supported
+/// versions. Any other request closes the connection, as in Kafka.
+// RENAME refuse_header reject_header
 fn refuse_header(broker: &Broker, id: RequestId, error: &HeaderError) -> Reply {
     match *error {
         HeaderError::UnsupportedVersion {

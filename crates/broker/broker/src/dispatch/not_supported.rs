@@ -1,5 +1,5 @@
-//! Requests that are listed in ApiVersions although what they ask for is not supported: clients learn why from the error,
-//! while many of them report nothing when the API is missing.
+//! APIs that are advertised only so that they can be rejected with a helpful error. Many clients
+//! report nothing when an API is missing from ApiVersions.
 
 use environment::Reply;
 use protocol::ErrorCode;
@@ -18,8 +18,9 @@ use replicas::runtime::context::Context;
 
 use crate::api::request::Request;
 
-/// The first request of a new kind of group gets the answer of a Kafka that has this kind switched off.
-macro_rules! refuse_group {
+/// Defines a heartbeat handler for an unsupported group type. It responds like a Kafka broker that
+/// has this type disabled.
+macro_rules! reject_group_type {
     ($handler:ident, $request:ident, $response:ident, $why:literal) => {
         pub(crate) fn $handler(_: &mut Context<'_>, request: &Request<'_>, _: $request) -> Reply {
             request.reply(&$response {
@@ -31,26 +32,26 @@ macro_rules! refuse_group {
     };
 }
 
-refuse_group!(
+reject_group_type!(
     consumer_group_heartbeat,
     ConsumerGroupHeartbeatRequest,
     ConsumerGroupHeartbeatResponse,
     "this cluster does not support group.protocol=consumer: set group.protocol=classic"
 );
-refuse_group!(
+reject_group_type!(
     share_group_heartbeat,
     ShareGroupHeartbeatRequest,
     ShareGroupHeartbeatResponse,
     "this cluster does not support share groups"
 );
-refuse_group!(
+reject_group_type!(
     streams_group_heartbeat,
     StreamsGroupHeartbeatRequest,
     StreamsGroupHeartbeatResponse,
     "this cluster does not support group.protocol=streams: set group.protocol=classic"
 );
 
-/// A client that is set up for SASL learns that the listener has none.
+/// Rejects a SASL handshake on a listener that does not use SASL.
 pub(crate) fn sasl_handshake(
     _: &mut Context<'_>,
     request: &Request<'_>,

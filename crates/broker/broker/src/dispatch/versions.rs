@@ -1,23 +1,25 @@
-//! Which versions of its APIs this broker serves.
+//! The API versions that this broker supports and advertises.
 
 use protocol::{ApiKey, Listener};
 
 use super::apis::{APIS, Api};
 
-/// One served API.
+/// The supported version range of an API.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+// RENAME Served ApiVersionRange
 pub(crate) struct Served {
     pub(crate) api: ApiKey,
     pub(crate) lowest: i16,
     pub(crate) highest: i16,
 }
 
-/// What is served, by key.
+/// Returns the version ranges of all supported APIs.
 pub(crate) fn served() -> impl Iterator<Item = Served> {
     APIS.iter().map(|api| of(api.key))
 }
 
-/// All stable versions of an API.
+/// Returns the range of stable versions of an API.
+// RENAME of stable_range
 fn of(api: ApiKey) -> Served {
     let versions = api.versions();
     Served {
@@ -27,13 +29,14 @@ fn of(api: ApiKey) -> Served {
     }
 }
 
-/// An API, if this version of it is served.
+/// Returns the table entry for an API if `version` is supported.
 pub(crate) fn find(key: ApiKey, version: i16) -> Option<&'static Api> {
     let api = APIS.iter().find(|api| api.key == key);
     api.filter(|api| api.key.versions().is_stable(version))
 }
 
-/// Why a request is refused that [`find`] does not find.
+/// Explains why [`find`] has no entry for a request.
+// RENAME refusal unsupported_message
 pub(crate) fn refusal(api: ApiKey, version: i16) -> String {
     let versions = api.versions();
     if APIS.iter().any(|known| known.key == api) {
@@ -46,7 +49,9 @@ pub(crate) fn refusal(api: ApiKey, version: i16) -> String {
     }
 }
 
-/// What controllers serve to other nodes. In a cluster that is kept in ZooKeeper they do so on the listeners of brokers.
+/// APIs that a controller serves to other nodes. In ZooKeeper mode it does so on the broker's
+/// listeners.
+// RENAME FOR_NODES CONTROLLER_APIS
 const FOR_NODES: [ApiKey; 8] = [
     ApiKey::AlterPartition,
     ApiKey::Envelope,
@@ -58,13 +63,15 @@ const FOR_NODES: [ApiKey; 8] = [
     ApiKey::AssignReplicasToDirs,
 ];
 
-/// What a node with a controller behind the same listener serves besides.
+/// Returns the additional APIs of a listener that is shared with a controller.
+// RENAME served_to_nodes controller_apis
 pub(crate) fn served_to_nodes() -> impl Iterator<Item = Served> {
     FOR_NODES.into_iter().map(of)
 }
 
-/// What clients see. Produce is listed from version 0, as Kafka does: librdkafka takes its versions for a sign of which
-/// codecs the broker knows. A request in version 0 to 2 ends its connection, as in Kafka.
+/// Returns the version ranges for ApiVersions responses. As in Kafka, Produce is advertised from
+/// version 0, because librdkafka infers the supported compression codecs from that range. Requests
+/// with versions 0 to 2 still close the connection.
 pub(crate) fn advertised() -> impl Iterator<Item = Served> {
     served().map(|served| match served.api {
         ApiKey::Produce => Served {
@@ -80,7 +87,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_refusal_names_versions_only_where_there_are_some() {
+    fn unsupported_message_lists_versions_only_for_supported_apis() {
         for (api, version, says) in [
             (
                 ApiKey::GetTelemetrySubscriptions,

@@ -1,4 +1,4 @@
-//! What the handlers of the group APIs share: outcomes and texts.
+//! Conversions shared by the group API handlers.
 
 use std::sync::Arc;
 
@@ -11,18 +11,19 @@ use protocol::ErrorCode;
 use crate::api::error_map;
 use crate::coordinator::Unavailable;
 
-/// What came of a request to a coordinator, as a code where it failed.
+/// Extracts the expected variant of a coordinator's result with `pick`, and maps failures to error
+/// codes.
 pub(crate) fn outcome_of<T>(
     answer: Result<Answer, Unavailable>,
     pick: impl FnOnce(Answer) -> Option<Result<T, GroupError>>,
 ) -> Result<T, ErrorCode> {
     let answer = answer.map_err(Unavailable::error_code)?;
-    // A coordinator answers a request with an answer to such a request.
+    // The coordinator always returns the variant that matches the request.
     let outcome = pick(answer).unwrap_or(Err(GroupError::NotAppended));
     outcome.map_err(error_map::group_error)
 }
 
-/// Bytes in a buffer of their own, for what outlives the request.
+/// Copies bytes out of the request buffer, so that storing them does not keep that buffer alive.
 pub(crate) fn detached(bytes: &Bytes) -> Bytes {
     Bytes::copy_from_slice(bytes)
 }

@@ -1,4 +1,4 @@
-//! DeleteGroups: empty groups go, with their offsets.
+//! Handles DeleteGroups, which deletes empty groups and their offsets.
 
 use authorizer_core::Change;
 use environment::Reply;

@@ -1,4 +1,4 @@
-//! DescribeGroups: groups with their members.
+//! Handles DescribeGroups.
 
 use codec::Text;
 use environment::Reply;
@@ -14,7 +14,7 @@ use super::convert::instance_text;
 use crate::api::access::{Operation, Resource};
 use crate::api::request::Request;
 
-/// From here on a group that does not exist is an error (KIP-1043).
+/// First version that returns an error for a group that does not exist (KIP-1043).
 const NOT_FOUND_VERSION: i16 = 6;
 
 pub(crate) fn describe_groups(

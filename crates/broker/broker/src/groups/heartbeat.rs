@@ -1,4 +1,4 @@
-//! Heartbeat: a member says that it lives, and learns of a rebalance.
+//! Handles Heartbeat, which keeps a member's session alive and notifies it of rebalances.
 
 use environment::Reply;
 use group_core::{Answer, Generation, Heartbeat};
@@ -41,7 +41,7 @@ pub(crate) fn heartbeat(
 
 fn response(answer: Result<Answer, Unavailable>) -> HeartbeatResponse {
     let error_code = match answer {
-        // The sessions start again when the groups are loaded: until then every member lives.
+        // Sessions restart once loading has finished, so no member can expire before then.
         Err(Unavailable::Loading) => ErrorCode::None,
         answer => outcome_of(answer, |answer| match answer {
             Answer::Heartbeat(outcome) => Some(outcome),

@@ -1,4 +1,4 @@
-//! JoinGroup: a member wants in, or to take part in the next generation.
+//! Handles JoinGroup, with which a member joins a group or rejoins it during a rebalance.
 
 use std::sync::Arc;
 
@@ -19,13 +19,13 @@ use crate::api::error_map;
 use crate::api::request::Request;
 use crate::coordinator::Unavailable;
 
-/// From here on a request says how long its member needs to rejoin.
+/// First version with a rebalance timeout.
 const REBALANCE_TIMEOUT_VERSION: i16 = 1;
-/// From here on a new member gets its id first (KIP-394).
+/// First version in which a new member must rejoin with an assigned member ID (KIP-394).
 const KNOWN_MEMBER_ID_VERSION: i16 = 4;
-/// From here on no protocol can be said.
+/// First version in which the protocol name is nullable.
 const NULLABLE_PROTOCOL_VERSION: i16 = 7;
-/// From here on a leader may be asked not to assign (KIP-814).
+/// First version in which the leader can be told to skip the assignment (KIP-814).
 const SKIP_ASSIGNMENT_VERSION: i16 = 9;
 
 pub(crate) fn join_group(
@@ -52,7 +52,7 @@ pub(crate) fn join_group(
             .client_id
             .as_ref()
             .map_or_else(|| Arc::from(""), shared_str),
-        // As Java writes an address.
+        // Matches the format of Java's `InetAddress.toString`.
         client_host: format!("/{}", request.from.host).into(),
         session_timeout_ms: body.session_timeout_ms,
         rebalance_timeout_ms: if has_rebalance_timeout {
@@ -76,6 +76,7 @@ pub(crate) fn join_group(
     ))
 }
 
+// RENAME asked requested
 fn response(version: i16, asked: Text, answer: Result<Answer, Unavailable>) -> JoinGroupResponse {
     match answer {
         Ok(Answer::Join(Ok(joined))) => joined_response(version, joined),
@@ -97,7 +98,7 @@ fn failed(version: i16, member_id: Text, error: ErrorCode) -> JoinGroupResponse 
     }
 }
 
-/// Before there was null, no protocol was an empty one.
+/// Replaces a missing protocol name with an empty string for versions in which it is not nullable.
 fn nullable_name(version: i16, name: Option<Text>) -> Option<Text> {
     if version < NULLABLE_PROTOCOL_VERSION {
         Some(name.unwrap_or_default())

@@ -1,4 +1,5 @@
-//! LeaveGroup: members leave, or are removed by an administrator (KIP-345).
+//! Handles LeaveGroup, sent by a leaving member or by an administrator who removes members
+//! (KIP-345).
 
 use codec::Text;
 use environment::Reply;
@@ -14,7 +15,7 @@ use crate::api::error_map;
 use crate::api::request::Request;
 use crate::coordinator::Unavailable;
 
-/// From here on a request names many members, and each has its own outcome.
+/// First version that supports multiple members, each with its own error code.
 const BATCHED_VERSION: i16 = 3;
 
 pub(crate) fn leave_group(

@@ -1,4 +1,5 @@
-//! ListGroups: the groups that are coordinated here, by state and type.
+//! Handles ListGroups, which lists the groups that this broker coordinates, filtered by state and
+//! type.
 
 use codec::Text;
 use environment::Reply;
@@ -10,7 +11,7 @@ use super::GroupCoordinator;
 use crate::api::access::{Operation, Resource};
 use crate::api::request::Request;
 
-/// The one type of groups there is.
+/// The only supported group type.
 const CLASSIC: &str = "classic";
 
 pub(crate) fn list_groups(

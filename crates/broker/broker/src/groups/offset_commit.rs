@@ -1,4 +1,4 @@
-//! OffsetCommit: how far a group has read. Partitions that do not exist are refused one by one.
+//! Handles OffsetCommit. Unknown and unauthorized partitions are rejected individually.
 
 use std::sync::Arc;
 
@@ -22,9 +22,10 @@ use crate::api::error_map;
 use crate::api::request::Request;
 use crate::coordinator::Unavailable;
 
-/// From here on a group that does not exist has another error than an old generation.
+/// First version that returns GROUP_ID_NOT_FOUND instead of ILLEGAL_GENERATION for an unknown
+/// group.
 const NOT_FOUND_VERSION: i16 = 9;
-/// From here on topics are named by their ids.
+/// First version that identifies topics by ID.
 const TOPIC_ID_VERSION: i16 = 10;
 
 pub(crate) fn offset_commit(
@@ -43,7 +44,7 @@ pub(crate) fn offset_commit(
         return request.reply(&response);
     }
     let mut offsets = Vec::new();
-    // Of each offset, its place in the response.
+    // The position in the response of each entry in `offsets`.
     let mut asked = Vec::new();
     let image = shared.image.load();
     for (at, topic) in body.topics.iter().enumerate() {
@@ -95,7 +96,7 @@ pub(crate) fn offset_commit(
     )
 }
 
-/// An offset as a request names it, within a transaction or without one.
+/// Converts an offset from an OffsetCommit or TxnOffsetCommit request.
 pub(crate) fn offset_to_commit(
     topic: &Topic,
     partition: PartitionIndex,
@@ -113,10 +114,12 @@ pub(crate) fn offset_to_commit(
     }
 }
 
-/// The topic that a request means.
+/// Looks up and authorizes a topic by name or ID, depending on the version.
+// RENAME known_topic find_topic
 fn known_topic<'a>(
     topics: Topics<'a>,
     version: i16,
+    // RENAME asked requested
     asked: &OffsetCommitRequestTopic,
 ) -> Result<&'a Topic, ErrorCode> {
     let known = match version {
@@ -126,10 +129,11 @@ fn known_topic<'a>(
     known.map(|topic| &**topic)
 }
 
-/// A response with a place for every partition of the request.
+/// Builds a response with an entry for every requested partition.
+// RENAME places response_template
 fn places(body: &OffsetCommitRequest) -> OffsetCommitResponse {
     let topics = body.topics.iter().map(|topic| OffsetCommitResponseTopic {
-        // The response may outlive the request by long.
+        // Copy the name, because the response may outlive the request buffer.
         name: topic.name.detached(),
         topic_id: topic.topic_id,
         partitions: topic
@@ -147,6 +151,7 @@ fn places(body: &OffsetCommitRequest) -> OffsetCommitResponse {
     }
 }
 
+// RENAME put set_error
 fn put(response: &mut OffsetCommitResponse, slot: Slot, error: ErrorCode) {
     let topic = response.topics.get_mut(slot.topic);
     if let Some(place) = topic.and_then(|topic| topic.partitions.get_mut(slot.partition)) {
@@ -154,9 +159,11 @@ fn put(response: &mut OffsetCommitResponse, slot: Slot, error: ErrorCode) {
     }
 }
 
+// RENAME completed complete_response
 fn completed(
     version: i16,
     mut response: OffsetCommitResponse,
+    // RENAME asked requested
     asked: &[Slot],
     answer: Result<Answer, Unavailable>,
 ) -> OffsetCommitResponse {

@@ -1,4 +1,5 @@
-//! OffsetDelete: an administrator removes offsets of topics that the group does not subscribe to (KIP-496).
+//! Handles OffsetDelete, which removes a group's offsets for topics that it is not subscribed to
+//! (KIP-496).
 
 use std::collections::BTreeMap;
 
@@ -86,6 +87,7 @@ pub(crate) fn offset_delete(
     )
 }
 
+// RENAME record audit_deletion
 fn record(
     audit: &DeletionAudit,
     requested: &DeleteOffsets,
@@ -113,6 +115,7 @@ fn record(
     }
 }
 
+// RENAME result partition_result
 fn result(partition: PartitionIndex, error: ErrorCode) -> OffsetDeleteResponsePartition {
     OffsetDeleteResponsePartition {
         partition_index: partition.0,
@@ -121,6 +124,7 @@ fn result(partition: PartitionIndex, error: ErrorCode) -> OffsetDeleteResponsePa
 }
 
 fn response(
+    // RENAME refused rejected
     refused: Vec<OffsetDeleteResponseTopic>,
     outcome: Result<Vec<PartitionOutcome>, ErrorCode>,
 ) -> OffsetDeleteResponse {

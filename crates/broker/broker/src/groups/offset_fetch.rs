@@ -1,4 +1,5 @@
-//! OffsetFetch: how far groups have read. Since version 8 a request asks for many groups, and is answered when all are.
+//! Handles OffsetFetch. From version 8, a request may contain several groups, and the response
+//! waits for all of them.
 
 use std::sync::Arc;
 
@@ -22,11 +23,11 @@ use crate::api::access::{Access, Operation, Resource, authorizer, own_topic};
 use crate::api::parts::Parts;
 use crate::api::request::Request;
 
-/// From here on a group's error has a place of its own.
+/// First version with a group-level error code.
 const TOP_LEVEL_ERROR_VERSION: i16 = 2;
-/// From here on a request asks for many groups.
+/// First version that supports multiple groups.
 const BATCHED_VERSION: i16 = 8;
-/// From here on topics are named by their ids.
+/// First version that identifies topics by ID.
 const TOPIC_ID_VERSION: i16 = 10;
 
 pub(crate) fn offset_fetch(
@@ -133,7 +134,8 @@ fn fetch_group(
     )
 }
 
-/// A request of the older form in the newer one.
+/// Converts a single-group request to the batched format.
+// RENAME only_group to_batched_group
 fn only_group(body: OffsetFetchRequest) -> OffsetFetchRequestGroup {
     let topics = body.topics.map(|topics| {
         let topics = topics.into_iter().map(|topic| OffsetFetchRequestTopics {
@@ -150,7 +152,7 @@ fn only_group(body: OffsetFetchRequest) -> OffsetFetchRequestGroup {
     }
 }
 
-/// Who asks for all offsets gets those that it may see.
+/// A request for all offsets omits the topics that the client may not describe.
 fn may_describe(access: Access<'_>, topic: &TopicName) -> bool {
     access.may(Operation::Describe, Resource::topic(topic.as_str()))
 }
@@ -158,6 +160,7 @@ fn may_describe(access: Access<'_>, topic: &TopicName) -> bool {
 fn topic_to_fetch(
     access: Access<'_>,
     version: i16,
+    // RENAME asked requested
     asked: &OffsetFetchRequestTopics,
 ) -> Result<TopicToFetch, ErrorCode> {
     let (topic, topic_id): (TopicName, TopicId) = if version >= TOPIC_ID_VERSION {
@@ -165,7 +168,7 @@ fn topic_to_fetch(
         (known.name.clone(), known.id)
     } else {
         access.check(Operation::Describe, Resource::topic(&asked.name))?;
-        // A group may have offsets in a topic that is gone.
+        // Existence is not checked, because a group may still have offsets for a deleted topic.
         (TopicName::trusted(&asked.name), Uuid::ZERO)
     };
     let partitions = asked
@@ -180,20 +183,23 @@ fn topic_to_fetch(
     })
 }
 
-/// The answer for a topic whose id means nothing, or that the client may not see.
+/// Builds the response for an unknown topic ID or an unauthorized topic.
+// RENAME refused_topic rejected_topic
+// RENAME asked requested
 fn refused_topic(asked: &OffsetFetchRequestTopics, error: ErrorCode) -> OffsetFetchResponseTopics {
     let partitions = asked
         .partition_indexes
         .iter()
         .map(|&index| nothing(index, error));
     OffsetFetchResponseTopics {
-        // The response may outlive the request by long.
+        // Copy the name, because the response may outlive the request buffer.
         name: asked.name.detached(),
         topic_id: asked.topic_id,
         partitions: partitions.collect(),
     }
 }
 
+// RENAME nothing partition_without_offset
 fn nothing(partition_index: i32, error: ErrorCode) -> OffsetFetchResponsePartitions {
     OffsetFetchResponsePartitions {
         partition_index,
@@ -204,11 +210,13 @@ fn nothing(partition_index: i32, error: ErrorCode) -> OffsetFetchResponsePartiti
     }
 }
 
+// RENAME found_group group_response
 fn found_group(
     image: &Image,
     version: i16,
     group_id: Text,
     fetched: Vec<FetchedTopic>,
+    // RENAME refused rejected
     refused: Vec<OffsetFetchResponseTopics>,
 ) -> OffsetFetchResponseGroup {
     let mut topics = refused;
@@ -216,7 +224,7 @@ fn found_group(
         let known = own_topic(image, topic.as_str());
         let topic_id = known.map(|topic| topic.id).unwrap_or_default();
         if version >= TOPIC_ID_VERSION && topic_id.is_zero() {
-            // A topic that is gone has no name in this version.
+            // A deleted topic has no ID, so this version cannot identify it.
             continue;
         }
         topics.push(OffsetFetchResponseTopics {
@@ -232,6 +240,7 @@ fn found_group(
     }
 }
 
+// RENAME found_partition partition_response
 fn found_partition(
     FetchedOffset {
         partition,
@@ -275,6 +284,7 @@ fn failed_group(
     }
 }
 
+// RENAME fetched_response build_response
 fn fetched_response(version: i16, groups: Vec<OffsetFetchResponseGroup>) -> OffsetFetchResponse {
     if version >= BATCHED_VERSION {
         return OffsetFetchResponse {
@@ -297,6 +307,7 @@ fn fetched_response(version: i16, groups: Vec<OffsetFetchResponseGroup>) -> Offs
     }
 }
 
+// RENAME older_partition to_unbatched_partition
 fn older_partition(partition: OffsetFetchResponsePartitions) -> OffsetFetchResponsePartition {
     OffsetFetchResponsePartition {
         partition_index: partition.partition_index,

@@ -1,4 +1,4 @@
-//! Consumer groups: their settings, and the records of `__consumer_offsets`.
+//! The group coordinator's settings and the record format of `__consumer_offsets`.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -24,14 +24,14 @@ use types::{LeaderEpoch, Offset, PartitionIndex, Timestamp, TopicName};
 
 use crate::coordinator::{Storage, Stored};
 
-/// The version that values of GroupMetadata are written in.
+/// Version in which GroupMetadata values are written.
 const GROUP_METADATA_VERSION: i16 = 3;
-/// The version that committed offsets are written in.
+/// Version in which committed offsets are written.
 const OFFSET_COMMIT_VERSION: i16 = 4;
-/// The version of a committed offset with a time of its own to end: later ones cannot say it.
+/// Version for offsets with an explicit expiry timestamp. Later versions do not have that field.
 const OFFSET_COMMIT_EXPIRING_VERSION: i16 = 1;
 
-/// The state of an empty partition.
+/// Creates the state of an empty partition.
 pub(crate) fn new(config: &BrokerConfig) -> Groups {
     let (group, offsets) = (&config.group, &config.offsets);
     let retention_ms = u64::try_from(offsets.retention_ms).unwrap_or(u64::MAX);
@@ -157,7 +157,7 @@ fn decode(key: Bytes, value: Option<Bytes>) -> Result<Option<GroupRecord>, Decod
     let kind = reader.i16("key")?;
     match kind {
         LegacyOffsetCommitKey::TYPE | OffsetCommitKey::TYPE => {
-            // Both have the same key, and the version of the value tells all else.
+            // Both record types have the same key format. The value carries its own version.
             let key = OffsetCommitKey::decode(&mut reader, 0)?;
             let value = value.map(decode_value::<OffsetCommitValue>).transpose()?;
             Ok(Some(GroupRecord::Offset {
@@ -202,7 +202,7 @@ fn group_metadata(value: GroupMetadataValue) -> GroupMetadata {
         client_host: Arc::from(&*member.client_host),
         rebalance_timeout_ms: member.rebalance_timeout,
         session_timeout_ms: member.session_timeout,
-        // A slice would keep the whole batch that was read.
+        // Copy the bytes, because a slice would keep the whole batch in memory.
         subscription: Bytes::copy_from_slice(&member.subscription),
         assignment: Bytes::copy_from_slice(&member.assignment),
     });
@@ -244,7 +244,7 @@ mod tests {
     }
 
     #[test]
-    fn records_read_back_as_they_were_written() {
+    fn group_and_offset_records_round_trip() {
         let member = MemberMetadata {
             member: MemberId::new("c-1"),
             instance: Some(InstanceId::new("i")),
@@ -279,7 +279,7 @@ mod tests {
     }
 
     #[test]
-    fn a_key_of_another_kind_is_passed_over() {
+    fn unknown_record_type_is_skipped() {
         let key = Bytes::from_static(&[0, 16, 0, 1, b'g']);
         assert_eq!(
             decode(key, Some(Bytes::from_static(b"what"))).expect("skipped"),

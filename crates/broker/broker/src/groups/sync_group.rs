@@ -1,4 +1,4 @@
-//! SyncGroup: a member asks for its part of the generation; the leader brings everybody's.
+//! Handles SyncGroup, in which the leader submits the assignments and each member receives its own.
 
 use codec::Text;
 use environment::Reply;
@@ -13,7 +13,7 @@ use crate::api::access::{Operation, Resource};
 use crate::api::request::Request;
 use crate::coordinator::Unavailable;
 
-/// From here on a request must say what it takes the group's protocol for (KIP-559).
+/// First version that requires the protocol type and name (KIP-559).
 const PROTOCOL_VERSION: i16 = 5;
 
 pub(crate) fn sync_group(

@@ -1,5 +1,5 @@
-//! DeleteRecords: raises the log start (KIP-107), and answers when no in-sync replica has records below: the broker that leads next has
-//! none either.
+//! Handles DeleteRecords, which advances the log start offset (KIP-107). The response waits for all
+//! in-sync replicas, so the records cannot reappear after a leader change.
 
 use std::sync::{Arc, Weak};
 use std::time::Duration;
@@ -26,7 +26,7 @@ use crate::api::error_map;
 use crate::api::parts::PartitionResult;
 use crate::api::request::Request;
 
-/// Stands for the high watermark.
+/// Special offset that means the high watermark.
 const TO_HIGH_WATERMARK: i64 = -1;
 
 pub(crate) fn delete_records(
@@ -85,10 +85,12 @@ pub(crate) fn delete_records(
 }
 
 /// Returns the new log start offset and whether followers must catch up. Adds to `changes` if records were deleted.
+// RENAME delete_in delete_from_partition
 fn delete_in(
     replicas: &Replicas,
     cx: &mut Context<'_>,
     topic: TopicId,
+    // RENAME asked requested
     asked: &DeleteRecordsPartition,
     pending: &Arc<PendingDelete>,
     slot: Slot,
@@ -101,7 +103,8 @@ fn delete_in(
         .ok_or_else(|| replicas.not_hosted(topic, index))?;
     let settings = hosted.lock().settings.topic.clone();
     if !settings.cleanup_policy.delete {
-        // Kafka's rule: a topic that is only compacted has no beginning that could be moved.
+        // As in Kafka, records cannot be deleted from a topic whose cleanup policy is only
+        // `compact`.
         return Err(ErrorCode::PolicyViolation);
     }
     let started = hosted.change(cx.now, &mut cx.effects, |hosted| {
@@ -110,7 +113,8 @@ fn delete_in(
         let started = deleted.map(|below| {
             let (terms, epoch) = (AppendTerms::Deleted, hosted.replica.leader_epoch());
             let outcome = hosted.wait_unless_settled(terms, below, epoch, || {
-                // Under the partition's lock: as soon as that is let go, a follower's fetch may settle it.
+                // This must happen under the partition lock. Once that is released, a follower
+                // fetch may complete the wait.
                 pending.open(slot);
                 Waiter::Delete(pending.clone(), slot)
             });
@@ -138,7 +142,7 @@ fn delete_in(
     })
 }
 
-/// Settles one partition of a deletion that waited.
+/// Records the outcome for one partition, and sends the response if it was the last.
 pub(crate) fn settle(
     pending: &PendingDelete,
     slot: Slot,
@@ -153,7 +157,8 @@ pub(crate) fn settle(
     }
 }
 
-/// Answers a deletion whose time is over: it is done here, and not at every replica.
+/// Responds to a request that has timed out. The records are deleted on the leader, but not yet on
+/// every replica.
 pub(crate) fn expire(pending: &Weak<PendingDelete>, out: &mut Vec<Output>) {
     let Some(pending) = pending.upgrade() else {
         return;
@@ -171,7 +176,8 @@ fn mark_failed(result: &mut DeleteRecordsPartitionResult, error: ErrorCode) {
     }
 }
 
-/// A response with a place for every partition of the request.
+/// Builds a response with an entry for every requested partition.
+// RENAME places response_template
 fn places(body: &DeleteRecordsRequest) -> DeleteRecordsResponse {
     let topics = body.topics.iter().map(|topic| DeleteRecordsTopicResult {
         name: topic.name.clone(),
@@ -183,7 +189,7 @@ fn places(body: &DeleteRecordsRequest) -> DeleteRecordsResponse {
     }
 }
 
-/// Deletes here; says below which offset.
+/// Advances the local log start offset. Returns `offset` with [`TO_HIGH_WATERMARK`] resolved.
 fn delete_below(hosted: &mut PartitionState, now: Now, offset: i64) -> Result<Offset, ReadFailure> {
     if !matches!(hosted.replica.role(), Role::Leader(_)) {
         return Err(ReadFailure::NotLeader);

@@ -1,4 +1,4 @@
-//! ListOffsets: where a log begins and ends, and where a time is.
+//! Handles ListOffsets, which looks up the start or end of a log or the offset for a timestamp.
 
 use std::collections::BTreeSet;
 
@@ -21,20 +21,22 @@ use crate::api::access::{Operation, Resource, Topics};
 use crate::api::error_map;
 use crate::api::request::Request;
 
-/// The end of the log, as far as the reader may see it.
+/// The end offset that is visible at the request's isolation level.
 const LATEST: i64 = -1;
-/// The first record.
+/// The log start offset.
 const EARLIEST: i64 = -2;
-/// The record with the latest time (KIP-734).
+/// The record with the largest timestamp (KIP-734).
 const MAX_TIMESTAMP: i64 = -3;
-/// The first record on the broker's own disk; without tiered storage the first there is (KIP-405).
+/// The local log start offset (KIP-405). Without tiered storage, it equals the log start offset.
 const EARLIEST_LOCAL: i64 = -4;
-/// The last record in tiered storage (KIP-1005): there is none.
+/// The last offset in tiered storage (KIP-1005), which Highwater does not have.
 const LATEST_TIERED: i64 = -5;
-/// The first record that is not in tiered storage yet (KIP-1023).
+/// The first offset that has not been uploaded to tiered storage (KIP-1023).
 const EARLIEST_PENDING_UPLOAD: i64 = -6;
 
-/// Whether a version knows what stands for a time. An older client that sends such a number means something else.
+/// Returns whether `version` supports `timestamp`. Each special negative value is valid only from
+/// the version that introduced it.
+// RENAME may_ask is_timestamp_supported
 fn may_ask(version: i16, timestamp: i64) -> bool {
     let since = match timestamp {
         MAX_TIMESTAMP => 7,
@@ -55,14 +57,17 @@ struct Visibility {
     any_replica: bool,
 }
 
-/// Why no offset is returned.
+/// The reason why an offset lookup failed.
+// RENAME Refusal LookupError
 enum Refusal {
     Read(ReadFailure),
     NotAvailable,
     Unsupported,
 }
 
-/// The partitions that a request names more than once: it is not clear which of the times is meant.
+/// Returns the partitions that occur more than once in the request, which makes their timestamps
+/// ambiguous.
+// RENAME repeated duplicate_partitions
 fn repeated(body: &ListOffsetsRequest) -> BTreeSet<(&str, i32)> {
     let mut once = BTreeSet::new();
     let all = body.topics.iter().flat_map(|topic| {
@@ -72,7 +77,7 @@ fn repeated(body: &ListOffsetsRequest) -> BTreeSet<(&str, i32)> {
     all.filter(|named| !once.insert(*named)).collect()
 }
 
-/// The answer for a partition without an offset.
+/// Builds a partition response without an offset.
 fn failed(partition: i32, error: ErrorCode) -> ListOffsetsPartitionResponse {
     ListOffsetsPartitionResponse {
         partition_index: partition,
@@ -144,6 +149,7 @@ fn list_offset(
     topics: Topics<'_>,
     version: i16,
     topic: &Text,
+    // RENAME asked requested
     asked: &ListOffsetsPartition,
     visibility: Visibility,
 ) -> ListOffsetsPartitionResponse {
@@ -234,8 +240,9 @@ fn find_offset(
     }
 }
 
-/// A record that was found, if the reader may see it. Where a new leader cannot say yet whether its predecessor has shown
-/// it, the reader is to ask again.
+/// Returns `found` if it is visible to the reader. Fails with a retriable error if a new leader
+/// cannot tell yet whether the previous leader had already exposed the record.
+// RENAME committed filter_visible
 fn committed(
     hosted: &PartitionState,
     found: Option<FoundTimestamp>,
@@ -254,7 +261,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_special_time_is_known_from_its_version_on() {
+    fn special_timestamp_requires_version_that_introduced_it() {
         for (timestamp, since) in [
             (MAX_TIMESTAMP, 7),
             (EARLIEST_LOCAL, 8),

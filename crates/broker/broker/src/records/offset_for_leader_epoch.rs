@@ -1,4 +1,4 @@
-//! OffsetForLeaderEpoch: where an epoch ends, so that a follower or a client finds out where its log diverges (KIP-101,
+//! Handles OffsetForLeaderEpoch, with which followers and consumers detect log divergence (KIP-101,
 //! KIP-320).
 
 use environment::Reply;
@@ -59,6 +59,7 @@ pub(crate) fn offset_for_leader_epoch(
 fn end_of_epoch(
     replicas: &Replicas,
     topic: TopicId,
+    // RENAME asked requested
     asked: &OffsetForLeaderPartition,
 ) -> EpochEndOffset {
     let index = PartitionIndex(asked.partition);
@@ -84,6 +85,8 @@ fn end_of_epoch(
     }
 }
 
+// RENAME unknown undefined_end_offset
+// RENAME asked requested
 fn unknown(asked: &OffsetForLeaderPartition, error: ErrorCode) -> EpochEndOffset {
     EpochEndOffset {
         error_code: error.code(),

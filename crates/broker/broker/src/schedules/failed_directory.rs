@@ -1,4 +1,4 @@
-//! The broker between the failure of its last log directory and the end of its process.
+//! Tests the broker between the failure of its last log directory and the exit of its process.
 
 use environment::Output;
 use replicas::runtime::context::Context;
@@ -10,7 +10,7 @@ use super::partition::with_records;
 /// A replica that kept fetching would rejoin the ISR after each heartbeat that removes it, and the
 /// controller would never let the broker shut down.
 #[test]
-fn failure_of_the_last_directory_closes_its_replicas() {
+fn failure_of_last_log_directory_closes_its_replicas() {
     in_one_order(|| {
         let stage = with_records(&[], b"ab");
         let now = Now {

@@ -19,7 +19,7 @@ use super::requests::Ask;
 use super::stage::{LEADER, Stage};
 use super::{ended, in_many_orders};
 
-/// Later than the removal of deleted logs and the first repair attempt.
+/// Long enough for the removal of deleted logs and the first repair attempt to become due.
 const SOON: Duration = Duration::from_millis(500);
 
 #[test]
@@ -244,7 +244,7 @@ fn topic_deletion_during_maintenance_removes_all_segments() {
                 assert!(expected.contains(&error), "{error:?}");
             }
         };
-        // The stage panics if the broker takes its log directory offline.
+        // The fixture panics if the broker takes its log directory offline.
         ended(vec![
             spawn(&stage, Stage::remove),
             spawn(&stage, |stage| {
@@ -302,7 +302,7 @@ fn loading_coordinator() -> Arc<Stage> {
 }
 
 #[test]
-fn coordinator_serves_no_offsets_until_it_has_loaded_all() {
+fn coordinator_serves_no_offsets_until_loading_completes() {
     in_many_orders(
         "coordinator loading, offset requests, produce and fetch",
         || {

@@ -1,8 +1,9 @@
-//! The broker in the hands of several threads, under a scheduler that tries many orders of them.
+//! Concurrency tests that run the broker under many thread interleavings, using `shuttle`.
 //!
-//! A scene is a few threads with a request, a change of the metadata or the time for each, on one broker over a disk in
-//! memory. Whatever the order, every request must be answered once, by what woke it and not by its deadline, and from what the
-//! cluster says now. What is looked for are the gaps between two steps of a thread into which another fits.
+//! Each scenario starts a few threads on one broker with an in-memory disk. The threads send
+//! requests, change the metadata or advance the clock. In every interleaving, each request must
+//! receive exactly one response, no wake-up may be lost, and the response must reflect the current
+//! metadata.
 
 mod failed_directory;
 mod maintenance;
@@ -10,6 +11,7 @@ mod ownership;
 mod partition;
 mod requests;
 mod slow_disk;
+// RENAME stage fixture
 mod stage;
 
 use std::sync::Arc;
@@ -21,14 +23,18 @@ use shuttle::{Config, FailurePersistence, MaxSteps, Runner, thread};
 use requests::Ask;
 use stage::{FOLLOWER, LEADER, LEADER_EPOCH, Stage};
 
-/// Orders of each kind for a scene: some at random, some in which a thread is overtaken a few times at chosen places.
+/// Number of interleavings per scenario for each scheduler (random and PCT).
+// RENAME ORDERS INTERLEAVINGS
 const ORDERS: usize = 400;
-/// How often a thread is overtaken in one of the latter.
+/// Bug depth of the PCT scheduler, which bounds the number of forced preemptions.
+// RENAME OVERTAKEN PCT_DEPTH
 const OVERTAKEN: usize = 3;
-/// What a thread of a scene has for its stack: requests are handled on it.
+/// Stack size of a test thread, which must be large enough to handle requests.
 const STACK_BYTES: usize = 1 << 20;
 
-/// Runs a scene in many orders. The seed of a failure is this one; the order itself is printed with it.
+/// Runs a scenario under many interleavings. The seed is fixed, and a failing schedule is printed.
+// RENAME in_many_orders explore_interleavings
+// RENAME scene scenario
 fn in_many_orders(name: &str, scene: fn()) {
     let factor = std::env::var("HIGHWATER_ORDERS").ok();
     let factor = factor.and_then(|text| text.parse().ok()).unwrap_or(1_usize);
@@ -45,6 +51,7 @@ fn in_many_orders(name: &str, scene: fn()) {
 }
 
 /// Runs a single-threaded test. The broker's locks work only under a scheduler.
+// RENAME in_one_order run_single_threaded
 fn in_one_order(test: fn()) {
     Runner::new(RandomScheduler::new_from_seed(17, 1), config()).run(test);
 }
@@ -58,7 +65,8 @@ fn config() -> Config {
     config
 }
 
-/// Starts a thread that makes these requests on a connection of its own, one after the other.
+/// Starts a thread that sends `requests` in order on its own connection.
+// RENAME asks spawn_client
 fn asks<const N: usize>(
     stage: &Arc<Stage>,
     connection: u64,
@@ -72,25 +80,28 @@ fn asks<const N: usize>(
     })
 }
 
-/// Starts a thread on which the time comes at which everything ends that waits.
+/// Starts a thread that advances the clock past all request deadlines.
+// RENAME time_passes spawn_deadline_expiry
 fn time_passes(stage: &Arc<Stage>) -> thread::JoinHandle<()> {
     let stage = Arc::clone(stage);
     thread::spawn(move || stage.pass_deadlines())
 }
 
-/// Starts a thread on which the follower leads from now on.
+/// Starts a thread that moves the leadership to the follower.
+// RENAME leadership_moves spawn_leader_change
 fn leadership_moves(stage: &Arc<Stage>) -> thread::JoinHandle<()> {
     let stage = Arc::clone(stage);
     thread::spawn(move || stage.lead(FOLLOWER))
 }
 
+// RENAME ended join_all
 fn ended(threads: Vec<thread::JoinHandle<()>>) {
     for thread in threads {
-        thread.join().expect("a thread that ends");
+        thread.join().expect("the thread must not panic");
     }
 }
 
-/// Has the follower take everything, and say so.
+/// Makes the follower fetch and acknowledge all records.
 fn replicate(stage: &Stage) {
     for offset in [0, 1, 2] {
         stage.ask(99, offset, &Ask::follow(offset.cast_signed()));
@@ -114,7 +125,7 @@ fn produces_are_settled_once() {
 }
 
 #[test]
-fn a_produce_that_replicas_and_the_deadline_settle_is_answered_once() {
+fn produce_racing_with_replication_and_timeout_gets_one_response() {
     in_many_orders(
         "produces, a follower that is faster than the handler, a deadline",
         produces_are_settled_once,
@@ -129,19 +140,20 @@ fn readers_are_woken() {
         asks(&stage, 3, [Ask::follow(0), Ask::follow(1)]),
     ]);
     replicate(&stage);
-    // No deadline has passed: the record alone has woken it.
+    // No deadline has passed, so only the new record can have completed the fetch.
     assert!(stage.only(1, 0).records() > 0);
     assert_eq!(stage.only(2, 0).error(), ErrorCode::None);
 }
 
 #[test]
-fn a_reader_that_is_about_to_wait_is_woken() {
+fn fetch_that_is_about_to_park_is_woken_by_new_record() {
     in_many_orders(
         "a reader is about to wait while its record comes",
         readers_are_woken,
     );
 }
 
+// RENAME sessions_go_on session_fetches_overlap
 fn sessions_go_on() {
     let stage = Stage::new();
     let session = stage.open_session();
@@ -165,7 +177,7 @@ fn sessions_go_on() {
 }
 
 #[test]
-fn a_fetch_that_the_next_of_its_session_overtakes_is_answered() {
+fn fetch_superseded_within_its_session_gets_response() {
     in_many_orders(
         "fetches of one session overtake each other while records come",
         sessions_go_on,
@@ -183,7 +195,7 @@ fn leaders_change() {
     for (connection, sequence) in [(1, 0), (1, 1), (2, 0), (2, 1)] {
         let reported = stage.only(connection, sequence);
         if reported.error() == ErrorCode::NotLeaderOrFollower {
-            // Who is sent away is sent to the one that leads now, and not back.
+            // The response must name the new leader, not this broker.
             assert_eq!(
                 reported.leader(),
                 FOLLOWER,
@@ -198,27 +210,28 @@ fn leaders_change() {
 }
 
 #[test]
-fn a_client_learns_who_leads_after_a_change_of_leaders() {
+fn request_racing_with_leader_change_reports_new_leader() {
     in_many_orders(
         "the image is swapped under produces and readers",
         leaders_change,
     );
 }
 
+// RENAME readers_are_sent_on readers_are_redirected
 fn readers_are_sent_on() {
     let stage = Stage::new();
     ended(vec![
         asks(&stage, 1, [Ask::read_under(LEADER_EPOCH, 0)]),
         leadership_moves(&stage),
     ]);
-    // No deadline has passed: whether it waited or came later, it gets an answer.
+    // No deadline has passed. The fetch completes whether it arrived before or after the change.
     let reported = stage.only(1, 0);
     assert_eq!(reported.error(), ErrorCode::FencedLeaderEpoch);
     assert_eq!(reported.leader(), FOLLOWER);
 }
 
 #[test]
-fn a_reader_that_waits_at_a_leader_is_sent_to_the_next() {
+fn parked_fetch_is_redirected_to_new_leader() {
     in_many_orders(
         "the image is swapped while a reader looks and waits",
         readers_are_sent_on,
@@ -240,10 +253,11 @@ fn topics_appear() {
 }
 
 #[test]
-fn who_waits_for_a_topic_is_informed_when_it_is_there() {
+fn metadata_request_completes_when_awaited_topic_appears() {
     in_many_orders("a topic appears while it is asked for", topics_appear);
 }
 
+// RENAME topics_go topic_is_deleted
 fn topics_go() {
     let stage = Stage::new();
     let remover = Arc::clone(&stage);
@@ -253,7 +267,7 @@ fn topics_go() {
         asks(&stage, 3, [Ask::follow(0), Ask::follow(1)]),
         thread::spawn(move || remover.remove()),
     ]);
-    // No deadline has passed: requests that waited for the partition learn that it is gone.
+    // No deadline has passed, so the deletion must have completed the waiting requests.
     for (connection, sequence) in [(1, 0), (1, 1), (2, 0)] {
         stage.only(connection, sequence);
     }
@@ -262,6 +276,6 @@ fn topics_go() {
 }
 
 #[test]
-fn who_waits_for_a_partition_that_goes_is_informed() {
+fn topic_deletion_completes_waiting_requests() {
     in_many_orders("a topic goes under produces and readers", topics_go);
 }

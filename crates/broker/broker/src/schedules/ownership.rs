@@ -1,4 +1,4 @@
-//! Background work has one owner at a time, and nothing else waits for that owner.
+//! Tests that background work has one owner at a time and that no other thread blocks on it.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -68,7 +68,7 @@ fn has_checkpoint(stage: &Stage) -> bool {
 }
 
 #[test]
-fn timers_completions_and_metadata_updates_queue_behind_the_owner() {
+fn timers_completions_and_metadata_queue_behind_background_task() {
     in_one_order(|| {
         let stage = with_records(&COMPACTED, b"aab");
         stage.fire(Task::Compact);
@@ -101,7 +101,7 @@ fn shutdown_closes_logs_after_the_running_task() {
 }
 
 #[test]
-fn flush_completions_and_fetch_deadlines_do_not_wait_for_the_owner() {
+fn flushes_and_fetch_timeouts_do_not_wait_for_background_task() {
     in_one_order(|| {
         let stage = with_records(&[("flush.messages", "1")], b"");
         stage.while_background_is_busy(|stage| {
@@ -117,7 +117,7 @@ fn flush_completions_and_fetch_deadlines_do_not_wait_for_the_owner() {
 }
 
 #[test]
-fn heartbeats_do_not_wait_for_the_owner() {
+fn heartbeats_do_not_wait_for_background_task() {
     in_one_order(|| {
         Stage::new().while_background_is_busy(|stage| {
             let call = stage.take_call(Lane::Control).expect("a registration");

@@ -1,4 +1,4 @@
-//! The test partition as clients see it, for the tests of background work.
+//! Helpers that set up, produce to and consume from the test partition.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -59,7 +59,7 @@ fn configure_and_fill(
     stage.run_flushes();
 }
 
-/// The record that changes a topic setting.
+/// Builds the metadata record that sets a topic config.
 fn setting(topic: &str, name: &str, value: &str) -> Record {
     ConfigRecord {
         resource_type: ConfigResourceType::TOPIC.0,
@@ -70,7 +70,7 @@ fn setting(topic: &str, name: &str, value: &str) -> Record {
     .into()
 }
 
-/// The record that removes the follower from the ISR.
+/// Builds the metadata record that removes the follower from the ISR.
 fn shrink_isr(topic_id: Uuid) -> Record {
     PartitionChangeRecord {
         topic_id,

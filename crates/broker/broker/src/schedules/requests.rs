@@ -1,4 +1,4 @@
-//! The requests of the threads of a scene, and their answers.
+//! The requests that the concurrency tests send, and the decoding of their responses.
 
 use bytes::Bytes;
 use codec::{Frame, Records, Text};
@@ -20,13 +20,13 @@ const FETCH_VERSION: i16 = 17;
 const METADATA_VERSION: i16 = 12;
 const OFFSETS_VERSION: i16 = 7;
 const GROUP: &str = "group";
-/// Longer than a scene without its deadline.
+/// Request timeout. It expires only when a test advances the clock.
 const WAIT_MS: i32 = 1_000;
-/// Batches that are longer count for nothing here.
+/// Fetch size limit, larger than any test's data.
 const FETCHED_BYTES_MAX: i32 = 1 << 20;
 
-/// One request.
 #[derive(Clone, Debug)]
+// RENAME Ask TestRequest
 pub(super) enum Ask {
     Produce(ProduceRequest),
     Fetch(FetchRequest),
@@ -36,12 +36,12 @@ pub(super) enum Ask {
 }
 
 impl Ask {
-    /// One record with acks=all.
+    /// Produces one record with `acks=all`.
     pub(super) fn produce() -> Self {
         Self::produce_key(TOPIC_ID, b'k')
     }
 
-    /// One record with a one-byte key, with acks=all.
+    /// Produces one record with a one-byte key and `acks=all`.
     pub(super) fn produce_key(topic_id: Uuid, key: u8) -> Self {
         let mut batch = BatchBuilder::new(Offset::ZERO);
         batch.append(Timestamp(1), Some(&[key]), Some(b"value"), &[]);
@@ -61,12 +61,14 @@ impl Ask {
         })
     }
 
-    /// A consumer without a session that waits for what comes from `offset` on.
+    /// A sessionless consumer fetch that waits for records at `offset`.
+    // RENAME read consumer_fetch
     pub(super) fn read(offset: i64) -> Self {
         Self::Fetch(fetch(0, -1, &[offset], WAIT_MS))
     }
 
-    /// The same of a consumer that says which leader it knows.
+    /// Like [`Self::consumer_fetch`], with a current leader epoch.
+    // RENAME read_under consumer_fetch_in_epoch
     pub(super) fn read_under(leader_epoch: i32, offset: i64) -> Self {
         let mut request = fetch(0, -1, &[offset], WAIT_MS);
         for partition in request.topics.iter_mut().flat_map(|it| &mut it.partitions) {
@@ -75,7 +77,8 @@ impl Ask {
         Self::Fetch(request)
     }
 
-    /// The follower without a session, which does not wait: it has everything below `offset`.
+    /// A sessionless follower fetch that does not wait. It acknowledges all records below `offset`.
+    // RENAME follow follower_fetch
     pub(super) fn follow(offset: i64) -> Self {
         let replica_state = ReplicaState {
             replica_id: FOLLOWER,
@@ -87,8 +90,9 @@ impl Ask {
         })
     }
 
-    /// The next request of the follower's session, with new positions or none: it waits for more than ever comes, so that
-    /// the thread that wakes it has it wait again.
+    /// A follower fetch in a session, with optional new offsets. Its `min_bytes` is never reached,
+    /// so it is parked again after every wake-up.
+    // RENAME wait_in session_fetch
     pub(super) fn wait_in(session_id: i32, session_epoch: i32, offsets: &[i64]) -> Self {
         let replica_state = ReplicaState {
             replica_id: FOLLOWER,
@@ -101,7 +105,7 @@ impl Ask {
         })
     }
 
-    /// A client that wants to know of a topic, and has it made.
+    /// A Metadata request that allows the topic to be created automatically.
     pub(super) fn metadata(topic: &str) -> Self {
         Self::Metadata(MetadataRequest {
             topics: Some(vec![MetadataRequestTopic {
@@ -139,7 +143,8 @@ impl Ask {
         })
     }
 
-    /// The request as it comes over a connection.
+    /// Encodes the request.
+    // RENAME bytes to_bytes
     pub(super) fn bytes(&self) -> Bytes {
         let encoded = match self {
             Self::Produce(request) => encode(PRODUCE_VERSION, request),
@@ -151,7 +156,8 @@ impl Ask {
         encoded.into_bytes().expect("bytes in memory")
     }
 
-    /// What an answer to it says.
+    /// Decodes a response to this request.
+    // RENAME reported parse_response
     pub(super) fn reported(&self, answer: Bytes) -> Reported {
         match self {
             Self::Produce(_) => {
@@ -239,16 +245,17 @@ fn fetch(session_id: i32, session_epoch: i32, offsets: &[i64], max_wait_ms: i32)
 }
 
 fn encode<R: Request>(version: i16, request: &R) -> Frame {
-    encode_request(version, 1, Some("scene"), request).expect("it fits its version")
+    encode_request(version, 1, Some("scene"), request).expect("an encodable request")
 }
 
 fn decode<R: Request>(version: i16, answer: Bytes) -> R::Response {
-    let (_, response) = decode_response::<R>(version, answer).expect("an answer to it");
+    let (_, response) = decode_response::<R>(version, answer).expect("a valid response");
     response
 }
 
-/// What one answer says of its first topic and partition.
+/// The fields of a response that the tests check, for a single partition.
 #[derive(Clone, Debug, Default)]
+// RENAME Reported ResponseSummary
 pub(super) struct Reported {
     error: i16,
     leader: i32,
@@ -262,12 +269,13 @@ impl Reported {
         ErrorCode::from_code(self.error).expect("an error that Kafka knows")
     }
 
-    /// Who leads.
+    /// The broker ID of the reported leader.
     pub(super) fn leader(&self) -> i32 {
         self.leader
     }
 
-    /// Bytes of records.
+    /// Size of the fetched records in bytes.
+    // RENAME records record_bytes
     pub(super) fn records(&self) -> usize {
         self.batches.len()
     }
@@ -297,7 +305,7 @@ impl Reported {
         self.offset
     }
 
-    /// The session that was opened.
+    /// The fetch session ID.
     pub(super) fn session(&self) -> i32 {
         self.session
     }

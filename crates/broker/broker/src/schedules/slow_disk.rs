@@ -1,4 +1,5 @@
-//! Periodic tasks neither flush nor wait for a partition whose lock is held across a flush.
+//! Tests that periodic tasks never flush, and never block on a partition that is locked during a
+//! flush.
 
 use std::io::ErrorKind;
 use std::sync::Arc;
@@ -46,7 +47,7 @@ fn periodic_tasks_do_not_flush_on_the_calling_thread() {
         ];
         let stage = with_records(&settings, b"abcd");
         add_topic(&stage, "other", Uuid::from_u128(0x8000), &COMPACTED, b"aab");
-        // The stage panics if the broker takes its log directory offline.
+        // The fixture panics if the broker takes its log directory offline.
         stage.disk.inject(DiskFault {
             operation: DiskOperation::Flush,
             path_contains: String::new(),
@@ -64,7 +65,7 @@ fn periodic_tasks_do_not_flush_on_the_calling_thread() {
 }
 
 #[test]
-fn a_directory_has_one_checkpoint_in_flight() {
+fn log_directory_has_at_most_one_checkpoint_in_flight() {
     in_one_order(|| {
         let stage = with_records(&[], b"ab");
         stage.fire(Task::Checkpoint);
@@ -79,7 +80,7 @@ fn a_directory_has_one_checkpoint_in_flight() {
 }
 
 #[test]
-fn scans_skip_a_stalled_partition_and_serve_the_others() {
+fn periodic_scans_skip_stalled_partition_and_serve_others() {
     in_one_order(|| {
         let stage = with_records(&COMPACTED, b"aab");
         let limits = [("retention.bytes", "140"), ("retention.ms", "-1")];
@@ -137,9 +138,10 @@ fn maintenance_does_not_run_on_the_timer_thread() {
     });
 }
 
-/// Removing a large topic takes long on all its brokers at once, which must not count as a hang.
+/// Removing a large topic is slow on all of its brokers at once, and must not be mistaken for a
+/// hung disk.
 #[test]
-fn deleted_logs_are_removed_without_the_watched_lock() {
+fn deleted_logs_are_removed_without_locking_directories() {
     in_one_order(|| {
         let stage = Stage::new();
         let (instant, wall) = (Instant(0), Timestamp(0));
@@ -165,7 +167,7 @@ fn take_heartbeat(stage: &Stage) -> Option<Call> {
     calls.find(|call| call.question.api() == ApiKey::BrokerHeartbeat.code())
 }
 
-/// Returns whether the heartbeat after `checks` disk checks asks to be fenced.
+/// Returns whether the heartbeat sent after `checks` disk checks requests fencing.
 fn wants_fence_after(stage: &Stage, checks: u32) -> bool {
     let previous = take_heartbeat(stage).expect("a heartbeat");
     for _ in 0..checks {
@@ -187,7 +189,7 @@ fn wants_fence_after(stage: &Stage, checks: u32) -> bool {
 }
 
 #[test]
-fn heartbeats_ask_for_fencing_while_a_disk_operation_hangs() {
+fn heartbeats_request_fencing_while_disk_operation_hangs() {
     in_one_order(|| {
         let stage = Stage::new();
         let call = stage.take_call(Lane::Control).expect("a registration");

@@ -1,4 +1,5 @@
-//! The broker of a scene: it leads one partition, whose other replica is played by the scene.
+//! The test fixture: a broker that leads one partition. The tests play the follower and the
+//! controller.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::path::PathBuf;
@@ -31,15 +32,14 @@ use crate::{Broker, BrokerParts, Voter};
 use replicas::runtime::context::Context;
 use replicas::runtime::deadlines::{Due, Task};
 
-/// The broker.
+/// ID of the broker under test.
 pub(super) const LEADER: i32 = 1;
-/// The epoch that it leads in at first.
+/// Initial leader epoch of the test partition.
 pub(super) const LEADER_EPOCH: i32 = 0;
-/// Who follows it.
+/// Broker ID of the follower.
 pub(super) const FOLLOWER: i32 = 2;
-/// The follower's registration.
+/// Broker epoch of the follower.
 pub(super) const FOLLOWER_EPOCH: i64 = 102;
-/// The topic with the partition.
 pub(super) const TOPIC_ID: Uuid = Uuid::from_u128(0x7000);
 
 const CONTROLLER: i32 = 9;
@@ -49,11 +49,13 @@ const SETTINGS: &str = "node.id=1\nprocess.roles=broker\nlisteners=PLAINTEXT://l
     controller.listener.names=CONTROLLER\ncontroller.quorum.voters=9@localhost:9093\nlog.dirs=/data\n\
     controlled.shutdown.enable=false\noffsets.load.buffer.size=1\noffsets.topic.num.partitions=1\n\
     log.segment.delete.delay.ms=0\n";
-/// Later than every deadline of a scene.
+/// Elapsed time by which all request deadlines have passed.
+// RENAME LATE AFTER_ALL_DEADLINES
 const LATE: Duration = Duration::from_secs(10);
 
-/// Counts up; nothing in a scene may depend on chance.
+/// Deterministic entropy from a counter, and a clock that stands still.
 #[derive(Debug, Default)]
+// RENAME Counting FakeEnvironment
 struct Counting(Mutex<u8>);
 
 impl Entropy for Counting {
@@ -79,12 +81,15 @@ pub(super) struct Pending {
     pub(super) has_stopped: bool,
 }
 
-/// The broker, and all answers that it has given.
+/// The broker under test, with its recorded requests and responses.
+// RENAME Stage Fixture
 pub(super) struct Stage {
     pub(super) broker: Broker,
     pub(super) disk: Arc<SimDisk>,
     pending: Mutex<Pending>,
+    // RENAME answers responses
     answers: Mutex<BTreeMap<RequestId, Vec<(Ask, Bytes)>>>,
+    // RENAME asked requests
     asked: Mutex<BTreeMap<RequestId, Ask>>,
 }
 
@@ -133,6 +138,7 @@ fn broker(disk: Arc<SimDisk>) -> Broker {
     Broker::new(parts).expect("a broker")
 }
 
+// RENAME registered registration_record
 fn registered(id: i32, epoch: i64, incarnation_id: Uuid) -> Record {
     let end_point = BrokerEndpoint {
         name: "PLAINTEXT".into(),
@@ -172,7 +178,7 @@ pub(super) fn topic(name: &str, id: Uuid) -> [Record; 2] {
 }
 
 impl Stage {
-    /// A broker that is in its cluster and leads the partition, whose log is empty.
+    /// Creates an unfenced broker that leads the empty test partition.
     pub(super) fn new() -> Arc<Self> {
         let disk = Arc::new(SimDisk::new());
         let stage = Self {
@@ -198,7 +204,7 @@ impl Stage {
         Arc::new(stage)
     }
 
-    /// These records are committed, and the broker has fetched them.
+    /// Delivers `records` to the broker as committed metadata.
     pub(super) fn commit(&self, records: &[Record]) {
         let call = self.take_call(Lane::Metadata).expect("a metadata fetch");
         let offset = Offset(self.broker.image().position().offset.0 + 1);
@@ -210,7 +216,8 @@ impl Stage {
         self.respond_with_records(&call, batch.build());
     }
 
-    /// Another replica leads from now on, at the next epoch.
+    /// Moves the leadership to `leader`, which bumps the leader epoch.
+    // RENAME lead elect_leader
     pub(super) fn lead(&self, leader: i32) {
         let change = PartitionChangeRecord {
             partition_id: 0,
@@ -221,23 +228,26 @@ impl Stage {
         self.commit(&[change.into()]);
     }
 
-    /// A topic is made.
+    /// Creates a topic with one partition.
+    // RENAME make create_topic
     pub(super) fn make(&self, name: &str) {
         self.commit(&topic(name, Uuid::from_u128(0x8000)));
     }
 
-    /// The topic is removed.
+    /// Deletes the test topic.
+    // RENAME remove delete_topic
     pub(super) fn remove(&self) {
         self.commit(&[RemoveTopicRecord { topic_id: TOPIC_ID }.into()]);
     }
 
-    /// The time comes at which nothing may wait any longer.
+    /// Expires all request deadlines.
+    // RENAME pass_deadlines expire_deadlines
     pub(super) fn pass_deadlines(&self) {
         let now = at(LATE);
         let mut out = Vec::new();
         let mut cx = Context::new(now, &mut out);
         for due in self.broker.shared.deadlines.take_due(now.instant) {
-            // What comes round again and again asks a controller, and there is none.
+            // Skip periodic tasks, because they contact a controller and the tests have none.
             if !matches!(due, Due::Task(_)) {
                 crate::broker::fire(&self.broker, &mut cx, due);
             }
@@ -246,7 +256,8 @@ impl Stage {
         self.take_at(LATE, out);
     }
 
-    /// Makes a request, on the thread of the caller.
+    /// Sends a request on the calling thread.
+    // RENAME ask send_request
     pub(super) fn ask(&self, connection: u64, sequence: u64, ask: &Ask) {
         let from = ConnectionInfo::anonymous(
             ConnectionId(connection),
@@ -271,13 +282,14 @@ impl Stage {
         self.take(out);
     }
 
-    /// Makes a request that is answered at once.
+    /// Sends a request that must complete immediately, and returns its response.
+    // RENAME now_asked send_and_receive
     pub(super) fn now_asked(&self, connection: u64, ask: &Ask) -> Reported {
         self.ask(connection, 0, ask);
         self.only(connection, 0)
     }
 
-    /// Opens the follower's session. Its first request waits for nothing.
+    /// Opens the follower's fetch session and returns its ID.
     pub(super) fn open_session(&self) -> i32 {
         let Ask::Fetch(mut fetch) = Ask::wait_in(0, 0, &[0]) else {
             unreachable!("a fetch");
@@ -286,6 +298,7 @@ impl Stage {
         self.now_asked(100, &Ask::Fetch(fetch)).session()
     }
 
+    // RENAME answered record_response
     fn answered(&self, id: RequestId, reply: Reply) {
         let Reply::Now(frame) = reply else {
             panic!("request {id:?} ends with {reply:?}");
@@ -298,12 +311,15 @@ impl Stage {
         answers.entry(id).or_default().push((ask, answer));
     }
 
-    /// Does as a driver would with what the broker wants done.
+    /// Handles the broker's outputs as a driver would.
+    // RENAME take handle_outputs
     fn take(&self, out: Vec<Output>) {
         self.take_at(Duration::ZERO, out);
     }
 
-    /// Like [`Self::take`], and runs deferred tasks at `elapsed` after the start of the test.
+    /// Like [`Self::handle_outputs`], but runs deferred tasks at `elapsed` after the start of the
+    /// test.
+    // RENAME take_at handle_outputs_at
     fn take_at(&self, elapsed: Duration, out: Vec<Output>) {
         for output in out {
             match output {
@@ -323,7 +339,8 @@ impl Stage {
         }
     }
 
-    /// Responds to a CreateTopics call: the topic exists already.
+    /// Responds to a CreateTopics call with TOPIC_ALREADY_EXISTS.
+    // RENAME is_there respond_topic_exists
     fn is_there(&self, call: &Call) {
         let topic = CreatableTopicResult {
             name: "late".into(),
@@ -429,7 +446,8 @@ impl Stage {
         self.take(out);
     }
 
-    /// The one answer to a request.
+    /// Returns the response to a request. Panics unless there is exactly one.
+    // RENAME only only_response
     pub(super) fn only(&self, connection: u64, sequence: u64) -> Reported {
         let id = RequestId {
             connection: ConnectionId(connection),
@@ -437,7 +455,11 @@ impl Stage {
         };
         let answers = self.answers.lock().unwrap_or_else(PoisonError::into_inner);
         let given = answers.get(&id).map_or(&[][..], Vec::as_slice);
-        assert_eq!(given.len(), 1, "answers to request {connection}/{sequence}");
+        assert_eq!(
+            given.len(),
+            1,
+            "responses to request {connection}/{sequence}"
+        );
         given
             .first()
             .map(|(ask, answer)| ask.reported(answer.clone()))

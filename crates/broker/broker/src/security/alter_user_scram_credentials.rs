@@ -1,4 +1,5 @@
-//! AlterUserScramCredentials (51): checked against this broker's configuration, then forwarded to the controller.
+//! Checks AlterUserScramCredentials requests against this broker's configuration before they are
+//! forwarded.
 
 use bytes::Bytes;
 use environment::Reply;

@@ -1,4 +1,5 @@
-//! Delegation tokens: this broker describes them, and forwards the requests that change them.
+//! Handles the delegation token APIs. DescribeDelegationToken is served locally, and the others are
+//! forwarded to the controller.
 
 use authentication::DelegationTokenKey;
 use bytes::Bytes;
@@ -23,13 +24,14 @@ use replicas::runtime::shared::Shared;
 use crate::api::access::{Operation, Resource};
 use crate::api::request::Request;
 
-/// What an answer has in place of a time when there is no token.
+/// Timestamp in error responses.
 const NO_TIME: i64 = -1;
-/// From this version on, answers name who requested a token.
+/// First version whose responses include the token requester.
 const REQUESTER_VERSION: i16 = 3;
 
-/// The controllers do not see how the client has proven who it is.
-macro_rules! forward_if_identified {
+/// Defines a check that the connection may make token requests. The broker must do this, because
+/// the controller cannot see how the client authenticated.
+macro_rules! forward_if_allowed {
     ($name:ident, $response:ident) => {
         pub(crate) fn $name(request: &Request<'_>, frame: Bytes) -> Result<Bytes, Reply> {
             if request.from.may_ask_for_tokens() {
@@ -44,7 +46,8 @@ macro_rules! forward_if_identified {
     };
 }
 
-/// As in Kafka, a refusal names the requester and the owner.
+/// Checks that the connection may create tokens. As in Kafka, the error response includes the
+/// requester and the owner.
 pub(crate) fn create(request: &Request<'_>, frame: Bytes) -> Result<Bytes, Reply> {
     if request.from.may_ask_for_tokens() {
         return Ok(frame);
@@ -76,10 +79,10 @@ pub(crate) fn create(request: &Request<'_>, frame: Bytes) -> Result<Bytes, Reply
     Err(request.reply(&response))
 }
 
-forward_if_identified!(renew, RenewDelegationTokenResponse);
-forward_if_identified!(expire, ExpireDelegationTokenResponse);
+forward_if_allowed!(renew, RenewDelegationTokenResponse);
+forward_if_allowed!(expire, ExpireDelegationTokenResponse);
 
-/// Whether somebody owns a token, has asked for it, or may renew it.
+/// Returns whether `user` is the owner, the requester or a renewer of the token.
 fn belongs_to(token: &DelegationTokenRecord, user: &str) -> bool {
     let mut users = token
         .renewers
@@ -88,12 +91,14 @@ fn belongs_to(token: &DelegationTokenRecord, user: &str) -> bool {
     users.any(|it| it.as_str() == user)
 }
 
-/// Type and name of a user, as records name it.
+/// Splits a `type:name` principal into its type and name.
+// RENAME parts split_principal
 fn parts(user: &Text) -> (Text, Text) {
     let (kind, name) = user.as_str().split_once(':').unwrap_or_default();
     (kind.into(), name.into())
 }
 
+// RENAME described describe_token
 fn described(
     token: &DelegationTokenRecord,
     key: &DelegationTokenKey,
@@ -125,11 +130,12 @@ fn described(
     }
 }
 
-/// Everybody sees the tokens that concern him, and those of others only with a permission.
+/// Returns the client's own tokens and any others that it is authorized to describe.
 pub(crate) fn describe(
     shared: &Shared,
     _: &mut Context<'_>,
     request: &Request<'_>,
+    // RENAME asked requested
     asked: DescribeDelegationTokenRequest,
 ) -> Reply {
     let refuse = |error: ErrorCode| {

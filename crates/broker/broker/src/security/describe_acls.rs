@@ -1,4 +1,4 @@
-//! DescribeAcls: access control entries, as this broker knows them.
+//! Handles DescribeAcls from this broker's metadata image.
 
 use authorizer_core::AclFilter;
 use codec::Text;
@@ -16,6 +16,7 @@ pub(crate) fn describe_acls(
     shared: &Shared,
     _: &mut Context<'_>,
     request: &Request<'_>,
+    // RENAME asked requested
     asked: DescribeAclsRequest,
 ) -> Reply {
     let refuse = |error: ErrorCode, why: String| {

@@ -1,4 +1,4 @@
-//! DescribeClientQuotas (48): which quotas are set.
+//! Handles DescribeClientQuotas.
 
 use environment::Reply;
 use protocol::messages::describe_client_quotas::{
@@ -36,7 +36,7 @@ pub(crate) fn describe_client_quotas(
     let image = shared.image.load();
     let mut entries: Vec<EntryData> = Vec::new();
     let mut last = None;
-    // The quotas of an entity are next to each other.
+    // The map is sorted, so the quotas of an entity are adjacent.
     for ((entity, key), value) in image.security_and_quotas().client_quotas.iter() {
         if !filter.matches(entity) {
             continue;

@@ -1,4 +1,4 @@
-//! DescribeUserScramCredentials (50): who can log in with SCRAM. No answer contains keys.
+//! Handles DescribeUserScramCredentials. Responses never contain key material.
 
 use std::collections::BTreeMap;
 
@@ -37,7 +37,7 @@ pub(crate) fn describe_user_scram_credentials(
             iterations: record.iterations,
         });
     }
-    // How often the request names each user.
+    // Number of times that each user occurs in the request.
     let mut asked: BTreeMap<Text, usize> = BTreeMap::new();
     for user in body.users.into_iter().flatten() {
         *asked.entry(user.name).or_default() += 1;

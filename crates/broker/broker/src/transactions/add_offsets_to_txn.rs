@@ -1,4 +1,4 @@
-//! AddOffsetsToTxn: a producer will commit offsets of a group in its transaction. Their partition becomes part of it.
+//! Handles AddOffsetsToTxn, which adds a group's `__consumer_offsets` partition to a transaction.
 
 use environment::Reply;
 use metadata::internal_topics::CONSUMER_OFFSETS;
@@ -14,7 +14,7 @@ use super::convert::{Answer, known_to, may_commit_offsets, outcome_of, producer}
 use crate::api::request::Request;
 use crate::coordinator::partition_of;
 
-/// From here on clients know the code for a fenced producer.
+/// First version that supports PRODUCER_FENCED.
 const FENCED_VERSION: i16 = 2;
 
 pub(crate) fn add_offsets_to_txn(
@@ -33,7 +33,7 @@ pub(crate) fn add_offsets_to_txn(
     let offsets = request.topics(&image).internal(CONSUMER_OFFSETS);
     let error = match offsets {
         _ if body.transactional_id.is_empty() => ErrorCode::InvalidRequest,
-        // A client that has read with a group has looked for its coordinator, which creates the topic.
+        // The topic normally exists, because the consumer's FindCoordinator request has created it.
         None => ErrorCode::CoordinatorNotAvailable,
         Some(_) => ErrorCode::None,
     };
@@ -47,7 +47,8 @@ pub(crate) fn add_offsets_to_txn(
             topic: TopicName::trusted(CONSUMER_OFFSETS),
             partition: partition_of(&body.group_id, offsets.partition_count()),
         }],
-        // Newer clients name no group here: the group's coordinator adds the partition.
+        // Only older clients send this request. For newer ones, the group coordinator adds the
+        // partition.
         version: TransactionVersion::FIRST,
     };
     txn_coordinator.ask(

@@ -1,5 +1,6 @@
-//! AddPartitionsToTxn: partitions become part of a transaction, or are verified to be. Older clients name their own transaction.
-//! Since version 4 partition leaders ask, each for the producers that write to it.
+//! Handles AddPartitionsToTxn, which adds partitions to a transaction or verifies that they are in
+//! it. Versions up to 3 come from producers. Later versions come from partition leaders on behalf
+//! of their producers.
 
 use codec::Text;
 use environment::Reply;
@@ -21,9 +22,9 @@ use crate::api::access::{Operation, Resource, Topics};
 use crate::api::parts::Parts;
 use crate::api::request::Request;
 
-/// From here on clients know the code for a fenced producer.
+/// First version that supports PRODUCER_FENCED.
 const FENCED_VERSION: i16 = 2;
-/// From here on a request names many transactions, and comes from a broker.
+/// First version that is sent by brokers and supports multiple transactions.
 const BATCHED_VERSION: i16 = 4;
 
 pub(crate) fn add_partitions_to_txn(
@@ -79,6 +80,7 @@ pub(crate) fn add_partitions_to_txn(
     reply
 }
 
+// RENAME ask submit_to_coordinator
 fn ask(
     txn_coordinator: &TransactionCoordinator,
     cx: &mut Context<'_>,
@@ -123,7 +125,8 @@ fn ask(
     )
 }
 
-/// A request of the older form in the newer one.
+/// Converts a single-transaction request to the batched format.
+// RENAME only_transaction to_batched_transaction
 fn only_transaction(body: AddPartitionsToTxnRequest) -> AddPartitionsToTxnTransaction {
     AddPartitionsToTxnTransaction {
         transactional_id: body.v3_and_below_transactional_id,
@@ -134,6 +137,7 @@ fn only_transaction(body: AddPartitionsToTxnRequest) -> AddPartitionsToTxnTransa
     }
 }
 
+// RENAME asked_partitions requested_partitions
 fn asked_partitions(transaction: &AddPartitionsToTxnTransaction) -> Vec<TopicPartition> {
     let topics = transaction.topics.iter();
     let all = topics.flat_map(|AddPartitionsToTxnTopic { name, partitions }| {
@@ -144,18 +148,20 @@ fn asked_partitions(transaction: &AddPartitionsToTxnTransaction) -> Vec<TopicPar
     all.collect()
 }
 
-/// The code for each partition where one of them does not exist or may not be written to, or the request names nobody: then
-/// nothing is added.
+/// Returns an error code for each partition if the transactional ID is empty or unauthorized, or if
+/// any partition is unknown or unauthorized. In that case no partition is added.
+// RENAME refused validation_errors
 fn refused(
     request: &Request<'_>,
     image: &Image,
     transaction: &AddPartitionsToTxnTransaction,
+    // RENAME asked requested
     asked: &[TopicPartition],
 ) -> Option<Vec<ErrorCode>> {
     let all = |error| Some(vec![error; asked.len()]);
     let id = &*transaction.transactional_id;
     let topics = match request.version() {
-        // The broker that asks has checked what its client may do.
+        // The sending broker has already authorized its client.
         BATCHED_VERSION.. => Topics::new(image),
         _ => {
             let access = request.access(image);
@@ -185,6 +191,7 @@ fn refused(
 
 fn results_of(
     version: i16,
+    // RENAME asked requested
     asked: &[TopicPartition],
     answer: Answer,
 ) -> Vec<AddPartitionsToTxnTopicResult> {
@@ -202,13 +209,15 @@ fn results_of(
 }
 
 fn results_by_topic(
+    // RENAME asked requested
     asked: &[TopicPartition],
     codes: &[ErrorCode],
 ) -> Vec<AddPartitionsToTxnTopicResult> {
     by_topic(asked, codes.iter().map(|code| code.code()).collect())
 }
 
-/// Partitions of one topic follow each other, as in the request.
+/// Groups the results by topic. The partitions of a topic are adjacent, as in the request.
+// RENAME asked requested
 fn by_topic(asked: &[TopicPartition], codes: Vec<i16>) -> Vec<AddPartitionsToTxnTopicResult> {
     let mut topics: Vec<AddPartitionsToTxnTopicResult> = Vec::new();
     for (asked, partition_error_code) in asked.iter().zip(codes) {

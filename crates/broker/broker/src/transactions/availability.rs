@@ -1,5 +1,5 @@
-//! Whether there are transactions: every registered broker has to know them. A producer that asks for them too early learns it at
-//! once, and the log names its id.
+//! Rejects transactional producers while any registered broker runs a release without transaction
+//! support. The producer fails immediately, and its transactional ID is logged.
 
 use std::collections::BTreeSet;
 
@@ -11,19 +11,20 @@ use types::BrokerId;
 
 use crate::api::request::Request;
 
-/// What clients show to their users, and the log says.
+/// Returns the explanation for clients and the log. `without` is a broker that lacks transaction
+/// support.
+// RENAME refusal unavailable_message
 pub(crate) fn refusal(without: BrokerId) -> String {
     format!(
         "transactions are off while broker {without} runs a release without them: upgrade it, or unregister it if it is gone"
     )
 }
 
-/// Whether producers may begin transactions.
-///
-/// # Errors
-/// Some broker has none. Every client gives up at this code.
+/// Checks that every broker supports transactions. The error code is one that all clients treat as
+/// fatal.
 pub(crate) fn check(
     shared: &Shared,
+    // RENAME refused_transactions rejected_transactions
     refused_transactions: &RefusedTransactions,
     request: &Request<'_>,
     id: &str,
@@ -35,15 +36,16 @@ pub(crate) fn check(
     })
 }
 
-/// So many transactional ids are logged.
+/// Maximum number of transactional IDs that are logged.
 const LOGGED_MAX: usize = 1000;
-/// So many characters of each.
+/// Maximum number of characters logged per transactional ID.
 const ID_CHARS_MAX: usize = 100;
-/// From this version of `FindCoordinator` on, clients show the message of any error. Those that ask in older versions,
-/// librdkafka among them, ask again for ever unless permission is missing.
+/// First FindCoordinator version whose clients report the message of any error. Clients that use
+/// older versions, including librdkafka, retry forever unless they get an authorization error.
 const SHOWS_MESSAGES_VERSION: i16 = 3;
 
-/// The code for a client that looks for the coordinator of a transactional id: one at which it gives up at once.
+/// Returns a FindCoordinator error code that makes a client of this version fail immediately.
+// RENAME no_coordinator fatal_find_coordinator_error
 pub(crate) fn no_coordinator(version: i16) -> ErrorCode {
     if version >= SHOWS_MESSAGES_VERSION {
         ErrorCode::UnsupportedVersion
@@ -52,23 +54,26 @@ pub(crate) fn no_coordinator(version: i16) -> ErrorCode {
     }
 }
 
-/// The transactional ids that were logged. A leaf lock.
+/// The rejected transactional IDs that have been logged. Its mutex is a leaf lock.
 #[derive(Debug, Default)]
+// RENAME RefusedTransactions RejectedTransactions
 pub(crate) struct RefusedTransactions {
     logged: Mutex<BTreeSet<String>>,
 }
 
-/// What there is to log.
+/// The log entry to write for a rejected ID.
 #[derive(Clone, PartialEq, Eq, Debug)]
+// RENAME News LogEntry
 enum News {
-    /// A new id.
+    /// An ID that has not been logged before.
     Id(String),
-    /// A new id, after which no more are logged.
+    /// A new ID that reaches the limit, so no further IDs are logged.
     LastId(String),
     None,
 }
 
 impl RefusedTransactions {
+    // RENAME note record
     fn note(&self, id: &str) -> News {
         let id: String = id.chars().take(ID_CHARS_MAX).collect();
         let mut logged = locked(&self.logged);
@@ -82,11 +87,14 @@ impl RefusedTransactions {
     }
 }
 
-/// Logs that a transactional id is refused, once for each.
+/// Logs the first rejection of each transactional ID.
+// RENAME log_refused log_rejection
 fn log_refused(
+    // RENAME refused_transactions rejected_transactions
     refused_transactions: &RefusedTransactions,
     request: &Request<'_>,
     id: &str,
+    // RENAME without old_broker
     without: BrokerId,
 ) {
     let news = refused_transactions.note(id);
@@ -113,7 +121,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn each_transactional_id_is_logged_once_up_to_a_limit() {
+    fn each_transactional_id_is_logged_once_up_to_limit() {
         let refused = RefusedTransactions::default();
         assert_eq!(refused.note("orders"), News::Id("orders".into()));
         assert_eq!(refused.note("orders"), News::None);

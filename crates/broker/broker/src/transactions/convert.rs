@@ -1,4 +1,4 @@
-//! What the handlers of the transaction APIs share.
+//! Conversions and checks shared by the transaction API handlers.
 
 use protocol::ErrorCode;
 use transaction_core::{Granted, Producer, TransactionError};
@@ -9,7 +9,8 @@ use crate::api::error_map;
 use crate::api::request::Request;
 use crate::coordinator::Unavailable;
 
-/// What a coordinator of transactions answers.
+/// The result of a request to the transaction coordinator.
+// RENAME Answer CoordinatorResult
 pub(super) type Answer = Result<Result<Granted, TransactionError>, Unavailable>;
 
 pub(super) fn producer(id: i64, epoch: i16) -> Producer {
@@ -26,7 +27,7 @@ pub(super) fn partition(topic: &TopicName, index: i32) -> TopicPartition {
     }
 }
 
-/// Whether the client may commit offsets of a group in its transaction.
+/// Checks that the client may commit a group's offsets in its transaction.
 pub(super) fn may_commit_offsets(
     request: &Request<'_>,
     transactional_id: &str,
@@ -37,13 +38,15 @@ pub(super) fn may_commit_offsets(
     request.check(Operation::Read, Resource::group(group_id))
 }
 
-/// What came of a request to a coordinator, as a code where it failed.
+/// Flattens a coordinator's result and maps failures to error codes.
 pub(super) fn outcome_of(answer: Answer) -> Result<Granted, ErrorCode> {
     let answer = answer.map_err(Unavailable::error_code)?;
     answer.map_err(error_map::transaction_error)
 }
 
-/// The code for a client of this version: older ones than `since` do not know the one for a fenced producer.
+/// Returns the code for `error`, replacing PRODUCER_FENCED with INVALID_PRODUCER_EPOCH in versions
+/// below `since`.
+// RENAME known_to error_code_for_version
 pub(super) fn known_to(version: i16, since: i16, error: ErrorCode) -> i16 {
     match error {
         ErrorCode::ProducerFenced if version < since => ErrorCode::InvalidProducerEpoch.code(),

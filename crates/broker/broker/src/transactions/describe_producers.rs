@@ -1,4 +1,4 @@
-//! DescribeProducers: who writes to a partition (KIP-664).
+//! Handles DescribeProducers, which lists the active producers of a partition (KIP-664).
 
 use codec::Text;
 use environment::Reply;
@@ -63,7 +63,7 @@ fn producers_of(
         .partitions
         .get(topic, index)
         .ok_or_else(|| replicas.not_hosted(topic, index))?;
-    // As in Kafka, a follower answers too: tools compare the replicas.
+    // As in Kafka, followers respond too, so that tools can compare replicas.
     let mut hosted = hosted.lock();
     let producers = hosted
         .log

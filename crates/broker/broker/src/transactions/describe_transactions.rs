@@ -1,4 +1,4 @@
-//! DescribeTransactions: where transactional ids are, and the partitions of their open transactions.
+//! Handles DescribeTransactions, which returns the state and partitions of each transactional ID.
 
 use codec::Text;
 use environment::Reply;
@@ -50,7 +50,8 @@ pub(crate) fn describe_transactions(
     })
 }
 
-/// Describes one transactional id. `filter` is `None` for an unfiltered request.
+/// Describes one transactional ID. `filter` is `None` for an unfiltered request.
+// RENAME see describe_by_id
 fn see(
     txn_coordinator: &TransactionCoordinator,
     filter: Option<Access<'_>>,

@@ -1,4 +1,5 @@
-//! EndTxn: a producer commits or aborts its transaction. The answer leaves when that is recorded; markers follow.
+//! Handles EndTxn, which commits or aborts a transaction. The response is sent once the decision is
+//! durable, and the markers are written afterwards.
 
 use environment::Reply;
 use protocol::ErrorCode;
@@ -11,9 +12,10 @@ use super::convert::{Answer, known_to, outcome_of, producer};
 use crate::api::access::{Operation, Resource};
 use crate::api::request::Request;
 
-/// From here on clients know the code for a fenced producer.
+/// First version that supports PRODUCER_FENCED.
 const FENCED_VERSION: i16 = 2;
-/// From here on the epoch rises with each transaction.
+/// First version that bumps the producer epoch after each transaction.
+// RENAME RISING_EPOCH_VERSION EPOCH_BUMP_VERSION
 const RISING_EPOCH_VERSION: i16 = 5;
 
 pub(crate) fn end_txn(

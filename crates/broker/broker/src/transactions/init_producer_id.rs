@@ -1,4 +1,5 @@
-//! InitProducerId: a producer gets its id and epoch. One with a transactional id gets them from its coordinator.
+//! Handles InitProducerId, which assigns a producer ID and epoch. Transactional producers get them
+//! from their coordinator.
 
 use environment::Reply;
 use protocol::ErrorCode;
@@ -16,6 +17,7 @@ use crate::api::request::Request;
 pub(crate) fn init_producer_id(
     shared: &Shared,
     producer_ids: &ProducerIdAllocator,
+    // RENAME refused_transactions rejected_transactions
     refused_transactions: &RefusedTransactions,
     cx: &mut Context<'_>,
     request: &Request<'_>,
@@ -47,7 +49,9 @@ pub(crate) fn init_producer_id(
     producer_ids.init_producer(cx, request)
 }
 
-/// Whether the client may write with a producer id: with its transactional id, else anywhere.
+/// Authorizes the request against its transactional ID. Without one, the client needs WRITE on any
+/// topic or IDEMPOTENT_WRITE on the cluster.
+// RENAME check authorize
 fn check(
     shared: &Shared,
     request: &Request<'_>,

@@ -1,4 +1,5 @@
-//! ListTransactions: the transactional ids that are coordinated here, by state, producer, duration and name.
+//! Handles ListTransactions, which lists the transactional IDs that this broker coordinates,
+//! filtered by state, producer ID, duration and pattern.
 
 use codec::Text;
 use environment::Reply;
@@ -17,7 +18,7 @@ use super::hanging::unfiltered;
 use crate::api::access::{Operation, Resource};
 use crate::api::request::Request;
 
-/// The most memory that a pattern may take.
+/// Maximum size of a compiled pattern.
 const PATTERN_BYTES_MAX: usize = 1 << 20;
 
 pub(crate) fn list_transactions(
@@ -71,13 +72,14 @@ pub(crate) fn list_transactions(
     })
 }
 
-/// A pattern for whole names.
+/// Compiles a pattern that must match the entire transactional ID.
 fn compile(pattern: &str) -> Option<Regex> {
     let whole = format!("^(?:{pattern})$");
     let mut builder = RegexBuilder::new(&whole);
     builder.size_limit(PATTERN_BYTES_MAX).build().ok()
 }
 
+// RENAME passes matches_filters
 fn passes(filter: &ListTransactionsRequest, transaction: &Transaction, now: Timestamp) -> bool {
     let states = &filter.state_filters;
     let producers = &filter.producer_id_filters;
@@ -100,7 +102,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_pattern_matches_whole_names() {
+    fn pattern_matches_entire_transactional_id() {
         let pattern = compile("pay|orders-[0-9]+").expect("a pattern");
         assert!(pattern.is_match("pay"));
         assert!(pattern.is_match("orders-12"));
@@ -108,7 +110,7 @@ mod tests {
         assert!(compile("(").is_none());
         assert!(
             compile("(a{1000}){1000}").is_none(),
-            "it takes too much memory"
+            "the pattern exceeds the size limit"
         );
     }
 }

@@ -1,5 +1,5 @@
-//! Markers: the leader of each partition of a transaction writes how it ended. Coordinators here say what is to be written, and
-//! hear of it when it is; who leads is looked up again for each attempt.
+//! Sends transaction markers from the local coordinators to the partition leaders, and reports the
+//! results back. The leader is looked up again for each attempt.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -20,7 +20,8 @@ use types::{BrokerId, TopicPartition};
 use super::TransactionCoordinator;
 use crate::coordinator::Leadership;
 
-/// A marker for the partitions that one broker leads, and the coordinator that waits for it.
+/// A marker and the coordinator that is waiting for its result.
+// RENAME Sent PendingMarker
 type Sent = (Leadership, Marker);
 
 /// Sends WriteTxnMarkers requests for the transaction coordinators on this broker.
@@ -43,7 +44,7 @@ impl MarkerSender {
         }
     }
 
-    /// Sends the markers that coordinators have ready.
+    /// Sends the markers that the coordinators have queued.
     pub(crate) fn send(&self, cx: &mut Context<'_>) {
         let mut markers: Vec<Sent> = Vec::new();
         self.txn_coordinator.work(cx, |leadership, transactions| {
@@ -85,6 +86,7 @@ impl MarkerSender {
         }
     }
 
+    // RENAME ask_leader send_to_leader
     fn ask_leader(
         &self,
         cx: &mut Context<'_>,
@@ -108,10 +110,12 @@ impl MarkerSender {
             });
     }
 
+    // RENAME on_answer on_response
     fn on_answer(
         &self,
         cx: &mut Context<'_>,
         markers: Vec<Sent>,
+        // RENAME answer call_result
         answer: Result<WriteTxnMarkersResponse, CallError>,
     ) {
         let errors = answer.map(errors).unwrap_or_default();
@@ -134,7 +138,8 @@ impl MarkerSender {
         self.tell(cx, results.collect());
     }
 
-    /// Tells coordinators what became of their markers.
+    /// Reports marker results to their coordinators.
+    // RENAME tell report_results
     fn tell(&self, cx: &mut Context<'_>, results: Vec<(Leadership, MarkerResult)>) {
         let mut by_leadership: BTreeMap<Leadership, Vec<MarkerResult>> = BTreeMap::new();
         for (leadership, result) in results {
@@ -149,7 +154,8 @@ impl MarkerSender {
     }
 }
 
-/// Who is to write. In a partition that is gone there is nothing to end.
+/// Returns the partition's leader, or else the marker's outcome: a deleted partition needs no
+/// marker, and one without a leader is retried.
 fn leader(image: &Image, partition: &TopicPartition) -> Result<BrokerId, MarkerOutcome> {
     let topic = image.topic(partition.topic.as_str());
     let found = topic.and_then(|topic| topic.partition(partition.partition));
@@ -211,7 +217,8 @@ fn errors(response: WriteTxnMarkersResponse) -> Errors {
 fn outcome(marker: &Marker, partition: &TopicPartition, error: i16) -> MarkerOutcome {
     match ErrorCode::from_code(error) {
         Some(ErrorCode::None) => MarkerOutcome::Written,
-        // A later producer has written there, and nothing is left open that this marker could end.
+        // A newer producer epoch has written to the partition, so no open transaction is left for
+        // this marker to end.
         Some(ErrorCode::InvalidProducerEpoch) => {
             tracing::warn!(
                 transactional_id = %marker.id, %partition,

@@ -1,5 +1,5 @@
-//! Producer ids: handed out from blocks that the controller gives (KIP-730), to producers without a transactional id and to
-//! coordinators of transactions.
+//! Allocates producer IDs to idempotent producers and transaction coordinators, from blocks
+//! assigned by the controller (KIP-730).
 
 use std::collections::VecDeque;
 use std::ops::Range;
@@ -23,10 +23,10 @@ use types::{BrokerEpoch, BrokerId, ProducerEpoch, ProducerId};
 use super::TransactionCoordinator;
 use super::convert::{known_to, outcome_of};
 
-/// From here on clients know the code for a fenced producer.
+/// First version that supports PRODUCER_FENCED.
 const FENCED_VERSION: i16 = 4;
 
-/// The block in use and who waits for the next. A leaf lock.
+/// The current block of IDs and the requests waiting for the next one. Its mutex is a leaf lock.
 #[derive(Debug, Default)]
 pub(crate) struct ProducerIds {
     state: Mutex<State>,
@@ -35,8 +35,10 @@ pub(crate) struct ProducerIds {
 #[derive(Debug, Default)]
 struct State {
     block: Range<i64>,
+    // RENAME asking request_in_flight
     asking: bool,
-    /// Somebody needed an id who does not wait here.
+    /// Whether a coordinator found the block empty. Coordinators do not queue in `waiting`.
+    // RENAME missed needs_refill
     missed: bool,
     waiting: VecDeque<InitProducerId>,
 }
@@ -46,19 +48,19 @@ impl ProducerIds {
         locked(&self.state).block.next().map(ProducerId)
     }
 
-    /// Whether there is an id at this moment.
+    /// Returns whether the current block has IDs left.
     pub(crate) fn has_next(&self) -> bool {
         !locked(&self.state).block.is_empty()
     }
 
-    /// The ids for one coordinator.
+    /// Returns a handle from which a coordinator draws IDs.
     pub(crate) fn source(self: Arc<Self>) -> Source {
         Source(self)
     }
 }
 
-/// Gives a coordinator ids.
 #[derive(Debug)]
+// RENAME Source ProducerIdSource
 pub(crate) struct Source(Arc<ProducerIds>);
 
 impl transaction_core::ProducerIds for Source {
@@ -71,16 +73,16 @@ impl transaction_core::ProducerIds for Source {
     }
 }
 
-/// A request that may have to wait for producer ids.
+/// An InitProducerId request that may have to wait for a block of IDs.
 #[derive(Debug)]
 pub(crate) struct InitProducerId {
     pub(crate) to: ReturnAddress,
-    /// What a transactional producer asks of its coordinator.
+    /// The request for the coordinator, or `None` if the producer is not transactional.
     pub(super) transactional: Option<InitProducer>,
 }
 
 impl InitProducerId {
-    /// There are no producer ids.
+    /// Returns a retriable error for when no IDs are available.
     pub(crate) fn fail(&self) -> Reply {
         self.to
             .reply(&failed(ErrorCode::CoordinatorNotAvailable.code()))
@@ -110,7 +112,7 @@ impl ProducerIdAllocator {
         }
     }
 
-    /// A client hung up.
+    /// Drops the waiting requests of a closed connection.
     pub(crate) fn forget(&self, connection: ConnectionId) {
         let mut state = locked(&self.ids.state);
         state
@@ -127,7 +129,7 @@ impl ProducerIdAllocator {
         }
     }
 
-    /// Goes on where there are producer ids.
+    /// Serves a request once a block of IDs is available.
     fn init_with_ids(&self, cx: &mut Context<'_>, request: InitProducerId) -> Reply {
         let InitProducerId { to, transactional } = request;
         let Some(init) = transactional else {
@@ -150,14 +152,14 @@ impl ProducerIdAllocator {
         )
     }
 
-    /// Has a request go on when there are producer ids.
+    /// Queues a request until the next block arrives.
     fn wait(&self, cx: &mut Context<'_>, request: InitProducerId) -> Reply {
         locked(&self.ids.state).waiting.push_back(request);
         self.ask_for_block(cx);
         Reply::Later
     }
 
-    /// Asks for a block if a coordinator has needed an id in vain.
+    /// Requests a new block if a coordinator has run out of IDs.
     pub(crate) fn refill(&self, cx: &mut Context<'_>) {
         let missed = std::mem::take(&mut locked(&self.ids.state).missed);
         if missed && !self.ids.has_next() {
@@ -165,6 +167,7 @@ impl ProducerIdAllocator {
         }
     }
 
+    // RENAME ask_for_block request_block
     fn ask_for_block(&self, cx: &mut Context<'_>) {
         if std::mem::replace(&mut locked(&self.ids.state).asking, true) {
             return;
@@ -190,6 +193,7 @@ impl ProducerIdAllocator {
         &self,
         cx: &mut Context<'_>,
         controller: BrokerId,
+        // RENAME answer call_result
         answer: Result<AllocateProducerIdsResponse, CallError>,
     ) {
         let block = match answer {
@@ -202,7 +206,8 @@ impl ProducerIdAllocator {
                 0..0
             }
         };
-        // Clients ask again by themselves; they must not wait for a controller that is not there.
+        // Fail the waiting requests instead of holding them while no controller is available.
+        // Clients retry.
         let is_failed = block.is_empty();
         let waiting = {
             let mut state = locked(&self.ids.state);
@@ -223,6 +228,7 @@ impl ProducerIdAllocator {
     }
 }
 
+// RENAME given success_response
 fn given(producer: Producer) -> InitProducerIdResponse {
     InitProducerIdResponse {
         producer_id: producer.id.0,

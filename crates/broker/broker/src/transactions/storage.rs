@@ -1,4 +1,4 @@
-//! Transactions: their settings, and the records of `__transaction_state`.
+//! The transaction coordinator's settings and the record format of `__transaction_state`.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -22,10 +22,10 @@ use types::{PartitionIndex, ProducerEpoch, ProducerId, Timestamp, TopicName, Top
 
 use crate::coordinator::{Storage, Stored};
 
-/// How long an answer waits for its record to be committed.
+/// Maximum time that a response waits for its record to be committed.
 const COMMIT_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// The state of an empty partition.
+/// Creates the state of an empty partition.
 pub(crate) fn new(config: &BrokerConfig, ids: Box<dyn ProducerIds>) -> Transactions {
     let transactions = &config.transactions;
     let settings = TransactionSettings {
@@ -121,7 +121,7 @@ fn wire_value(transaction: &Transaction, has_tags: bool) -> TransactionLogValue 
     }
 }
 
-/// None where the state has a number that is not known.
+/// Converts a stored value. Returns `None` if its state code is unknown.
 fn transaction(value: TransactionLogValue) -> Option<Transaction> {
     let topics = value.transaction_partitions.into_iter().flatten();
     let partitions = topics.flat_map(|topic| {
@@ -176,7 +176,7 @@ mod tests {
     }
 
     #[test]
-    fn records_read_back_as_they_were_written() {
+    fn transaction_records_round_trip() {
         for value in [Some(ongoing()), None] {
             let record = TransactionRecord {
                 id: "t".into(),
@@ -191,7 +191,7 @@ mod tests {
     }
 
     #[test]
-    fn the_first_version_has_no_tagged_fields() {
+    fn first_transaction_version_has_no_tagged_fields() {
         let record = TransactionRecord {
             id: "t".into(),
             value: Some(Arc::new(ongoing())),
@@ -205,7 +205,7 @@ mod tests {
     }
 
     #[test]
-    fn keys_and_states_of_later_versions_are_passed_over() {
+    fn unknown_record_types_and_states_are_skipped() {
         let record = |status| {
             let value = TransactionLogValue {
                 transaction_status: status,

@@ -1,4 +1,4 @@
-//! TxnOffsetCommit: a producer commits how far its transaction has read. The offsets count when the transaction does (KIP-447).
+//! Handles TxnOffsetCommit. The offsets take effect when the transaction commits (KIP-447).
 
 use std::sync::Arc;
 
@@ -30,15 +30,15 @@ use crate::groups::GroupCoordinator;
 use crate::groups::convert::{instance, outcome_of};
 use crate::groups::offset_commit::offset_to_commit;
 
-/// From here on topics are named by their ids.
+/// First version that identifies topics by ID.
 const TOPIC_ID_VERSION: i16 = 6;
-/// From here on the coordinator of the group adds it to the transaction.
+/// First version in which the group coordinator adds the offsets partition to the transaction.
 const LEADER_ADDS_VERSION: i16 = 5;
-/// From here on clients know `TRANSACTION_ABORTABLE`.
+/// First version that supports `TRANSACTION_ABORTABLE`.
 const KNOWS_ABORTABLE_VERSION: i16 = 4;
-/// Before this version clients fail when a coordinator is still loading.
+/// First version whose clients retry COORDINATOR_LOAD_IN_PROGRESS.
 const KNOWS_LOADING_VERSION: i16 = 2;
-/// Coordinators have no sequence numbers.
+/// Batches written by a coordinator have no sequence number.
 const NO_SEQUENCE: i32 = -1;
 
 pub(crate) fn txn_offset_commit(
@@ -128,7 +128,8 @@ fn offsets_to_commit(
     (offsets, asked)
 }
 
-/// A request that may have to wait for the coordinator of its transaction.
+/// A request that may have to wait for verification by the transaction coordinator.
+// RENAME Committing UnverifiedCommit
 struct Committing {
     group_coordinator: Arc<GroupCoordinator>,
     to: ReturnAddress,
@@ -137,11 +138,13 @@ struct Committing {
     producer: Producer,
     commit: Commit,
     response: TxnOffsetCommitResponse,
+    // RENAME asked slots
     asked: Vec<Slot>,
 }
 
 impl Committing {
-    /// The offsets are records in a partition like any other: it has to be in the transaction.
+    /// Verifies that the group's offsets partition is in the transaction, as for any other
+    /// transactional write, and then commits.
     fn verify(self, verifications: &Verifications, cx: &mut Context<'_>) -> Turn {
         let support = match self.to.version {
             LEADER_ADDS_VERSION.. => ClientSupport::LeaderAdds,
@@ -214,7 +217,8 @@ impl Committing {
         )
     }
 
-    /// The response where nothing is committed.
+    /// Builds a response that fails all remaining partitions with `error`.
+    // RENAME refused error_response
     fn refused(&self, error: ErrorCode) -> TxnOffsetCommitResponse {
         let mut response = self.response.clone();
         for place in &self.asked {
@@ -224,7 +228,8 @@ impl Committing {
     }
 }
 
-/// Where the coordinator of the transaction cannot be reached, clients ask the same group coordinator again.
+/// Maps an unreachable transaction coordinator to an error that makes clients retry with the same
+/// group coordinator.
 fn for_producer(error: ErrorCode) -> ErrorCode {
     match error {
         ErrorCode::NetworkException => ErrorCode::CoordinatorLoadInProgress,
@@ -241,10 +246,12 @@ fn for_version(error: ErrorCode, version: i16) -> ErrorCode {
     }
 }
 
-/// The topic that a request means.
+/// Looks up and authorizes a topic by name or ID, depending on the version.
+// RENAME known_topic find_topic
 fn known_topic<'a>(
     topics: Topics<'a>,
     version: i16,
+    // RENAME asked requested
     asked: &TxnOffsetCommitRequestTopic,
 ) -> Result<&'a Topic, ErrorCode> {
     let known = match version {
@@ -254,7 +261,8 @@ fn known_topic<'a>(
     known.map(|topic| &**topic)
 }
 
-/// A response with a place for every partition of the request.
+/// Builds a response with an entry for every requested partition.
+// RENAME places response_template
 fn places(body: &TxnOffsetCommitRequest) -> TxnOffsetCommitResponse {
     let topics = body.topics.iter().map(|topic| {
         let partitions = topic.partitions.iter();
@@ -263,7 +271,7 @@ fn places(body: &TxnOffsetCommitRequest) -> TxnOffsetCommitResponse {
             ..TxnOffsetCommitResponsePartition::default()
         });
         TxnOffsetCommitResponseTopic {
-            // The response may outlive the request by long.
+            // Copy the name, because the response may outlive the request buffer.
             name: topic.name.detached(),
             topic_id: topic.topic_id,
             partitions: partitions.collect(),
@@ -275,6 +283,7 @@ fn places(body: &TxnOffsetCommitRequest) -> TxnOffsetCommitResponse {
     }
 }
 
+// RENAME all_refused fail_all_partitions
 fn all_refused(mut response: TxnOffsetCommitResponse, error: ErrorCode) -> TxnOffsetCommitResponse {
     let topics = response.topics.iter_mut();
     for place in topics.flat_map(|topic| &mut topic.partitions) {
@@ -283,6 +292,7 @@ fn all_refused(mut response: TxnOffsetCommitResponse, error: ErrorCode) -> TxnOf
     response
 }
 
+// RENAME put set_error
 fn put(response: &mut TxnOffsetCommitResponse, slot: Slot, error: ErrorCode) {
     let topic = response.topics.get_mut(slot.topic);
     if let Some(place) = topic.and_then(|topic| topic.partitions.get_mut(slot.partition)) {
@@ -293,6 +303,7 @@ fn put(response: &mut TxnOffsetCommitResponse, slot: Slot, error: ErrorCode) {
 fn complete(
     version: i16,
     response: &mut TxnOffsetCommitResponse,
+    // RENAME asked requested
     asked: &[Slot],
     answer: Result<Answer, Unavailable>,
 ) {

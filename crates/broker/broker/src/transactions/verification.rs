@@ -1,7 +1,9 @@
-//! Asks the coordinator of a transaction before the first batch of the transaction is appended to a partition (KIP-890).
+//! Checks with the transaction coordinator before a transaction's first batch is appended to a
+//! partition (KIP-890).
 //!
-//! No thread waits and no lock is held: what follows the answer is kept here. While a question about a transactional id is under
-//! way, further requests of the same id wait behind it, so that batches stay in the order in which the producer sent them.
+//! Verification is asynchronous: the rest of the request is stored as a callback, and no lock is
+//! held. While a verification is in flight, later requests with the same transactional ID queue
+//! behind it, which preserves the order of the producer's batches.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
@@ -26,44 +28,51 @@ use types::{Instant, PartitionIndex, ProducerEpoch, ProducerId, TopicName};
 use crate::api::access::Topics;
 use crate::coordinator::partition_of;
 
-/// Whether producers that add partitions by themselves are checked.
+/// The setting that enables verification for producers that add partitions themselves.
+// RENAME IS_ENABLED VERIFICATION_ENABLE_KEY
 const IS_ENABLED: &str = "transaction.partition.verification.enable";
 
-/// What a client understands, as the version of its request tells.
+/// The transaction protocol that a client supports, derived from its request version.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(crate) enum ClientSupport {
-    /// It adds partitions by itself.
+    /// The client adds partitions to the transaction itself.
     AddsPartitions,
-    /// So it does, and it knows the error `TRANSACTION_ABORTABLE`.
+    /// Like `AddsPartitions`, and the client also supports `TRANSACTION_ABORTABLE`.
     KnowsAbortable,
-    /// The leader of a partition adds it, and each transaction has an epoch of its own (`transaction.version=2`).
+    /// The partition leader adds the partition, and each transaction has its own epoch
+    /// (`transaction.version=2`).
     LeaderAdds,
 }
 
-/// A question to the coordinator of a transaction.
+/// A request to the transaction coordinator to verify or add partitions.
 #[derive(Clone, Debug)]
+// RENAME Question VerificationRequest
 pub(crate) struct Question {
     pub(crate) transactional_id: Text,
     pub(crate) producer_id: ProducerId,
     pub(crate) producer_epoch: ProducerEpoch,
-    /// The partitions that have to be in the transaction.
+    /// The partitions that must be in the transaction.
     pub(crate) partitions: Vec<(TopicName, PartitionIndex)>,
     pub(crate) support: ClientSupport,
 }
 
-/// What became of a request that took its turn.
+/// The result of running a queued request.
+// RENAME Turn JobOutcome
 pub(crate) enum Turn {
-    /// It is answered, or waits for something else.
+    /// The request needs no further verification and has this reply.
     Done(Reply),
-    /// The coordinator is asked; the request is answered after that.
+    /// A verification is in flight, and its callback will produce the reply.
+    // RENAME Asking Verifying
     Asking,
 }
 
-/// The partitions that may not be written to, and why.
+/// The partitions that failed verification, with their errors.
+// RENAME Refused RejectedPartitions
 pub(crate) type Refused = BTreeMap<(TopicName, PartitionIndex), ErrorCode>;
 
-/// A request that takes its turn.
+/// A request that runs when no verification is in flight for its transactional ID.
 type Job = Box<dyn FnOnce(&Verifications, &mut Context<'_>) -> Turn + Send>;
+// RENAME Then VerificationCallback
 type Then = Box<dyn FnOnce(&Verifications, &mut Context<'_>, Refused) -> Reply + Send>;
 
 /// Verifications in flight, and the requests that wait for them. A waiting request resumes with a
@@ -77,20 +86,27 @@ pub(crate) struct Verifications {
 }
 
 #[derive(Default)]
+// RENAME Waiting Queues
 struct Waiting {
-    /// By the transactional id that is asked about: what is to be done afterwards, in its order.
+    /// Queued requests in arrival order, for each transactional ID with a verification in flight.
+    // RENAME turns by_transactional_id
     turns: BTreeMap<Text, VecDeque<(RequestId, Job)>>,
-    /// Questions that are to be asked again.
+    /// Verifications that are waiting for their retry backoff.
+    // RENAME again retries
     again: BTreeMap<u64, Asked>,
     last_number: u64,
 }
 
-/// A question that is under way.
+/// A verification in flight, with its callback.
+// RENAME Asked PendingVerification
 struct Asked {
+    // RENAME question verification
     question: Question,
     request: RequestId,
-    /// Until then it is asked again while the transaction before is still ending.
+    /// Deadline for retrying while the previous transaction is still completing.
+    // RENAME until retry_deadline
     until: Instant,
+    // RENAME then callback
     then: Then,
 }
 
@@ -104,7 +120,8 @@ impl Verifications {
         }
     }
 
-    /// Does `job` when nothing is asked about the transactional id: at once, or after those that came before.
+    /// Runs `job` now, or queues it if a verification is in flight for the transactional ID.
+    // RENAME take_turn run_or_queue
     pub(crate) fn take_turn(
         &self,
         cx: &mut Context<'_>,
@@ -122,10 +139,12 @@ impl Verifications {
         }
     }
 
-    /// Asks, and makes the reply to `request` of the answer.
+    /// Starts a verification. `then` builds the reply to `request` from its result.
+    // RENAME ask verify
     pub(crate) fn ask(
         &self,
         cx: &mut Context<'_>,
+        // RENAME question verification
         question: Question,
         request: RequestId,
         then: impl FnOnce(&Verifications, &mut Context<'_>, Refused) -> Reply + Send + 'static,
@@ -149,6 +168,7 @@ impl Verifications {
         Turn::Asking
     }
 
+    // RENAME asked requested
     fn send(&self, cx: &mut Context<'_>, coordinator: Target, asked: Asked) {
         let body = request(&asked.question);
         self.calls
@@ -166,6 +186,8 @@ impl Verifications {
             });
     }
 
+    // RENAME ask_later schedule_retry
+    // RENAME asked requested
     fn ask_later(&self, cx: &mut Context<'_>, asked: Asked) {
         let number = {
             let mut waiting = locked(&self.waiting);
@@ -180,7 +202,7 @@ impl Verifications {
         self.shared.deadlines.enter(at, due, cx.out);
     }
 
-    /// Asks again after a pause.
+    /// Retries a verification after its backoff.
     pub(crate) fn resume(&self, cx: &mut Context<'_>, number: u64) {
         let asked = locked(&self.waiting).again.remove(&number);
         let Some(asked) = asked else {
@@ -195,7 +217,10 @@ impl Verifications {
         }
     }
 
-    /// Answers the request that had to wait for the answer, and those that came after it.
+    /// Completes the verified request, and then runs the queued ones until one starts another
+    /// verification.
+    // RENAME refused rejected
+    // RENAME asked requested
     fn finish(&self, cx: &mut Context<'_>, asked: Asked, refused: Refused) {
         let id = asked.question.transactional_id.clone();
         let reply = (asked.then)(self, cx, refused);
@@ -208,6 +233,7 @@ impl Verifications {
         }
     }
 
+    // RENAME next_turn next_job
     fn next_turn(&self, id: &Text) -> Option<(RequestId, Job)> {
         let mut waiting = locked(&self.waiting);
         let next = waiting.turns.get_mut(id)?.pop_front();
@@ -217,7 +243,7 @@ impl Verifications {
         next
     }
 
-    /// Whether the coordinator is asked about producers that add partitions by themselves.
+    /// Returns whether producers that add partitions themselves are verified.
     pub(crate) fn is_enabled(&self, image: &Image) -> bool {
         let shared = &self.shared;
         match shared.dynamic_settings(image)(IS_ENABLED) {
@@ -227,7 +253,7 @@ impl Verifications {
     }
 }
 
-/// The leader of the partition that a transactional id belongs to.
+/// Returns the coordinator of a transactional ID as a request target.
 fn coordinator_of(shared: &Shared, transactional_id: &str) -> Option<Target> {
     let image = shared.image.load();
     let topic = Topics::new(&image).internal(TRANSACTION_STATE)?;
@@ -237,8 +263,8 @@ fn coordinator_of(shared: &Shared, transactional_id: &str) -> Option<Target> {
     shared.broker_target(&image, leader, LANE_TRANSACTIONS, patience)
 }
 
-/// Ends the requests to brokers that no longer coordinate their transactions. They may wait on a
-/// broken link, and the producers can retry with the new coordinators.
+/// Disconnects from brokers that have lost a transaction coordinator partition. Requests to them
+/// may be stuck on a broken link, and the producers can retry with the new coordinators.
 pub(crate) fn disconnect_former_coordinators(delta: &Delta, out: &mut Vec<Output>) {
     let topics = delta
         .topics
@@ -255,12 +281,15 @@ pub(crate) fn disconnect_former_coordinators(delta: &Delta, out: &mut Vec<Output
     }
 }
 
+// RENAME answer send_reply
 fn answer(cx: &mut Context<'_>, request: RequestId, reply: Reply) {
     if !matches!(reply, Reply::Later) {
         cx.out.push(Output::Reply(request, reply));
     }
 }
 
+// RENAME request build_request
+// RENAME question verification
 fn request(question: &Question) -> AddPartitionsToTxnRequest {
     let mut topics: BTreeMap<&TopicName, Vec<i32>> = BTreeMap::new();
     for (topic, partition) in &question.partitions {
@@ -283,12 +312,18 @@ fn request(question: &Question) -> AddPartitionsToTxnRequest {
     }
 }
 
+// RENAME all reject_all
+// RENAME question verification
 fn all(question: &Question, error: ErrorCode) -> Refused {
     let partitions = question.partitions.iter().cloned();
     partitions.map(|partition| (partition, error)).collect()
 }
 
-/// What the coordinator has said, for a producer that does not know coordinators.
+/// Extracts the rejected partitions from the coordinator's response, with errors that producers
+/// understand.
+// RENAME refused rejected_partitions
+// RENAME question verification
+// RENAME answer call_result
 fn refused(question: &Question, answer: Result<AddPartitionsToTxnResponse, CallError>) -> Refused {
     let response = match answer {
         Ok(response) if response.error_code == 0 => response,
@@ -298,7 +333,7 @@ fn refused(question: &Question, answer: Result<AddPartitionsToTxnResponse, CallE
         Ok(response) => return all(question, known(response.error_code)),
         Err(_) => return all(question, ErrorCode::NetworkException),
     };
-    // A partition that the coordinator does not mention is not in the transaction as far as it is known.
+    // A partition that is missing from the response counts as unverified.
     let mut refused = all(question, ErrorCode::NetworkException);
     let results = response.results_by_transaction.iter();
     for topic in results.flat_map(|result| &result.topic_results) {
@@ -314,13 +349,14 @@ fn refused(question: &Question, answer: Result<AddPartitionsToTxnResponse, CallE
     refused
 }
 
+// RENAME known parse_error_code
 fn known(code: i16) -> ErrorCode {
     ErrorCode::from_code(code).unwrap_or(ErrorCode::UnknownServerError)
 }
 
 fn for_producer(error: ErrorCode, support: ClientSupport) -> ErrorCode {
     match error {
-        // Producers look for this one, and abort the transaction.
+        // Producers expect INVALID_PRODUCER_EPOCH here, and abort the transaction on it.
         ErrorCode::ProducerFenced => ErrorCode::InvalidProducerEpoch,
         ErrorCode::TransactionAbortable if support == ClientSupport::AddsPartitions => {
             ErrorCode::InvalidTxnState

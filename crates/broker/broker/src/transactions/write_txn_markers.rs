@@ -1,4 +1,5 @@
-//! WriteTxnMarkers: the coordinator of transactions has their ends written where they have records.
+//! Handles WriteTxnMarkers, with which a transaction coordinator writes commit or abort markers to
+//! a transaction's partitions.
 
 use std::sync::{Arc, Weak};
 
@@ -25,7 +26,7 @@ use crate::api::request::Request;
 use crate::groups::GroupCoordinator;
 use crate::groups::convert::outcome_of;
 
-/// From this level of `transaction.version` on, the epoch of a marker is new.
+/// First `transaction.version` level in which markers carry a bumped producer epoch.
 const NEW_EPOCH_VERSION: i8 = 2;
 
 pub(crate) fn write_txn_markers(
@@ -38,7 +39,8 @@ pub(crate) fn write_txn_markers(
 ) -> Reply {
     let image = shared.image.load();
     let access = request.access(&image);
-    // As in Kafka, an operator may end a transaction that nobody else ends.
+    // As in Kafka, ALTER on the cluster also suffices, so that operators can abort hanging
+    // transactions.
     if !access.may(Operation::Alter, Resource::CLUSTER)
         && let Err(error) = access.check(Operation::ClusterAction, Resource::CLUSTER)
     {
@@ -80,6 +82,7 @@ pub(crate) fn write_txn_markers(
     }
 }
 
+// RENAME asked requested
 fn marker(asked: &WritableTxnMarker) -> Marker {
     Marker {
         producer_id: ProducerId(asked.producer_id),
@@ -90,7 +93,8 @@ fn marker(asked: &WritableTxnMarker) -> Marker {
     }
 }
 
-/// A request while its markers are written.
+/// The state shared by all markers of a request.
+// RENAME Writing MarkerWriter
 struct Writing<'a> {
     replicas: &'a Replicas,
     group_coordinator: &'a GroupCoordinator,
@@ -100,7 +104,7 @@ struct Writing<'a> {
 }
 
 impl Writing<'_> {
-    /// Writes one marker; what became of it so far, and whether it still has to be committed.
+    /// Writes one marker. The result is provisional if the marker still has to be committed.
     fn write(
         &self,
         cx: &mut Context<'_>,
@@ -133,7 +137,8 @@ impl Writing<'_> {
         slot: Slot,
     ) -> PartitionResult<ErrorCode> {
         let waiter = || {
-            // Under the partition's lock: as soon as that is let go, a follower's fetch on another thread may settle it.
+            // This must happen under the partition lock. Once that is released, a follower fetch on
+            // another thread may complete the wait.
             self.pending.open(slot);
             Waiter::Markers(Arc::clone(self.pending), slot)
         };
@@ -157,7 +162,9 @@ impl Writing<'_> {
         }
     }
 
-    /// The offsets of a transaction count with its end, so that the groups' coordinator writes it.
+    /// Writes a marker to `__consumer_offsets` through the group coordinator, which must apply or
+    /// discard the transaction's pending offsets.
+    // RENAME end_for_groups write_via_group_coordinator
     fn end_for_groups(
         &self,
         cx: &mut Context<'_>,
@@ -194,12 +201,13 @@ impl Writing<'_> {
         );
         debug_assert!(
             matches!(reply, Reply::Later),
-            "the handler still adds partitions"
+            "the request cannot complete before all its partitions are added"
         );
     }
 }
 
-/// Coordinators of transactions look for leaders of partitions, not for coordinators of groups.
+/// Maps group coordinator errors to NOT_LEADER_OR_FOLLOWER, because the transaction coordinator
+/// addresses partition leaders.
 fn for_coordinator(error: ErrorCode) -> ErrorCode {
     match error {
         ErrorCode::CoordinatorNotAvailable
@@ -209,7 +217,7 @@ fn for_coordinator(error: ErrorCode) -> ErrorCode {
     }
 }
 
-/// Settles one marker that waited.
+/// Records the outcome for one marker, and sends the response if it was the last.
 pub(crate) fn settle(
     pending: &PendingMarkers,
     slot: Slot,
@@ -224,7 +232,8 @@ pub(crate) fn settle(
     }
 }
 
-/// Answers a request whose time is over. The markers are in the logs, and may still be committed.
+/// Responds to a request that has timed out. The markers have been appended and may still be
+/// committed.
 pub(crate) fn expire(pending: &Weak<PendingMarkers>, out: &mut Vec<Output>) {
     let Some(pending) = pending.upgrade() else {
         return;

@@ -1,6 +1,7 @@
-//! Which cluster this broker belongs to: what its log directories say, or, where they are new, what the controllers say.
+//! Fetches the cluster ID from a controller when the log directories are new.
 //!
-//! A directory learns its cluster once, before anything is kept in it, and refuses every other from then on.
+//! The ID is written to each directory once, before any data. From then on, the directory cannot be
+//! used with another cluster.
 
 use std::time::Duration;
 
@@ -18,11 +19,14 @@ use super::{Lifecycle, LifecycleListener};
 
 /// The endpoint type of controllers (KIP-919).
 const CONTROLLERS: i8 = 2;
-/// Pause before a controller is asked again that does not know the cluster's id yet: the quorum is about to form.
+/// Retry backoff when a controller does not know the cluster ID yet because the quorum is still
+/// forming.
+// RENAME NOT_KNOWN_YET CLUSTER_ID_RETRY_BACKOFF
 const NOT_KNOWN_YET: Duration = Duration::from_millis(10);
 
 impl Lifecycle {
-    /// Asks a controller for the cluster's id.
+    /// Requests the cluster ID from a controller.
+    // RENAME ask_cluster_id request_cluster_id
     pub(crate) fn ask_cluster_id(&self, cx: &mut Context<'_>) {
         let request = DescribeClusterRequest {
             endpoint_type: CONTROLLERS,
@@ -43,6 +47,7 @@ impl Lifecycle {
         listener: &dyn LifecycleListener,
         cx: &mut Context<'_>,
         controller: BrokerId,
+        // RENAME answer call_result
         answer: Result<DescribeClusterResponse, CallError>,
     ) {
         let none = ErrorCode::None.code();
@@ -79,7 +84,8 @@ impl Lifecycle {
     }
 }
 
-/// Takes the id for good: every directory that is not another cluster's has it before anything is written there.
+/// Permanently stores the cluster ID in every online log directory. Fails if a directory belongs to
+/// another cluster or cannot be written.
 fn join_cluster(shared: &Shared, replicas: &Replicas, cluster_id: &str) -> Result<(), String> {
     for directory in replicas.directories.lock().iter().flatten() {
         let written = directory.set_cluster_id(cluster_id);

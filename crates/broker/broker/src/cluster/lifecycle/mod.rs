@@ -1,10 +1,11 @@
-//! The broker's life with its controller: fetch metadata, register, send signs of life, stop in order.
+//! The broker lifecycle: registration, heartbeats and controlled shutdown.
 //!
-//! STARTING until the metadata that it has applied contains its own registration; then it asks to be unfenced; RUNNING once
-//! the controller says so. Nothing here waits for a timer that an event could replace: an applied registration causes the
-//! next heartbeat at once.
+//! The broker is STARTING until its metadata image contains its own registration. It then requests
+//! to be unfenced, and is RUNNING once the controller agrees. Transitions are driven by events
+//! wherever possible: for example, applying the registration triggers a heartbeat immediately.
 
 mod identity;
+// RENAME obstacle join_failure
 mod obstacle;
 mod registration;
 mod startup_deadline;
@@ -29,7 +30,8 @@ use super::metadata_log::MetadataFetcher;
 
 pub(crate) use self::registration::Run;
 
-/// Heartbeats while the broker waits to be let in.
+/// Heartbeat interval while the broker is waiting to be unfenced or to shut down.
+// RENAME HEARTBEAT_WHILE_STARTING FAST_HEARTBEAT_INTERVAL
 const HEARTBEAT_WHILE_STARTING: Duration = Duration::from_millis(10);
 
 /// Receives the transitions of a [`Lifecycle`]. No lock is held during these calls.
@@ -47,18 +49,23 @@ pub(crate) trait LifecycleListener {
     fn on_stopped(&self, cx: &mut Context<'_>);
 }
 
-/// Where the broker stands with its controller. Its lock comes before that of [`replicas::runtime::controllers::Controllers`].
+/// Manages the broker's session with the controller. Its lock must be taken before that of
+/// [`replicas::runtime::controllers::Controllers`].
 pub(crate) struct Lifecycle {
     shared: Arc<Shared>,
     replicas: Arc<Replicas>,
     metadata_log: Arc<MetadataFetcher>,
     pub(crate) calls: Calls<dyn LifecycleListener>,
+    // RENAME run registration
     run: Run,
     heartbeat_interval: Duration,
     session_timeout: Duration,
-    /// How long the first registration may take before the process gives up.
+    /// Time allowed for the first registration before the process exits.
+    // RENAME first_registration_within initial_registration_timeout
     first_registration_within: Duration,
-    /// How long a failed directory may stay unknown to the controller.
+    /// Time allowed for reporting a failed log directory to the controller before the process
+    /// exits.
+    // RENAME directory_failure_reported_within directory_failure_timeout
     directory_failure_reported_within: Duration,
     rack: Option<String>,
     state: Mutex<State>,
@@ -66,25 +73,33 @@ pub(crate) struct Lifecycle {
 
 #[derive(Debug)]
 struct State {
+    // RENAME begun initialized
     begun: bool,
-    /// Whether it is written down what is asked for.
+    /// Whether the pending registration has been saved in the log directories.
+    // RENAME asked registration_saved
     asked: bool,
     registering: bool,
     register_at: Instant,
-    /// When the process gives up; never, once it was registered.
+    /// When the process exits if it is still unregistered. `NEVER` after the first registration.
+    // RENAME give_up_at registration_deadline
     give_up_at: Instant,
-    /// What keeps this broker out of the cluster.
+    // RENAME obstacles join_failures
     obstacles: Obstacles,
-    /// How many failed directories the heartbeat under way names, and how many the controller knows of.
+    /// Number of failed log directories in the latest heartbeat. `directories_reported` is the
+    /// number that the controller has acknowledged.
+    // RENAME directories_named directories_in_heartbeat
     directories_named: usize,
     directories_reported: usize,
+    // RENAME heartbeat_under_way heartbeat_in_flight
     heartbeat_under_way: bool,
     heartbeat_at: Instant,
     heartbeat_again: bool,
-    /// When the controller last answered a heartbeat, or the broker was asked to stop.
+    /// Time of the last successful heartbeat response, or of the shutdown request if that is later.
+    // RENAME answered_at last_response_at
     answered_at: Instant,
     applied_own_registration: bool,
-    /// Whether the applied metadata ever had this broker as one that serves.
+    /// Whether the metadata image has ever shown this process as unfenced.
+    // RENAME let_in was_unfenced
     let_in: bool,
     running: bool,
     stopping: bool,
@@ -134,29 +149,32 @@ impl Lifecycle {
         }
     }
 
-    /// The registration is open again, from `at` on.
+    /// Ends the current registration attempt and allows the next one at `at`.
+    // RENAME register_no_earlier schedule_registration
     pub(crate) fn register_no_earlier(&self, at: Instant) {
         let mut state = locked(&self.state);
         state.registering = false;
         state.register_at = at;
     }
 
-    /// Whether the process was asked to end.
+    /// Returns whether a shutdown has been requested.
     pub(crate) fn is_stopping(&self) -> bool {
         locked(&self.state).stopping
     }
 
-    /// Whether the logs are closed: nothing is acted on any more.
+    /// Returns whether the shutdown has finished. Metadata changes are no longer acted on after
+    /// that.
     pub(crate) fn has_stopped(&self) -> bool {
         locked(&self.state).stopped
     }
 
-    /// Names this run of the process, or with it those before that have asked for the same registration in vain.
+    /// Returns the incarnation ID, which may be inherited from an earlier process that never
+    /// received a registration response.
     pub(crate) fn incarnation(&self) -> IncarnationId {
         self.run.incarnation
     }
 
-    /// Begins the broker's life with its first tick.
+    /// Starts the lifecycle on the first call and does nothing on later calls.
     pub(crate) fn begin_once(&self, listener: &dyn LifecycleListener, cx: &mut Context<'_>) {
         let give_up_at = cx.now.instant + self.first_registration_within;
         {
@@ -173,7 +191,7 @@ impl Lifecycle {
         self.advance(listener, cx);
     }
 
-    /// Sends what is due: a registration, a heartbeat, the next fetch of metadata.
+    /// Sends any registration, heartbeat or metadata fetch that is due.
     pub(crate) fn advance(&self, listener: &dyn LifecycleListener, cx: &mut Context<'_>) {
         if locked(&self.state).stopped {
             return;
@@ -215,7 +233,8 @@ impl Lifecycle {
     fn send_heartbeat(&self, cx: &mut Context<'_>) {
         let offline_log_dirs = self.replicas.offline.ids();
         let image = self.shared.image.load();
-        // Only an active broker can be elected, and the others send heartbeats in quick succession.
+        // Only an active broker can be elected leader. The others also send heartbeats too
+        // frequently to include log reports.
         let (log_ends, has_more_reports) = match image.is_active(self.shared.id) {
             true => self.replicas.log_reports.next_batch(&image),
             false => (Vec::new(), false),
@@ -255,11 +274,13 @@ impl Lifecycle {
             });
     }
 
+    // RENAME on_heartbeat_answered on_heartbeat_response
     fn on_heartbeat_answered(
         &self,
         listener: &dyn LifecycleListener,
         cx: &mut Context<'_>,
         controller: BrokerId,
+        // RENAME answer call_result
         answer: Result<BrokerHeartbeatResponse, CallError>,
     ) {
         let error = match &answer {
@@ -324,8 +345,9 @@ impl Lifecycle {
             .enter(at, Due::Task(Task::Lifecycle), cx.out);
     }
 
-    /// Looks whether the applied metadata contains this registration; when it does for the first time, a heartbeat says so
-    /// at once.
+    /// Checks the metadata image for this broker's registration. Sends a heartbeat when it first
+    /// appears, and notifies the listener when the broker is first unfenced.
+    // RENAME note_applied check_own_registration
     pub(crate) fn note_applied(&self, listener: &dyn LifecycleListener, cx: &mut Context<'_>) {
         let image = self.shared.image.load();
         let registered = image.broker(self.shared.id).map(|known| known.epoch);
@@ -369,7 +391,7 @@ impl Lifecycle {
         all.filter(|id| !offline.contains(id)).collect()
     }
 
-    /// The controller must know something at once.
+    /// Sends a heartbeat now, or as soon as the one in flight completes.
     pub(crate) fn heartbeat_now(&self, listener: &dyn LifecycleListener, cx: &mut Context<'_>) {
         {
             let mut state = locked(&self.state);
@@ -379,8 +401,10 @@ impl Lifecycle {
         self.advance(listener, cx);
     }
 
-    /// Asks the controller to take the leaderships away, unless `controlled.shutdown.enable` is off; ends the process when it
-    /// has.
+    /// Starts a controlled shutdown, in which the controller moves leaderships away before the
+    /// broker stops. Stops immediately if the broker is unregistered or
+    /// `controlled.shutdown.enable` is false.
+    // RENAME begin_stop begin_shutdown
     pub(crate) fn begin_stop(&self, listener: &dyn LifecycleListener, cx: &mut Context<'_>) {
         let registered = {
             let mut state = locked(&self.state);
@@ -400,13 +424,16 @@ impl Lifecycle {
         self.finish_stop(listener, cx);
     }
 
-    /// Whether the broker is to stop and no controller has answered for a whole session: whichever there is takes it for gone.
-    /// The last of several that stop together finds no majority of controllers.
+    /// Returns whether a shutdown has gone a full session timeout without a controller response.
+    /// Any active controller considers the broker dead by then. This happens when a whole cluster
+    /// shuts down and the last nodes have no quorum.
+    // RENAME is_forgotten_while_stopping session_expired_during_shutdown
     fn is_forgotten_while_stopping(&self, now: Now) -> bool {
         let state = locked(&self.state);
         state.stopping && now.instant.since(state.answered_at) >= self.session_timeout
     }
 
+    // RENAME finish_stop finish_shutdown
     fn finish_stop(&self, listener: &dyn LifecycleListener, cx: &mut Context<'_>) {
         let first = {
             let mut state = locked(&self.state);
@@ -452,9 +479,11 @@ fn log_unfenced() {
     tracing::info!("the controller unfenced this broker");
 }
 
-/// The features that this build can serve, with their ranges: what it registers and tells clients.
+/// Returns the supported features and their version ranges, as reported to the controller and to
+/// clients.
 ///
-/// Each entry is `(name, min, max)`. Keep the tuple: [`Run`] stores its `Debug` output on disk.
+/// Each entry is `(name, min, max)`. Keep the tuple: [`Registration`] stores its `Debug` output on
+/// disk.
 pub(crate) fn controller_features() -> Vec<(&'static str, i16, i16)> {
     metadata::supported_features()
         .map(|(name, range)| (name, range.min, range.max))

@@ -1,4 +1,5 @@
-//! What keeps a broker out of the cluster, when the log says so, and how long the broker waits before it asks again.
+//! Tracks why the broker cannot join the cluster, rate-limits the warnings and computes the retry
+//! backoff.
 
 use std::time::Duration;
 
@@ -11,36 +12,39 @@ use types::{BrokerId, Instant, Now};
 
 use super::Lifecycle;
 
-/// Controllers that are elected or restarted are not worth a line within this time.
+/// Time allowed for a controller election or restart before a warning is logged.
+// RENAME ELECTION_TAKES ELECTION_GRACE_PERIOD
 const ELECTION_TAKES: Duration = Duration::from_secs(3);
-/// The same obstacle is logged again after this time.
+/// Minimum interval between warnings about the same failure.
+// RENAME LOGGED_AGAIN_AFTER WARNING_INTERVAL
 const LOGGED_AGAIN_AFTER: Duration = Duration::from_secs(30);
 
-/// Why the broker is not in the cluster.
+/// The reason why the broker cannot join the cluster.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+// RENAME Obstacle JoinFailure
 pub(crate) enum Obstacle {
-    /// No node answers as the active controller.
+    /// No active controller was found.
     #[default]
     NoController,
-    /// The active controller does not register this broker.
+    /// The active controller rejected the registration.
     Rejected {
-        /// Who answered.
         controller: BrokerId,
-        /// What it answered.
         error: ErrorCode,
     },
 }
 
-/// The obstacle that was met last.
+/// The most recent failure and its backoff state.
 #[derive(Debug, Default)]
+// RENAME Obstacles JoinFailures
 pub(super) struct Obstacles {
     last: Obstacle,
-    /// How often it was met in a row.
+    /// Number of consecutive occurrences of `last`.
+    // RENAME times attempts
     times: u32,
     log_at: Instant,
 }
 
-/// How to react to an obstacle.
+/// Whether to log a failure, and how long to wait before retrying.
 struct Backoff {
     should_log: bool,
     /// The delay before the next attempt.
@@ -48,7 +52,8 @@ struct Backoff {
 }
 
 impl Obstacles {
-    /// The broker was answered.
+    /// Clears the failure state after a successful response.
+    // RENAME end reset
     pub(super) fn end(&mut self) {
         *self = Self::default();
     }
@@ -57,10 +62,12 @@ impl Obstacles {
         self.last
     }
 
-    /// Takes in an obstacle; whether it is to be logged, and when to ask again at the earliest. One whose reason is not known
-    /// yet can wait a little for it.
+    /// Records a failure and returns the backoff. If its cause is not known yet (`has_reason` is
+    /// false), the warning is delayed by up to [`ELECTION_GRACE_PERIOD`].
+    // RENAME note record
     fn note(
         &mut self,
+        // RENAME obstacle failure
         obstacle: Obstacle,
         has_reason: bool,
         now: Instant,
@@ -74,7 +81,7 @@ impl Obstacles {
                 Obstacle::Rejected { .. } => now,
             };
         }
-        // The session of the run before may end at any moment: the first attempts follow each other fast.
+        // The previous process's session may expire at any moment, so the first retries are fast.
         let pause = RETRY * 2_u32.saturating_pow(self.times.min(16));
         self.times = self.times.saturating_add(1);
         let is_due = self.log_at <= now && (has_reason || self.log_at + ELECTION_TAKES <= now);
@@ -89,7 +96,10 @@ impl Obstacles {
 }
 
 impl Lifecycle {
-    /// The broker met an obstacle. Returns how long it waits before it asks the same controller again.
+    /// Records a failure, logs it if a warning is due, and returns the delay before retrying the
+    /// same controller.
+    // RENAME note_obstacle record_join_failure
+    // RENAME obstacle failure
     pub(crate) fn note_obstacle(&self, now: Now, obstacle: Obstacle) -> Duration {
         let longest = self.heartbeat_interval;
         let is_about_features = matches!(
@@ -99,7 +109,8 @@ impl Lifecycle {
                 ..
             }
         );
-        // The first metadata says which levels the cluster uses. It arrives after the first attempt.
+        // The cluster's feature levels come with the first metadata, which arrives after the first
+        // registration attempt.
         let has_reason = !is_about_features || !self.shared.image.load().features().is_empty();
         let Backoff { should_log, pause } = {
             let mut state = locked(&self.state);
@@ -114,7 +125,9 @@ impl Lifecycle {
     }
 }
 
-/// The obstacle, and what removes it.
+/// Returns a message that describes the failure and its remedy.
+// RENAME describe_obstacle describe_join_failure
+// RENAME obstacle failure
 pub(super) fn describe_obstacle(shared: &Shared, obstacle: Obstacle) -> String {
     match obstacle {
         Obstacle::NoController => describe_missing_controller(shared),
@@ -177,7 +190,7 @@ fn describe_rejection(shared: &Shared, error: ErrorCode) -> String {
         }
 }
 
-/// The finalized levels that this broker does not support, as the applied metadata names them.
+/// Describes the finalized feature levels in the metadata image that this broker does not support.
 fn describe_unsupported_features(shared: &Shared) -> String {
     let supported = metadata::supported_features();
     let supported = supported.map(|(name, range)| (name.into(), range));
@@ -197,7 +210,7 @@ mod tests {
     const LONGEST: Duration = Duration::from_millis(500);
 
     #[test]
-    fn a_rejection_is_logged_at_once_and_asked_about_less_and_less_often() {
+    fn rejection_is_logged_immediately_and_retried_with_backoff() {
         let mut obstacles = Obstacles::default();
         let rejected = Obstacle::Rejected {
             controller: BrokerId(1),
@@ -216,7 +229,7 @@ mod tests {
     }
 
     #[test]
-    fn a_missing_controller_is_logged_once_an_election_would_be_over() {
+    fn missing_controller_is_logged_after_election_grace_period() {
         let mut obstacles = Obstacles::default();
         let begin = Instant(0);
         let mut is_due = |after| {
@@ -236,7 +249,7 @@ mod tests {
     }
 
     #[test]
-    fn a_rejection_waits_for_its_reason_but_not_for_ever() {
+    fn rejection_warning_is_delayed_until_cause_is_known_or_timeout() {
         let rejected = Obstacle::Rejected {
             controller: BrokerId(1),
             error: ErrorCode::UnsupportedVersion,

@@ -1,9 +1,10 @@
-//! How a broker registers, and as which run.
+//! Registers the broker with the controller.
 //!
-//! A run that was never answered may be registered all the same. Its successor, if nothing was lost in between, asks for the same
-//! registration under the same incarnation id: the controller keeps the one that it has, as if one request had come twice
-//! (KIP-631), and does not take the epoch that the successor knows of, that of the registration before, for a sign of a loss
-//! (KIP-966).
+//! The controller may have accepted a registration even though the process stopped before it
+//! received the response. The request is therefore saved in the log directories first. If nothing
+//! has changed or been lost, the next process repeats it with the same incarnation ID. The
+//! controller treats that as a duplicate request (KIP-631) and does not mistake the outdated
+//! previous broker epoch for an unclean shutdown (KIP-966).
 
 use std::time::Duration;
 
@@ -26,12 +27,15 @@ use super::obstacle::Obstacle;
 use super::{Lifecycle, LifecycleListener, controller_features};
 use crate::cluster::finds_controllers_by;
 
-/// Who registers.
+/// The identity and contents of this process's registration.
 #[derive(Debug)]
+// RENAME Run Registration
 pub(crate) struct Run {
     pub(super) incarnation: IncarnationId,
-    /// All that its registration says, on one line. The request of a run before may arrive after that of the next: under one
-    /// incarnation id both say the same.
+    /// The incarnation ID and the contents of the registration on one line, as saved on disk. A
+    /// request from an earlier process may arrive late, so an incarnation ID is reused only with
+    /// identical contents.
+    // RENAME asks fingerprint
     asks: String,
     endpoints: Vec<Endpoint>,
     pub(super) directories: Vec<DirectoryId>,
@@ -40,7 +44,9 @@ pub(crate) struct Run {
 }
 
 impl Run {
-    /// The run that every directory knows to have asked for the same in vain; or else a fresh one.
+    /// Reuses the incarnation ID of an identical pending registration if every directory has saved
+    /// it. Otherwise uses `fresh`.
+    // RENAME of new
     pub(crate) fn of(
         fresh: IncarnationId,
         config: &BrokerConfig,
@@ -48,6 +54,7 @@ impl Run {
         directories: &[LogDirectory],
     ) -> Self {
         let ids: Vec<_> = directories.iter().map(LogDirectory::id).collect();
+        // RENAME says contents
         let says = format!(
             "{endpoints:?} {:?} {ids:?} {:?}",
             config.rack,
@@ -67,7 +74,7 @@ impl Run {
             );
         }
         let incarnation = asked.unwrap_or(fresh);
-        // One directory that was not left in order makes the whole broker's word about its past worthless.
+        // If any directory was shut down uncleanly, the whole broker reports an unclean shutdown.
         let epochs = directories
             .iter()
             .map(|directory| match directory.restart() {
@@ -87,7 +94,8 @@ impl Run {
 }
 
 impl Lifecycle {
-    /// Writes down, once and before it leaves, what is asked for.
+    /// Saves the registration in the log directories before it is sent for the first time.
+    // RENAME note_asked save_registration
     fn note_asked(&self) {
         if std::mem::replace(&mut locked(&self.state).asked, true) {
             return;
@@ -146,6 +154,7 @@ impl Lifecycle {
         listener: &dyn LifecycleListener,
         cx: &mut Context<'_>,
         controller: BrokerId,
+        // RENAME answer call_result
         answer: Result<BrokerRegistrationResponse, CallError>,
     ) {
         let error = answer
@@ -170,7 +179,7 @@ impl Lifecycle {
                 );
                 listener.on_registered(cx, epoch);
                 self.advance(listener, cx);
-                // What leaders proposed while the broker had no epoch has waited for one.
+                // Send the ISR changes that were queued while the broker had no epoch.
                 self.replicas.send_proposals(cx);
             }
             (Ok(Some(ErrorCode::InconsistentClusterId)), _) => {

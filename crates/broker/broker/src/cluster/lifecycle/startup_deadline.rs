@@ -1,4 +1,4 @@
-//! When a broker ends because no controller hears of it, and what it then says.
+//! Timeouts after which a broker that cannot reach a controller exits.
 
 use replicas::locked;
 use replicas::runtime::context::Context;
@@ -8,7 +8,8 @@ use types::Now;
 use super::{Lifecycle, LifecycleListener, obstacle};
 
 impl Lifecycle {
-    /// What the controllers did not learn within the time that the settings give.
+    /// Returns the exit message if the initial registration or the report of a failed log directory
+    /// has timed out.
     pub(super) fn fatal_timeout(&self, now: Now) -> Option<String> {
         let gives_up = {
             let state = locked(&self.state);
@@ -36,7 +37,8 @@ impl Lifecycle {
         })
     }
 
-    /// A directory has failed: the controller is to know at once, and within a time at the latest.
+    /// Reports a failed log directory to the controller and starts the timeout for its
+    /// acknowledgement.
     pub(crate) fn report_failed_directory(
         &self,
         listener: &dyn LifecycleListener,

@@ -1,4 +1,8 @@
-//! Fetches the committed records of the metadata log, or a snapshot of them, and replays them.
+//! Fetches committed records from the metadata log and replays them into metadata images.
+//!
+//! At most one request is in flight, and the next is sent only after its response has been applied.
+//! If the controller no longer has the next records, the fetcher downloads a snapshot in chunks and
+//! reports the difference from the current image.
 
 mod wire;
 
@@ -27,9 +31,10 @@ use super::finds_controllers_by;
 
 pub(crate) use self::wire::metadata_end;
 
-/// How long the controller may hold a fetch that has nothing to tell.
+/// Maximum time that the controller may hold a fetch while there are no new records.
 const LONG_POLL: Duration = Duration::from_millis(500);
-/// How long a snapshot request may go without progress.
+/// Maximum time that a snapshot request may go without progress.
+// RENAME SNAPSHOT_PATIENCE SNAPSHOT_TIMEOUT
 const SNAPSHOT_PATIENCE: Duration = Duration::from_secs(4);
 
 /// Receives the metadata that a [`MetadataFetcher`] replays. All methods run on the background
@@ -57,35 +62,44 @@ pub(crate) struct MetadataFetcher {
 #[derive(Debug)]
 struct State {
     position: FetchPosition,
+    // RENAME under_way in_flight
     under_way: Option<Question>,
-    /// Questions so far.
+    /// Number of requests sent so far. Identifies stale responses.
+    // RENAME asked requests_sent
     asked: u64,
     not_before: Instant,
     snapshot: Option<Snapshot>,
     /// Whether a request has failed since the last response that made progress or had no new records.
     is_stalled: bool,
-    /// Whether what metadata says is acted on: once it contains the registration of this run. What was decided before is
-    /// history, and acting on it step by step would lead partitions under epochs that are long gone.
+    /// Whether the image has reached this process's registration. Earlier changes are not acted on,
+    /// because replaying them one by one would make the broker lead partitions in obsolete epochs.
+    // RENAME acts is_caught_up
     acts: bool,
-    /// Topics that a record removed before that.
+    /// Topics that a record deleted before the broker caught up.
     removed_before: BTreeMap<TopicId, Arc<metadata::Topic>>,
 }
 
-/// A question for the next metadata.
+/// A Fetch or FetchSnapshot request that has been sent and not yet fully processed.
 #[derive(Debug)]
+// RENAME Question InFlightRequest
 struct Question {
     number: u64,
     to: BrokerId,
     sent_at: Instant,
-    /// Its answer is being applied.
+    /// Whether the response has arrived and is being applied.
+    // RENAME is_answered has_response
     is_answered: bool,
 }
 
-/// Whether metadata is acted on.
+/// Progress of the metadata image towards this process's registration.
+// RENAME Acting CatchUp
 pub(crate) enum Acting {
+    // RENAME NotYet InProgress
     NotYet,
-    /// These topics were removed meanwhile.
+    /// This image is the first to contain the registration. Holds the topics deleted before it.
+    // RENAME FromNow JustCompleted
     FromNow(Vec<Arc<metadata::Topic>>),
+    // RENAME Already Completed
     Already,
 }
 
@@ -97,7 +111,8 @@ struct Snapshot {
 }
 
 impl MetadataFetcher {
-    /// From the beginning of the log of no older controller than that of `epoch`.
+    /// Creates a fetcher that starts at offset 0 and expects a controller epoch of at least
+    /// `epoch`.
     pub(crate) fn new(
         shared: &Arc<Shared>,
         replicas: &Arc<Replicas>,
@@ -126,23 +141,25 @@ impl MetadataFetcher {
         }
     }
 
-    /// Whether the attempts to receive metadata currently fail.
+    /// Returns whether metadata fetches are currently failing.
     pub(crate) fn is_stalled(&self) -> bool {
         locked(&self.state).is_stalled
     }
 
-    /// Whether the metadata has reached the registration of this process.
+    /// Returns whether the image has reached this process's registration.
+    // RENAME is_acting is_caught_up
     pub(crate) fn is_acting(&self) -> bool {
         locked(&self.state).acts
     }
 
-    /// The answer is applied: the next question may be asked. Not before, or another thread would ask from where this answer
-    /// begins, and it would be applied twice.
+    /// Allows the next request. Must be called only after the response has been applied, or another
+    /// thread could fetch and apply the same records again.
     fn end_fetch(&self) {
         locked(&self.state).under_way = None;
     }
 
-    /// Returns when the open request was sent, if all records below `high_watermark` are applied.
+    /// Returns when the in-flight request was sent, if all records below `high_watermark` have been
+    /// applied.
     fn caught_up_at(&self, high_watermark: Offset) -> Option<Instant> {
         let state = locked(&self.state);
         let request = state.under_way.as_ref()?;
@@ -151,7 +168,9 @@ impl MetadataFetcher {
             .then_some(request.sent_at)
     }
 
-    /// This controller is to be asked now. What another one answers to an open question counts no longer.
+    /// Clears the backoff and abandons any request that is still waiting for a different
+    /// controller.
+    // RENAME turn_to switch_controller
     pub(crate) fn turn_to(&self, controller: BrokerId) {
         let mut state = locked(&self.state);
         let is_open = |question: &Question| !question.is_answered;
@@ -163,7 +182,9 @@ impl MetadataFetcher {
         state.not_before = Instant(0);
     }
 
-    /// Whether an answer is the one that is waited for. If so it is being applied from now on.
+    /// Returns whether `number` identifies the in-flight request and, if so, marks its response as
+    /// received.
+    // RENAME takes_answer accept_response
     fn takes_answer(&self, number: u64) -> bool {
         let mut state = locked(&self.state);
         let question = state.under_way.as_mut();
@@ -173,7 +194,8 @@ impl MetadataFetcher {
             .is_some()
     }
 
-    /// Asks for what comes next in the metadata log, unless a question is open.
+    /// Requests the next records or snapshot chunk, unless a request is in flight or the backoff
+    /// has not expired.
     pub(crate) fn fetch_if_idle(&self, cx: &mut Context<'_>) {
         let (controller, endpoint) = self.shared.controllers.active();
         let (number, position, snapshot) = {
@@ -224,20 +246,21 @@ impl MetadataFetcher {
             });
     }
 
-    /// Builds a fetch whose response tells where the committed log ends. See [`metadata_end`].
+    /// Builds a fetch whose response reports the end of the committed log. See [`metadata_end`].
     pub(crate) fn end_offset_request(&self) -> FetchRequest {
         let position = locked(&self.state).position;
         // Only the high watermark is needed, and a large response would delay the heartbeats on this connection.
         metadata_fetch(&self.shared, position, Duration::ZERO, 1)
     }
 
-    /// Takes an answer of the controller, then asks for the next.
+    /// Applies a Fetch response and triggers the next request.
     fn on_metadata_fetched(
         &self,
         listener: &dyn MetadataListener,
         cx: &mut Context<'_>,
         controller: BrokerId,
         number: u64,
+        // RENAME answer call_result
         answer: Result<FetchResponse, CallError>,
     ) {
         if !self.takes_answer(number) {
@@ -256,7 +279,7 @@ impl MetadataFetcher {
         };
         let learned = self.note_controller(controller, &partition);
         if ErrorCode::from_code(partition.error_code) != Some(ErrorCode::None) {
-            // With the epoch that was missing, the question can be asked again at once.
+            // The response revealed a newer controller epoch, so retry immediately.
             return if learned {
                 self.end_fetch();
                 self.fetch_if_idle(cx)
@@ -278,7 +301,8 @@ impl MetadataFetcher {
             };
             locked(&self.state).snapshot = Some(snapshot);
         } else if partition.diverging_epoch.epoch >= 0 {
-            // What was applied was committed; only an empty log of a foreign quorum says otherwise.
+            // Only committed records were applied, so a diverging log must belong to a different
+            // quorum.
             return refuse_metadata(
                 &self.shared,
                 "the controller's metadata log does not contain the records that this broker has applied",
@@ -299,6 +323,7 @@ impl MetadataFetcher {
         listener.on_fetch_completed(cx);
     }
 
+    // RENAME pause_metadata back_off
     fn pause_metadata(&self, cx: &mut Context<'_>) {
         let at = cx.now.instant + self.shared.controllers.pause();
         {
@@ -312,7 +337,9 @@ impl MetadataFetcher {
             .enter(at, Due::Task(Task::Lifecycle), cx.out);
     }
 
-    /// Learns from any answer who leads the quorum; says whether it is of an epoch that was not known.
+    /// Updates the known quorum leader from a response. Returns whether its epoch is new.
+    // RENAME note_controller update_controller
+    // RENAME asked queried
     fn note_controller(&self, asked: BrokerId, partition: &PartitionData) -> bool {
         let leader = &partition.current_leader;
         let mut learned = false;
@@ -324,7 +351,7 @@ impl MetadataFetcher {
                 .leader_epoch
                 .max(ControllerEpoch(leader.leader_epoch));
         }
-        // A quorum keeps the epoch of its leader in its own logs.
+        // Only ZooKeeper mode needs this. A KRaft quorum stores the leader epoch in its own logs.
         if learned && self.shared.config.zookeeper.is_some() {
             self.replicas
                 .write_controller_epoch(ControllerEpoch(leader.leader_epoch));
@@ -337,12 +364,13 @@ impl MetadataFetcher {
         learned
     }
 
-    /// Takes a piece of a snapshot; the last one is loaded as a difference.
+    /// Appends a snapshot chunk, and loads the snapshot once it is complete.
     fn on_snapshot_fetched(
         &self,
         listener: &dyn MetadataListener,
         cx: &mut Context<'_>,
         number: u64,
+        // RENAME answer call_result
         answer: Result<FetchSnapshotResponse, CallError>,
     ) {
         if !self.takes_answer(number) {
@@ -452,7 +480,9 @@ impl MetadataFetcher {
         Ok(())
     }
 
-    /// Whether this broker acts on metadata yet: from its own registration on.
+    /// Checks whether `image` contains this process's registration, and collects deleted topics
+    /// until it does.
+    // RENAME begin_to_act update_catch_up
     pub(crate) fn begin_to_act(
         &self,
         incarnation: IncarnationId,
@@ -483,6 +513,7 @@ impl MetadataFetcher {
     }
 }
 
+// RENAME refuse_metadata exit_with_metadata_error
 fn refuse_metadata(shared: &Shared, why: &str, out: &mut Vec<Output>) {
     out.push(Output::Exit(format!(
             "broker {} cannot replicate the cluster's metadata: {why}. Check that {} names the controllers of this cluster",

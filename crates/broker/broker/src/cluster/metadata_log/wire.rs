@@ -15,7 +15,8 @@ use records::Batch;
 use replicas::runtime::shared::Shared;
 use types::{BrokerId, ControllerEpoch, Offset};
 
-/// What one record of metadata may inflate to; records are small and never compressed by our controllers.
+/// Maximum decompressed size of a metadata batch. Highwater's controllers write small, uncompressed
+/// batches.
 const INFLATED_BYTES_MAX: u64 = 64 << 20;
 
 /// Where the next fetch starts.
@@ -28,8 +29,9 @@ pub(super) struct FetchPosition {
     pub(super) leader_epoch: ControllerEpoch,
 }
 
-/// Where this node is a voter too, its controller fetches under the node's id, and only that position may count: the
-/// broker reads like a client.
+/// Returns the replica ID for metadata fetches. On a node that is also a voter, the controller
+/// already fetches with the node ID and only its position may count towards the quorum, so the
+/// broker fetches as a client.
 fn metadata_replica_id(shared: &Shared) -> i32 {
     let mut voters = shared.config.quorum.voters.iter();
     let votes = voters.any(|voter| voter.id == shared.id);
@@ -103,7 +105,8 @@ pub(super) fn snapshot_request(
     }
 }
 
-/// Where the committed metadata log ends, if the answer says so.
+/// Returns the end offset of the committed metadata log, if the response contains it.
+// RENAME answer call_result
 pub(crate) fn metadata_end(answer: Result<FetchResponse, CallError>) -> Option<Offset> {
     let topic = answer.ok()?.responses.into_iter().next()?;
     let partition = topic.partitions.into_iter().next()?;
@@ -111,7 +114,8 @@ pub(crate) fn metadata_end(answer: Result<FetchResponse, CallError>) -> Option<O
         .then_some(Offset(partition.high_watermark))
 }
 
-/// The metadata records of one batch.
+/// Decodes the metadata records in a batch.
+// RENAME decoded_records decode_records
 pub(super) fn decoded_records(batch: &Batch) -> Result<Vec<Record>, String> {
     if batch.header().is_control() {
         return Ok(Vec::new());

@@ -1,7 +1,8 @@
-//! Brokers that were fenced a moment ago. Answers about topics go on listing them for a while, though they lead nothing.
+//! Tracks recently fenced brokers, which topic metadata responses keep listing for a while even
+//! though they lead no partitions.
 //!
-//! librdkafka forgets a broker that an answer leaves out, and with it who leads the partitions that it is just moving away from
-//! there. It then asks for their leaders again only a second later.
+//! When a response omits a broker, librdkafka forgets the broker along with the leaders of the
+//! partitions that it is moving away from it, and waits a second before it looks them up again.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -11,12 +12,14 @@ use replicas::locked;
 use replicas::runtime::sync::Mutex;
 use types::{BrokerEpoch, BrokerId, Instant};
 
-/// When brokers were fenced, and under which registration. A leaf lock.
+/// The broker epoch and time at which each broker was last fenced. A leaf lock.
 #[derive(Debug, Default)]
+// RENAME FencedLately RecentlyFenced
 pub(crate) struct FencedLately(Mutex<BTreeMap<BrokerId, (BrokerEpoch, Instant)>>);
 
 impl FencedLately {
-    /// Notes who is fenced now and was not before.
+    /// Records the brokers that `delta` fences.
+    // RENAME note record
     pub(crate) fn note(&self, now: Instant, delta: &Delta) {
         for (id, change) in &delta.brokers {
             let was_active = change.before.as_ref().is_some_and(|before| !before.fenced);
@@ -27,7 +30,8 @@ impl FencedLately {
         }
     }
 
-    /// Whether a fenced broker has been so for less than `limit`, and has not registered again since.
+    /// Returns whether `broker` was fenced less than `limit` ago and has not registered again.
+    // RENAME has contains
     pub(crate) fn has(&self, broker: &BrokerRegistration, now: Instant, limit: Duration) -> bool {
         let known = locked(&self.0).get(&broker.id).copied();
         known.is_some_and(|(epoch, since)| epoch == broker.epoch && now.since(since) < limit)

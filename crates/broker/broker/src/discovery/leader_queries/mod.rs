@@ -1,7 +1,8 @@
-//! Requests that ask who leads, and those of them that wait until the answer is worth giving.
+//! Delays Metadata and FindCoordinator responses that would name an unreachable leader.
 //!
-//! A client that gets the address of a dead leader waits long before it asks again. So an answer that would name one that this broker
-//! cannot reach waits for what the controller decides, which takes tens of milliseconds.
+//! A client that is given the address of a dead leader backs off for a long time before it
+//! refreshes its metadata. Holding the response until the controller has elected a new leader takes
+//! only tens of milliseconds.
 
 mod fenced;
 
@@ -28,18 +29,20 @@ use crate::api::request::Request;
 
 pub(crate) use fenced::FencedLately;
 
-/// How long an answer waits that names the leader of a partition which this broker follows. When a leader dies, a client may ask
-/// before this broker has noticed the broken connection, and many clients ask again only a second later.
+/// Delay for a Metadata response about a partition that this broker follows. When a leader dies, a
+/// client's request may arrive before this broker has noticed the closed connection, and many
+/// clients wait a second before their next refresh.
+// RENAME NOTICE FAILURE_DETECTION_DELAY
 const NOTICE: Duration = Duration::from_millis(3);
 
-/// What is asked.
+/// The body of a request that looks up leaders.
 #[derive(Debug)]
 pub(crate) enum LeaderQuery {
     Metadata(MetadataRequest),
     FindCoordinator(FindCoordinatorRequest),
 }
 
-/// A request that can be answered from the image at any time.
+/// A request with everything needed to build its response later.
 #[derive(Debug)]
 pub(crate) struct WaitingRequest {
     to: ReturnAddress,
@@ -58,11 +61,12 @@ impl WaitingRequest {
         }
     }
 
+    // RENAME is_of is_from
     pub(crate) fn is_of(&self, connection: ConnectionId) -> bool {
         self.to.id.connection == connection
     }
 
-    /// The answer from the present image.
+    /// Builds the reply from the current metadata image.
     fn reply(&self, discovery: &Discovery, now: Now) -> Reply {
         let (to, requester, listener) = (self.to, &self.requester, &self.listener);
         match &self.query {
@@ -79,13 +83,15 @@ impl WaitingRequest {
         }
     }
 
-    /// Answers after the wait.
+    /// Sends the response to a parked request.
+    // RENAME answer respond
     pub(crate) fn answer(&self, discovery: &Discovery, cx: &mut Context<'_>) {
         let reply = self.reply(discovery, cx.now);
         cx.out.push(Output::Reply(self.to.id, reply));
     }
 
-    /// Whether the answer would name one of these.
+    /// Returns whether a requested topic has a leader that matches `leaders`.
+    // RENAME names involves_leader
     fn names(&self, leaders: &dyn Fn(BrokerId) -> bool, image: &Image) -> bool {
         let is_led = |topic: &Topic| {
             let mut partitions = topic.partitions.values();
@@ -107,7 +113,9 @@ impl WaitingRequest {
         }
     }
 
-    /// Whether a client asks for topics of which this broker follows a leader.
+    /// Returns whether this is a Metadata request for a topic in which this broker follows a
+    /// partition.
+    // RENAME names_followed_leader involves_followed_partition
     fn names_followed_leader(&self, shared: &Shared) -> bool {
         let LeaderQuery::Metadata(body) = &self.query else {
             return false;
@@ -121,6 +129,8 @@ impl WaitingRequest {
     }
 }
 
+// RENAME asked_topic requested_topic
+// RENAME asked requested
 fn asked_topic<'a>(image: &'a Image, asked: &MetadataRequestTopic) -> Option<&'a Topic> {
     let by_name = asked.name.as_ref();
     let by_name = by_name.and_then(|name| image.topics().by_name(name));
@@ -130,13 +140,14 @@ fn asked_topic<'a>(image: &'a Image, asked: &MetadataRequestTopic) -> Option<&'a
 }
 
 #[derive(Debug)]
+// RENAME Parked ParkedQuery
 struct Parked {
     request: WaitingRequest,
-    /// It is not answered before.
+    /// Earliest time at which to respond.
     until: Instant,
 }
 
-/// Who waits. A leaf lock.
+/// The parked requests. Its mutex is a leaf lock.
 #[derive(Debug, Default)]
 pub(crate) struct LeaderQueries {
     parked: Mutex<Vec<Parked>>,
@@ -144,13 +155,14 @@ pub(crate) struct LeaderQueries {
 }
 
 impl LeaderQueries {
-    /// A client hung up.
+    /// Drops the parked requests of a closed connection.
     pub(crate) fn forget(&self, connection: ConnectionId) {
         locked(&self.parked).retain(|parked| !parked.request.is_of(connection));
     }
 }
 
-/// Answers a request, unless the answer would name a leader that cannot be reached: then it waits.
+/// Responds to a request, or parks it if the response might name an unreachable leader.
+// RENAME answer_or_park respond_or_park
 pub(crate) fn answer_or_park(
     discovery: &Discovery,
     cx: &mut Context<'_>,
@@ -173,7 +185,7 @@ pub(crate) fn answer_or_park(
         true => cx.now.instant + NOTICE,
         false => cx.now.instant,
     };
-    // Of several on one connection only the last waits: a client that asks again need not get the same answer twice.
+    // Park at most one request per connection. A newer request releases the earlier one.
     let connection = request.to.id.connection;
     let same = |parked: &Parked| parked.request.is_of(connection);
     let earlier = parked.iter().position(same);
@@ -187,18 +199,21 @@ pub(crate) fn answer_or_park(
     if let Some(earlier) = earlier {
         earlier.request.answer(discovery, cx);
     }
-    // The decision may have come between the look and the wait.
+    // A new leader may have been elected between the check and parking.
     answer_ready(discovery, cx);
     Reply::Later
 }
 
-/// Time has passed, or a leader answers again.
+/// Rechecks the parked requests after a timer has fired or a leader has become reachable again.
+// RENAME review recheck
 pub(crate) fn review(discovery: &Discovery, cx: &mut Context<'_>) {
     discovery.replicas.unreachable.review(cx.now.instant);
     answer_ready(discovery, cx);
 }
 
-/// Answers the requests whose answers name no unreachable leader any more.
+/// Responds to the requests whose delay has passed and that no longer involve an unreachable
+/// leader.
+// RENAME answer_ready respond_to_ready
 pub(crate) fn answer_ready(discovery: &Discovery, cx: &mut Context<'_>) {
     let waiting = &discovery.leader_queries.parked;
     if locked(waiting).is_empty() {
@@ -228,7 +243,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn nothing_is_kept_for_a_client_that_hung_up() {
+    fn disconnect_drops_parked_requests() {
         let queries = LeaderQueries::default();
         for connection in [1, 2, 1] {
             let id = RequestId {

@@ -1,8 +1,10 @@
-//! Topics that are made on demand, and the requests that wait for them.
+//! Automatic topic creation.
 //!
-//! Kafka answers "not there yet" and has the client ask again; here the request waits for the topic, which takes a few
-//! milliseconds, and is answered with its leaders.
+//! Kafka responds with a retriable error while the topic is being created. Highwater parks the
+//! request until the topic has leaders, which takes a few milliseconds and saves the client a
+//! retry.
 
+// RENAME wanted topic_spec
 mod wanted;
 
 use std::collections::BTreeMap;
@@ -25,19 +27,22 @@ use super::leader_queries::{LeaderQuery, WaitingRequest};
 use crate::admin::topics::add_own_minimum;
 use crate::api::request::Request;
 
-/// How long a request waits for its topic before it is answered with what there is.
+/// Maximum time that a request waits for its topics before the broker responds without them.
+// RENAME PATIENCE CREATION_TIMEOUT
 const PATIENCE: Duration = Duration::from_secs(2);
-/// Errors that are remembered, so that the answer to a repeated request says why.
+/// Maximum number of creation errors that are kept for later responses.
+// RENAME REMEMBERED_MAX CACHED_ERRORS_MAX
 const REMEMBERED_MAX: usize = 100;
 
 #[derive(Debug)]
+// RENAME Parked ParkedRequest
 struct Parked {
     request: WaitingRequest,
     origin: Origin,
     waits_for: Vec<TopicName>,
 }
 
-/// Topics that are being made. A leaf lock.
+/// Topics that are being created and the requests waiting for them. Its mutex is a leaf lock.
 #[derive(Debug, Default)]
 pub(crate) struct TopicCreation {
     state: Mutex<State>,
@@ -48,12 +53,13 @@ struct State {
     next: u64,
     parked: BTreeMap<u64, Parked>,
     /// Topics whose creation is in flight, with the request that caused it.
+    // RENAME under_way in_flight
     under_way: BTreeMap<TopicName, Origin>,
     failed: BTreeMap<TopicName, ErrorCode>,
 }
 
 impl TopicCreation {
-    /// A client hung up.
+    /// Drops the parked requests of a closed connection.
     pub(crate) fn forget(&self, connection: ConnectionId) {
         let mut state = locked(&self.state);
         state
@@ -62,7 +68,7 @@ impl TopicCreation {
     }
 }
 
-/// Has the controller make the topics that a request waits for, and answers it when they are there.
+/// Requests the creation of the topics in `waits_for`, and parks the request until they exist.
 pub(crate) fn create_and_park(
     discovery: &Discovery,
     cx: &mut Context<'_>,
@@ -97,12 +103,13 @@ pub(crate) fn create_and_park(
         .deadlines
         .enter(cx.now.instant + PATIENCE, Due::Metadata(number), cx.out);
     if wanted.is_empty() {
-        // They may have appeared between the look and the wait.
+        // The topics may have appeared between the lookup and parking.
         return answer_parked(discovery, cx);
     }
     ask_for_topics(discovery, cx, &wanted);
 }
 
+// RENAME ask_for_topics send_create_topics
 fn ask_for_topics(discovery: &Discovery, cx: &mut Context<'_>, wanted: &[TopicName]) {
     let image = discovery.shared.image.load();
     // Fenced brokers count: the controller assigns replicas to them, and a replication factor that
@@ -132,6 +139,7 @@ fn on_topics_created(
     discovery: &Discovery,
     cx: &mut Context<'_>,
     controller: BrokerId,
+    // RENAME answer call_result
     answer: Result<CreateTopicsResponse, CallError>,
 ) {
     let not_controller = ErrorCode::NotController.code();
@@ -140,7 +148,8 @@ fn on_topics_created(
         topics.all(|topic| topic.error_code != not_controller)
     });
     let Some(response) = answer else {
-        // Nobody knows whether they are made: the controller that is there is asked again, for what is waited for.
+        // The outcome is unknown. Retry the topics that requests are still waiting for with the
+        // active controller.
         discovery.shared.controllers.not_active(controller, None);
         locked(&discovery.topic_creation.state).under_way.clear();
         let at = cx.now.instant + discovery.shared.controllers.pause();
@@ -179,7 +188,7 @@ fn on_topics_created(
     answer_parked(discovery, cx);
 }
 
-/// Asks again for the topics that are waited for and not under way.
+/// Retries the creation of awaited topics that neither exist nor are in flight.
 pub(crate) fn resume(discovery: &Discovery, cx: &mut Context<'_>) {
     let image = discovery.shared.image.load();
     let wanted: Vec<TopicName> = {
@@ -205,7 +214,9 @@ pub(crate) fn resume(discovery: &Discovery, cx: &mut Context<'_>) {
     }
 }
 
-/// Why a topic could not be made when it was last asked for; or that it is being made.
+/// Returns LEADER_NOT_AVAILABLE while a topic is being created, or else the error of the last
+/// failed attempt.
+// RENAME error_of creation_error
 pub(crate) fn error_of(discovery: &Discovery, name: &str) -> Option<ErrorCode> {
     let state = locked(&discovery.topic_creation.state);
     let name = TopicName::trusted(name);
@@ -215,7 +226,7 @@ pub(crate) fn error_of(discovery: &Discovery, name: &str) -> Option<ErrorCode> {
     state.failed.get(&name).copied()
 }
 
-/// New metadata may contain what is waited for.
+/// Completes the requests whose topics have appeared in new metadata.
 pub(crate) fn apply(discovery: &Discovery, cx: &mut Context<'_>, delta: &Delta) {
     if delta.topics.is_empty() || locked(&discovery.topic_creation.state).parked.is_empty() {
         return;
@@ -223,7 +234,8 @@ pub(crate) fn apply(discovery: &Discovery, cx: &mut Context<'_>, delta: &Delta) 
     answer_parked(discovery, cx);
 }
 
-/// Answers every parked request whose topics are there, with leaders, or cannot be had.
+/// Responds to each parked request whose topics all have leaders or could not be created.
+// RENAME answer_parked respond_to_ready
 fn answer_parked(discovery: &Discovery, cx: &mut Context<'_>) {
     let image = discovery.shared.image.load();
     let ready: Vec<Parked> = {
@@ -245,7 +257,7 @@ fn answer_parked(discovery: &Discovery, cx: &mut Context<'_>) {
     }
 }
 
-/// The time of a parked request is over.
+/// Responds to a parked request that has timed out.
 pub(crate) fn expire(discovery: &Discovery, cx: &mut Context<'_>, number: u64) {
     let parked = locked(&discovery.topic_creation.state)
         .parked

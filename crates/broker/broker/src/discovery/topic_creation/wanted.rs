@@ -1,11 +1,12 @@
-//! What topics are like that are created on demand.
+//! The partition count, replication factor and configs of automatically created topics.
 
 use codec::Text;
 use metadata::internal_topics::{CONSUMER_OFFSETS, TRANSACTION_STATE};
 use protocol::messages::create_topics::{CreatableTopic, CreatableTopicConfig};
 use settings::{BrokerConfig, StateTopicConfig};
 
-/// A topic whose partitions, replicas and settings are those of a coordinator.
+/// The specification of a coordinator's internal topic.
+// RENAME Internal InternalTopicSpec
 struct Internal {
     partitions: i32,
     replication_factor: i16,
@@ -14,6 +15,7 @@ struct Internal {
 }
 
 /// Returns the topic to request from the controller in a cluster of `registered` brokers.
+// RENAME wanted creatable_topic
 pub(super) fn wanted(config: &BrokerConfig, name: &str, registered: usize) -> CreatableTopic {
     let topic = CreatableTopic {
         name: Text::from(name),
@@ -21,7 +23,8 @@ pub(super) fn wanted(config: &BrokerConfig, name: &str, registered: usize) -> Cr
     };
     let most = i16::try_from(registered.max(1)).unwrap_or(i16::MAX);
     let Some(internal) = internal(config, name, most) else {
-        // The controller uses its own value where the file of this broker has none.
+        // A value of -1 selects the controller's default if this broker's properties file has no
+        // value.
         let is_set = |key| config.set_value(key).is_some();
         let replica = &config.replica;
         return CreatableTopic {
@@ -58,7 +61,9 @@ pub(super) fn wanted(config: &BrokerConfig, name: &str, registered: usize) -> Cr
     }
 }
 
-/// `most` is how many replicas there can be.
+/// Returns the specification of an internal topic, or `None` for any other name.
+// RENAME internal internal_topic_spec
+// RENAME most replicas_max
 fn internal(config: &BrokerConfig, name: &str, most: i16) -> Option<Internal> {
     match name {
         CONSUMER_OFFSETS => {
@@ -98,8 +103,10 @@ fn internal(config: &BrokerConfig, name: &str, most: i16) -> Option<Internal> {
     }
 }
 
+// RENAME state state_topic_spec
 fn state(
     topic: &StateTopicConfig,
+    // RENAME most replicas_max
     most: i16,
     factor_key: &'static str,
     configs: &[(&'static str, &str)],
@@ -129,7 +136,7 @@ mod tests {
     }
 
     #[test]
-    fn a_topic_gets_each_default_that_the_file_of_the_broker_has() {
+    fn auto_created_topic_uses_defaults_from_properties_file() {
         for (text, expected) in [
             ("", (-1, -1)),
             ("num.partitions=3", (3, -1)),
@@ -147,7 +154,7 @@ mod tests {
     }
 
     #[test]
-    fn the_topic_of_a_coordinator_gets_the_settings_of_the_coordinator() {
+    fn internal_topic_uses_coordinator_settings() {
         let config = config(
             "offsets.topic.num.partitions=5\ntransaction.state.log.num.partitions=6\n\
              share.coordinator.state.topic.num.partitions=7\nnum.partitions=3",

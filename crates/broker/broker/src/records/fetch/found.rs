@@ -1,4 +1,4 @@
-//! What a look at one partition gave, as the answer will say it.
+//! The result of reading one partition for a Fetch request.
 
 use std::sync::Arc;
 
@@ -11,23 +11,27 @@ use replicas::partitions::ReadOutcome;
 use replicas::waiting::{SessionKey, SessionPartition};
 use types::{BrokerId, Offset};
 
-/// What one partition's look gave.
+/// A partition's response data and the state needed to update its session.
+// RENAME Found PartitionRead
 pub(super) struct Found {
     pub(super) key: SessionKey,
     pub(super) data: PartitionData,
-    /// High watermark and log start for the reader.
+    /// High watermark and log start offset that this response reports.
     pub(super) last_sent: Option<(Offset, Offset)>,
-    /// Differs from what the reader knows, beside records.
+    /// Whether the response has news other than records: an error, or changed offsets.
     pub(super) has_update: bool,
-    /// There are more records than the limits let it give.
+    /// Whether the size limits left records unread.
+    // RENAME cut has_more
     pub(super) cut: bool,
-    /// Its replication is throttled: there may be records, and a later fetch gets them.
+    /// Whether replication throttling suppressed the read. A later fetch returns any records.
+    // RENAME held_back is_throttled
     pub(super) held_back: bool,
-    /// Those of the topic; none where the partition is not hosted here.
+    /// The topic's metrics, or `None` if the partition is not hosted on this broker.
     pub(super) counters: Option<Arc<TopicCounters>>,
 }
 
-/// Whether an error says that there is no such partition. As in Kafka, only then the list of aborted transactions is empty, not null.
+/// Returns whether `error` means that the partition does not exist. As in Kafka, only these errors
+/// have an empty rather than null list of aborted transactions.
 fn is_missing(error: ErrorCode) -> bool {
     matches!(
         error,
@@ -58,12 +62,15 @@ impl Found {
         }
     }
 
-    /// Whether the reader has to do something about it, whatever else there is.
+    /// Returns whether the reader must react to an error, a diverging epoch or a preferred read
+    /// replica.
+    // RENAME must_be_informed requires_action
     pub(super) fn must_be_informed(&self) -> bool {
         let data = &self.data;
         data.error_code != 0 || data.diverging_epoch.epoch >= 0 || data.preferred_read_replica >= 0
     }
 
+    // RENAME is_served returns_records
     pub(super) fn is_served(&self) -> bool {
         self.data
             .records
@@ -71,13 +78,14 @@ impl Found {
             .is_some_and(|records| !records.is_empty())
     }
 
-    /// Whether there is something to read, in this answer or a later one.
+    /// Returns whether there may be records for this response or a later one.
     pub(super) fn has_records(&self) -> bool {
         self.cut || self.held_back || self.is_served()
     }
 
     pub(super) fn read(
         key: SessionKey,
+        // RENAME asked requested
         asked: &SessionPartition,
         outcome: ReadOutcome,
         isolation: Isolation,
@@ -89,7 +97,7 @@ impl Found {
             last_stable_offset: outcome.last_stable.0,
             log_start_offset: outcome.log_start.0,
             preferred_read_replica: outcome.preferred.unwrap_or(BrokerId::NONE).0,
-            // Null but for who asks for what is committed.
+            // Null unless the isolation level is `read_committed`.
             aborted_transactions: None,
             records: Some(outcome.records),
             ..PartitionData::default()
@@ -111,7 +119,7 @@ impl Found {
             key,
             data,
             last_sent,
-            // The reader gets the new watermark with the records that are left.
+            // If records are left, the new high watermark is sent with them.
             has_update: asked.last_sent != last_sent && !outcome.cut,
             cut: outcome.cut,
             held_back: false,

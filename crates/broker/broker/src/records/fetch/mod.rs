@@ -1,5 +1,11 @@
-//! Fetch, of consumers and followers: header bytes and file ranges; what is not there yet is waited for.
+//! Handles Fetch requests from consumers and followers.
+//!
+//! Every request runs in a fetch session; a sessionless request gets a temporary one with ID 0.
+//! Partitions mark themselves dirty in the sessions that watch them, so an incremental fetch reads
+//! only what has changed. A request that finds fewer than `min_bytes` is parked until a partition
+//! changes or its deadline passes. Responses refer to file ranges instead of copying the records.
 
+// RENAME found partition_read
 mod found;
 mod open_files;
 mod read;
@@ -35,22 +41,24 @@ use crate::api::endpoints::{ClientEndpoint, client_endpoint};
 use crate::api::quotas::ClientQuotas;
 use crate::api::request::Request;
 
-/// How long a new watermark waits for records to travel with. Nobody but readers of followers waits for it.
+/// How long a new high watermark waits for records to be sent with. The delay affects only
+/// consumers that fetch from followers.
+// RENAME UPDATE_AFTER WATERMARK_UPDATE_DELAY
 const UPDATE_AFTER: Duration = Duration::from_millis(5);
-/// From here on a consumer says where it is (KIP-392).
+/// First version that includes the consumer's rack (KIP-392).
 const RACK_VERSION: i16 = 11;
-/// From here on an answer says where the leader is (KIP-951).
+/// First version whose response includes the current leader (KIP-951).
 const CURRENT_LEADER_VERSION: i16 = 12;
 
-/// A fetch that was parked.
+/// The result of parking a fetch.
 struct Parked {
-    /// Numbers the wait.
+    /// Identifies this wait, so that the deadline of an earlier one is ignored.
     serial: u64,
-    /// The follower has something to learn beside records.
+    /// Whether the follower has not been sent the latest high watermark or log start offset.
     has_update: bool,
 }
 
-/// The consumer's rack, if readers are to be sent to the replicas next to them (KIP-392).
+/// Returns the consumer's rack if rack-aware replica selection is enabled (KIP-392).
 fn rack(shared: &Shared, request: &Request<'_>, body: &FetchRequest) -> Option<Text> {
     let says = request.version() >= RACK_VERSION && !body.rack_id.is_empty();
     (says && shared.config.replica.reads_by_rack).then(|| body.rack_id.clone())
@@ -86,7 +94,8 @@ impl FetchHandler {
         body: FetchRequest,
     ) -> Reply {
         let replica = replica(request.version(), &body);
-        // With an authorizer a permission makes a broker, and not the listener: each look asks for it.
+        // Without an authorizer, followers must use an inter-broker listener. With one, every read
+        // checks ClusterAction instead.
         if let Some((id, _)) = replica
             && authorizer(&self.shared.config).is_none()
             && !is_for_brokers(&self.shared, request.from)
@@ -122,7 +131,7 @@ impl FetchHandler {
         let session = &used.session;
         fill(session, request.version(), &body);
         if session.is_empty() && !used.full {
-            // As in Kafka, the answer names session 0.
+            // As in Kafka, an empty session is closed and the response has session ID 0.
             self.sessions.end(session);
             return request.reply(&FetchResponse::default());
         }
@@ -148,7 +157,8 @@ impl FetchHandler {
         }
     }
 
-    /// What a request asks for beside its partitions.
+    /// Extracts the parameters that apply to all partitions of a request.
+    // RENAME asked fetch_params
     fn asked(
         &self,
         request: &Request<'_>,
@@ -187,7 +197,9 @@ impl FetchHandler {
         }
     }
 
-    /// Answers what waited in sessions that a newer request has ended: else all behind it on its connection would wait.
+    /// Responds to the parked fetches that a newer request has displaced. Otherwise they would
+    /// block all later responses on their connections.
+    // RENAME answer_displaced respond_to_displaced
     fn answer_displaced(&self, cx: &mut Context<'_>, displaced: &[Arc<FetchSession>]) {
         for session in displaced {
             if let Some(fetch) = session.take_parked() {
@@ -196,7 +208,9 @@ impl FetchHandler {
         }
     }
 
-    /// Looks until there is enough to answer, or nothing new: then the fetch is parked, and its number returned.
+    /// Returns a response if there is enough data, and otherwise parks the fetch. Reads again if a
+    /// partition changed in the meantime.
+    // RENAME answer_or_park respond_or_park
     fn answer_or_park(
         &self,
         cx: &mut Context<'_>,
@@ -227,7 +241,7 @@ impl FetchHandler {
         }
     }
 
-    /// A change has woken a parked fetch.
+    /// Retries a parked fetch after one of its partitions has changed.
     pub(crate) fn resume(&self, cx: &mut Context<'_>, session: &Arc<FetchSession>) {
         let Some(fetch) = session.take_parked() else {
             return;
@@ -241,7 +255,7 @@ impl FetchHandler {
         }
     }
 
-    /// The moment is over: tells a follower what is new, if it still waits.
+    /// Sends a delayed high watermark update to a follower whose fetch is still parked.
     pub(crate) fn send_watermark_update(&self, cx: &mut Context<'_>, session: &Weak<FetchSession>) {
         let Some(session) = session.upgrade() else {
             return;
@@ -266,7 +280,7 @@ impl FetchHandler {
         }
     }
 
-    /// A parked fetch answers with what there is.
+    /// Responds to a parked fetch that has timed out with whatever data is available.
     pub(crate) fn expire(&self, cx: &mut Context<'_>, session: &Weak<FetchSession>, serial: u64) {
         let Some(session) = session.upgrade() else {
             return;
@@ -278,6 +292,7 @@ impl FetchHandler {
         self.answer_parked_fetch(cx, &session, &fetch);
     }
 
+    // RENAME answer_parked_fetch complete_parked_fetch
     fn answer_parked_fetch(
         &self,
         cx: &mut Context<'_>,
@@ -288,6 +303,7 @@ impl FetchHandler {
         fetch.to.send(&response, cx.out);
     }
 
+    // RENAME what_there_is read_available
     fn what_there_is(
         &self,
         cx: &mut Context<'_>,
@@ -298,11 +314,13 @@ impl FetchHandler {
         self.fetched(session, fetch, look)
     }
 
-    /// Makes the response of a look, and notes in the session what the reader knows with it.
+    /// Builds the response from a read, and records in the session what has been sent.
+    // RENAME fetched build_response
     fn fetched(
         &self,
         session: &Arc<FetchSession>,
         fetch: &ParkedFetch,
+        // RENAME look read
         look: Look,
     ) -> FetchResponse {
         if let Some(refusal) = self.throttled_response(session, fetch, &look) {
@@ -320,7 +338,8 @@ impl FetchHandler {
             }
             let failed = found.data.error_code != 0;
             let tells = found.is_served() || found.has_update || found.must_be_informed();
-            // What had no space comes with the next fetch, and first of all.
+            // Keep the partition dirty, so that the next fetch returns the records that did not
+            // fit.
             if found.has_records() || failed {
                 session.keep_dirty(&found.key);
             }
@@ -363,14 +382,14 @@ impl FetchHandler {
         response
     }
 
-    /// A connection ended, and with it the sessions of a follower.
+    /// Closes the follower sessions of a closed connection.
     pub(crate) fn end_follower_sessions(&self, connection: ConnectionId) {
         for session in self.sessions.end_of(connection) {
             self.forget_session(&session);
         }
     }
 
-    /// Takes a session that nobody will use again out of its partitions' lists.
+    /// Unregisters a finished session from the partitions that it watches.
     fn forget_session(&self, session: &Arc<FetchSession>) {
         self.sessions.let_go(session);
         let image = self.shared.image.load();
@@ -387,8 +406,8 @@ impl FetchHandler {
     }
 }
 
-/// A follower waits and does not know the new watermark: it is sent in a moment, unless records come first. While records
-/// flow, watermarks so travel with them and cost no round trip of their own.
+/// Schedules a high watermark update for a parked follower. If records arrive first, the update is
+/// sent with them and needs no extra round trip.
 fn schedule_watermark_update(shared: &Shared, cx: &mut Context<'_>, session: &Arc<FetchSession>) {
     if session.begin_update() {
         let due = Due::WatermarkUpdate(Arc::downgrade(session));
@@ -398,7 +417,7 @@ fn schedule_watermark_update(shared: &Shared, cx: &mut Context<'_>, session: &Ar
     }
 }
 
-/// One more partition in the answer to a fetch.
+/// Updates the metrics for one partition of a fetch response.
 fn count_fetched(shared: &Shared, by_follower: bool, found: &Found) {
     let bytes = found.data.records.as_ref().map_or(0, Records::len);
     let failed = found.data.error_code != ErrorCode::None.code();

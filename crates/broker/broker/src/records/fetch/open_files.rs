@@ -1,15 +1,19 @@
-//! An answer keeps the files of its records open until it is sent. With many partitions it could use up all file descriptors.
+//! Limits the open files per Fetch response. A response keeps its segment files open until it is
+//! sent, so one with many partitions could exhaust the file descriptors.
 
 use codec::{Piece, Records};
 use replicas::Replicas;
 use replicas::runtime::shared::Shared;
 
-/// One answer keeps at most this part of `highwater.open.files.max` open, less the evicted files that other answers keep open.
+/// A response may keep `highwater.open.files.max` divided by this value open, minus the evicted
+/// files that other responses still hold.
+// RENAME SHARE OPEN_FILES_DIVISOR
 const SHARE: u32 = 8;
-/// Records of further partitions are copied into memory, up to this size. The rest comes with the next fetch.
+/// Maximum bytes copied into memory once the file budget is used up. Remaining records are left for
+/// the next fetch.
 const COPIED_BYTES_MAX: u64 = 1 << 20;
 
-/// The files and the memory that one answer may still take.
+/// The open files and copied bytes that a response may still use.
 pub(super) struct FileBudget {
     files: u32,
     copied_bytes: u64,
@@ -25,7 +29,7 @@ impl FileBudget {
         }
     }
 
-    /// The most bytes of the next partition.
+    /// Returns the maximum number of bytes to read from the next partition.
     pub(super) fn bytes_max(&self) -> u64 {
         match self.files {
             0 => self.copied_bytes,

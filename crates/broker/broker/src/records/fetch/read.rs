@@ -20,14 +20,16 @@ use super::{FetchHandler, open_files, throttle};
 use crate::api::access::{Access, Operation, Resource};
 use crate::api::error_map;
 
-/// What one look at a session's partitions gave.
+/// The result of one pass over a session's partitions.
 #[derive(Default)]
+// RENAME Look SessionRead
 pub(super) struct Look {
+    // RENAME found partitions
     pub(super) found: Vec<Found>,
     pub(super) bytes: u64,
-    /// Something that the reader must learn at once.
+    /// Whether the response must be sent immediately, regardless of `min_bytes`.
     pub(super) urgent: bool,
-    /// A watermark or log start that a follower does not know.
+    /// Whether a follower has not been sent the latest high watermark or log start offset.
     pub(super) has_update: bool,
 }
 
@@ -38,7 +40,7 @@ struct ReadPass<'a> {
     fetch: &'a ParkedFetch,
 }
 
-/// Which brokers are where a consumer is, and reached through the listener that it came by.
+/// Selects the brokers that are in a consumer's rack and reachable on its listener.
 struct ClientLocation<'a> {
     image: &'a Image,
     rack: &'a str,
@@ -55,7 +57,9 @@ impl ReplicaSelector for ClientLocation<'_> {
 }
 
 impl FetchHandler {
-    /// Reads every partition that may have something, within the limits of the request.
+    /// Reads the dirty partitions, or all partitions for a full fetch, within the request's size
+    /// limits.
+    // RENAME look read_session
     pub(super) fn look(
         &self,
         cx: &mut Context<'_>,
@@ -82,7 +86,7 @@ impl FetchHandler {
                 look.bytes += records.len();
             }
             look.urgent |= found.must_be_informed();
-            // Waiting would add nothing to what this partition gives.
+            // The size limit was reached, so waiting cannot add records from this partition.
             look.urgent |= found.cut;
             look.has_update |=
                 fetch.replica.is_some() && found.has_update && asked.last_sent.is_some();
@@ -91,11 +95,13 @@ impl FetchHandler {
         look
     }
 
+    // RENAME look_at read_partition
     fn look_at(
         &self,
         cx: &mut Context<'_>,
         pass: &ReadPass<'_>,
         key: SessionKey,
+        // RENAME asked requested
         asked: &SessionPartition,
         limit: ReadLimit,
     ) -> Found {
@@ -163,7 +169,8 @@ impl FetchHandler {
     }
 }
 
-/// The topic that a reader means, if it may read that now. A broker may read every topic, and only brokers may read as one.
+/// Looks up a topic and authorizes the read. A follower needs ClusterAction, which grants access to
+/// all topics.
 fn find_topic<'a>(
     shared: &'a Shared,
     image: &'a Image,
@@ -182,8 +189,8 @@ fn find_topic<'a>(
     }
 }
 
-/// Names the leader to clients that ask the wrong broker (KIP-951). The image may have been swapped since the look
-/// began: the one before it would send the reader back here.
+/// Adds the current leader to a NOT_LEADER_OR_FOLLOWER or FENCED_LEADER_EPOCH error (KIP-951).
+/// Reloads the image, because the one from the start of the read may still name this broker.
 fn with_leader(shared: &Shared, topic: types::TopicId, mut found: Found) -> Found {
     let moved = [
         ErrorCode::NotLeaderOrFollower.code(),

@@ -1,4 +1,4 @@
-//! All fetch sessions of a broker (KIP-227): which request belongs to which, and which consumers have one.
+//! The fetch session cache (KIP-227).
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -11,17 +11,20 @@ use replicas::runtime::sync::Mutex;
 use replicas::waiting::{FetchSession, NotNext};
 use types::Instant;
 
-/// How long the session of a consumer keeps its place without being used, while others want one. As in Kafka.
+/// Idle time after which a consumer's session may be evicted from a full cache. Kafka uses the same
+/// value.
+// RENAME UNUSED_MAX EVICTION_IDLE_TIME
 const UNUSED_MAX: Duration = Duration::from_secs(120);
 
-/// Why a session cannot be used.
+/// The reason why a request cannot use its session.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum SessionError {
-    /// Nothing is known of it: it was closed or dropped.
+    /// The session does not exist, or was closed or evicted.
     NotFound,
-    /// The request is not the next one of it.
+    /// The request does not have the expected session epoch.
     InvalidEpoch,
-    /// It follows topics by name where the request has ids, or the other way round.
+    /// The session uses topic names and the request uses topic IDs, or vice versa.
+    // RENAME NamesTopicsOtherwise TopicIdMismatch
     NamesTopicsOtherwise,
 }
 
@@ -44,7 +47,7 @@ impl From<NotNext> for SessionError {
     }
 }
 
-/// The session that a Fetch request names.
+/// The session fields of a Fetch request.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct SessionRequest {
     pub(crate) id: i32,
@@ -54,43 +57,50 @@ pub(crate) struct SessionRequest {
     pub(crate) follower: Option<ConnectionId>,
 }
 
-/// How a request uses a session.
+/// The session assigned to a request.
 #[derive(Debug)]
+// RENAME SessionUse FetchContext
 pub(crate) struct SessionUse {
     pub(crate) session: Arc<FetchSession>,
-    /// The request's place among the fetches of the session.
+    /// Sequence number of the request within the session.
     pub(crate) sequence: u64,
-    /// Every partition is answered.
+    /// Whether this is a full fetch, whose response includes every partition.
     pub(crate) full: bool,
-    /// Sessions whose parked fetch nothing will wake any more, or that a later one has overtaken: it is to be answered now,
-    /// for the answers of its connection come in order.
+    /// Sessions whose parked fetch this request has closed, evicted or superseded. Those fetches
+    /// must be completed now, because responses on a connection are sent in order.
     pub(crate) displaced: Vec<Arc<FetchSession>>,
 }
 
-/// All sessions of this broker. Those of consumers have a limited number of places: while all are in use, a consumer is answered
-/// without a session, which costs it more bytes and nobody else anything. Those of followers need no place, and end with their
-/// connections. A leaf lock.
+/// All fetch sessions of this broker. Its mutex is a leaf lock.
+///
+/// Consumer sessions occupy a limited number of slots. While all are in use, further consumers
+/// fetch without a session, which only makes their own requests larger. Follower sessions need no
+/// slot and end with their connections.
 #[derive(Debug)]
 pub(crate) struct FetchSessions {
     slots: usize,
+    // RENAME known cache
     known: Mutex<Known>,
 }
 
 #[derive(Debug, Default)]
+// RENAME Known SessionCache
 struct Known {
-    /// Fetches without a session that are parked, by the address of their session: nothing else holds them.
+    /// Keeps the temporary sessions of parked sessionless fetches alive. Keyed by memory address.
     parked: BTreeMap<usize, Arc<FetchSession>>,
     sessions: BTreeMap<i32, (Instant, Arc<FetchSession>)>,
-    /// The sessions of consumers, by the time of their last use.
+    /// Consumer sessions, ordered by time of last use.
+    // RENAME places lru
     places: BTreeSet<(Instant, i32)>,
     next_id: i32,
-    /// Sessions that gave way to another.
+    /// Number of sessions evicted so far.
     evictions: u64,
 }
 
 impl FetchSessions {
-    /// With `max.incremental.fetch.session.cache.slots` places. The first id is one that no earlier run is likely to have
-    /// given: who still has one of those must not be taken for somebody else.
+    /// Creates a cache with `max.incremental.fetch.session.cache.slots` slots. `first_id` should be
+    /// random, so that a session ID from before a restart is unlikely to match another client's new
+    /// session.
     pub(crate) fn new(slots: usize, first_id: i32) -> Self {
         let known = Known {
             next_id: first_id.max(0),
@@ -102,7 +112,7 @@ impl FetchSessions {
         }
     }
 
-    /// Finds or opens the session that a request names.
+    /// Finds, opens or closes the session that a request specifies.
     pub(crate) fn begin(
         &self,
         now: Instant,
@@ -153,7 +163,7 @@ impl FetchSessions {
         locked(&self.known).evictions
     }
 
-    /// Ends a session in which nothing is followed any more. A reader that goes on opens a new one.
+    /// Closes a session. The client must open a new one to continue.
     pub(crate) fn end(&self, session: &FetchSession) {
         locked(&self.known).remove(session.id);
         session.close();
@@ -161,7 +171,8 @@ impl FetchSessions {
 }
 
 impl FetchSessions {
-    /// Holds on to a parked fetch that has no session.
+    /// Keeps the temporary session of a sessionless fetch alive while it is parked.
+    // RENAME keep retain_sessionless
     pub(crate) fn keep(&self, session: &Arc<FetchSession>) {
         if session.id == 0 {
             locked(&self.known)
@@ -170,7 +181,8 @@ impl FetchSessions {
         }
     }
 
-    /// A connection ended: takes the sessions out that a follower had opened by it.
+    /// Removes and returns the follower sessions that were opened on `connection`.
+    // RENAME end_of remove_by_connection
     pub(crate) fn end_of(&self, connection: ConnectionId) -> Vec<Arc<FetchSession>> {
         let mut known = locked(&self.known);
         let ended = known
@@ -179,7 +191,8 @@ impl FetchSessions {
         ended.map(|(_, (_, session))| session).collect()
     }
 
-    /// Lets go of a fetch without a session.
+    /// Releases a session kept alive by [`Self::retain_sessionless`].
+    // RENAME let_go release_sessionless
     pub(crate) fn let_go(&self, session: &Arc<FetchSession>) {
         if session.id == 0 {
             locked(&self.known)
@@ -196,7 +209,8 @@ impl Known {
         Some(session)
     }
 
-    /// Finds a session and notes that it is used now.
+    /// Looks up a session and updates its time of last use.
+    // RENAME used touch
     fn used(&mut self, now: Instant, id: i32) -> Option<Arc<FetchSession>> {
         let (used, session) = self.sessions.get_mut(&id)?;
         if self.places.remove(&(*used, id)) {
@@ -206,8 +220,8 @@ impl Known {
         Some(session.clone())
     }
 
-    /// Opens a session. Where all places are taken, one that was not used for a while is ended and returned too; while there is
-    /// none, the new one is good for one fetch.
+    /// Opens a session. If the cache is full, evicts an idle session and returns it too. If none is
+    /// idle, returns a temporary session with ID 0.
     fn open(
         &mut self,
         now: Instant,
@@ -273,6 +287,7 @@ mod tests {
         }
     }
 
+    // RENAME asked session_partition
     fn asked() -> SessionPartition {
         SessionPartition {
             fetch_offset: Offset::ZERO,
@@ -286,7 +301,7 @@ mod tests {
     }
 
     #[test]
-    fn a_session_counts_its_requests_and_refuses_any_other_number() {
+    fn session_accepts_only_next_epoch() {
         let sessions = FetchSessions::new(2, 0);
         let id = sessions.begin(NOW, consumer(0, 0)).unwrap().session.id;
         assert!(id > 0);
@@ -312,7 +327,7 @@ mod tests {
     }
 
     #[test]
-    fn a_request_that_names_topics_otherwise_is_refused_and_does_not_count() {
+    fn topic_id_mismatch_is_rejected_without_advancing_epoch() {
         let sessions = FetchSessions::new(1, 0);
         let session = sessions.begin(NOW, consumer(0, 0)).unwrap().session;
         session.put(key(0), asked());
@@ -326,15 +341,15 @@ mod tests {
         assert_eq!(begin(2, true).unwrap_err(), SessionError::InvalidEpoch);
         let refused = begin(1, true).unwrap_err();
         assert_eq!(refused, SessionError::NamesTopicsOtherwise);
-        assert!(begin(1, false).is_ok(), "still the next one");
+        assert!(begin(1, false).is_ok(), "the epoch must not advance");
     }
 
     #[test]
-    fn a_consumer_takes_only_a_place_that_was_not_used_for_a_while() {
+    fn full_cache_evicts_only_idle_sessions() {
         let sessions = FetchSessions::new(2, 0);
         let open = |now| sessions.begin(now, consumer(0, 0)).unwrap();
         let (first, second) = (open(NOW).session.id, open(NOW).session.id);
-        assert_eq!(open(NOW).session.id, 0, "all places are taken");
+        assert_eq!(open(NOW).session.id, 0, "all slots are in use");
         let later = NOW + UNUSED_MAX;
         sessions.begin(later, consumer(first, 1)).unwrap();
         let newcomer = open(later);
@@ -342,17 +357,17 @@ mod tests {
         let later = later + Duration::from_millis(1);
         let newcomer = open(later);
         assert!(newcomer.session.id > second);
-        assert_eq!(newcomer.displaced[0].id, second, "unused for longer");
+        assert_eq!(newcomer.displaced[0].id, second, "least recently used");
         assert_eq!((sessions.count(), sessions.evictions()), (2, 1));
         let lost = sessions.begin(later, consumer(second, 1)).unwrap_err();
         assert_eq!(lost, SessionError::NotFound);
         assert!(sessions.begin(later, consumer(first, 2)).is_ok());
         sessions.begin(later, consumer(first, -1)).unwrap();
-        assert!(open(later).session.id > 0, "a place is free again");
+        assert!(open(later).session.id > 0, "a slot is free again");
     }
 
     #[test]
-    fn only_what_changed_is_looked_at_and_the_turn_goes_round() {
+    fn dirty_partitions_are_read_in_round_robin_order() {
         let session = FetchSession::new(1, None);
         for partition in 0..4 {
             session.put(key(partition), asked());
@@ -369,11 +384,15 @@ mod tests {
             .into_iter()
             .map(|(key, _)| key.partition.0)
             .collect();
-        assert_eq!(order, [3, 1, 0], "what gave records last comes last");
+        assert_eq!(
+            order,
+            [3, 1, 0],
+            "the most recently served partition comes last"
+        );
     }
 
     #[test]
-    fn who_marks_a_partition_goes_on_while_it_is_left_out() {
+    fn forgotten_partition_stays_watched_when_added_again() {
         let session = FetchSession::new(1, None);
         session.put(key(0), asked());
         session.watch(&key(0), 7);
@@ -381,7 +400,7 @@ mod tests {
         assert_eq!(session.watched(), [key(0)]);
         session.put(key(0), asked());
         let (_, again) = session.take_dirty(false).remove(0);
-        assert_eq!(again.watched, 7, "nobody has to be asked to mark it twice");
+        assert_eq!(again.watched, 7, "the partition must not be watched twice");
     }
 
     fn fetch(sequence: u64) -> ParkedFetch {
@@ -412,7 +431,7 @@ mod tests {
     }
 
     #[test]
-    fn a_fetch_whose_session_ends_or_goes_on_without_it_is_to_be_answered() {
+    fn superseded_evicted_or_closed_session_releases_parked_fetch() {
         let sessions = FetchSessions::new(1, 0);
         let first = sessions.begin(NOW, consumer(0, 0)).unwrap().session;
         assert!(first.park(fetch(0)).is_ok());
@@ -429,7 +448,7 @@ mod tests {
         let opened = sessions.begin(later, consumer(0, 0)).unwrap();
         assert!(
             opened.displaced[0].take_parked().is_some(),
-            "its place was taken"
+            "evicted from the cache"
         );
         let second = opened.session;
         assert!(second.park(fetch(0)).is_ok());
@@ -441,29 +460,32 @@ mod tests {
     }
 
     #[test]
-    fn a_change_between_the_look_and_the_wait_is_not_missed() {
+    fn change_between_read_and_park_is_not_missed() {
         let session = FetchSession::new(1, None);
         session.put(key(0), asked());
         session.take_dirty(false);
-        assert!(!session.mark(&key(0)), "nothing waits yet");
+        assert!(!session.mark(&key(0)), "no fetch is parked yet");
         let Err(Unparked::Changed(fetch)) = session.park(fetch(0)) else {
-            panic!("it has to look again");
+            panic!("parking must fail after a change");
         };
         assert_eq!(session.take_dirty(false).len(), 1);
         let serial = session.park(*fetch).expect("nothing changed since");
-        assert!(session.mark(&key(0)), "now it wakes");
+        assert!(session.mark(&key(0)), "a change wakes the parked fetch");
         assert!(session.take_parked_if(serial + 1).is_none());
         assert!(session.take_parked_if(serial).is_some());
     }
 
     #[test]
-    fn a_fetch_that_was_overtaken_while_it_was_looked_for_does_not_wait_again() {
+    fn fetch_superseded_during_read_cannot_park_again() {
         let sessions = FetchSessions::new(1, 0);
         let session = sessions.begin(NOW, consumer(0, 0)).unwrap().session;
         session.park(fetch(0)).unwrap();
         let taken = session.take_parked().unwrap();
         let next = sessions.begin(NOW, consumer(session.id, 1)).unwrap();
-        assert!(next.displaced.is_empty(), "who has it answers it");
+        assert!(
+            next.displaced.is_empty(),
+            "the thread that took the fetch responds"
+        );
         session.park(fetch(next.sequence)).unwrap();
         assert!(matches!(session.park(taken), Err(Unparked::Overtaken(_))));
         let waiting = session.take_parked().unwrap();
@@ -474,7 +496,7 @@ mod tests {
     }
 
     #[test]
-    fn a_followers_session_takes_no_place_and_ends_with_its_connection() {
+    fn follower_session_uses_no_slot_and_ends_with_its_connection() {
         let sessions = FetchSessions::new(1, 40);
         let follower = ConnectionId(5);
         let id = sessions

@@ -1,4 +1,4 @@
-//! Fetches that get nothing now: of consumers above their quota, and of followers whose replication is throttled.
+//! Applies consumer fetch quotas and replication throttling.
 
 use std::sync::Arc;
 
@@ -16,7 +16,9 @@ use super::read::Look;
 use crate::api::quotas::{self, ClientQuotas};
 use crate::api::request::Request;
 
-/// Whose quota a fetch uses, and the most that it may get. Nobody's for a follower, and where nobody has a quota.
+/// Returns the client whose quota a fetch is charged to, and the response size limit. The client is
+/// `None` for followers and when no quotas are configured.
+// RENAME consumer quota_client_and_limit
 pub(super) fn consumer(
     quotas: &ClientQuotas,
     request: &Request<'_>,
@@ -31,12 +33,13 @@ pub(super) fn consumer(
 }
 
 impl FetchHandler {
-    /// The answer to a consumer that is above its quota: nothing, and for how long it is throttled. As in Kafka, the request that would
-    /// begin a session begins none.
+    /// Returns an empty response with the throttle time if the consumer exceeds its quota. As in
+    /// Kafka, a throttled full fetch does not create a session.
     pub(super) fn throttled_response(
         &self,
         session: &Arc<FetchSession>,
         fetch: &ParkedFetch,
+        // RENAME look read
         look: &Look,
     ) -> Option<FetchResponse> {
         let (principal, client_id) = fetch.consumer.as_ref()?;
@@ -60,7 +63,9 @@ impl FetchHandler {
     }
 }
 
-/// Whether a follower that has to catch up gets no records of a partition now.
+/// Returns whether the replication quota currently blocks this partition for an out-of-sync
+/// follower.
+// RENAME holds_back is_replication_throttled
 pub(super) fn holds_back(
     replicas: &Replicas,
     image: &Image,
@@ -77,7 +82,8 @@ pub(super) fn holds_back(
         && !is_in_sync(image, topic.id, key.partition, follower)
 }
 
-/// Notes what a follower gets of a partition.
+/// Records the bytes sent to a follower against the replication quota.
+// RENAME note_replicated record_replicated_bytes
 pub(super) fn note_replicated(
     replicas: &Replicas,
     topic: &Topic,

@@ -1,4 +1,4 @@
-//! From a request to a session and a reader, and the plain parts of an answer.
+//! Converts between Fetch messages and the broker's session and read types.
 
 use codec::Text;
 use protocol::messages::fetch::{
@@ -14,12 +14,12 @@ use super::sessions::SessionError;
 use crate::api::access::{Operation, Resource};
 use crate::api::request::Request;
 
-/// From here on requests name topics by their ids (KIP-516).
+/// First version that identifies topics by ID (KIP-516).
 pub(super) const TOPIC_ID_VERSION: i16 = 13;
-/// From here on a follower says which high watermark it knows (KIP-1166).
+/// First version in which a follower reports its high watermark (KIP-1166).
 const HIGH_WATERMARK_VERSION: i16 = 18;
 
-/// The fetching replica, if it is one.
+/// Returns the follower's broker ID and epoch, or `None` for a consumer.
 pub(super) fn replica(version: i16, body: &FetchRequest) -> Option<(BrokerId, BrokerEpoch)> {
     let (id, epoch) = if version >= 15 {
         (
@@ -59,6 +59,7 @@ impl ReadLimit {
 
 pub(super) fn read_request(
     fetch: &ParkedFetch,
+    // RENAME asked requested
     asked: &SessionPartition,
     limit: ReadLimit,
 ) -> ReadRequest {
@@ -73,6 +74,7 @@ pub(super) fn read_request(
     }
 }
 
+// RENAME asked requested
 fn reader(fetch: &ParkedFetch, asked: &SessionPartition) -> Reader {
     match fetch.replica {
         Some((broker, broker_epoch)) => Reader::Follower(FollowerFetch {
@@ -89,7 +91,8 @@ fn reader(fetch: &ParkedFetch, asked: &SessionPartition) -> Reader {
     }
 }
 
-/// Enters what a request adds, changes and forgets.
+/// Applies the request's added, updated and forgotten partitions to the session.
+// RENAME fill update_session
 pub(super) fn fill(session: &FetchSession, version: i16, body: &FetchRequest) {
     let topic_ref = |name: &Text, id: types::Uuid| {
         if version >= TOPIC_ID_VERSION {
@@ -98,7 +101,8 @@ pub(super) fn fill(session: &FetchSession, version: i16, body: &FetchRequest) {
             TopicRef::Name(TopicName::trusted(name))
         }
     };
-    // Followers of earlier releases name a partition in both lists when they come back to it. Kafka forgets it then.
+    // Removals come first, unlike in Kafka: followers from earlier releases put a re-added
+    // partition in both lists.
     for topic in &body.forgotten_topics_data {
         let named = topic_ref(&topic.topic, topic.topic_id);
         for &partition in &topic.partitions {
@@ -136,8 +140,10 @@ pub(super) fn fill(session: &FetchSession, version: i16, body: &FetchRequest) {
     }
 }
 
-/// What a follower says that it knows already (KIP-1166): it gets an answer at once if something differs from that.
+/// Returns the high watermark and log start offset that a follower reports (KIP-1166), so that the
+/// leader can respond promptly if they are outdated.
 fn known_to_follower(version: i16, partition: &FetchPartition) -> Option<(Offset, Offset)> {
+    // RENAME UNSAID NOT_REPORTED
     const UNSAID: i64 = i64::MAX;
     let says = version >= HIGH_WATERMARK_VERSION && partition.high_watermark != UNSAID;
     says.then_some((

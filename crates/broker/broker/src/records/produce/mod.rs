@@ -1,4 +1,8 @@
-//! Produce: one batch for each partition, appended as received; the answer leaves when its acks are reached.
+//! Handles Produce requests.
+//!
+//! A request carries one batch per partition. Partitions that must wait for replication or a flush
+//! register a waiter, and the thread that completes the last one sends the response. Transactional
+//! batches are first verified with their coordinator.
 
 mod transactional;
 mod wire;
@@ -38,12 +42,13 @@ use crate::api::quotas::{self, ClientQuotas};
 use crate::api::request::Request;
 use crate::transactions::verification::Verifications;
 
-/// The client that may write into internal topics.
+/// The only client ID that may produce to internal topics.
 const ADMIN_CLIENT_ID: &str = "__admin_client";
 /// Waiting requests with fewer bytes of records keep their buffer, which saves copying topic names.
 const RELEASE_BYTES_MIN: u64 = 4 << 10;
 
-/// A produce request while its batches are appended.
+/// The state shared by all partitions of a Produce request.
+// RENAME Producing ProduceContext
 struct Producing<'a> {
     request: &'a Request<'a>,
     image: &'a Image,
@@ -78,7 +83,7 @@ pub(crate) fn produce(
     });
     let transaction = match transaction {
         Ok(found) => found,
-        // As in Kafka, one batch that belongs to no transaction refuses the whole request.
+        // As in Kafka, an invalid or unauthorized transaction fails the whole request.
         Err(error) if acks == Some(Acks::None) => return Reply::Close(error.name().to_owned()),
         Err(error) => return request.reply(&refused(&body, error)),
     };
@@ -101,8 +106,9 @@ pub(crate) fn produce(
     }
 }
 
-/// The same request, of a client that is above its quota. As in Kafka, who wants no answer is not throttled for the time that its
-/// requests take.
+/// Records the request against the client's quotas and, if one is exceeded, returns a copy with the
+/// throttle time. As in Kafka, `acks=0` is exempt from the request time quota.
+// RENAME throttled apply_quotas
 fn throttled<'a>(
     quotas: &ClientQuotas,
     cx: &Context<'_>,
@@ -122,7 +128,7 @@ fn throttled<'a>(
     (!time.is_zero()).then(|| request.throttled(quotas::milliseconds(time)))
 }
 
-/// Appends the batches of a request, as far as the coordinators of their transactions allow it.
+/// Appends the batches of a request, except those that failed transaction verification.
 fn append_all(
     shared: &Shared,
     replicas: &Replicas,
@@ -172,7 +178,9 @@ fn append_all(
     answer_produce(shared, cx, request, acks, body, &pending)
 }
 
-/// Refuses `acks` that do not exist. As in Kafka, partitions that do not exist come first.
+/// Rejects an invalid `acks` value. As in Kafka, errors for unknown or unauthorized partitions take
+/// precedence.
+// RENAME refuse_acks reject_invalid_acks
 fn refuse_acks(shared: &Shared, request: &Request<'_>, body: &ProduceRequest) -> ProduceResponse {
     let image = shared.image.load();
     let mut response = refused(body, ErrorCode::InvalidRequiredAcks);
@@ -209,7 +217,8 @@ fn produce_partition(
     }
     let Some(hosted) = replicas.partitions.get(topic.0, index) else {
         let (error, why) = match image.partition(topic.0, index) {
-            // As in Kafka, a batch that no broker takes is refused by any.
+            // As in Kafka, an invalid batch is reported even by a broker that does not host the
+            // partition.
             Some(_) => match single_batch(data, request.version()) {
                 Ok(_) => (replicas.not_hosted(topic.0, index), None),
                 Err((error, why)) => (error, Some(why)),
@@ -252,7 +261,8 @@ fn append_produced(
         }
     };
     let waiter = || {
-        // Under the partition's lock: as soon as that is let go, a follower's fetch on another thread may settle it.
+        // This must happen under the partition lock. Once that is released, a follower fetch on
+        // another thread may complete the wait.
         pending.open(slot);
         Waiter::Produce(pending.clone(), slot)
     };
@@ -285,7 +295,7 @@ fn append_produced(
     }
 }
 
-/// One more partition of a produce request, which may have failed at once.
+/// Updates the metrics for one partition of a Produce request.
 fn count_produced(shared: &Shared, error_code: i16) {
     shared.counters.produce_requests.one();
     if error_code != ErrorCode::None.code() {
@@ -318,6 +328,7 @@ fn appended_response(
     }
 }
 
+// RENAME answer_produce respond_or_park
 fn answer_produce(
     shared: &Shared,
     cx: &mut Context<'_>,
@@ -328,7 +339,8 @@ fn answer_produce(
 ) -> Reply {
     let answer = pending.filled();
     if acks == Acks::None {
-        // No response reports an error either; Kafka closes the connection, so that the client looks for the leader again.
+        // With acks=0 there is no response to carry an error. Like Kafka, close the connection so
+        // that the client refreshes its metadata.
         let failed = answer.as_ref().is_some_and(has_errors);
         return if failed {
             Reply::Close("a produce request with acks=0 failed".into())
@@ -359,7 +371,7 @@ fn park(body: &ProduceRequest, pending: &PendingProduce) -> Reply {
     Reply::Parked { held_bytes }
 }
 
-/// Settles one partition of a produce request that waited.
+/// Records the outcome for one partition, and sends the response if it was the last.
 pub(crate) fn settle(
     shared: &Shared,
     pending: &Arc<PendingProduce>,
@@ -380,7 +392,7 @@ pub(crate) fn settle(
     }
 }
 
-/// Answers a produce request whose time is over.
+/// Responds to a request that has timed out.
 pub(crate) fn expire(shared: &Shared, pending: &Weak<PendingProduce>, out: &mut Vec<Output>) {
     let Some(pending) = pending.upgrade() else {
         return;
@@ -396,7 +408,8 @@ pub(crate) fn expire(shared: &Shared, pending: &Weak<PendingProduce>, out: &mut 
     }
 }
 
-/// Adds to errors of partitions that another broker leads who that is, and its address on the client's listener (KIP-951).
+/// Adds the current leader and its address on the client's listener to NOT_LEADER_OR_FOLLOWER
+/// errors (KIP-951).
 fn with_leaders(
     shared: &Shared,
     pending: &PendingProduce,
@@ -445,17 +458,19 @@ fn with_leaders(
     response
 }
 
-/// Whether a client may not write into a topic: only the brokers know what has to be in an internal one. As in Kafka, one
-/// client id is excepted.
+/// Returns whether the request may not write to `topic` because it is internal. As in Kafka,
+/// [`ADMIN_CLIENT_ID`] is exempt.
+// RENAME is_closed_to is_forbidden_internal_topic
 fn is_closed_to(request: &Request<'_>, topic: &TopicName) -> bool {
     WRITTEN_BY_BROKERS.contains(&topic.as_str())
         && request.client_id.as_deref() != Some(ADMIN_CLIENT_ID)
 }
 
-/// The topic that a request means, and its id.
+/// Looks up and authorizes a topic by name or ID, depending on the version.
 fn find_topic(
     topics: Topics<'_>,
     version: i16,
+    // RENAME asked requested
     asked: &TopicProduceData,
 ) -> Result<(TopicId, TopicName), ErrorCode> {
     let topic = match version {

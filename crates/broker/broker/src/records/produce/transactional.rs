@@ -1,4 +1,5 @@
-//! Batches of transactions: before the first one in a partition, the transaction's coordinator is asked (KIP-890).
+//! Verifies a partition with the transaction coordinator before appending a transaction's first
+//! batch to it (KIP-890).
 
 use std::cell::Cell;
 use std::collections::BTreeMap;
@@ -23,12 +24,12 @@ use crate::api::error_map;
 use crate::api::request::Request;
 use crate::transactions::verification::{ClientSupport, Question, Refused, Turn, Verifications};
 
-/// From here on the leader adds the partitions to the transaction.
+/// First version in which the partition leader adds partitions to the transaction.
 const LEADER_ADDS_VERSION: i16 = 12;
-/// From here on clients know `TRANSACTION_ABORTABLE`.
+/// First version that supports `TRANSACTION_ABORTABLE`.
 const KNOWS_ABORTABLE_VERSION: i16 = 11;
 
-/// The transaction that a request writes in.
+/// The transaction that a request belongs to.
 #[derive(Clone, Debug)]
 pub(super) struct Transaction {
     id: Text,
@@ -37,8 +38,9 @@ pub(super) struct Transaction {
     support: ClientSupport,
 }
 
-/// What the coordinator has said of the partitions of a request.
+/// The verification result for each partition of a request.
 #[derive(Debug, Default)]
+// RENAME Verified VerificationResults
 pub(super) struct Verified(BTreeMap<Slot, Result<Verification, (ErrorCode, String)>>);
 
 impl Transaction {
@@ -54,7 +56,8 @@ impl Verified {
     }
 }
 
-/// The transaction of a request; none where no batch belongs to one. As in Kafka, one batch decides for all.
+/// Returns the request's transaction, or `None` if no batch is transactional. As in Kafka, an error
+/// in one batch fails the whole request.
 pub(super) fn find(body: &ProduceRequest, version: i16) -> Result<Option<Transaction>, ErrorCode> {
     let partitions = body.topic_data.iter().flat_map(|it| &it.partition_data);
     let mut headers = partitions.filter_map(transactional_header).peekable();
@@ -64,7 +67,8 @@ pub(super) fn find(body: &ProduceRequest, version: i16) -> Result<Option<Transac
     let Some(id) = &body.transactional_id else {
         return Err(ErrorCode::TransactionalIdAuthorizationFailed);
     };
-    // A batch without a producer is in no transaction, whatever it says.
+    // A batch without a producer ID is not part of a transaction, even if its transactional flag is
+    // set.
     let mut headers = headers.filter(BatchHeader::has_producer);
     let Some(first) = headers.next() else {
         return Ok(None);
@@ -85,13 +89,14 @@ pub(super) fn find(body: &ProduceRequest, version: i16) -> Result<Option<Transac
     }))
 }
 
-/// The header of a partition's batch, if it belongs to a transaction.
+/// Returns the header of a partition's batch if it is transactional.
 fn transactional_header(data: &PartitionProduceData) -> Option<BatchHeader> {
     let header = BatchHeader::parse(record_bytes(data)?).ok();
     header.filter(BatchHeader::is_transactional)
 }
 
-/// A request that may have to wait for a coordinator.
+/// A request that may have to wait for verification.
+// RENAME Held UnverifiedProduce
 struct Held {
     from: ConnectionInfo,
     requester: Requester,
@@ -102,7 +107,8 @@ struct Held {
     transaction: Transaction,
 }
 
-/// Appends the batches of a request as soon as their transaction's coordinator has the partitions.
+/// Appends the batches once the coordinator has confirmed that their partitions are in the
+/// transaction.
 pub(super) fn produce(
     verifications: &Verifications,
     cx: &mut Context<'_>,
@@ -148,12 +154,15 @@ impl Held {
         })
     }
 
-    /// Notes what needs no question, and the partitions that the coordinator has to be asked about.
+    /// Fills in the results that are known locally, and collects the partitions that the
+    /// coordinator must verify.
+    // RENAME begin begin_verification
     fn begin(
         &self,
         verifications: &Verifications,
         cx: &Context<'_>,
         verified: &mut Verified,
+        // RENAME asked to_verify
         asked: &mut BTreeMap<Slot, (TopicName, PartitionIndex)>,
     ) {
         let image = verifications.shared.image.load();
@@ -210,7 +219,7 @@ impl Held {
         let request = Request {
             from: &self.from,
             to: self.to,
-            // Its quota was looked after when it came.
+            // The quotas were applied when the request arrived.
             bytes: 0,
             takes_time: Cell::new(false),
             client_id: self.client_id.clone(),
@@ -230,9 +239,12 @@ impl Held {
     }
 }
 
+// RENAME note_refused record_rejections
 fn note_refused(
     verified: &mut Verified,
+    // RENAME asked requested
     asked: &BTreeMap<Slot, (TopicName, PartitionIndex)>,
+    // RENAME refused rejected
     refused: &Refused,
     support: ClientSupport,
 ) {
@@ -245,8 +257,9 @@ fn note_refused(
     }
 }
 
-/// The error that a producer gets. Those that only clients of coordinators know become one after which it sends the batch again
-/// without looking for another leader.
+/// Maps a verification error to an error for the producer. Transient coordinator errors become
+/// NOT_ENOUGH_REPLICAS, which makes the producer retry without looking for a new leader.
+// RENAME for_producer to_produce_error
 fn for_producer(error: ErrorCode, support: ClientSupport) -> (ErrorCode, String) {
     let may_pass = match error {
         ErrorCode::ConcurrentTransactions => support != ClientSupport::LeaderAdds,
@@ -261,7 +274,7 @@ fn for_producer(error: ErrorCode, support: ClientSupport) -> (ErrorCode, String)
         _ if may_pass => (
             ErrorCode::NotEnoughReplicas,
             format!(
-                "the coordinator of the transaction could not say whether the partition belongs to it ({name}): send the batch again"
+                "the transaction coordinator could not verify that the partition is in the transaction ({name}): send the batch again"
             ),
         ),
         ErrorCode::InvalidTxnState => (
@@ -270,7 +283,7 @@ fn for_producer(error: ErrorCode, support: ClientSupport) -> (ErrorCode, String)
         ),
         _ => (
             error,
-            format!("the coordinator of the transaction refuses the partition: {name}"),
+            format!("the transaction coordinator rejected the partition: {name}"),
         ),
     }
 }

@@ -13,13 +13,14 @@ use types::{Offset, TopicPartition};
 
 use crate::api::error_map;
 
-/// So many refused records of a batch have a message of their own.
+/// Maximum number of invalid records per batch that get their own error message.
+// RENAME EXPLAINED_MAX ERROR_MESSAGES_MAX
 const EXPLAINED_MAX: usize = 100;
 
-/// From here on a producer may compress with zstd (KIP-110).
+/// First version that supports zstd (KIP-110).
 const ZSTD_VERSION: i16 = 7;
 
-/// The records of one partition. In a decoded request they are one slice of its buffer.
+/// Returns a partition's records, which in a decoded request are a single slice of its buffer.
 pub(super) fn record_bytes(data: &PartitionProduceData) -> Option<&Bytes> {
     match data.records.as_ref()?.pieces.first()? {
         Piece::Bytes(bytes) => Some(bytes),
@@ -27,7 +28,7 @@ pub(super) fn record_bytes(data: &PartitionProduceData) -> Option<&Bytes> {
     }
 }
 
-/// The batch of one partition. Since version 3 a producer sends exactly one.
+/// Returns a partition's batch. From version 3, there must be exactly one.
 pub(super) fn single_batch(
     data: &PartitionProduceData,
     version: i16,
@@ -38,7 +39,7 @@ pub(super) fn single_batch(
             "a produce request must contain exactly one record batch for each partition, this has none",
         ));
     };
-    // As in Kafka, what follows the batch and is no whole batch is cut off.
+    // As in Kafka, a trailing partial batch is ignored.
     let mut batches = Batch::split_lenient(bytes.clone());
     let to_code =
         |error: records::BatchError| (error_map::batch_kind(error.kind()), error.to_string());
@@ -61,7 +62,8 @@ pub(super) fn single_batch(
     }
 }
 
-/// A response with a place for every partition of the request.
+/// Builds a response with an entry for every requested partition.
+// RENAME places response_template
 pub(super) fn places(body: &ProduceRequest) -> ProduceResponse {
     let topics = body.topic_data.iter().map(|topic| TopicProduceResponse {
         name: topic.name.clone(),
@@ -74,7 +76,8 @@ pub(super) fn places(body: &ProduceRequest) -> ProduceResponse {
     }
 }
 
-/// The whole request refused for one reason.
+/// Builds a response that fails every partition with `error`.
+// RENAME refused error_response
 pub(super) fn refused(body: &ProduceRequest, error: ErrorCode) -> ProduceResponse {
     let mut response = places(body);
     for (topic, asked) in response.responses.iter_mut().zip(&body.topic_data) {
@@ -137,7 +140,7 @@ pub(super) fn append_failed(
         let refused = batch.refused_records().iter().enumerate();
         let errors = refused.map(|(at, record)| BatchIndexAndErrorMessage {
             batch_index: record.index,
-            // Where a record has no message, clients take the partition's.
+            // For a record without a message, clients use the partition's error message.
             batch_index_error_message: (at < EXPLAINED_MAX).then(|| Text::from(record.to_string())),
         });
         result.record_errors = errors.collect();
@@ -145,7 +148,8 @@ pub(super) fn append_failed(
     result
 }
 
-/// Whether an error comes with the start of the log. As in Kafka, one that has nothing to do with what the log holds does not.
+/// Returns whether a response with this error includes the log start offset. As in Kafka, errors
+/// that are unrelated to the log's contents omit it.
 pub(super) fn has_log_start(error_code: i16) -> bool {
     const WITHOUT: [ErrorCode; 5] = [
         ErrorCode::CorruptMessage,

@@ -20,8 +20,9 @@ pub(crate) fn check_listener_name(config: &BrokerConfig, key: &str) -> Result<()
     ))
 }
 
-/// Checks that the PLAIN users of `new` include `login`, if the `previous` settings accept the login of this node. Otherwise each
-/// node has its own user, and nothing is known about the logins of the others.
+/// Checks that the PLAIN users in `new` include `login`. The check is skipped if `previous` does
+/// not accept this node's own credentials, because the nodes then use different users and theirs
+/// are unknown.
 pub(super) fn check_node_login(
     previous: &SaslConfig,
     new: &SaslConfig,

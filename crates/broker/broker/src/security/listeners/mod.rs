@@ -1,11 +1,13 @@
 //! The TLS and SASL settings that are in effect on a broker.
 //!
-//! A proposed change and a committed one take the same path: decrypt the stored values, resolve provider references, parse the
-//! settings of each affected listener, and load its key and trust stores. Both read files, so they run on the background thread.
+//! Proposed and committed changes take the same path: decrypt the stored values, resolve provider
+//! references, parse the settings of each affected listener, and load its key and trust stores.
+//! This reads files, so it runs on the background thread.
 //!
-//! If committed settings are unusable, a listener keeps those that were last applied. After a restart, a client listener rejects
-//! connections instead, because the settings in the file may be more permissive. A listener between nodes keeps the settings that it
-//! started with: without it there might be no controller to store a correction.
+//! If committed settings are unusable, a listener keeps its last working settings. After a restart,
+//! a client listener rejects connections instead, because the properties file may be more
+//! permissive. An inter-node listener keeps its startup settings, because without it no controller
+//! might be reachable to store a correction.
 
 pub(crate) mod checks;
 pub(crate) mod in_flight;
@@ -38,8 +40,9 @@ pub struct ListenerSecurity {
     pub(crate) in_flight: InFlightChanges,
 }
 
-/// What new connections use.
+/// The settings that new connections use.
 #[derive(Clone)]
+// RENAME Active ActiveSettings
 struct Active {
     config: Arc<BrokerConfig>,
     /// Listeners that reject connections.
@@ -70,10 +73,9 @@ impl Active {
     }
 }
 
-/// Builds the settings of `listener` from the file and the `stored` dynamic settings.
-///
-/// # Errors
-/// If a password cannot be decrypted, a reference cannot be resolved, or the result is invalid.
+/// Builds the settings of `listener` from the properties file and the `stored` dynamic settings.
+/// Fails if a password cannot be decrypted, a reference cannot be resolved, or the result is
+/// invalid.
 pub fn stored_listener_settings(
     config: &BrokerConfig,
     listener: &str,
@@ -144,7 +146,8 @@ impl ListenerSecurity {
             .collect()
     }
 
-    /// Tries again to apply committed settings that were unusable, for example because a file was missing. Reads files.
+    /// Retries committed settings that were unusable, for example because a file was missing. Reads
+    /// files.
     pub fn retry_failed(&self) {
         let mut state = locked(&self.state);
         let failed: Vec<String> = self.active.load().failed.keys().cloned().collect();
@@ -188,7 +191,7 @@ impl ListenerSecurity {
 
     fn validate_listener(&self, listener: &str, proposed: &SecurityValues) -> Result<(), String> {
         let settings = self.build(listener, proposed)?;
-        // The other nodes still authenticate as this one does now.
+        // The other nodes still use this node's current credentials.
         if let (Some(current), Some(new)) = (self.config().sasl.get(listener), &settings.sasl) {
             checks::check_node_login(current, new, current.node_user.as_ref())?;
         }
@@ -205,7 +208,7 @@ impl ListenerSecurity {
         self.platform.validate(listener, &settings)
     }
 
-    /// Builds the settings with which `listener` would continue if `values` were applied.
+    /// Builds the settings that `listener` would have if `values` were applied.
     fn build(&self, listener: &str, values: &SecurityValues) -> Result<ListenerSettings, String> {
         stored_listener_settings(&self.config, listener, values, self.platform.sources())
     }
@@ -248,7 +251,8 @@ impl ListenerSecurity {
         }
     }
 
-    /// Keeps or closes a listener whose committed settings are unusable.
+    /// Records that a listener's committed settings are unusable, and closes it if it has no safe
+    /// fallback.
     fn record_failure(&self, state: &mut State, listener: &str, reason: String) {
         let mut active = Active::clone(&self.active.load());
         if active.failed.get(listener) == Some(&reason) {

@@ -244,7 +244,8 @@ pub(super) fn decode(
     Err("neither password.encoder.secret nor password.encoder.old.secret is the secret that encrypted it".to_owned())
 }
 
-/// Encrypts a stored value with the current secret. Returns `None` unless it was encrypted with a different, old secret.
+/// Re-encrypts a stored value with the current secret. Returns `None` unless it was encrypted with
+/// the old secret and the two differ.
 pub(super) fn reencode(
     config: &PasswordEncoderConfig,
     stored: &str,

@@ -1,4 +1,4 @@
-//! The operations on files and TLS listeners that dynamic security settings need from the process.
+//! The file and TLS operations that the host process provides for dynamic security settings.
 
 use std::path::Path;
 
@@ -18,16 +18,12 @@ pub trait SecurityPlatform: Send + Sync {
     /// Returns the files and variables that config providers read.
     fn sources(&self) -> &dyn Elsewhere;
 
-    /// Loads the files that `settings` name and builds the TLS configuration, without using it.
-    ///
-    /// # Errors
-    /// If a file or the configuration is unusable.
+    /// Loads the files referenced by `settings` and builds the TLS configuration without installing
+    /// it. Fails if either is unusable.
     fn validate(&self, listener: &str, settings: &ListenerSettings) -> Result<(), String>;
 
-    /// Uses `config` for new connections, and lets the listener accept them.
-    ///
-    /// # Errors
-    /// If a store or the configuration is unusable. Nothing changes in that case.
+    /// Uses `config` for new connections and lets the listener accept them. Fails without changing
+    /// anything if a store or the configuration is unusable.
     fn install_tls(
         &self,
         listener: &str,
@@ -42,7 +38,7 @@ pub trait SecurityPlatform: Send + Sync {
     fn save(&self, listener: &str, applied: SecurityValues);
 }
 
-/// The platform of simulations and dry runs, which have neither TLS nor config providers.
+/// A platform without TLS or config providers, for simulations and dry runs.
 #[derive(Clone, Copy, Debug)]
 pub struct NoSecurityPlatform;
 

@@ -1,4 +1,4 @@
-//! Follows the dynamic security settings in the metadata.
+//! Applies the dynamic security settings that are stored in the metadata.
 
 use std::sync::Arc;
 
@@ -19,8 +19,8 @@ use super::{ListenerSecurity, password_encoder};
 
 const ALTER_CONFIGS_VERSION: i16 = 1;
 
-/// Returns the security settings of a broker whose own dynamic settings are `own`. They override the cluster-wide defaults, which
-/// earlier releases accepted.
+/// Merges a broker's `own` dynamic security settings over the cluster-wide defaults, which earlier
+/// releases allowed to be set.
 pub(crate) fn security_values(image: &Image, own: Option<&Config>) -> SecurityValues {
     let defaults = image.config(&ConfigResource::all_brokers());
     defaults
@@ -90,7 +90,8 @@ impl ListenerSettingsUpdater {
         }
     }
 
-    /// Stores the passwords that were encrypted with `password.encoder.old.secret` again, encrypted with the current secret.
+    /// Re-encrypts the passwords that use `password.encoder.old.secret` with the current secret,
+    /// and stores them.
     fn reencrypt(&self, cx: &mut Context<'_>, own: &Config) {
         let shared = &self.shared;
         let Some(encoder) = shared.config.password_encoder() else {

@@ -39,15 +39,19 @@ use crate::api::access::Topics;
 use crate::coordinator::{Leadership, partition_of};
 use crate::groups::GroupCoordinator;
 
-/// How often open transactions are looked at.
+/// Interval between checks of the open transactions.
+// RENAME LOOK_EVERY CHECK_INTERVAL
 const LOOK_EVERY: Duration = Duration::from_secs(10);
-/// So long one has to be open before anybody is asked about it.
+/// Time for which a transaction must be open before it is looked up at the coordinators.
+// RENAME OPEN_FOR LOOKUP_AGE_MIN
 const OPEN_FOR: Duration = Duration::from_secs(30);
-/// A transaction is late when its producer has written nothing for so long beyond the longest time-out, as in Kafka.
+/// As in Kafka, a transaction is late once its producer has been idle for the maximum transaction
+/// timeout plus this margin.
 const LATE_AFTER_TIMEOUT_MS: i64 = 300_000;
 
-/// A transaction in a partition.
+/// Identifies an open transaction in a partition.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+// RENAME Place TransactionKey
 struct Place {
     topic: TopicId,
     partition: PartitionIndex,
@@ -55,7 +59,7 @@ struct Place {
     first_offset: Offset,
 }
 
-/// Who coordinates each partition of the topic of transactions.
+/// The leader and leader epoch of each `__transaction_state` partition.
 type Coordinators = BTreeMap<PartitionIndex, (BrokerId, LeaderEpoch)>;
 
 /// Finds and ends hanging transactions in the partitions that this broker leads.
@@ -70,19 +74,23 @@ pub(crate) struct HangingTransactions {
 
 #[derive(Default)]
 struct State {
-    /// Since when each is known to be open.
+    /// When each open transaction was first seen.
     open: BTreeMap<Place, Instant>,
-    /// Those that all coordinators have denied, and who these were.
+    /// Transactions that the last lookup found to be hanging, with the coordinators at that time.
+    // RENAME denied suspected
     denied: BTreeMap<Place, Coordinators>,
     lookup: Option<Lookup>,
-    /// Partitions that are led here whose oldest transaction is late.
+    /// Number of locally led partitions whose oldest transaction is late.
     late_partitions: usize,
-    /// The broker without transactions that was logged while one was open.
+    /// The broker without transaction support about which a warning has been logged.
+    // RENAME logged_without warned_about
     logged_without: Option<BrokerId>,
 }
 
 impl State {
-    /// Logs once that an earlier release has come back too early.
+    /// Warns once if a broker has been downgraded to a release without transactions while some are
+    /// open.
+    // RENAME log_release_without warn_about_downgraded_broker
     fn log_release_without(&mut self, shared: &Shared, is_any_open: bool) {
         let without = shared.image.load().transaction_version().err();
         let without = without.filter(|_| is_any_open);
@@ -163,12 +171,14 @@ impl HangingTransactions {
         }
     }
 
-    /// Partitions that were led here at the last look, and whose oldest transaction was late.
+    /// Returns the number of locally led partitions that had a late transaction at the last check.
     pub(crate) fn late_partitions(&self) -> usize {
         locked(&self.state).late_partitions
     }
 
-    /// Looks at all open transactions, and asks about those that are open for long.
+    /// Scans the open transactions, and starts a lookup for those that have been open for a long
+    /// time.
+    // RENAME look check_open_transactions
     pub(crate) fn look(&self, cx: &mut Context<'_>) {
         let due = Due::Task(Task::Transactions);
         let at = cx.now.instant + LOOK_EVERY;
@@ -208,7 +218,8 @@ impl HangingTransactions {
             return self.judge(cx);
         }
         for coordinator in waiting {
-            // Kafka would match nothing if the only state filter were one that it does not know.
+            // List all real states too. Kafka would match nothing if the only filter were an
+            // unknown state.
             let states = transaction_core::State::names().chain([UNFILTERED]);
             let request = ListTransactionsRequest {
                 state_filters: states.map(Text::from).collect(),
@@ -244,7 +255,7 @@ impl HangingTransactions {
                 .contains(&unfiltered::coverage(*it))
         };
         lookup.evidence.may_omit_ids |= !led.values().all(is_covered);
-        // A broker may still list ids from a partition that it no longer leads.
+        // A broker may still list IDs from a partition that it no longer leads.
         let partition_count = lookup.coordinators.len();
         let mut transactional_ids: Vec<Text> = listed
             .transaction_states
@@ -282,6 +293,7 @@ impl HangingTransactions {
     }
 
     /// Evaluates a completed lookup and ends the transactions that it confirms as hanging.
+    // RENAME judge evaluate_lookup
     fn judge(&self, cx: &mut Context<'_>) {
         let current = coordinators(&self.shared);
         let image = self.shared.image.load();
@@ -352,13 +364,15 @@ impl HangingTransactions {
         if ended {
             tracing::warn!(
                 partition = %hosted.name, producer_id = %transaction.producer_id, first_offset = %transaction.first_offset, committed,
-                "ended a transaction that no coordinator knows to be open: an unclean election may have cost its end"
+                "ended a transaction that no coordinator knows to be open: its marker may have been lost in an unclean election"
             );
         }
     }
 }
 
-/// The transactions that are open in partitions that are led here, and in how many of these the oldest one is late.
+/// Returns the open transactions in the partitions that this broker leads, and the number of
+/// partitions whose oldest transaction is late.
+// RENAME open_here local_open_transactions
 fn open_here(
     shared: &Shared,
     replicas: &Replicas,
@@ -383,13 +397,15 @@ fn open_here(
     (open, late)
 }
 
-/// Whether a producer with an open transaction has written nothing for so long that its coordinator should have ended it.
+/// Returns whether a producer has been idle for so long that its coordinator should have aborted
+/// the transaction.
 fn is_late(last_written: Timestamp, now: Timestamp, timeout_ms: i64) -> bool {
     let silent_ms = now.0.saturating_sub(last_written.0);
     last_written.0 > 0 && silent_ms > timeout_ms + LATE_AFTER_TIMEOUT_MS
 }
 
-/// None while one of them is missing. Where there never was a transaction here, nobody coordinates any.
+/// Returns the current coordinators, or `None` if a partition has no leader. The map is empty if
+/// the topic does not exist.
 fn coordinators(shared: &Shared) -> Option<Coordinators> {
     let image = shared.image.load();
     let Some(topic) = Topics::new(&image).internal(TRANSACTION_STATE) else {
@@ -404,7 +420,7 @@ fn coordinators(shared: &Shared) -> Option<Coordinators> {
         .collect()
 }
 
-/// Returns a description of each id, or `None` if one is missing or has an error.
+/// Returns a description of each ID, or `None` if one is missing or has an error.
 fn descriptions(ids: &[Text], response: &DescribeTransactionsResponse) -> Option<Vec<Description>> {
     let states = response.transaction_states.iter();
     let states = states.filter(|state| state.error_code == 0);

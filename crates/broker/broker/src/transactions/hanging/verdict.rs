@@ -123,7 +123,7 @@ mod tests {
     }
 
     #[test]
-    fn reported_state_counts_in_any_response() {
+    fn explicit_state_gives_same_verdict_filtered_or_unfiltered() {
         for (state, expected) in [
             (state("Ongoing", 4, &[0, 1]), Verdict::Open),
             (state("Ongoing", 4, &[0]), ABORT),
@@ -142,7 +142,7 @@ mod tests {
     }
 
     #[test]
-    fn only_a_commit_that_bumped_this_epoch_proves_the_commit() {
+    fn hanging_transaction_commits_only_after_matching_epoch_bump() {
         for (name, epoch, committed) in [
             (COMMITTED_WITH_EPOCH_BUMP, 5, true),
             (COMMITTED_WITH_EPOCH_BUMP, 4, false),
