@@ -1,6 +1,7 @@
 //! Development commands of the workspace. Larger tools are separate binaries, which are built on
 //! demand so that quick commands such as `fix` compile little.
 
+mod cargo_tests;
 mod codegen;
 mod fuzz;
 mod layers;
@@ -26,8 +27,11 @@ enum Task {
     Verify {
         /// Run only the steps whose names contain one of these words
         steps: Vec<String>,
+        /// Skip the steps whose names contain this word
+        #[arg(long, value_name = "WORD")]
+        skip: Vec<String>,
     },
-    /// Format the code and regenerate code, docs/CONFIG.md and docs/METRICS.md
+    /// Format the code and regenerate the protocol code and the reference pages
     Fix,
     /// Generate Rust code from the message schemas
     Codegen(codegen::Options),
@@ -60,7 +64,7 @@ struct Forwarded {
 
 fn main() -> ExitCode {
     devtools::exit_code(match Task::parse() {
-        Task::Verify { steps } => verify::run(&steps),
+        Task::Verify { steps, skip } => verify::run(&steps, &skip),
         Task::Fix => verify::fix(),
         Task::Codegen(options) => codegen::run(options),
         Task::Conformance(Forwarded { args }) => conformance(&[], &args),

@@ -8,7 +8,7 @@ use devtools::report::Tally;
 use devtools::steps::{Steps, cargo, cargo_with, git};
 use devtools::{build, root};
 
-use crate::{CONFORMANCE, codegen, layers, mutants, structure, tidy};
+use crate::{CONFORMANCE, cargo_tests, codegen, layers, mutants, structure, tidy};
 
 /// Something that can fail.
 type Step = fn() -> Result<(), String>;
@@ -39,17 +39,6 @@ const LINTS: [&str; 8] = [
     "--",
     "-D",
     "warnings",
-];
-
-/// All tests but those in documentation comments: there are none, and rustdoc would read every crate to see that.
-const TESTS: [&str; 7] = [
-    "test",
-    "--workspace",
-    "--locked",
-    "--no-fail-fast",
-    "--lib",
-    "--bins",
-    "--tests",
 ];
 
 /// About two minutes on two cores.
@@ -96,10 +85,11 @@ fn decode_mutants() -> Result<(), String> {
     cargo_with(&arguments, &[("HIGHWATER_MUTANTS", MUTANTS)]).map(drop)
 }
 
-/// Runs it; with names, only the steps that have one of them in theirs.
-pub(crate) fn run(only: &[String]) -> Result<(), String> {
-    let wanted =
-        |name: &str| only.is_empty() || only.iter().any(|word| name.contains(word.as_str()));
+/// Runs the steps whose names contain a word of `only`, or all if it is empty, except those whose
+/// names contain a word of `skip`.
+pub(crate) fn run(only: &[String], skip: &[String]) -> Result<(), String> {
+    let matches = |name: &str, words: &[String]| words.iter().any(|word| name.contains(word));
+    let wanted = |name: &str| (only.is_empty() || matches(name, only)) && !matches(name, skip);
     let mut steps = Steps::default();
     let quick: [(&str, Step); 7] = [
         ("format", || {
@@ -125,14 +115,14 @@ pub(crate) fn run(only: &[String]) -> Result<(), String> {
     if wanted("lints") {
         steps.step("lints", || cargo(&LINTS).map(drop));
     }
-    if wanted("tests") {
-        let mut counted = Tally::default();
-        steps.step("tests", || {
-            let printed = cargo(&TESTS);
-            counted = count_tests(printed.as_ref().unwrap_or_else(|text| text));
-            printed.map(drop)
-        });
-        steps.count(counted);
+    if wanted("cargo tests") {
+        cargo_tests::product(&mut steps);
+    }
+    if wanted("tool tests") {
+        cargo_tests::tools(&mut steps);
+    }
+    if wanted("ignored tests") {
+        cargo_tests::ignored(&mut steps);
     }
     if wanted("mutants") {
         steps.step("decoder mutants", decode_mutants);
@@ -187,6 +177,8 @@ pub(crate) fn fix() -> Result<(), String> {
         .map_err(|error| error.to_string())?;
     fs::write(root().join("docs/METRICS.md"), metrics::markdown())
         .map_err(|error| error.to_string())?;
+    let command_reference = ["test", "--bin", "highwater", "command_reference"];
+    cargo_with(&command_reference, &[("UPDATE_GOLDEN", "1")])?;
     cargo(&["fmt", "--all"]).map(drop)
 }
 
@@ -232,32 +224,6 @@ fn orders_tried(printed: &str) -> String {
     )
 }
 
-/// Adds up the lines `test result: ok. 3 passed; 0 failed; 1 ignored; …`.
-fn count_tests(printed: &str) -> Tally {
-    let mut tally = Tally::default();
-    for line in printed
-        .lines()
-        .filter(|line| line.starts_with("test result:"))
-    {
-        let number = |word: &str| {
-            let mut words = line.split_whitespace();
-            let mut before = "";
-            words.find(|this| {
-                let found = this.trim_end_matches(';') == word;
-                if !found {
-                    before = this;
-                }
-                found
-            });
-            before.parse::<usize>().unwrap_or(0)
-        };
-        tally.passed += number("passed");
-        tally.failed += number("failed");
-        tally.skipped += number("ignored");
-    }
-    tally
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -266,19 +232,5 @@ mod tests {
     fn the_orders_of_all_scenes_are_added_up() {
         let printed = "test a ... 800 orders: a reader\nok\n20 orders: a topic\n";
         assert_eq!(orders_tried(printed), "820 orders of threads in 2 scenes");
-    }
-
-    #[test]
-    fn the_results_of_all_test_programs_are_added_up() {
-        let printed = "running 3 tests\ntest result: ok. 3 passed; 0 failed; 1 ignored; 0 measured; 0 filtered out\n\
-                       test result: FAILED. 10 passed; 2 failed; 0 ignored; 0 measured; 0 filtered out\n";
-        assert_eq!(
-            count_tests(printed),
-            Tally {
-                passed: 13,
-                failed: 2,
-                skipped: 1
-            }
-        );
     }
 }

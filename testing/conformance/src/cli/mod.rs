@@ -55,6 +55,8 @@ enum Command {
         #[arg(value_parser = KAFKA_4_VERSIONS)]
         versions: Vec<String>,
     },
+    /// Fetch Kafka's jars and print their directory
+    Jars,
     /// Run the examples in the manual
     Manual,
     /// Install, start, upgrade and remove the packages in isolated systems; needs root
@@ -121,6 +123,11 @@ impl Cli {
             Command::Differential(options) => differential::run(&options),
             Command::Faults(options) => faults::run(&options),
             Command::Interop { versions } => interop::run(&versions),
+            Command::Jars => {
+                let java = tools::java().map_err(|missing| missing.to_string())?;
+                println!("{}", java.jar_directory().display());
+                Ok(())
+            }
             Command::Manual => print_outcomes(manual::check(
                 &highwater()?,
                 &manual::Choice::from_environment(),

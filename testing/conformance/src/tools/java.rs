@@ -75,6 +75,11 @@ pub struct Java {
 }
 
 impl Java {
+    #[must_use]
+    pub fn jar_directory(&self) -> PathBuf {
+        self.folder.join("lib")
+    }
+
     /// The same with one more option of its virtual machines, such as `-Dname=value`.
     #[must_use]
     pub fn with_option(&self, option: String) -> Self {
