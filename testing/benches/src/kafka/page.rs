@@ -1,4 +1,4 @@
-//! The tables of the comparison, and their place in the manual.
+//! Formats the comparison with Kafka as tables and writes them into the manual.
 
 use std::fmt::Write as _;
 
@@ -14,16 +14,16 @@ use crate::measure::machine;
 
 const PAGE: &str = "docs/performance.md";
 const BEGIN: &str = "### Figures\n";
-const END: &str = "### Where the time goes\n";
+const END: &str = "### CPU profile\n";
 
 impl Measured {
-    /// Highwater's figure over Kafka's, for each pair.
+    /// Returns the ratio of Highwater's figure to Kafka's for each pair of runs.
     fn ratios(&self, figure: Figure) -> Vec<f64> {
         let of = |samples: &[Sample]| samples.iter().map(|it| it.of(figure)).collect::<Vec<_>>();
         ratios(&of(&self.highwater), &of(&self.kafka))
     }
 
-    /// The medians of Highwater and of Kafka.
+    /// Formats the medians as `Highwater / Kafka`.
     fn both(&self, digits: usize, value: impl Fn(&Sample) -> f64) -> String {
         let medians = [&self.highwater, &self.kafka].map(|samples| {
             let values: Vec<f64> = samples.iter().map(&value).collect();
@@ -102,26 +102,15 @@ pub(super) fn goals(all: &[Measured]) -> Vec<Goal> {
     of_rows.collect()
 }
 
-/// All figures. `floor` has processor seconds per GB.
+/// Formats all figures as Markdown. `floor` is the cost of the baseline in CPU seconds per GB.
 pub(super) fn tables(all: &[Measured], floor: &[f64]) -> String {
     let mut text = format!(
-        "Measured beside Kafka {KAFKA_VERSION} on {}. In the same run three floors took {} processor seconds per GB.\n\n\
-         | goal | ratio | limit | |\n|---|---|---|---|\n",
+        "Measured against Kafka {KAFKA_VERSION} on {}.\n\
+         In the same run, three baselines took {} CPU seconds per GB.\n",
         machine(),
         spread(floor, 2)
     );
-    for goal in goals(all) {
-        let verdict = match goal.verdict {
-            Verdict::Met => "met".to_owned(),
-            other => format!("**{other}**"),
-        };
-        let _ = writeln!(
-            text,
-            "| {} | {} | {} | {verdict} |",
-            goal.figure, goal.measured, goal.goal
-        );
-    }
-    text += "\n| cost of all brokers | pairs | processor µs per record | processor s per GB | ratio | memory in MB |\n|---|---|---|---|---|---|\n";
+    text += "\n| cost of all brokers | pairs | CPU µs per record | CPU s per GB | ratio | memory in MB |\n|---|---|---|---|---|---|\n";
     for it in all {
         let _ = writeln!(
             text,
@@ -159,7 +148,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_manual_has_a_place_for_the_tables() {
+    fn manual_has_section_for_tables() {
         let page = std::fs::read_to_string(root().join(PAGE)).expect("the page");
         let once = replaced(&page, "first tables\n").expect("a place");
         assert!(once.contains("first tables") && once.contains("## Failover"));
@@ -167,7 +156,7 @@ mod tests {
     }
 
     #[test]
-    fn the_median_of_the_pairs_meets_a_goal_or_misses_it() {
+    fn median_ratio_decides_whether_goal_is_met() {
         let sample = |seconds| Sample {
             seconds,
             processor_seconds: seconds,
