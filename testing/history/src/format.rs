@@ -1,4 +1,4 @@
-//! Histories as lines of JSON, one for each thing that happened to a client.
+//! The history format: one JSON line per client event.
 //!
 //! ```text
 //! {"at":1200,"client":"producer-1","op":1,"invoke":{"send":{"topic":"t","partition":0,"acks":-1,"idempotent":true,"producer":1,"first":1,"count":2}}}
@@ -13,19 +13,20 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-/// What a record carries: who sent it, and that producer's count of what it ever sent.
+/// A unique record value: the producer's number and its running record count.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 pub struct Value(pub u32, pub u64);
 
 impl fmt::Display for Value {
-    /// As it stands at the start of a record's value; whatever follows the second comma is padding.
+    /// Formats the value as the prefix of a record value. Any bytes after the second comma are
+    /// padding.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{},{},", self.0, self.1)
     }
 }
 
 impl Value {
-    /// Takes it from the start of a record's value.
+    /// Parses the prefix of a record value.
     #[must_use]
     pub fn parse(bytes: &[u8]) -> Option<Self> {
         let mut fields = bytes.splitn(3, |byte| *byte == b',');
@@ -39,166 +40,142 @@ impl Value {
     }
 }
 
-/// A record that was read: its offset and value.
+/// The offset and value of a consumed record.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+// RENAME Read ConsumedRecord
 pub struct Read(pub i64, pub Value);
 
-/// What a client asks for.
+/// An operation that a client invokes.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Operation {
-    /// One batch: the values `first`, `first + 1`, … of `producer`. A retry of an idempotent producer is the same operation;
-    /// a retry of a plain one is another with the same values.
+    /// Sends one batch with the values `first`, `first + 1`, ... of `producer`. An idempotent
+    /// producer's retry is part of the same operation. Any other retry is a new operation with the
+    /// same values.
     Send {
-        /// The topic; where one was deleted and made again, with something that tells them apart.
+        /// The topic name. A recreated topic needs a name that differs from its predecessor's.
         topic: Arc<str>,
-        /// The partition.
         partition: i32,
-        /// 0, 1 or −1.
+        /// 0, 1 or -1.
         acks: i16,
-        /// Whether the broker drops what it has already.
         idempotent: bool,
-        /// See [`Value`].
         producer: u32,
-        /// See [`Value`].
         first: u64,
-        /// How many.
         count: u32,
     },
-    /// What follows an offset.
+    /// Fetches records.
     Poll {
-        /// As for a send.
         topic: Arc<str>,
-        /// The partition.
         partition: i32,
-        /// From where; none for a client that does not say, which goes on where it was.
+        /// The fetch offset, or `None` if the client continues from its current position.
         offset: Option<i64>,
-        /// Whether it is part of the last pass over the whole partition, made after everything has healed.
+        /// Whether the poll is part of the final pass over the partition, after all faults have
+        /// ended.
         last: bool,
     },
-    /// The end of a partition, as consumers see it.
-    End {
-        /// As for a send.
-        topic: Arc<str>,
-        /// The partition.
-        partition: i32,
-    },
-    /// That the records below an offset are deleted.
+    /// Queries the end offset that is visible to consumers.
+    End { topic: Arc<str>, partition: i32 },
+    /// Deletes the records below an offset.
     Delete {
-        /// As for a send.
         topic: Arc<str>,
-        /// The partition.
         partition: i32,
-        /// The first that is kept.
+        /// The first offset to keep.
         below: i64,
     },
-    /// Membership of a group.
-    Join {
-        /// The group.
-        group: Arc<str>,
-    },
-    /// An offset of a group.
+    /// Joins a consumer group.
+    Join { group: Arc<str> },
+    /// Commits an offset for a group.
     Commit {
-        /// The group.
         group: Arc<str>,
-        /// As for a send.
         topic: Arc<str>,
-        /// The partition.
         partition: i32,
-        /// What is committed.
         offset: i64,
     },
-    /// What a group has committed.
+    /// Fetches a group's committed offset.
     Committed {
-        /// The group.
         group: Arc<str>,
-        /// As for a send.
         topic: Arc<str>,
-        /// The partition.
         partition: i32,
     },
 }
 
-/// What a client got.
+/// The result of a successful operation.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Outcome {
-    /// The batch is there.
+    /// The batch was acknowledged.
     Sent {
-        /// Offset of its first record; none where the broker did not say, as for `acks=0`.
+        /// The offset of the first record, or `None` if the broker did not report it, as with
+        /// `acks=0`.
         base_offset: Option<i64>,
     },
-    /// The records from where the poll began.
+    /// The result of a poll.
     Polled {
-        /// In the order in which they came.
+        /// The records in the order of delivery.
         records: Vec<Read>,
-        /// As the broker said; −1 when it is not known.
+        /// The high watermark in the response, or -1 if unknown.
         high_watermark: i64,
-        /// As the broker said; −1 when it is not known.
+        /// The log start offset in the response, or -1 if unknown.
         log_start: i64,
     },
-    /// The end of a partition.
+    /// The result of an end offset query.
     Ended {
-        /// One beyond the last record.
+        /// The offset after the last record.
         offset: i64,
     },
-    /// Records were deleted.
+    /// The records were deleted.
     Deleted {
-        /// The first that is kept, as the broker said.
+        /// The log start offset in the response.
         log_start: i64,
     },
-    /// A member owns partitions.
+    /// The member joined and received its assignment.
     Joined {
-        /// The generation.
         generation: i32,
-        /// The member's id.
         member: Arc<str>,
-        /// Topics and partitions.
+        /// The assigned partitions.
         owned: Vec<(Arc<str>, i32)>,
     },
-    /// The offset is committed.
+    /// The offset was committed.
     Committed,
-    /// What a group has committed.
+    /// A group's committed offset.
     Offset {
-        /// −1 when there is nothing.
+        /// -1 if the group has not committed an offset.
         offset: i64,
     },
 }
 
-/// What happened to an operation.
+/// An event in the life of an operation, or an annotation.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
+// RENAME Happened ClientEvent
 pub enum Happened {
-    /// It begins.
+    /// The operation was invoked.
     Invoke(Operation),
-    /// It was done.
+    /// The operation succeeded.
     Ok(Outcome),
-    /// It was not done and never will be.
+    /// The operation failed and will never take effect.
     Fail(String),
-    /// Whether it was or will be done is not known.
+    /// The result is unknown: the operation may have taken effect, or may still do so.
     Info(String),
-    /// No operation: a fault, or whatever a reader wants to know.
+    /// An annotation for human readers, such as an injected fault.
     Note(String),
 }
 
-/// One line.
+/// One line of a history.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Entry {
-    /// Nanoseconds on one clock for all clients that rises along the history.
+    /// The time in nanoseconds, on a monotonic clock that all clients share.
     pub at: u64,
-    /// Whom it happened to. A client that lost track of its position goes on under another name.
+    /// The client's name. A client that loses its position continues under a new name.
     pub client: Arc<str>,
-    /// Which of its operations.
+    /// The operation ID, unique per client.
     pub op: u64,
-    /// What.
     #[serde(flatten)]
+    // RENAME what event
     pub what: Happened,
 }
 
-/// Writes a history.
-///
-/// # Errors
-/// As writing does.
+/// Writes a history as JSON lines.
 pub fn write(entries: &[Entry], mut to: impl Write) -> io::Result<()> {
     for entry in entries {
         serde_json::to_writer(&mut to, entry)?;
@@ -207,10 +184,8 @@ pub fn write(entries: &[Entry], mut to: impl Write) -> io::Result<()> {
     Ok(())
 }
 
-/// Reads a history. Histories of several clients may be concatenated: the entries are put into the order of their times.
-///
-/// # Errors
-/// As reading does; a line that is no entry is `InvalidData` and named by its number.
+/// Reads a history and sorts it by time, so the input may concatenate the histories of several
+/// clients. A malformed line fails with `InvalidData` and its line number.
 pub fn read(from: impl BufRead) -> io::Result<Vec<Entry>> {
     let mut entries = Vec::new();
     for (number, line) in (1..).zip(from.lines()) {
@@ -231,7 +206,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_written_is_read_again() {
+    fn history_round_trips_through_json_lines() {
         let topic: Arc<str> = "t".into();
         let send = Operation::Send {
             topic: topic.clone(),
@@ -279,7 +254,7 @@ mod tests {
     }
 
     #[test]
-    fn values_stand_at_the_start_of_records() {
+    fn value_is_parsed_from_record_prefix() {
         let text = format!("{}padding", Value(7, 1234));
         assert_eq!(Value::parse(text.as_bytes()), Some(Value(7, 1234)));
         assert_eq!(Value::parse(b"7"), None);

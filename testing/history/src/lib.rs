@@ -1,7 +1,10 @@
-//! What clients of a cluster did and which answers they got, in one format, and the check of these answers.
+//! A format for client histories, and a checker for them.
 //!
-//! Used by the code that records clients, simulated ([`Entry`]s in memory) or real (lines of JSON, [`read`] and [`write`]).
-//! The crate knows nothing of brokers, and decides by what clients saw alone: it would say the same of any other log.
+//! A history lists the operations that clients invoked and the results that they received.
+//! Simulated clients record it as [`Entry`] values in memory, and real clients as JSON lines (see
+//! [`read`] and [`write`]). [`check`] searches a history for anomalies such as lost or duplicated
+//! records. It uses only the clients' observations and knows nothing about brokers, so it applies
+//! to any log with Kafka's semantics.
 
 mod checker;
 mod format;

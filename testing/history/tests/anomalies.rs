@@ -1,4 +1,5 @@
-//! Each anomaly by hand, alone and in the midst of a history that is sound; and histories that only look odd.
+//! Tests the checker with constructed histories: each anomaly alone and combined with a valid
+//! history, and valid histories that resemble anomalies.
 
 mod script;
 
@@ -7,7 +8,7 @@ use history::{Happened, Kind, Promises};
 use script::{Script, all_show, kinds, there};
 
 #[test]
-fn a_sound_history_shows_nothing() {
+fn valid_history_has_no_anomalies() {
     assert_eq!(kinds(&Promises::default(), |_| {}), []);
     let mut script = Script::default();
     script.sound();
@@ -16,7 +17,7 @@ fn a_sound_history_shows_nothing() {
 }
 
 #[test]
-fn lost_writes() {
+fn detects_lost_writes() {
     all_show(
         Kind::LostWrite,
         &[
@@ -25,7 +26,7 @@ fn lost_writes() {
                 s.send(0, 1, 2, 1, 1);
                 s.poll_with("last-1", 0, Some(1), &[(1, 1, 2)], 0..2, true);
             },
-            // Another record is in its place, and its own is nowhere.
+            // A record in the middle of the final read is missing.
             &|s| {
                 s.send(0, 1, 1, 1, 0);
                 s.send(0, 1, 2, 1, 1);
@@ -34,7 +35,7 @@ fn lost_writes() {
                 s.poll_with("last-1", 0, Some(0), &[(0, 1, 1)], 0..2, true);
                 s.poll_with("last-1", 0, Some(2), &[(2, 2, 1)], 0..3, true);
             },
-            // One of two replicas lacks what the other has.
+            // Only one of two final readers receives the record.
             &|s| {
                 s.send(0, 1, 1, 3, 0);
                 s.poll_with(
@@ -53,7 +54,7 @@ fn lost_writes() {
 }
 
 #[test]
-fn unseen_writes() {
+fn detects_unseen_writes() {
     all_show(
         Kind::Unseen,
         &[
@@ -65,7 +66,7 @@ fn unseen_writes() {
                 s.send(0, 1, 1, 2, 0);
                 s.last(0, &[]);
             },
-            // Delivered to a consumer, never acknowledged, and gone.
+            // The record is delivered to a consumer, never acknowledged, and then lost.
             &|s| {
                 let op = s.begin_send(0, 1, 1, 2);
                 s.poll("consumer", 0, 0, &[(0, 1, 1), (1, 1, 2)]);
@@ -77,7 +78,7 @@ fn unseen_writes() {
 }
 
 #[test]
-fn duplicates() {
+fn detects_duplicates_of_idempotent_producers() {
     all_show(
         Kind::Duplicate,
         &[
@@ -96,7 +97,7 @@ fn duplicates() {
                 s.send(0, 2, 1, 1, 1);
                 s.last(0, &[(0, 1, 1), (1, 2, 1), (2, 1, 1)]);
             },
-            // Deleted before both, or with both.
+            // A deletion excuses a duplicate only if it separates the two copies.
             &|s| {
                 s.delete(0, 0);
                 s.send(0, 1, 1, 1, 0);
@@ -117,7 +118,7 @@ fn duplicates() {
         s.poll("consumer", 0, 1, &[(1, 1, 1)]);
     });
     assert_eq!(forgotten, []);
-    // A plain producer that tries again may double what it sends.
+    // A retry without idempotence may create a duplicate.
     let plain = kinds(&Promises::default(), |s| {
         let op = s.send_with(0, 1, 1, 1, -1, false);
         s.put("producer-1", op, Happened::Info("TimedOut".into()));
@@ -129,7 +130,7 @@ fn duplicates() {
 }
 
 #[test]
-fn inconsistent_offsets() {
+fn detects_two_values_at_one_offset() {
     all_show(
         Kind::InconsistentOffsets,
         &[
@@ -159,7 +160,7 @@ fn inconsistent_offsets() {
 }
 
 #[test]
-fn phantoms_and_failed_writes() {
+fn detects_reads_of_unsent_and_failed_writes() {
     all_show(
         Kind::Phantom,
         &[
@@ -198,7 +199,7 @@ fn phantoms_and_failed_writes() {
 }
 
 #[test]
-fn polls_that_skip_or_go_back() {
+fn detects_polls_that_skip_or_repeat_offsets() {
     all_show(
         Kind::PollSkip,
         &[
@@ -277,7 +278,7 @@ fn polls_that_skip_or_go_back() {
 }
 
 #[test]
-fn sends_out_of_order() {
+fn detects_reordered_sends() {
     all_show(
         Kind::NonmonotonicSend,
         &[
@@ -322,7 +323,7 @@ fn sends_out_of_order() {
             },
         ],
     );
-    // Who asked while the other was under way may come before it.
+    // Concurrent sends may be appended in either order.
     let concurrent = kinds(&Promises::default(), |s| {
         let one = s.begin_send(0, 1, 1, 1);
         let two = s.begin_send(0, 2, 1, 1);
@@ -333,7 +334,7 @@ fn sends_out_of_order() {
 }
 
 #[test]
-fn what_is_seen_too_late_or_too_early() {
+fn detects_records_visible_too_late_or_too_early() {
     let promises = Promises {
         visible_within: Some(5_000),
         ..Promises::default()
@@ -371,7 +372,7 @@ fn what_is_seen_too_late_or_too_early() {
 }
 
 #[test]
-fn ends_and_starts_that_go_back() {
+fn detects_log_start_and_end_offset_violations() {
     all_show(
         Kind::EndWentBack,
         &[
@@ -429,7 +430,7 @@ fn ends_and_starts_that_go_back() {
             },
         ],
     );
-    // Two clients may get answers of two replicas.
+    // Two clients may receive responses from different replicas.
     let two = kinds(&Promises::default(), |s| {
         s.end("consumer", 0, 5);
         s.end("other", 0, 4);
@@ -438,7 +439,7 @@ fn ends_and_starts_that_go_back() {
 }
 
 #[test]
-fn groups_with_two_owners_or_a_memory_that_fails() {
+fn detects_double_assignment_and_wrong_committed_offsets() {
     all_show(
         Kind::TwoOwners,
         &[
@@ -470,7 +471,7 @@ fn groups_with_two_owners_or_a_memory_that_fails() {
                 s.commit("a", 8);
                 s.committed(5);
             },
-            // Read once, though never acknowledged, and gone.
+            // An unacknowledged commit is fetched once and then lost.
             &|s| {
                 s.commit("a", 3);
                 let op = s.begin_commit("a", 9);
@@ -495,14 +496,14 @@ fn groups_with_two_owners_or_a_memory_that_fails() {
             },
         ],
     );
-    // A group that has committed nothing yet.
+    // The group has no committed offset at first.
     let fresh = kinds(&Promises::default(), |s| {
         s.committed(-1);
         s.commit("a", 3);
         s.committed(3);
     });
     assert_eq!(fresh, []);
-    // A consumer that goes back on purpose is a cause.
+    // A consumer may rewind its offset on purpose.
     let seeks = kinds(&Promises::default(), |s| {
         s.commit("a", 9);
         s.commit("a", 3);
@@ -511,9 +512,9 @@ fn groups_with_two_owners_or_a_memory_that_fails() {
     assert_eq!(seeks, []);
 }
 
-/// What was asked to be deleted may be back with another leader; all above must stay.
+/// Deleted records may reappear after a leader change, but all later records must survive.
 #[test]
-fn a_start_moves_by_requests_alone() {
+fn log_start_advances_only_on_request() {
     let promises = Promises {
         only_requests_delete: true,
         ..Promises::default()
@@ -551,8 +552,8 @@ fn a_start_moves_by_requests_alone() {
 }
 
 #[test]
-fn what_is_not_promised_is_no_anomaly() {
-    // acks=1 does not survive its leader, and acks=0 says nothing.
+fn loss_outside_guarantees_is_not_reported() {
+    // Records sent with acks=0 or acks=1 may be lost with their leader.
     for acks in [0, 1] {
         let lost = |s: &mut Script| {
             let op = s.send_with(0, 1, 1, 1, acks, false);
@@ -572,7 +573,7 @@ fn what_is_not_promised_is_no_anomaly() {
         s.last(0, &[]);
     });
     assert_eq!(lost, [Kind::Unseen]);
-    // Deleted below the start of the log.
+    // The missing records are below the log start offset.
     let deleted = kinds(&Promises::default(), |s| {
         s.send(0, 1, 1, 3, 0);
         s.last(0, &[(2, 1, 3)]);

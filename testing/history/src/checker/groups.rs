@@ -1,4 +1,4 @@
-//! Groups: who owns what, and what is committed.
+//! Checks the partition assignments and committed offsets of consumer groups.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -8,10 +8,14 @@ use super::{Key, Kind, Report, Shown};
 
 #[derive(Default)]
 struct Commits {
-    /// Everything that was ever asked to be committed.
+    /// All offsets that clients have tried to commit.
+    // RENAME asked requested
     asked: BTreeSet<i64>,
+    // RENAME highest_asked highest_requested
     highest_asked: i64,
-    /// Whether every commit was above all before it: only then is "back" defined.
+    /// Whether a client has tried to commit a lower offset than before. The committed offset may
+    /// then decrease.
+    // RENAME fell was_rewound
     fell: bool,
     acknowledged: Option<i64>,
     read: Option<i64>,
@@ -23,6 +27,7 @@ pub(super) struct Groups {
     commits: BTreeMap<(Arc<str>, Key), Commits>,
 }
 
+// RENAME Of GroupPartitionName
 struct Of<'a>(&'a str, &'a Key);
 
 impl fmt::Display for Of<'_> {
@@ -37,6 +42,7 @@ impl Groups {
         self.commits.entry(key).or_default()
     }
 
+    // RENAME own check_assignment
     pub(super) fn own(
         &mut self,
         group: &Arc<str>,
@@ -67,12 +73,14 @@ impl Groups {
         commits.acknowledged = commits.acknowledged.max(Some(offset));
     }
 
-    /// The highest commit that was acknowledged so far; −1 when there is none.
+    /// Returns the highest acknowledged commit, or -1 if there is none.
     pub(super) fn acknowledged(&mut self, group: &Arc<str>, key: &Key) -> i64 {
         self.commits(group, key).acknowledged.unwrap_or(-1)
     }
 
-    /// What a group has committed, by the coordinator's word; `acknowledged` had been when it was asked.
+    /// Checks a fetched offset. `acknowledged` is the highest commit that was acknowledged before
+    /// the fetch began.
+    // RENAME read check_fetched_offset
     pub(super) fn read(
         &mut self,
         group: &Arc<str>,
@@ -90,7 +98,7 @@ impl Groups {
         }
         let before = acknowledged.max(commits.read.unwrap_or(-1));
         if offset < before {
-            let evidence = format!("{before} was known, {offset} is read");
+            let evidence = format!("fetched offset {offset} after {before}");
             report.add(Kind::CommitWentBack, Of(group, key), evidence);
         }
         commits.read = commits.read.max(Some(offset));

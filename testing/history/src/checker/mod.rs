@@ -1,4 +1,8 @@
-//! What a history must not show. The time it takes grows with the history and hardly more.
+//! Finds anomalies in a client history.
+//!
+//! A single pass matches each invocation with its result and updates the state of the affected
+//! partition or group. At the end, the final reads are compared with all records that were
+//! acknowledged or delivered. The running time is nearly linear in the length of the history.
 
 mod groups;
 mod partition;
@@ -10,19 +14,24 @@ use std::sync::Arc;
 use crate::Entry;
 use sweep::Sweep;
 
-/// What may be relied on in the history's run.
+/// The guarantees that a history is checked against.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+// RENAME Promises Guarantees
 pub struct Promises {
-    /// What was acknowledged with `acks=all`, or delivered to a consumer, is there for ever. Not so after more unclean losses
-    /// than the replicas allow.
+    /// Whether records that were acknowledged with `acks=all` or delivered to a consumer must
+    /// survive. False if the run had more unclean failures than replication tolerates.
     pub committed_survives: bool,
-    /// What was acknowledged with `acks=1` is there in the end. Only where no leader was ever lost.
+    /// Whether records that were acknowledged with `acks=1` must survive. True only if no leader
+    /// failed.
+    // RENAME leader_acknowledged_survives acks_one_survives
     pub leader_acknowledged_survives: bool,
-    /// Whether the history ends with passes over the partitions that show all there is.
+    /// Whether the history ends with a complete read of each partition.
+    // RENAME ends_with_last_reads ends_with_final_reads
     pub ends_with_last_reads: bool,
-    /// Records go where somebody asks for it, and by no other way such as their age.
+    /// Whether records are deleted only on request, and not by retention.
     pub only_requests_delete: bool,
-    /// Nanoseconds after which an acknowledged record is to be visible to a poll, if that is to be checked.
+    /// Maximum time in nanoseconds until an acknowledged record is visible to polls, or `None` for
+    /// no limit.
     pub visible_within: Option<u64>,
 }
 
@@ -38,55 +47,57 @@ impl Default for Promises {
     }
 }
 
-/// What is wrong; the names are those of Jepsen's Kafka workload where it has one.
+/// The type of an anomaly. The names follow Jepsen's Kafka workload where it has an equivalent.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+// RENAME Kind AnomalyKind
 pub enum Kind {
-    /// Acknowledged, and missing below the highest offset that was read.
+    /// An acknowledged record is missing below the highest offset that was read.
     LostWrite,
-    /// Acknowledged, and above all that was read in the end.
+    /// An acknowledged record is beyond the end of the final read.
     Unseen,
-    /// One value of an idempotent producer at two offsets.
+    /// An idempotent producer's value appears at two offsets.
     Duplicate,
-    /// Two values at one offset.
+    /// Two values appear at the same offset.
     InconsistentOffsets,
-    /// A value that nobody has sent.
+    /// A value was read but never sent.
     Phantom,
-    /// The value of a send that had failed for good (G1a).
+    /// A value was read although its send definitely failed (G1a).
     FailedRead,
-    /// A poll went on beyond where it should have.
+    /// A poll skipped records.
     PollSkip,
-    /// A poll went back.
+    /// A poll returned records before the client's position.
     NonmonotonicPoll,
-    /// Offsets within one poll have a gap.
+    /// The offsets within one poll have a gap.
     InternalPollSkip,
-    /// Offsets within one poll go back or repeat.
+    /// The offsets within one poll decrease or repeat.
     InternalNonmonotonicPoll,
-    /// A later send of one producer got a lower offset.
+    /// A producer's later send received a lower offset.
     NonmonotonicSend,
-    /// A send that began after another was acknowledged got a lower offset.
+    /// A send received a lower offset than another that was acknowledged before it began.
     RealtimeOrder,
-    /// An acknowledged record was not visible for too long.
+    /// An acknowledged record took too long to become visible.
     RealtimeLag,
-    /// A poll brought records that the same answer calls uncommitted.
+    /// A poll returned records at or above the high watermark of the same response.
     AboveWatermark,
-    /// One client saw the end of a partition go back.
+    /// A client saw the end offset decrease.
     EndWentBack,
-    /// One client saw the start of a partition go back, from where no request had put it.
+    /// A client saw the log start offset decrease from a value that no deletion request had set.
     StartWentBack,
-    /// The start of a partition lies above all that was asked to be deleted.
+    /// The log start offset is higher than any deletion request specified.
     DeletedUnasked,
-    /// A poll brought records that the same answer calls deleted.
+    /// A poll returned records below the log start offset of the same response.
     BelowStart,
-    /// Two members own one partition in one generation.
+    /// Two members own the same partition in one generation.
     TwoOwners,
-    /// The committed offset of a group is older than it was.
+    /// A group's committed offset decreased.
     CommitWentBack,
-    /// The committed offset of a group was committed by nobody.
+    /// A group has a committed offset that no client committed.
     PhantomCommit,
 }
 
 impl Kind {
-    /// Whether it must not be even where committed records may be lost.
+    /// Returns whether the anomaly is a violation even if committed records may be lost.
+    // RENAME holds_whatever_is_lost applies_despite_data_loss
     fn holds_whatever_is_lost(self) -> bool {
         !matches!(
             self,
@@ -102,14 +113,13 @@ impl Kind {
     }
 }
 
-/// Something that a history must not show.
+/// A violation found in a history.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct Anomaly {
-    /// What.
     pub kind: Kind,
-    /// Where, in words.
+    /// A description of the affected partition or group.
+    // RENAME place location
     pub place: String,
-    /// The evidence.
     pub evidence: String,
 }
 
@@ -119,16 +129,16 @@ impl fmt::Display for Anomaly {
     }
 }
 
-/// What a history shows.
+/// The result of checking a history.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Report {
-    /// What it must not.
     pub anomalies: Vec<Anomaly>,
-    /// Records that were acknowledged.
+    /// Number of acknowledged records.
     pub acknowledged: u64,
-    /// Records that were read, by whomever.
+    /// Number of records read by all clients.
     pub read: u64,
-    /// Longest time in nanoseconds from the acknowledgement of a record to a poll that began after it and did not see it.
+    /// Longest time in nanoseconds between the acknowledgement of a record and the start of a poll
+    /// that did not see it.
     pub worst_lag: u64,
 }
 
@@ -142,9 +152,11 @@ impl Report {
     }
 }
 
-/// A partition of a topic.
+/// A topic name and a partition index.
+// RENAME Key PartitionKey
 pub(crate) type Key = (Arc<str>, i32);
 
+// RENAME Shown PartitionName
 pub(crate) struct Shown<'a>(pub(crate) &'a Key);
 
 impl fmt::Display for Shown<'_> {
@@ -153,8 +165,9 @@ impl fmt::Display for Shown<'_> {
     }
 }
 
-/// Checks a history, whose entries are in the order of their times.
+/// Checks a history. The entries must be sorted by time.
 #[must_use]
+// RENAME promises guarantees
 pub fn check(entries: &[Entry], promises: &Promises) -> Report {
     let mut sweep = Sweep::new(*promises);
     for entry in entries {

@@ -1,4 +1,4 @@
-//! One partition: which value is where, by everybody's word.
+//! Checks that all clients agree on the value at each offset of a partition.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -6,58 +6,72 @@ use std::sync::Arc;
 use super::{Key, Kind, Promises, Report, Shown};
 use crate::{Read, Value};
 
-/// What is known of a value that was sent.
+/// The state of a sent value.
 #[derive(Clone, Copy, Default)]
+// RENAME Sent SentValue
 struct Sent {
     idempotent: bool,
-    /// Sends of it that may have been done.
+    /// Number of sends of this value that may have taken effect.
+    // RENAME may_be_there possible_writes
     may_be_there: u32,
 }
 
-/// A send that was acknowledged.
+/// An acknowledged send.
+// RENAME Send AcknowledgedSend
 pub(super) struct Send {
     pub(super) producer: u32,
     pub(super) first: u64,
     pub(super) count: u32,
     pub(super) base_offset: i64,
-    /// One beyond the highest offset that had been acknowledged when it began.
+    /// The end of the acknowledged records when the send began.
+    // RENAME floor acknowledged_end
     pub(super) floor: i64,
 }
 
-/// What one client saw.
+/// The observations of one client.
 #[derive(Default)]
+// RENAME Seen ClientState
 struct Seen {
-    /// Where it goes on.
+    /// The offset of the next poll.
     position: Option<i64>,
-    /// The highest end that it learned of, or read.
+    /// The highest end offset that the client has queried or read up to.
     end: i64,
     log_start: i64,
-    /// Of its last pass.
+    /// The records of the final pass.
+    // RENAME last final_records
     last: BTreeMap<i64, Value>,
-    /// When the newest poll of that pass began: what came later need not be in it.
+    /// Start time of the latest poll of the final pass. Records written later need not be in it.
+    // RENAME last_began final_poll_start
     last_began: u64,
+    // RENAME is_last_reader is_final_reader
     is_last_reader: bool,
+    // RENAME last_start final_log_start
     last_start: i64,
 }
 
 #[derive(Default)]
 pub(super) struct Partition {
     sent: BTreeMap<Value, Sent>,
-    /// By the word of brokers whose word counts.
+    /// The acknowledged values that must survive, with the time of acknowledgement.
     acknowledged: BTreeMap<i64, (Value, u64)>,
-    /// With the time when it was first said.
+    /// The first value read or acknowledged at each offset, with the time.
     read: BTreeMap<i64, (Value, u64)>,
+    // RENAME places first_offsets
     places: BTreeMap<Value, i64>,
+    // RENAME highest_of latest_by_producer
     highest_of: BTreeMap<u32, (u64, i64)>,
+    // RENAME floor acknowledged_end
     floor: i64,
-    /// The highest offset below which records were asked to be deleted; the highest of all where retention deletes.
+    /// The highest offset in a deletion request, or `i64::MAX` if retention applies.
     deleted_below: i64,
+    // RENAME seen clients
     seen: BTreeMap<Arc<str>, Seen>,
     reported: BTreeSet<(Kind, i64)>,
 }
 
 impl Partition {
-    /// One beyond the highest offset that was acknowledged so far.
+    /// Returns the offset after the highest acknowledged record.
+    // RENAME floor acknowledged_end
     pub(super) fn floor(&self) -> i64 {
         self.floor
     }
@@ -103,7 +117,7 @@ impl Partition {
             report.add(Kind::NonmonotonicSend, Shown(key), evidence);
         } else if send.base_offset < send.floor {
             let evidence = format!(
-                "producer {} got offset {} when {} had been acknowledged before it asked",
+                "producer {} got offset {} when {} had been acknowledged before the send began",
                 send.producer,
                 send.base_offset,
                 send.floor - 1
@@ -118,7 +132,9 @@ impl Partition {
         self.floor = self.floor.max(end);
     }
 
-    /// Notes who says that a value is at an offset, and compares.
+    /// Records that a value was observed at an offset, and checks this against earlier
+    /// observations.
+    // RENAME place check_value_at
     fn place(
         &mut self,
         key: &Key,
@@ -134,8 +150,8 @@ impl Partition {
         }
         let other = *self.places.entry(value).or_insert(offset);
         let sent = self.sent.get(&value).copied().unwrap_or_default();
-        // A replica that began again above what was deleted knows nothing of who wrote it, as in Kafka: when it leads, a retry is
-        // news to it.
+        // As in Kafka, a replica that restarts its log above deleted records has no producer state
+        // for them. If it becomes the leader, it cannot detect a retry as a duplicate.
         let is_forgotten = (other.min(offset) + 1..=other.max(offset))
             .contains(&self.deleted_below)
             || self.deleted_below == i64::MAX;
@@ -149,7 +165,8 @@ impl Partition {
         }
     }
 
-    /// The records of a poll, in their order.
+    /// Checks the records that a poll returned.
+    // RENAME poll check_poll
     pub(super) fn poll(
         &mut self,
         key: &Key,
@@ -162,7 +179,8 @@ impl Partition {
         let seen = self.seen.entry(client.clone()).or_default();
         let position = offset.or(seen.position);
         if log_start >= 0 {
-            // A request may be done on a leader that is lost before others have heard of it: what it deleted is back then.
+            // A leader may delete records and fail before its followers learn of it. The records
+            // then reappear.
             if log_start < seen.log_start && self.deleted_below < seen.log_start {
                 let evidence = format!("{client} saw {} and then {log_start}", seen.log_start);
                 report.add(Kind::StartWentBack, Shown(key), evidence);
@@ -217,18 +235,20 @@ impl Partition {
         }
     }
 
-    /// Where records go by requests alone.
+    /// Checks that a deletion request accounts for the log start offset.
+    // RENAME see_start check_log_start
     pub(super) fn see_start(&mut self, key: &Key, log_start: i64, report: &mut Report) {
         if log_start > self.deleted_below && self.reported.insert((Kind::DeletedUnasked, log_start))
         {
             let evidence = format!(
-                "the log starts at {log_start}, and below {} was asked to be deleted",
+                "the log starts at {log_start}, but deletion was requested only below {}",
                 self.deleted_below
             );
             report.add(Kind::DeletedUnasked, Shown(key), evidence);
         }
     }
 
+    // RENAME see_watermark check_high_watermark
     pub(super) fn see_watermark(
         &self,
         key: &Key,
@@ -248,6 +268,7 @@ impl Partition {
         }
     }
 
+    // RENAME see_end check_end_offset
     pub(super) fn see_end(&mut self, key: &Key, client: &Arc<str>, end: i64, report: &mut Report) {
         let seen = self.seen.entry(client.clone()).or_default();
         if end < seen.end {
@@ -257,7 +278,9 @@ impl Partition {
         seen.end = seen.end.max(end);
     }
 
-    /// `floor` had been acknowledged when the poll began.
+    /// Updates the worst visibility lag. `floor` is the end of the acknowledged records when the
+    /// poll began.
+    // RENAME see_lag record_lag
     pub(super) fn see_lag(&self, high_watermark: i64, floor: i64, began: u64, report: &mut Report) {
         if high_watermark < 0 || high_watermark >= floor {
             return;
@@ -267,6 +290,7 @@ impl Partition {
         }
     }
 
+    // RENAME read_last record_final_read
     pub(super) fn read_last(
         &mut self,
         client: &Arc<str>,
@@ -284,7 +308,8 @@ impl Partition {
             .extend(values.filter(|(offset, _)| *offset >= from));
     }
 
-    /// Compares what is there in the end with what must be.
+    /// Checks that the final reads contain all records that must survive.
+    // RENAME promises guarantees
     pub(super) fn finish(&self, key: &Key, promises: Promises, report: &mut Report) {
         if !promises.ends_with_last_reads {
             return;

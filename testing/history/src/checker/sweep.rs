@@ -1,4 +1,4 @@
-//! One pass over a history: pairs what was asked with what came of it.
+//! A single pass over a history that matches each invocation with its result.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -8,18 +8,23 @@ use super::partition::{Partition, Send};
 use super::{Key, Promises, Report};
 use crate::{Entry, Happened, Operation, Outcome};
 
-/// An operation that has no outcome yet.
+/// An operation without a result yet.
+// RENAME Open PendingOperation
 struct Open {
     operation: Operation,
     at: u64,
-    /// Of its partition, when it began: one beyond the highest committed offset that had been acknowledged.
+    /// The end of the partition's acknowledged records at invocation.
+    // RENAME floor acknowledged_end
     floor: i64,
-    /// Of its group and partition, when it began: the highest commit that had been acknowledged.
+    /// The highest acknowledged commit for the group and partition at invocation.
     committed: i64,
 }
 
+// RENAME Sweep HistoryChecker
 pub(super) struct Sweep {
+    // RENAME promises guarantees
     promises: Promises,
+    // RENAME open pending
     open: BTreeMap<(Arc<str>, u64), Open>,
     partitions: BTreeMap<Key, Partition>,
     groups: Groups,
@@ -37,6 +42,7 @@ impl Sweep {
         }
     }
 
+    // RENAME take apply
     pub(super) fn take(&mut self, entry: &Entry) {
         let id = (entry.client.clone(), entry.op);
         match &entry.what {
@@ -216,6 +222,7 @@ impl Sweep {
         self.see_start(&key, *log_start);
     }
 
+    // RENAME see_start check_log_start
     fn see_start(&mut self, key: &Key, log_start: i64) {
         if self.promises.only_requests_delete {
             let partition = self.partitions.entry(key.clone()).or_default();
@@ -223,6 +230,7 @@ impl Sweep {
         }
     }
 
+    // RENAME end_of_group end_group_operation
     fn end_of_group(&mut self, operation: &Operation, outcome: &Outcome, committed: i64) {
         let report = &mut self.report;
         match (operation, outcome) {
@@ -257,7 +265,7 @@ impl Sweep {
                 let key = (topic.clone(), *partition);
                 self.groups.read(group, &key, *offset, committed, report);
             }
-            // An outcome of another operation: the recorder's fault, and no evidence.
+            // A mismatched outcome is a bug in the recorder, and says nothing about the cluster.
             _ => {}
         }
     }
@@ -271,7 +279,7 @@ impl Sweep {
             && self.report.worst_lag > bound
         {
             let lag = self.report.worst_lag;
-            let evidence = format!("{lag} ns, and {bound} are allowed");
+            let evidence = format!("{lag} ns exceeds the limit of {bound} ns");
             self.report
                 .add(super::Kind::RealtimeLag, "a poll", evidence);
         }

@@ -1,20 +1,23 @@
-//! Writes histories down, and tells what is found in them.
+//! Helpers that construct histories and check them.
 
 use std::ops::Range;
 use std::sync::Arc;
 
 use history::{Entry, Happened, Kind, Operation, Outcome, Promises, Read, Report, Value, check};
 
-/// Writes histories down.
+/// A history builder.
 #[derive(Default)]
+// RENAME Script HistoryBuilder
 pub(crate) struct Script {
     entries: Vec<Entry>,
     op: u64,
 }
 
+// RENAME T TOPIC
 pub(crate) const T: &str = "t";
 
 impl Script {
+    // RENAME put push
     pub(crate) fn put(&mut self, client: &str, op: u64, what: Happened) {
         let at = (self.entries.len() as u64 + 1) * 1000;
         let client = client.into();
@@ -127,7 +130,8 @@ impl Script {
         self.ok(client, op, polled);
     }
 
-    /// A last pass by two readers.
+    /// Adds a final pass by two readers.
+    // RENAME last final_read
     pub(crate) fn last(&mut self, partition: i32, values: &[(i64, u32, u64)]) {
         let end = values.last().map_or(0, |(offset, ..)| offset + 1);
         for reader in ["last-1", "last-2"] {
@@ -155,6 +159,7 @@ impl Script {
         self.ok("admin", op, Outcome::Deleted { log_start: below });
     }
 
+    // RENAME own assign
     pub(crate) fn own(&mut self, member: &str, generation: i32, partitions: &[i32]) {
         let op = self.invoke(member, Operation::Join { group: "g".into() });
         let owned = partitions.iter().map(|&it| (Arc::from(T), it)).collect();
@@ -192,7 +197,9 @@ impl Script {
         self.ok("watcher", op, Outcome::Offset { offset });
     }
 
-    /// Another partition, where all is well: 30 batches by one producer, read by one consumer and by the last readers.
+    /// Adds a valid history on another partition: one producer sends 30 batches, which one consumer
+    /// and the final readers read.
+    // RENAME sound add_valid_history
     pub(crate) fn sound(&mut self) {
         let partition = 9;
         let mut all = Vec::new();
@@ -214,7 +221,9 @@ impl Script {
     }
 }
 
-/// The kinds that a history shows, alone, after a sound one, and before one.
+/// Returns the anomaly kinds of a history. Asserts that they do not change if a valid history
+/// precedes or follows it.
+// RENAME kinds anomaly_kinds
 pub(crate) fn kinds(promises: &Promises, write: impl Fn(&mut Script)) -> Vec<Kind> {
     let mut alone = Script::default();
     write(&mut alone);
@@ -241,7 +250,8 @@ pub(crate) fn kinds(promises: &Promises, write: impl Fn(&mut Script)) -> Vec<Kin
     shown
 }
 
-/// Each of the histories shows this anomaly and no other.
+/// Asserts that each history has this anomaly and no other.
+// RENAME all_show assert_only_anomaly
 pub(crate) fn all_show(kind: Kind, histories: &[&dyn Fn(&mut Script)]) {
     assert!(histories.len() >= 3);
     for (number, write) in histories.iter().enumerate() {
@@ -253,7 +263,8 @@ pub(crate) fn all_show(kind: Kind, histories: &[&dyn Fn(&mut Script)]) {
     }
 }
 
-/// Sends one record after the other by one producer, and has them read in the end.
+/// Sends `count` records from one producer, and adds a final pass that reads them.
+// RENAME there send_and_read
 pub(crate) fn there(s: &mut Script, count: u64) {
     for seq in 1..=count {
         s.send(0, 1, seq, 1, i64::try_from(seq - 1).expect("small"));
