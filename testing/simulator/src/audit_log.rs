@@ -93,6 +93,7 @@ impl Subject {
         }
     }
 
+    // RENAME of_acl for_acl
     pub(crate) fn of_acl(api: ApiKey, action: &'static str, acl: Acl) -> Self {
         let resource = Resource {
             resource_type: acl.resource_type,
@@ -105,7 +106,7 @@ impl Subject {
     }
 }
 
-/// What a client can conclude from the response to a request.
+/// The conclusion that a client can draw from a response.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Conclusion {
     /// This request changed the metadata.

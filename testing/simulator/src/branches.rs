@@ -1,4 +1,4 @@
-//! Which branches of recovery a history takes: counted by the events that the nodes log, by name.
+//! Counts the recovery code paths that a history reaches, using the names of the nodes' log events.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use tracing::{Event, Subscriber};
 use tracing_subscriber::layer::{Context, Layer};
 
-/// All branches that are counted.
+/// The names of the counted events.
 pub(crate) const BRANCHES: [&str; 21] = [
     "a log is recovered",
     "recovery truncates a log",
@@ -35,12 +35,13 @@ thread_local! {
     static REACHED: RefCell<BTreeMap<&'static str, u64>> = const { RefCell::new(BTreeMap::new()) };
 }
 
-/// Takes what was counted on this thread, where a history runs from its start to its end.
+/// Returns and resets the counts of this thread. A history runs entirely on one thread.
 pub(crate) fn take() -> BTreeMap<&'static str, u64> {
     REACHED.take()
 }
 
 /// The `tracing` layer that counts events by name. It must be filtered to [`BRANCHES`].
+// RENAME Count BranchCounter
 pub(crate) struct Count;
 
 impl<S: Subscriber> Layer<S> for Count {

@@ -1,4 +1,4 @@
-//! Nodes of a cluster in a simulation.
+//! A simulated cluster, with operations to configure, start, stop and crash its nodes.
 
 use std::io;
 use std::path::Path;
@@ -22,14 +22,14 @@ use crate::clients::{Clients, GroupSettings, GroupWorkload, Recorder, Workload, 
 use crate::older::Older;
 use crate::seen::{Seen, Watched};
 
-/// The shape of a cluster.
+/// The size and configuration of a cluster.
 #[derive(Clone, Debug)]
 pub struct ClusterSettings {
-    /// Nodes that are broker and controller.
+    /// Number of nodes.
     pub nodes: usize,
-    /// Lines of `server.properties` for every node, after those that name and place it.
+    /// `server.properties` lines for all nodes, appended to the generated ID, listener and
+    /// directory settings.
     pub properties: String,
-    /// The simulation.
     pub simulation: SimulationSettings,
 }
 
@@ -38,47 +38,53 @@ struct Member {
     properties: String,
     broker: Option<Arc<Broker>>,
     controller: Option<Arc<Controller>>,
-    /// Nodes of its process: its controller, where that is one of its own, and its broker.
+    /// Number of components in the process: the broker, and the controller if it runs
+    /// separately.
+    // RENAME parts component_count
     parts: usize,
-    /// Whether it offers the versions of an earlier release.
+    /// Whether the node advertises the API versions of the previous release.
+    // RENAME is_older runs_previous_release
     is_older: bool,
-    /// Directories that are no broker's, held while the process runs.
+    /// Log directories that the broker does not own. They stay open while the process runs.
+    // RENAME kept unowned_directories
     kept: Vec<LogDirectory>,
-    /// Its instance of the store in memory, where the cluster is kept in one and it is a controller.
+    /// The controller's handle to the in-memory metadata store, if the cluster uses it.
+    // RENAME memory memory_store
     memory: Option<Memory>,
 }
 
 /// A simulated cluster.
 pub struct Cluster {
-    /// Where it runs.
     pub simulation: Simulation,
     members: Vec<Member>,
     bootstrap: Vec<Endpoint>,
+    // RENAME seen observations
     seen: Option<Arc<Seen>>,
 }
 
-/// Where every broker listens.
+/// The listener port of every broker.
 pub(crate) const PORT: u16 = 9092;
 const CONTROLLER_PORT: u16 = 9093;
 const DATA: &str = "/data";
-/// The id of clusters whose store keeps none.
+/// The cluster ID for metadata stores that do not persist one.
 const CLUSTER_ID: Uuid = Uuid::from_u128(0x6d65_6d6f_7279_0000_0000_0000_0000_0001);
 
 fn host(member: usize) -> String {
     format!("n{}", member + 1)
 }
 
-/// Every node has a rack of its own.
+/// Returns the rack of a node. Each node is in a different rack.
 pub(crate) fn rack(member: usize) -> String {
     format!("r{}", member + 1)
 }
 
-/// The id of a controller that is a node of its own, as those on a store in memory are.
+/// Returns the ID of a controller that runs separately from its broker, as with the in-memory
+/// store.
 fn controller_id(member: usize) -> BrokerId {
     BrokerId(i32::try_from(member).unwrap_or(0) + 101)
 }
 
-/// Controllers as settings name them, the first of them with this id.
+/// Returns the value of `controller.quorum.voters`, with consecutive IDs from `first`.
 fn voters(first: usize, controllers: usize) -> String {
     let voter = |voter| format!("{}@{}:{CONTROLLER_PORT}", first + voter, host(voter));
     (0..controllers).map(voter).collect::<Vec<_>>().join(",")
@@ -93,6 +99,7 @@ fn properties(member: usize, controllers: usize, settings: &ClusterSettings) -> 
     lines(member, "broker", &voters, "", settings)
 }
 
+// RENAME lines format_properties
 fn lines(
     member: usize,
     roles: &str,
@@ -124,7 +131,7 @@ fn listener(member: usize, name: &str, port: u16, privileged: bool) -> SimListen
     }
 }
 
-/// Where a broker with these settings listens.
+/// Returns the broker's listeners, excluding the controller listeners.
 fn broker_listeners(member: usize, config: &BrokerConfig) -> Vec<SimListener> {
     let all = config.listeners.iter();
     let own = all.filter(|it| !config.controller_listener_names.contains(&it.name));
@@ -149,13 +156,14 @@ fn node_ports(ports: environment_sim::Ports) -> node::Ports {
     }
 }
 
-/// The name lookups that the real driver makes at startup.
+/// Returns the DNS lookups that the real driver performs at startup.
 fn voter_lookups(config: &BrokerConfig) -> Vec<Output> {
     let voters = config.quorum.voters.iter();
     voters.map(|it| Output::Resolve(it.host.clone())).collect()
 }
 
-/// A controller on a store in memory, for the node of these settings.
+/// Creates a controller that uses the in-memory store.
+// RENAME on_memory new_in_memory_controller
 fn on_memory(
     config: &BrokerConfig,
     ports: &node::Ports,
@@ -184,13 +192,13 @@ fn on_memory(
 }
 
 impl Cluster {
-    /// A cluster whose nodes do not run yet; all of them vote.
+    /// Creates a stopped cluster in which every node is a voter.
     #[must_use]
     pub fn new(settings: &ClusterSettings) -> Self {
         Self::with_controllers(settings, settings.nodes)
     }
 
-    /// A cluster whose nodes do not run yet; so many of them, the first, vote.
+    /// Creates a stopped cluster in which the first `controllers` nodes are voters.
     #[must_use]
     pub fn with_controllers(settings: &ClusterSettings, controllers: usize) -> Self {
         let mut simulation = Simulation::new(settings.simulation.clone());
@@ -220,7 +228,7 @@ impl Cluster {
         }
     }
 
-    /// A cluster that is kept in a ZooKeeper ensemble, whose nodes do not run yet.
+    /// Creates a stopped cluster that stores its metadata in ZooKeeper.
     #[must_use]
     pub fn on_zookeeper(settings: &ClusterSettings, ensemble: EnsembleModel) -> Self {
         let mut cluster = Self::with_controllers(settings, 0);
@@ -238,8 +246,8 @@ impl Cluster {
         cluster
     }
 
-    /// A cluster that is kept in the reference store, whose nodes do not run yet; so many of them, the first, are controllers. A
-    /// process that has died has left the store.
+    /// Creates a stopped cluster that uses the in-memory reference store. The first `controllers`
+    /// nodes are controllers. A controller leaves the store when its process dies.
     #[must_use]
     pub fn in_memory(settings: &ClusterSettings, controllers: usize, faults: MemoryFaults) -> Self {
         let mut cluster = Self::with_controllers(settings, controllers);
@@ -255,7 +263,9 @@ impl Cluster {
         cluster
     }
 
-    /// Has the store in memory end the controllership that is held. Whether the cluster is kept in one.
+    /// Makes the in-memory store depose the active controller. Returns false if the cluster uses
+    /// another store.
+    // RENAME depose depose_controller
     pub fn depose(&self) -> bool {
         let store = self.members.iter().find_map(|it| it.memory.as_ref());
         if let Some(store) = store {
@@ -264,7 +274,7 @@ impl Cluster {
         store.is_some()
     }
 
-    /// Gives a stopped node the id of another node, as if its settings were copied from there.
+    /// Gives a stopped node the ID of another node, as if its configuration had been copied.
     pub fn copy_id(&mut self, member: usize, of: usize) {
         let (own, copied) = (
             format!("node.id={}\n", member + 1),
@@ -274,37 +284,36 @@ impl Cluster {
         *properties = properties.replace(&own, &copied);
     }
 
-    /// How many nodes there are.
+    /// Returns the number of nodes.
     #[must_use]
     pub fn len(&self) -> usize {
         self.members.len()
     }
 
-    /// Whether there is no node.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.members.is_empty()
     }
 
-    /// The process of a node.
     #[must_use]
     pub fn process(&self, member: usize) -> ProcessId {
         self.members[member].process
     }
 
-    /// The broker of a node, while it runs.
+    /// Returns a node's broker, or `None` if it is not running.
     #[must_use]
     pub fn broker(&self, member: usize) -> Option<&Arc<Broker>> {
         self.members[member].broker.as_ref()
     }
 
-    /// The controller of a node, while it runs.
+    /// Returns a node's controller, or `None` if it is not running.
     #[must_use]
     pub fn controller(&self, member: usize) -> Option<&Arc<Controller>> {
         self.members[member].controller.as_ref()
     }
 
-    /// The controller of a node whose cluster is kept in memory.
+    /// Creates a node's controller if it has a handle to the in-memory store.
+    // RENAME controller_on_memory in_memory_controller
     fn controller_on_memory(
         &self,
         member: usize,
@@ -321,17 +330,20 @@ impl Cluster {
         Ok(Some(ControllerParts { node, first }))
     }
 
-    /// Remembers what nodes are asked, from their next start on.
+    /// Records the requests that each node handles after its next start.
+    // RENAME watch observe_nodes
     pub fn watch(&mut self) -> Arc<Seen> {
         self.seen.get_or_insert_default().clone()
     }
 
-    /// Has a node offer the versions of an earlier release, or those of this one again, from its next start on.
+    /// Selects whether a node advertises the API versions of the previous release after its next
+    /// start.
     pub fn change_release(&mut self, member: usize, is_older: bool) {
         self.members[member].is_older = is_older;
     }
 
-    /// Puts a watch around nodes, where somebody wants one, and takes newer versions from those of an earlier release.
+    /// Wraps nodes to emulate the previous release and to record requests, if either is enabled.
+    // RENAME watched wrap_nodes
     fn watched(&self, member: usize, nodes: &mut [NodeSpec]) {
         for spec in nodes {
             if self.members[member].is_older {
@@ -350,22 +362,19 @@ impl Cluster {
         }
     }
 
-    /// Changes settings of a node from its next start on: lines of `server.properties`, which replace earlier ones.
+    /// Appends `server.properties` lines, which override earlier ones at the node's next start.
     pub fn configure(&mut self, member: usize, lines: &str) {
         let properties = &mut self.members[member].properties;
         properties.push('\n');
         properties.push_str(lines);
     }
 
-    /// Gives a node another file from its next start on.
+    /// Replaces a node's `server.properties`, effective at its next start.
     pub fn replace_properties(&mut self, member: usize, properties: &str) {
         properties.clone_into(&mut self.members[member].properties);
     }
 
-    /// Starts a node.
-    ///
-    /// # Errors
-    /// What the process says before it ends.
+    /// Starts a node. On failure, returns the error message that the process would print.
     pub fn start(&mut self, member: usize) -> Result<(), String> {
         let process = self.process(member);
         let parsed = Properties::parse(&self.members[member].properties);
@@ -428,7 +437,7 @@ impl Cluster {
 
     /// Crashes a node.
     pub fn crash(&mut self, member: usize, crash: Crash) {
-        // Nothing of the dead process may write to the disk that the crash leaves.
+        // Drop the node first, so that it cannot write to the disk after the crash.
         self.members[member].broker = None;
         self.members[member].controller = None;
         self.members[member].kept.clear();
@@ -442,7 +451,7 @@ impl Cluster {
         }
     }
 
-    /// Lets go of a node whose process ended by itself; says why it did.
+    /// Cleans up after a node whose process exited on its own, and returns the exit reason.
     pub fn reap(&mut self, member: usize) -> Option<String> {
         let reason = self.simulation.exited(self.process(member))?.to_owned();
         let gone = &mut self.members[member];
@@ -453,13 +462,16 @@ impl Cluster {
         Some(reason)
     }
 
-    /// Nodes of the process of a member: its controller, where that is one of its own, and its broker, which is stopped first.
+    /// Returns the number of components in a member's process. The broker is the last one,
+    /// and is stopped first.
     #[must_use]
+    // RENAME parts component_count
     pub fn parts(&self, member: usize) -> usize {
         self.members[member].parts
     }
 
-    /// Stops a node in order, its broker before its controller, and says whether it stopped within `limit`.
+    /// Shuts a node down gracefully, the broker before the controller. Returns whether each stopped
+    /// within `limit`.
     pub fn stop(&mut self, member: usize, limit: Duration) -> bool {
         let process = self.process(member);
         let mut stopped = true;
@@ -473,10 +485,8 @@ impl Cluster {
         stopped
     }
 
-    /// The records of a partition as they lie on a node's disk; none without a replica there.
-    ///
-    /// # Errors
-    /// As the disk reports.
+    /// Returns the concatenated segments of a partition on a node's disk, or `None` if the node has
+    /// no replica.
     pub fn log_on_disk(
         &self,
         member: usize,
@@ -500,7 +510,9 @@ impl Cluster {
         Ok(Some(all.into()))
     }
 
-    /// Where clients can log in with a password, they are the user `client`.
+    /// Returns the clients' credentials. They authenticate as the user `client` if that user has a
+    /// password.
+    // RENAME logins_of_clients client_credentials
     fn logins_of_clients(&self) -> NodeLogins {
         let text = self.members.first().map(|member| &*member.properties);
         let text = text.unwrap_or_default();
@@ -517,7 +529,8 @@ impl Cluster {
         Self::logins_by(&text)
     }
 
-    /// The logins of a node with these settings.
+    /// Returns the credentials of a node with these properties.
+    // RENAME logins_by parse_credentials
     fn logins_by(text: &str) -> NodeLogins {
         let parsed = Properties::parse(text).unwrap_or_default();
         let config = BrokerConfig::from_properties(&parsed, "client").ok();
@@ -532,7 +545,7 @@ impl Cluster {
         Arc::new(Workload::new(settings, clients))
     }
 
-    /// Adds a process with clients that write down their answers, and starts it.
+    /// Starts a process for clients that record their operations in `recorder`.
     pub fn start_clients(&mut self, recorder: Recorder) -> (ProcessId, Arc<Clients>) {
         let process = self.simulation.add_process("clients");
         let logins = self.logins_of_clients();
@@ -549,7 +562,7 @@ impl Cluster {
         (process, clients)
     }
 
-    /// Adds a process with consumers of one group, and starts it.
+    /// Starts a process with the consumers of one group.
     pub fn start_group(&mut self, settings: GroupSettings) -> Arc<GroupWorkload> {
         let process = self.simulation.add_process("consumers");
         let logins = self.logins_of_clients();

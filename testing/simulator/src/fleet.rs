@@ -1,4 +1,4 @@
-//! Many histories, one for each seed, on all cores.
+//! The `sim` command line, which runs one history per seed on all CPUs.
 
 use std::collections::BTreeMap;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -66,8 +66,9 @@ fn available_cores() -> usize {
     std::thread::available_parallelism().map_or(1, usize::from)
 }
 
-/// What all histories came to.
+/// Aggregated results of all histories.
 #[derive(Default)]
+// RENAME Sum Summary
 struct Sum {
     histories: u64,
     events: Vec<u64>,
@@ -77,7 +78,9 @@ struct Sum {
     simulated: Duration,
     /// The longest write wait of each history with lasting faults, and its seed.
     write_waits: Vec<(Duration, u64)>,
+    // RENAME sometimes counters
     sometimes: BTreeMap<&'static str, u64>,
+    // RENAME broken failures
     broken: Vec<(u64, Vec<String>)>,
 }
 
@@ -106,7 +109,8 @@ impl Sum {
     }
 }
 
-/// A history, whose panics are violations too.
+/// Runs a history and reports a panic as a violation.
+// RENAME run_caught run_catching_panics
 fn run_caught(plan: &Plan, keeps_trace: bool) -> Outcome {
     let ran = catch_unwind(AssertUnwindSafe(|| run(plan, keeps_trace)));
     ran.unwrap_or_else(|panic| {
@@ -119,20 +123,26 @@ fn run_caught(plan: &Plan, keeps_trace: bool) -> Outcome {
     })
 }
 
-/// The command that runs one seed again.
+/// Returns the command that reproduces a history.
+// RENAME command reproduction_command
 fn command(edition: u32, seed: u64) -> String {
     format!("cargo xtask sim --edition {edition} --seed {seed}")
 }
 
-/// A history that takes as long as this comes to no end: what a node does at one moment goes on for ever.
+/// Real time after which a history is considered stuck, for example because a node loops without
+/// advancing simulated time.
+// RENAME HISTORY_MAX HISTORY_TIMEOUT
 const HISTORY_MAX: Duration = Duration::from_secs(300);
 
-/// The histories that are being run, and since when.
+/// The start times of the running histories, by seed.
 #[derive(Clone, Default)]
+// RENAME UnderWay Watchdog
 struct UnderWay(Arc<Mutex<BTreeMap<u64, Instant>>>);
 
 impl UnderWay {
-    /// One that ends the process, and names the seed, when a history comes to no end: nothing else can stop its thread.
+    /// Starts a thread that prints the seed and exits the process if a history is stuck. There is
+    /// no other way to stop the stuck thread.
+    // RENAME watched start
     fn watched(edition: u32) -> Self {
         let under_way = Self::default();
         let watched = under_way.clone();
@@ -142,7 +152,7 @@ impl UnderWay {
                 let stuck = |(_, began): &(&u64, &Instant)| began.elapsed() > HISTORY_MAX;
                 if let Some((seed, _)) = watched.seeds().iter().find(stuck) {
                     println!(
-                        "BROKEN seed {seed}: it comes to no end\n  again: {}",
+                        "BROKEN seed {seed}: the history does not terminate\n  reproduce: {}",
                         command(edition, *seed)
                     );
                     std::process::exit(1);
@@ -165,7 +175,7 @@ impl UnderWay {
     }
 }
 
-/// A seed that no run before is likely to have begun with.
+/// Returns a seed that earlier runs are unlikely to have used.
 fn new_seed() -> u64 {
     let now = std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH);
     now.map_or(1, |now| now.as_secs()) * 1_000_000
@@ -192,7 +202,7 @@ fn run_many(options: &Options, from: u64) -> Sum {
                     let mut sum = sum.lock().unwrap_or_else(PoisonError::into_inner);
                     if let Some(line) = outcome.violations.first() {
                         println!(
-                            "BROKEN seed {seed}: {line}\n  again: {}",
+                            "BROKEN seed {seed}: {line}\n  reproduce: {}",
                             command(options.edition, seed)
                         );
                     }
@@ -207,7 +217,7 @@ fn run_many(options: &Options, from: u64) -> Sum {
     sum.into_inner().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// Prints a line for each seed, in order: what happened in its history, as a digest.
+/// Prints the trace digest of each seed, in seed order.
 fn print_digests(options: &Options, count: u64) {
     let from = options.from.unwrap_or(1);
     let next = AtomicU64::new(from);
@@ -234,7 +244,8 @@ fn print_digests(options: &Options, count: u64) {
     }
 }
 
-/// A run as long as this has to reach everything.
+/// A run of at least this duration must reach every fault class and recovery branch.
+// RENAME LONG FULL_COVERAGE_DURATION
 const LONG: Duration = Duration::from_secs(600);
 
 fn median(numbers: &mut [u64]) -> u64 {
@@ -242,7 +253,7 @@ fn median(numbers: &mut [u64]) -> u64 {
     numbers.get(numbers.len() / 2).copied().unwrap_or(0)
 }
 
-/// Says what the histories came to; returns the classes of faults and the branches of recovery that none of them had.
+/// Prints the summary. Returns the fault classes and recovery branches that no history reached.
 fn report(sum: &mut Sum, edition: u32, took: Duration) -> Vec<&'static str> {
     let minutes = took.as_secs_f64() / 60.0;
     println!(
@@ -309,7 +320,7 @@ fn run_one(edition: u32, seed: u64, trace: Option<&str>) -> Result<(), String> {
         println!("{}", serde_json::to_string(entry).unwrap_or_default());
     }
     let mut lines = outcome.violations;
-    lines.push(format!("again: {}", command(edition, seed)));
+    lines.push(format!("reproduce: {}", command(edition, seed)));
     Err(lines.join("\n"))
 }
 
@@ -329,13 +340,13 @@ fn execute(options: &Options) -> Result<(), String> {
     let never = report(&mut sum, options.edition, began.elapsed());
     match sum.broken.len() {
         0 if options.time_limit() >= LONG && !never.is_empty() => {
-            Err(format!("no history had these: {}", never.join(", ")))
+            Err(format!("no history reached: {}", never.join(", ")))
         }
         0 => {
-            println!("{} histories, none broke a promise", sum.histories);
+            println!("{} histories, no invariant violations", sum.histories);
             Ok(())
         }
-        count => Err(format!("{count} histories broke a promise")),
+        count => Err(format!("{count} histories violated an invariant")),
     }
 }
 

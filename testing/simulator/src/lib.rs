@@ -1,17 +1,25 @@
-//! Whole clusters in one thread from one seed, and the promises they are held to.
+//! Deterministic simulation of whole clusters.
 //!
-//! A [`Cluster`] runs the real `Broker` and `Controller` in a simulation; a [`Workload`] produces and consumes as
-//! clients do, and remembers the answers; the [`checkers`] compare that with what can be read in the end.
+//! A [`Cluster`] runs the real `Broker` and `Controller` on one thread, with simulated disks,
+//! clocks and networks. All randomness comes from one seed, so every run can be reproduced exactly.
+//!
+//! Scenario tests drive a cluster step by step, usually under a [`Workload`] that produces,
+//! consumes and records the responses. The [`histories`] module instead derives the cluster, its
+//! clients and its faults from the seed; one such run is a *history*. In both cases the
+//! [`checkers`] verify the invariants.
 
 mod audit_log;
 mod branches;
 pub mod checkers;
 pub mod clients;
 mod cluster;
+// RENAME fleet cli
 pub mod fleet;
 pub mod histories;
 pub mod logging;
+// RENAME older previous_release
 mod older;
+// RENAME seen observations
 mod seen;
 
 pub use clients::{

@@ -1,4 +1,4 @@
-//! Runs seeded histories for so long, on all cores, and says what it found.
+//! The `sim` binary, which runs seeded histories on all CPUs and reports invariant violations.
 
 use std::process::ExitCode;
 

@@ -1,4 +1,4 @@
-//! A node that offers older versions of some requests, as a node of an earlier release does.
+//! Emulates a node of the previous release by limiting its API versions.
 
 use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -10,7 +10,8 @@ use protocol::messages::api_versions::ApiVersionsRequest;
 use protocol::{ApiKey, decode_request_header, decode_response, encode_response};
 use types::Now;
 
-/// The highest versions that nodes of Kafka 4.0 have, where this release has higher ones.
+/// Kafka 4.0's highest versions of the APIs for which this release supports higher ones.
+// RENAME HIGHEST MAX_VERSIONS
 const HIGHEST: [(ApiKey, i16); 5] = [
     (ApiKey::Fetch, 17),
     (ApiKey::ListOffsets, 10),
@@ -19,10 +20,12 @@ const HIGHEST: [(ApiKey, i16); 5] = [
     (ApiKey::BrokerHeartbeat, 1),
 ];
 
-/// A node that refuses what its release does not know, and says so.
+/// A node wrapper that advertises older API versions and closes the connection on a newer request.
+// RENAME Older PreviousReleaseNode
 pub(crate) struct Older {
     node: Arc<dyn Node>,
-    /// Requests for versions that are not answered yet, with their version.
+    /// The pending `ApiVersions` requests and their versions.
+    // RENAME asked pending
     asked: Mutex<BTreeSet<(RequestId, i16)>>,
 }
 
@@ -34,7 +37,8 @@ impl Older {
         }
     }
 
-    /// Takes the newer versions out of the answers.
+    /// Lowers the advertised versions in any `ApiVersions` responses among the outputs.
+    // RENAME look_through rewrite_responses
     fn look_through(&self, out: &mut [Output]) {
         for output in out {
             if let Output::Reply(id, Reply::Now(frame)) = output {
@@ -43,20 +47,21 @@ impl Older {
         }
     }
 
+    // RENAME answer rewrite_response
     fn answer(&self, id: RequestId, frame: &mut Frame) {
         let mut asked = self.asked.lock().unwrap_or_else(PoisonError::into_inner);
         let found = asked.range((id, i16::MIN)..=(id, i16::MAX)).next().copied();
         let Some((id, version)) = found else { return };
         asked.remove(&(id, version));
         let bytes = frame.clone().into_bytes().expect("in memory");
-        let (correlation_id, mut response) =
-            decode_response::<ApiVersionsRequest>(version, bytes).expect("its own answer");
+        let (correlation_id, mut response) = decode_response::<ApiVersionsRequest>(version, bytes)
+            .expect("the node's response is valid");
         for api in &mut response.api_keys {
             let limit = HIGHEST.iter().find(|(key, _)| key.code() == api.api_key);
             api.max_version = limit.map_or(api.max_version, |(_, highest)| *highest);
         }
         *frame = encode_response(ApiKey::ApiVersions, version, correlation_id, &response)
-            .expect("it was readable");
+            .expect("a decoded response can be encoded");
     }
 }
 

@@ -1,4 +1,5 @@
-//! What the nodes of a cluster are asked, and what they ask of their driver: for tests of what a setting changes.
+//! Records the requests that nodes handle and the connection limits that they set, so that tests
+//! can verify the effect of a setting.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -8,19 +9,20 @@ use environment::{ConnectionInfo, ConnectionRates, Event, Node, Output, Reply, R
 use protocol::{Request, decode_request, decode_request_header};
 use types::Now;
 
-/// One request that a node handled.
 #[derive(Clone, Debug)]
+// RENAME Handled HandledRequest
 struct Handled {
     member: usize,
     now: Now,
     frame: Bytes,
 }
 
-/// Limits of connections: of all, of an address, of single hosts.
+/// The maximum number of connections: in total, per IP address, and for individual hosts.
 pub type ConnectionLimits = (usize, usize, BTreeMap<String, usize>);
 
-/// What was seen of all nodes since they started.
+/// The requests and connection limits recorded for all nodes.
 #[derive(Debug, Default)]
+// RENAME Seen NodeObservations
 pub struct Seen {
     handled: Mutex<Vec<Handled>>,
     limits: Mutex<BTreeMap<(usize, &'static str), ConnectionLimits>>,
@@ -32,7 +34,7 @@ fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 }
 
 impl Seen {
-    /// The requests of one kind that a member handled, with their times on its clock.
+    /// Returns the requests of type `R` that a member handled, with the times on its clock.
     #[must_use]
     pub fn requests<R: Request>(&self, member: usize) -> Vec<(Now, R)> {
         let handled = lock(&self.handled);
@@ -44,7 +46,7 @@ impl Seen {
         decoded.collect()
     }
 
-    /// The limits that a node of a member, such as `controller`, gave its driver last.
+    /// Returns the latest connection limits set by a member's `node`, such as `controller`.
     #[must_use]
     pub fn connection_limits(&self, member: usize, node: &'static str) -> Option<ConnectionLimits> {
         lock(&self.limits).get(&(member, node)).cloned()
@@ -52,22 +54,25 @@ impl Seen {
 }
 
 impl Seen {
-    /// The rates of new connections that a node of a member gave its driver last.
+    /// Returns the latest connection rate limits set by a member's `node`.
     #[must_use]
     pub fn connection_rates(&self, member: usize, node: &'static str) -> Option<ConnectionRates> {
         lock(&self.rates).get(&(member, node)).cloned()
     }
 }
 
-/// A node that is watched.
+/// A node wrapper that records into [`NodeObservations`].
+// RENAME Watched ObservedNode
 pub(crate) struct Watched {
     pub(crate) member: usize,
     pub(crate) name: &'static str,
     pub(crate) node: Arc<dyn Node>,
+    // RENAME seen observations
     pub(crate) seen: Arc<Seen>,
 }
 
 impl Watched {
+    // RENAME look_through record_limits
     fn look_through(&self, out: &[Output]) {
         for output in out {
             if let Output::LimitConnectionRates(rates) = output {

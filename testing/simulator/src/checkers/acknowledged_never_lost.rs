@@ -1,8 +1,8 @@
-//! A record that was acknowledged is read in the end, where the acknowledgement said.
+//! The final read contains every acknowledged record at its acknowledged offset.
 
 use crate::Observed;
 
-/// Compares acknowledgements with the last read of every partition.
+/// Compares the acknowledgements with the final read of each partition.
 #[must_use]
 pub fn acknowledged_never_lost(observed: &Observed) -> Vec<String> {
     let lost = observed.acknowledged.iter().filter_map(|(place, value)| {
@@ -10,10 +10,10 @@ pub fn acknowledged_never_lost(observed: &Observed) -> Vec<String> {
         match observed.last_read.get(place) {
             Some(read) if read == value => None,
             Some(read) => Some(format!(
-                "partition {partition} offset {offset}: {value:?} was acknowledged, {read:?} is there"
+                "partition {partition} offset {offset}: {value:?} was acknowledged, but {read:?} was read"
             )),
             None => Some(format!(
-                "partition {partition} offset {offset}: {value:?} was acknowledged, nothing is there"
+                "partition {partition} offset {offset}: {value:?} was acknowledged, but is missing"
             )),
         }
     });

@@ -57,6 +57,7 @@ impl AuditChecker {
     }
 
     /// Tracks the periods in which exactly one controller is active, in the newest epoch.
+    // RENAME sight view
     pub(crate) fn observe_controllers(&mut self, sight: &Sight<'_>) {
         let epochs = sight.nodes.iter().filter_map(|node| node.quorum_leader);
         let newest = epochs.map(|(epoch, _)| epoch).max();

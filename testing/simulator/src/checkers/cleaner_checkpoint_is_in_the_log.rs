@@ -14,8 +14,10 @@ const CHECKPOINT: &str = "/data/cleaner-offset-checkpoint";
 
 /// Checks that no replica of the topic is marked as clean beyond the records that it ever had.
 pub(super) fn cleaner_checkpoint_is_in_the_log(
+    // RENAME sight view
     sight: &Sight<'_>,
     committed: &CommittedNeverChanges,
+    // RENAME found violations
     found: &mut Vec<String>,
 ) {
     for node in &sight.nodes {

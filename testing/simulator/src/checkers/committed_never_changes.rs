@@ -1,4 +1,8 @@
-//! Below the high watermark all replicas have the same batches, for ever.
+//! Below the high watermark, all replicas have the same batches, and these never change.
+//!
+//! The checker builds a reference log for each partition from the committed batches that it
+//! observes, and compares every replica with it. Only an unclean election may truncate the
+//! reference log. Other checkers use it as the definition of what is committed.
 
 use std::collections::BTreeMap;
 
@@ -11,25 +15,28 @@ use super::{BatchMark, Sight};
 /// A partition's committed batches.
 #[derive(Debug, Default)]
 pub(super) struct CommittedLog {
-    /// In their order; none overlaps another.
+    /// Sorted by offset, without overlaps.
     batches: Vec<BatchMark>,
-    /// One beyond the last committed record.
+    /// The offset after the last committed record.
     pub(super) end: i64,
-    /// The epoch of the last leader that was elected uncleanly: from then on leaders alone say what is committed, for followers
-    /// remember what was so before.
+    /// The leader epoch of the latest unclean election. From then on only leaders are checked,
+    /// because followers may still have the previously committed batches.
     unclean_since: Option<LeaderEpoch>,
 }
 
-/// All that was ever seen to be committed.
+/// The reference logs of all partitions.
 #[derive(Debug, Default)]
 pub(super) struct CommittedNeverChanges {
     logs: BTreeMap<(TopicId, PartitionIndex), CommittedLog>,
-    unclean_elections: u64,
-    lost: u64,
+    pub(super) unclean_elections: u64,
+    // RENAME lost lost_records
+    pub(super) lost: u64,
 }
 
 impl CommittedLog {
-    /// Compares batches below `end` with what is known, and learns the rest; says where they differ.
+    /// Compares the batches below `end` with the reference log and appends the new ones. Returns
+    /// the first difference.
+    // RENAME learn compare_and_extend
     pub(super) fn learn<'a>(
         &mut self,
         batches: impl IntoIterator<Item = &'a BatchMark>,
@@ -47,7 +54,9 @@ impl CommittedLog {
         None
     }
 
-    /// What an uncleanly elected leader has is all that is committed now. Says how many committed records it lacks.
+    /// Truncates the reference log to match an uncleanly elected leader. Returns the number of
+    /// committed records lost.
+    // RENAME start_again reset_to_leader
     fn start_again(&mut self, epoch: LeaderEpoch, batches: &[BatchMark], end: i64) -> u64 {
         self.unclean_since = Some(epoch);
         let before = self.end;
@@ -58,7 +67,7 @@ impl CommittedLog {
         });
         let same = differs.map_or(batches, |place| &batches[..place]);
         let same_end = match (batches, same) {
-            // All was deleted.
+            // All records were deleted.
             ([], _) => end,
             (_, [.., last]) => last.end,
             ([first, ..], []) => first.base,
@@ -82,12 +91,15 @@ impl CommittedLog {
         replaced.map(|known| known.base)
     }
 
+    // RENAME counts is_authoritative
     fn counts(&self, replica: &ReplicaView) -> bool {
         self.unclean_since
             .is_none_or(|since| replica.leads.is_some() && replica.leader_epoch >= since)
     }
 
-    /// The committed batches from `start` up to a replica's high watermark, also those that compaction has removed.
+    /// Returns the committed batches from `start` to a replica's high watermark, including those
+    /// removed by compaction.
+    // RENAME known_to committed_batches
     pub(super) fn known_to(
         &self,
         replica: &ReplicaView,
@@ -103,7 +115,8 @@ impl CommittedLog {
             .filter(move |batch| start <= batch.base && batch.end <= end)
     }
 
-    /// Where batches that begin below the committed end differ first from what is known there.
+    /// Returns the first difference between `batches` and the reference log.
+    // RENAME differs find_difference
     pub(super) fn differs<'a>(
         &self,
         batches: impl IntoIterator<Item = &'a BatchMark>,
@@ -113,7 +126,10 @@ impl CommittedLog {
         batches.find_map(|batch| self.differs_at(&mut place, batch))
     }
 
-    /// How a batch differs from what is known; `place` is where the one before it was found to end, which most follow.
+    /// Compares one batch with the reference log. `cursor` is the index after the previous match,
+    /// which usually avoids a search.
+    // RENAME differs_at compare_batch
+    // RENAME place cursor
     fn differs_at(&self, place: &mut usize, batch: &BatchMark) -> Option<String> {
         if self.batches.get(*place) == Some(batch) {
             *place += 1;
@@ -122,15 +138,16 @@ impl CommittedLog {
         *place = self.batches.partition_point(|known| known.base < batch.end);
         match self.batches[..*place].last() {
             Some(known) if known == batch => None,
-            Some(known) if known.end > batch.base => {
-                Some(format!("{known:?} was committed, {batch:?} is there"))
-            }
-            // Below what was there when it was seen first.
+            Some(known) if known.end > batch.base => Some(format!(
+                "{known:?} was committed, but the log has {batch:?}"
+            )),
+            // The batch precedes the first observed batch.
             _ => None,
         }
     }
 
-    /// A committed batch from `start` on that is not among a replica's.
+    /// Describes the first committed batch at or after `start` that is missing from `batches`.
+    // RENAME hole find_gap
     pub(super) fn hole(&self, batches: &[BatchMark], start: i64) -> Option<String> {
         let mut there = batches.iter().map(|batch| batch.base).peekable();
         let from = self.batches.partition_point(|batch| batch.base < start);
@@ -141,12 +158,15 @@ impl CommittedLog {
         };
         let missing = committed.find(is_missing)?;
         Some(format!(
-            "starts at {start} and lacks what begins at {missing}"
+            "starts at {start} and lacks the batch at offset {missing}"
         ))
     }
 }
 
 impl CommittedNeverChanges {
+    // RENAME look check
+    // RENAME found violations
+    // RENAME sight view
     pub(super) fn look(&mut self, sight: &Sight<'_>, found: &mut Vec<String>) {
         self.look_for_unclean_elections(sight);
         for node in &sight.nodes {
@@ -173,7 +193,10 @@ impl CommittedNeverChanges {
         }
     }
 
-    /// KIP-704: who leads after an unclean election says so until it has reported that it is done.
+    /// Detects unclean elections. The partition is in the `Recovering` state until its new leader
+    /// reports recovery (KIP-704).
+    // RENAME look_for_unclean_elections detect_unclean_elections
+    // RENAME sight view
     fn look_for_unclean_elections(&mut self, sight: &Sight<'_>) {
         let Some(image) = sight.newest_image() else {
             return;
@@ -184,7 +207,8 @@ impl CommittedNeverChanges {
                     continue;
                 }
                 let log = self.logs.entry((topic.id, *partition)).or_default();
-                // Who was elected may be gone before anybody saw it lead: then it is the one whom the next election begins with.
+                // The elected leader may fail before it is observed. It is then the first ELR
+                // member.
                 let (epoch, holder) = match known.leader {
                     BrokerId::NONE => (
                         LeaderEpoch(known.leader_epoch.0 - 1),
@@ -208,16 +232,11 @@ impl CommittedNeverChanges {
         }
     }
 
-    /// Unclean elections, and the committed records that they cost.
-    pub(super) fn unclean(&self) -> (u64, u64) {
-        (self.unclean_elections, self.lost)
-    }
-
     pub(super) fn log(&self, topic: TopicId, partition: PartitionIndex) -> Option<&CommittedLog> {
         self.logs.get(&(topic, partition))
     }
 
-    /// Whether records of a partition may be lost that were committed.
+    /// Returns whether an unclean election may have lost committed records of a partition.
     pub(super) fn is_unclean(&self, topic: TopicId, partition: PartitionIndex) -> bool {
         let log = self.log(topic, partition);
         log.is_some_and(|log| log.unclean_since.is_some())

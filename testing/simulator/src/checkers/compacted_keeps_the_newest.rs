@@ -1,6 +1,7 @@
-//! A compacted topic keeps the newest record of every key, and changes none.
+//! Compaction keeps the latest record of every key and never modifies a record.
 //!
-//! Each replica is cleaned by itself, so that replicas are compared with everything that was ever committed, record by record.
+//! Replicas are cleaned independently, so each is compared record by record with all records that
+//! were ever committed.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -15,24 +16,29 @@ use types::{Instant, PartitionIndex, TopicId, TopicPartition};
 use super::committed_never_changes::CommittedNeverChanges;
 use super::{NodeSight, Sight};
 
-/// The compacted topic of a history.
+/// The name of the compacted topic.
 pub const COMPACTED: &str = "compacted";
-/// All records are read each time.
+/// The check reads all records, so it runs less often than the others.
+// RENAME LOOK_EVERY CHECK_INTERVAL
 const LOOK_EVERY: Duration = Duration::from_secs(1);
 
-/// What was ever seen to be committed in it.
+/// All committed records observed in the compacted topic.
 #[derive(Debug, Default)]
+// RENAME CompactedKeepsTheNewest CompactionKeepsLatest
 pub(super) struct CompactedKeepsTheNewest {
     records: BTreeMap<i64, Record>,
-    /// By key.
+    /// The offset of the latest record of each key.
     newest: BTreeMap<Bytes, i64>,
+    // RENAME looked_at checked_at
     looked_at: Option<Instant>,
-    /// Who is in sync is known from the newest metadata only. A controller that comes back knows less at first.
+    /// The newest metadata position observed. A restarted controller's older image has an outdated
+    /// ISR.
     newest_metadata: Option<Position>,
     removed: u64,
 }
 
-/// The records on the disk of a node.
+/// Reads a partition's records from a node's disk.
+// RENAME records_of read_records
 fn records_of(node: &NodeSight<'_>, name: &TopicPartition) -> Vec<Record> {
     let directory = Path::new("/data").join(name.to_string());
     let mut all = Vec::new();
@@ -52,10 +58,13 @@ fn records_of(node: &NodeSight<'_>, name: &TopicPartition) -> Vec<Record> {
 }
 
 impl CompactedKeepsTheNewest {
+    // RENAME look check
     pub(super) fn look(
         &mut self,
+        // RENAME sight view
         sight: &Sight<'_>,
         committed: &CommittedNeverChanges,
+        // RENAME found violations
         found: &mut Vec<String>,
     ) {
         let is_due = |at: Instant| sight.now.since(at) >= LOOK_EVERY;
@@ -79,7 +88,7 @@ impl CompactedKeepsTheNewest {
         let Some((_, known)) = topic.partitions.iter().next() else {
             return;
         };
-        // What an unclean election cost is not known by keys.
+        // The checker does not track which keys an unclean election lost.
         if committed.is_unclean(topic.id, partition) {
             return;
         }
@@ -104,6 +113,7 @@ impl CompactedKeepsTheNewest {
         topic: TopicId,
         name: &TopicPartition,
         is_in_sync: bool,
+        // RENAME found violations
         found: &mut Vec<String>,
     ) {
         let Some(replica) = node.replica(topic, name) else {
@@ -148,7 +158,7 @@ impl CompactedKeepsTheNewest {
         self.removed = self.removed.max(all.saturating_sub(before));
     }
 
-    /// Records that compaction has removed from one replica at least.
+    /// Returns the largest number of records that compaction has removed from a replica.
     pub(super) fn removed(&self) -> u64 {
         self.removed
     }

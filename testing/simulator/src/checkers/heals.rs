@@ -1,19 +1,22 @@
-//! When faults stop, everything heals.
+//! The cluster recovers completely once the faults have ended.
 
 use types::TopicPartition;
 
 use super::{BatchMark, Sight};
 
-/// What is not as it should be once nothing fails any more; nothing when all is well.
+/// Returns the reasons why the cluster is not healthy yet, if any.
 #[must_use]
+// RENAME what_is_not_healed health_problems
+// RENAME sight view
 pub fn what_is_not_healed(sight: &Sight<'_>) -> Vec<String> {
+    // RENAME found violations
     let mut found = Vec::new();
     let Some(image) = sight.newest_image() else {
-        return vec!["no controller runs".into()];
+        return vec!["no controller is running".into()];
     };
     for node in &sight.nodes {
         if !image.is_active(node.id) {
-            found.push(format!("broker {} is not in service", node.id.0));
+            found.push(format!("broker {} is not active", node.id.0));
         }
     }
     for topic in image.topics().iter() {
@@ -24,7 +27,7 @@ pub fn what_is_not_healed(sight: &Sight<'_>) -> Vec<String> {
             }
             if known.in_sync.len() < known.replicas.len() {
                 found.push(format!(
-                    "{name}: in sync are {:?} of {:?}",
+                    "{name}: the ISR is {:?}, but the replicas are {:?}",
                     known.in_sync, known.replicas
                 ));
             }
@@ -39,7 +42,7 @@ pub fn what_is_not_healed(sight: &Sight<'_>) -> Vec<String> {
             if !partition.is_some_and(|partition| partition.replicas.contains(&node.id)) {
                 let name = &replica.name;
                 found.push(format!(
-                    "broker {} hosts {name}, which is not its",
+                    "broker {} hosts {name}, which is not assigned to it",
                     node.id.0
                 ));
             }
@@ -48,15 +51,19 @@ pub fn what_is_not_healed(sight: &Sight<'_>) -> Vec<String> {
     found
 }
 
-/// Where replicas differ once nobody writes any more; a line for each.
+/// Returns the differences between replicas. Call this after the producers have stopped.
 #[must_use]
+// RENAME equal_replicas replica_differences
+// RENAME sight view
 pub fn equal_replicas(sight: &Sight<'_>) -> Vec<String> {
+    // RENAME found violations
     let mut found = Vec::new();
     let Some(image) = sight.newest_image() else {
         return found;
     };
     let topics = image.topics().iter();
-    // The members of a group go on writing, and each replica of a compacted topic is cleaned by itself.
+    // Group members keep writing to internal topics, and replicas of a compacted topic are cleaned
+    // independently.
     let is_same = |name: &str| !name.starts_with("__") && !super::is_compacted(name);
     for topic in topics.filter(|topic| is_same(topic.name.as_str())) {
         for (partition, known) in topic.partitions.iter() {
@@ -68,7 +75,7 @@ pub fn equal_replicas(sight: &Sight<'_>) -> Vec<String> {
                 .nodes
                 .iter()
                 .filter(|node| known.replicas.contains(&node.id));
-            // A leader that has begun again may know of an older start than those who follow it.
+            // A restarted leader may have a lower log start offset than its followers.
             let starts = replicas
                 .clone()
                 .filter_map(|node| node.replica(topic.id, &name));

@@ -1,4 +1,4 @@
-//! Every member of ISR and ELR has everything that is committed.
+//! Every member of the ISR and the ELR has all committed records.
 
 use metadata::{Image, PartitionRegistration, Position};
 use types::{BrokerId, TopicId, TopicPartition};
@@ -6,14 +6,16 @@ use types::{BrokerId, TopicId, TopicPartition};
 use super::committed_never_changes::{CommittedLog, CommittedNeverChanges};
 use super::{BatchMark, NodeSight, Sight, is_being_copied};
 
-/// Looks at the newest metadata and at the disks of those who are named there.
+/// Checks the disks of the ISR and ELR members in the newest metadata image.
 #[derive(Debug, Default)]
+// RENAME InSyncHoldsTheWatermark IsrHasCommittedRecords
 pub(super) struct InSyncHoldsTheWatermark {
-    /// Controllers that come back know less at first than was known before.
+    /// The newest metadata position observed. A restarted controller's image may be older.
     newest: Option<Position>,
 }
 
-/// What a disk lacks of what is committed, from `start` on.
+/// Describes the committed records at or after `start` that are missing from a node's disk.
+// RENAME lacks find_missing_records
 fn lacks(
     node: &NodeSight<'_>,
     name: &TopicPartition,
@@ -23,13 +25,16 @@ fn lacks(
     let batches = node.batches(name);
     let end = node.end(name, &batches);
     if end < log.end {
-        return Some(format!("ends at {end}, and {} is committed", log.end));
+        return Some(format!(
+            "ends at {end}, but the committed records end at {}",
+            log.end
+        ));
     }
-    // Below its start nobody reads: what it has there may be of its own, for a leader that has deleted does not know any more
-    // where the two differ.
+    // Batches below the log start offset cannot be read and may differ: a leader that has deleted
+    // them can no longer find the point of divergence.
     let live = |batch: &&BatchMark| batch.end > start && batch.base < log.end;
     let differs = log.differs(batches.iter().filter(live));
-    // A compacted log has holes.
+    // A compacted log has gaps.
     let topic = name.topic.as_str();
     let is_dense = !topic.starts_with("__") && !super::is_compacted(topic);
     differs.or_else(|| is_dense.then(|| log.hole(&batches, start)).flatten())
@@ -49,8 +54,10 @@ fn is_blocked_copy(
         && is_being_copied(node.disk, &name.to_string())
 }
 
-/// From where on a replica has to have everything: its own start, or, while nobody can be asked, what was asked to be deleted, or what
-/// retention has left.
+/// Returns the offset from which a replica must be complete: its log start offset. If the broker is
+/// down, this is the highest requested deletion offset, or the first batch that retention has left.
+// RENAME start_of required_start_offset
+// RENAME sight view
 fn start_of(node: &NodeSight<'_>, topic: TopicId, name: &TopicPartition, sight: &Sight<'_>) -> i64 {
     let unknown = || match sight.has_retention(name.topic.as_str()) {
         true => {
@@ -65,10 +72,13 @@ fn start_of(node: &NodeSight<'_>, topic: TopicId, name: &TopicPartition, sight: 
 }
 
 impl InSyncHoldsTheWatermark {
+    // RENAME look check
     pub(super) fn look(
         &mut self,
+        // RENAME sight view
         sight: &Sight<'_>,
         committed: &CommittedNeverChanges,
+        // RENAME found violations
         found: &mut Vec<String>,
     ) {
         let Some(image) = sight.active_image() else {
@@ -91,14 +101,14 @@ impl InSyncHoldsTheWatermark {
                 let holders = known.in_sync.iter().chain(&known.eligible_leaders);
                 for holder in holders
                     .filter_map(|id| node(*id))
-                    // What a disk lost is known to the cluster once its broker has registered again.
+                    // The controller learns of a data loss only when the broker registers again.
                     .filter(|node| !node.has_lost)
                     .filter(|node| !is_blocked_copy(node, &name, image, known))
                 {
                     let start = start_of(holder, topic.id, &name, sight);
                     if let Some(what) = lacks(holder, &name, log, start) {
                         found.push(format!(
-                            "ISR and ELR hold the watermark: {name} on broker {}: {what} (ISR {:?}, ELR {:?})",
+                            "ISR and ELR have all committed records: {name} on broker {}: {what} (ISR {:?}, ELR {:?})",
                             holder.id.0, known.in_sync, known.eligible_leaders
                         ));
                     }

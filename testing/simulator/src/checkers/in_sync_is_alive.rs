@@ -1,19 +1,23 @@
-//! Nobody who is fenced or about to stop is in sync, but for a last member.
+//! A broker that is fenced or shutting down is not in the ISR, unless it is the last member
+//! (KIP-841).
 
 use super::Sight;
 
-/// Looks at every controller's metadata (KIP-841).
+/// Checks the metadata image of every controller.
+// RENAME in_sync_is_alive isr_members_are_active
+// RENAME found violations
+// RENAME sight view
 pub(super) fn in_sync_is_alive(sight: &Sight<'_>, found: &mut Vec<String>) {
     for image in sight.nodes.iter().filter_map(|node| node.image.as_ref()) {
         for topic in image.topics().iter() {
             for (partition, known) in topic.partitions.iter() {
-                // Without a leader, or alone, there is nobody to take it out of the set.
+                // The ISR cannot shrink if the partition has no leader or only one member is left.
                 if !known.has_leader() || known.in_sync.len() < 2 {
                     continue;
                 }
                 for member in known.in_sync.iter().filter(|id| !image.is_active(**id)) {
                     found.push(format!(
-                        "in sync is alive: {}-{}: broker {} is fenced or stopping, and in the ISR {:?}",
+                        "ISR members are active: {}-{}: broker {} is fenced or stopping, and in the ISR {:?}",
                         topic.name, partition.0, member.0, known.in_sync
                     ));
                 }

@@ -1,4 +1,4 @@
-//! How far one may read committed transactions never goes back at a replica, while a process runs.
+//! A replica's last stable offset never decreases while its broker is running.
 
 use std::collections::BTreeMap;
 
@@ -7,26 +7,31 @@ use types::{BrokerId, IncarnationId, PartitionIndex, TopicId};
 use super::Sight;
 use super::committed_never_changes::CommittedNeverChanges;
 
-/// What was seen of one replica.
+/// A replica's offsets at the previous check.
 #[derive(Debug)]
+// RENAME Seen ReplicaOffsets
 struct Seen {
+    // RENAME run incarnation
     run: Option<IncarnationId>,
     high_watermark: i64,
     last_stable: i64,
     log_end: i64,
 }
 
-/// What was seen of all replicas.
 #[derive(Debug, Default)]
+// RENAME LastStableMovesOn LastStableOffsetIsMonotonic
 pub(super) struct LastStableMovesOn {
     replicas: BTreeMap<(BrokerId, TopicId, PartitionIndex), Seen>,
 }
 
 impl LastStableMovesOn {
+    // RENAME look check
     pub(super) fn look(
         &mut self,
+        // RENAME sight view
         sight: &Sight<'_>,
         committed: &CommittedNeverChanges,
+        // RENAME found violations
         found: &mut Vec<String>,
     ) {
         for node in &sight.nodes {
@@ -40,8 +45,10 @@ impl LastStableMovesOn {
                 };
                 let place = (node.id, replica.topic_id, partition);
                 let before = self.replicas.get(&place).filter(|it| it.run == now.run);
-                // A replica that begins again starts from nothing, with its high watermark. What a log has of producers when it was
-                // closed in order does not say which ends of transactions are committed: one that is cut opens its transaction again.
+                // The offset may decrease with the high watermark, when a replica starts over. It
+                // may also decrease on truncation: the producer snapshot of a clean shutdown does
+                // not record which markers are committed, and truncating a marker reopens its
+                // transaction.
                 let goes_back = before.filter(|before| {
                     now.last_stable < before.last_stable
                         && now.high_watermark >= before.high_watermark
@@ -61,8 +68,9 @@ impl LastStableMovesOn {
     }
 }
 
-/// Partitions in which a transaction hides records from readers of committed ones, a line for each.
+/// Describes each partition in which an open transaction blocks `read_committed` consumers.
 #[must_use]
+// RENAME sight view
 pub fn open_transactions(sight: &Sight<'_>) -> Vec<String> {
     let leaders = sight.nodes.iter().flat_map(|node| {
         let replicas = node.replicas.iter();

@@ -1,4 +1,4 @@
-//! A topic that is made again under its name has nothing of the one before it.
+//! A recreated topic does not inherit the records of its predecessor.
 
 use std::collections::BTreeMap;
 
@@ -6,14 +6,20 @@ use types::{TopicId, TopicName};
 
 use super::{RECREATED, Sight};
 
-/// Which topics had which name, in the order in which they were seen.
+/// The topic IDs that each name has had, oldest first.
 #[derive(Debug, Default)]
+// RENAME MadeAgainIsEmpty RecreatedTopicIsEmpty
 pub(super) struct MadeAgainIsEmpty {
+    // RENAME of_name ids_by_name
     of_name: BTreeMap<TopicName, Vec<TopicId>>,
 }
 
 impl MadeAgainIsEmpty {
-    /// Nobody writes to a topic that was made again: whatever a replica of it has is of the first.
+    /// Checks that recreated topics are empty. Apart from [`RECREATED`] they have no producers, so
+    /// any record comes from the predecessor.
+    // RENAME look check
+    // RENAME found violations
+    // RENAME sight view
     pub(super) fn look(&mut self, sight: &Sight<'_>, found: &mut Vec<String>) {
         for image in sight.nodes.iter().filter_map(|node| node.image.as_ref()) {
             for topic in image.topics().iter() {
@@ -30,7 +36,7 @@ impl MadeAgainIsEmpty {
                 let has_producers = replica.name.topic.as_str() == RECREATED;
                 if later.contains(&replica.topic_id) && !has_producers {
                     found.push(format!(
-                        "a topic made again is empty: {} on broker {} ends at {}",
+                        "a recreated topic is empty: {} on broker {} ends at {}",
                         replica.name, node.id.0, replica.log_end.0
                     ));
                 }

@@ -1,4 +1,5 @@
-//! Every node that has replayed the metadata up to one place knows the same, and what was deleted stays away.
+//! Controllers at the same metadata position have the same image, and deleted topics never
+//! reappear.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -7,20 +8,25 @@ use types::{BrokerId, TopicId};
 
 use super::Sight;
 
-/// What was known at each place.
+/// The metadata observed at recent positions.
 #[derive(Debug, Default)]
 pub(super) struct MetadataAgrees {
     records: BTreeMap<Position, Vec<Record>>,
+    // RENAME looked checked
     looked: BTreeSet<(Position, BrokerId)>,
     newest: Option<Position>,
     topics: BTreeSet<TopicId>,
     deleted: BTreeSet<TopicId>,
 }
 
-/// How many places are remembered.
+/// Maximum number of positions to remember.
+// RENAME PLACES_MAX POSITIONS_MAX
 const PLACES_MAX: usize = 64;
 
 impl MetadataAgrees {
+    // RENAME look check
+    // RENAME found violations
+    // RENAME sight view
     pub(super) fn look(&mut self, sight: &Sight<'_>, found: &mut Vec<String>) {
         for node in &sight.nodes {
             let Some(image) = &node.image else { continue };
@@ -50,10 +56,14 @@ impl MetadataAgrees {
         }
     }
 
+    // RENAME see_topics check_topics
+    // RENAME found violations
     fn see_topics(&mut self, image: &Image, found: &mut Vec<String>) {
         let topics: BTreeSet<TopicId> = image.topics().iter().map(|topic| topic.id).collect();
         for topic in topics.intersection(&self.deleted) {
-            found.push(format!("deleted stays deleted: topic {topic} is back"));
+            found.push(format!(
+                "deleted topics stay deleted: topic {topic} reappeared"
+            ));
         }
         self.deleted.extend(self.topics.difference(&topics));
         self.topics = topics;

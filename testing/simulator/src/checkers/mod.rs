@@ -1,19 +1,27 @@
-//! The promises, each checked against what clients saw or against what is inside of the nodes.
+//! The invariants, one per module.
 //!
-//! Those of a single workload look at its [`Observed`]. Those of a cluster are [`Watch`]ed while it runs: a [`Sight`] is
-//! everything that can be seen of it at one moment.
+//! Workload checkers examine the responses that clients received ([`WorkloadSummary`]). Cluster
+//! checkers examine the internal state of the nodes: while a history runs, the [`ClusterChecker`]
+//! repeatedly passes them a [`ClusterView`], which is a snapshot of all replicas, disks and
+//! metadata images.
 
 mod acknowledged_never_lost;
 mod audit_log_matches_responses;
 mod cleaner_checkpoint_is_in_the_log;
 mod committed_never_changes;
+// RENAME compacted_keeps_the_newest compaction_keeps_latest
 mod compacted_keeps_the_newest;
 mod epochs_match_the_log;
+// RENAME heals recovery
 mod heals;
+// RENAME in_sync_holds_the_watermark isr_has_committed_records
 mod in_sync_holds_the_watermark;
+// RENAME in_sync_is_alive isr_members_are_active
 mod in_sync_is_alive;
+// RENAME last_stable_moves_on last_stable_offset_is_monotonic
 mod last_stable_moves_on;
-mod log_start_moves_on;
+mod log_start_offset;
+// RENAME made_again_is_empty recreated_topic_is_empty
 mod made_again_is_empty;
 mod metadata_agrees;
 mod offsets_dense;
@@ -21,8 +29,9 @@ mod one_leader_per_epoch;
 mod quorum_agrees;
 mod reads_never_change;
 mod replicas_agree;
-mod replicas_serve_the_same;
+mod replicas_serve_same_data;
 mod serving_threads_never_flush;
+// RENAME sight view
 mod sight;
 mod writes_resume;
 
@@ -47,12 +56,12 @@ use epochs_match_the_log::EpochsMatchTheLog;
 use in_sync_holds_the_watermark::InSyncHoldsTheWatermark;
 use in_sync_is_alive::in_sync_is_alive;
 use last_stable_moves_on::LastStableMovesOn;
-use log_start_moves_on::LogStartMovesOn;
+use log_start_offset::LogStartMovesOn;
 use made_again_is_empty::MadeAgainIsEmpty;
 use metadata_agrees::MetadataAgrees;
 use one_leader_per_epoch::OneLeaderPerEpoch;
 use quorum_agrees::QuorumAgrees;
-pub(crate) use replicas_serve_the_same::ReplicasServeTheSame;
+pub(crate) use replicas_serve_same_data::ReplicasServeTheSame;
 
 use crate::Observed;
 use crate::clients::TABLE;
@@ -62,8 +71,9 @@ fn is_compacted(topic: &str) -> bool {
     [COMPACTED, TABLE, RECREATED].contains(&topic)
 }
 
-/// All checkers of a workload in turn: what they found, a line for each violation.
+/// Runs all workload checkers and returns the violations.
 #[must_use]
+// RENAME all check_workload
 pub fn all(observed: &Observed) -> Vec<String> {
     [acknowledged_never_lost, offsets_dense, reads_never_change]
         .iter()
@@ -71,14 +81,16 @@ pub fn all(observed: &Observed) -> Vec<String> {
         .collect()
 }
 
-/// What the checkers of a cluster remember from one moment to the next.
+/// Runs the cluster checkers and holds their state between checks.
 #[derive(Debug, Default)]
+// RENAME Watch ClusterChecker
 pub struct Watch {
     leaders: OneLeaderPerEpoch,
     committed: CommittedNeverChanges,
     compacted: CompactedKeepsTheNewest,
     in_sync: InSyncHoldsTheWatermark,
     metadata: MetadataAgrees,
+    // RENAME made_again recreated
     made_again: MadeAgainIsEmpty,
     quorum: QuorumAgrees,
     epochs: EpochsMatchTheLog,
@@ -88,7 +100,9 @@ pub struct Watch {
 }
 
 impl Watch {
-    /// Looks at a cluster. What is found is kept; a cluster that broke a promise once is not looked at again.
+    /// Checks the cluster and records any violations. Does nothing once a violation has been found.
+    // RENAME look check
+    // RENAME sight view
     pub fn look(&mut self, sight: &Sight<'_>) {
         if !self.violations.is_empty() {
             return;
@@ -108,31 +122,37 @@ impl Watch {
         self.stable.look(sight, &self.committed, found);
     }
 
-    /// What was found, a line for each violation.
     #[must_use]
     pub fn violations(&self) -> &[String] {
         &self.violations
     }
 
-    /// Leaderships that were seen.
+    /// Returns the number of partition leader epochs observed.
     #[must_use]
     pub fn leaderships(&self) -> u64 {
         self.leaders.seen()
     }
 
-    /// Unclean elections that were seen, and the committed records that they cost.
+    /// Returns the number of unclean elections.
     #[must_use]
-    pub fn unclean(&self) -> (u64, u64) {
-        self.committed.unclean()
+    pub fn unclean_elections(&self) -> u64 {
+        self.committed.unclean_elections
     }
 
-    /// Records that compaction has removed.
+    /// Returns the number of committed records lost in unclean elections.
     #[must_use]
+    pub fn lost_records(&self) -> u64 {
+        self.committed.lost
+    }
+
+    /// Returns the number of records removed by compaction.
+    #[must_use]
+    // RENAME compacted_away compacted_records
     pub fn compacted_away(&self) -> u64 {
         self.compacted.removed()
     }
 
-    /// Records that were seen to be committed.
+    /// Returns the number of committed records observed.
     #[must_use]
     pub fn committed(&self) -> u64 {
         self.committed.records()

@@ -1,10 +1,11 @@
-//! Offsets follow each other without a gap, and what is read was once sent.
+//! Offsets are consecutive, and every record that is read was sent.
 
 use crate::Observed;
 
-/// Looks through the last read of every partition.
+/// Checks the final read of each partition.
 #[must_use]
 pub fn offsets_dense(observed: &Observed) -> Vec<String> {
+    // RENAME found violations
     let mut found = Vec::new();
     let mut next = (-1, 0);
     for (&(partition, offset), value) in &observed.last_read {

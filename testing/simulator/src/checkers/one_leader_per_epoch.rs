@@ -1,4 +1,5 @@
-//! A leader epoch of a partition has one leader: in the metadata, and among those who take themselves for it.
+//! A partition has one leader per epoch, both in the metadata and among the brokers that act as
+//! leader.
 
 use std::collections::BTreeMap;
 
@@ -6,13 +7,16 @@ use types::{BrokerId, LeaderEpoch, PartitionIndex, TopicId};
 
 use super::Sight;
 
-/// Who was seen to lead what.
+/// The observed leader of each partition and epoch.
 #[derive(Debug, Default)]
 pub(super) struct OneLeaderPerEpoch {
     leaders: BTreeMap<(TopicId, PartitionIndex, LeaderEpoch), BrokerId>,
 }
 
 impl OneLeaderPerEpoch {
+    // RENAME look check
+    // RENAME found violations
+    // RENAME sight view
     pub(super) fn look(&mut self, sight: &Sight<'_>, found: &mut Vec<String>) {
         let mut see = |topic, name: &str, partition: PartitionIndex, epoch, leader: BrokerId| {
             let known = *self
@@ -52,6 +56,7 @@ impl OneLeaderPerEpoch {
         }
     }
 
+    // RENAME seen leadership_count
     pub(super) fn seen(&self) -> u64 {
         self.leaders.len() as u64
     }

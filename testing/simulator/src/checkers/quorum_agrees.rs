@@ -1,4 +1,5 @@
-//! The voters elect one leader in an epoch, none of them votes twice in one, and what they have committed is never lost.
+//! The controller quorum elects at most one leader per epoch, no voter changes its vote within an
+//! epoch, and committed metadata never changes.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -11,7 +12,7 @@ use super::{NodeSight, Sight};
 
 const QUORUM_STATE: &str = "/data/__cluster_metadata-0/quorum-state";
 
-/// What was seen of elections and of the metadata log.
+/// The observed leaders, votes and committed metadata batches.
 #[derive(Debug, Default)]
 pub(super) struct QuorumAgrees {
     leaders: BTreeMap<ControllerEpoch, BrokerId>,
@@ -19,14 +20,16 @@ pub(super) struct QuorumAgrees {
     committed: CommittedLog,
 }
 
-/// A number of a file of JSON that this project writes itself.
+/// Extracts a numeric field from the JSON of a quorum state file.
+// RENAME number json_number
 fn number(text: &str, field: &str) -> Option<i64> {
     let (_, rest) = text.split_once(&format!("\"{field}\":"))?;
     let end = rest.find([',', '}'])?;
     rest.get(..end)?.trim().parse().ok()
 }
 
-/// The epoch of a voter's last vote, and whom it was for.
+/// Returns the epoch and candidate of a voter's latest vote.
+// RENAME vote read_vote
 fn vote(node: &NodeSight<'_>) -> Option<(i64, i64)> {
     let read = |bytes: &[u8]| {
         let text = std::str::from_utf8(bytes).ok()?;
@@ -37,9 +40,13 @@ fn vote(node: &NodeSight<'_>) -> Option<(i64, i64)> {
 }
 
 impl QuorumAgrees {
+    // RENAME look check
+    // RENAME found violations
+    // RENAME sight view
     pub(super) fn look(&mut self, sight: &Sight<'_>, found: &mut Vec<String>) {
         for node in &sight.nodes {
-            // A disk that was lost, or that is an old copy, has forgotten: it has no voice until it has caught up.
+            // A voter with a lost or stale disk has forgotten its votes. It does not vote until it
+            // has caught up.
             if node.has_lost {
                 self.votes.retain(|(voter, _), _| *voter != node.id);
                 continue;
@@ -50,7 +57,7 @@ impl QuorumAgrees {
             let known = *self.votes.entry((node.id, epoch)).or_insert(voted);
             if known != voted {
                 found.push(format!(
-                    "a vote stands: controller {} voted for {known} in epoch {epoch}, and then for {voted}",
+                    "one vote per epoch: controller {} voted for {known} in epoch {epoch}, and then for {voted}",
                     node.id.0
                 ));
             }
@@ -70,6 +77,9 @@ impl QuorumAgrees {
         self.look_at_logs(sight, found);
     }
 
+    // RENAME look_at_logs check_logs
+    // RENAME found violations
+    // RENAME sight view
     fn look_at_logs(&mut self, sight: &Sight<'_>, found: &mut Vec<String>) {
         let Ok(topic) = TopicName::new(CLUSTER_METADATA) else {
             return;

@@ -1,16 +1,17 @@
-//! Below the high watermark every replica of a partition has the same bytes.
+//! Below the high watermark, all replicas of a partition are byte-for-byte identical.
 
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
 use records::Batch;
 
-/// What is on the disks of a cluster: the log of each partition, by partition and node.
+/// The log contents on disk, by partition and node.
 pub type Logs = BTreeMap<(i32, usize), Bytes>;
 
 /// Compares the replicas' batches up to the high watermark of each partition.
 #[must_use]
 pub fn replicas_agree(logs: &Logs, high_watermarks: &BTreeMap<i32, i64>) -> Vec<String> {
+    // RENAME found violations
     let mut found = Vec::new();
     for (&partition, &high_watermark) in high_watermarks {
         let replicas = logs.iter().filter(|((of, _), _)| *of == partition);
@@ -19,7 +20,7 @@ pub fn replicas_agree(logs: &Logs, high_watermarks: &BTreeMap<i32, i64>) -> Vec<
             let (batches, end) = below(log.clone(), high_watermark);
             if end < high_watermark {
                 found.push(format!(
-                    "partition {partition}: node {node} ends at {end}, committed is up to {high_watermark}"
+                    "partition {partition}: node {node} ends at {end}, below the high watermark {high_watermark}"
                 ));
             }
             match &first {
@@ -34,13 +35,14 @@ pub fn replicas_agree(logs: &Logs, high_watermarks: &BTreeMap<i32, i64>) -> Vec<
             }
         }
         if first.is_none() {
-            found.push(format!("partition {partition}: no replica is there"));
+            found.push(format!("partition {partition}: no replica exists"));
         }
     }
     found
 }
 
-/// The batches that begin below an offset, and where the last of them ends.
+/// Returns the batches that start below the high watermark, and their end offset.
+// RENAME below committed_batches
 fn below(log: Bytes, high_watermark: i64) -> (Vec<Bytes>, i64) {
     let mut end = 0;
     let mut batches = Vec::new();
@@ -54,6 +56,7 @@ fn below(log: Bytes, high_watermark: i64) -> (Vec<Bytes>, i64) {
     (batches, end)
 }
 
+// RENAME difference first_difference
 fn difference(one: &[Bytes], other: &[Bytes]) -> Option<usize> {
     let differs = one.iter().zip(other).position(|(one, other)| one != other);
     differs.or_else(|| (one.len() != other.len()).then(|| one.len().min(other.len())))

@@ -8,12 +8,12 @@ use environment_sim::{BlockingFlush, Simulation, Thread, Trigger};
 /// Flushes that have not been moved off a serving thread.
 struct Exception {
     applies: fn(&BlockingFlush) -> bool,
-    /// The ends of the file names, without `.tmp`. The directories of these files are included.
+    /// File name suffixes, without `.tmp`. The exception also covers the parent directories.
     files: &'static [&'static str],
 }
 
 const EXCEPTIONS: &[Exception] = &[
-    // Startup: a broker saves its first registration before it sends it, and serves nobody yet.
+    // Startup: a broker saves its first registration before sending it, and has no clients yet.
     Exception {
         applies: |call| !is_controller(call),
         files: &[".highwater-asked"],

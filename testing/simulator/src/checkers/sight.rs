@@ -1,4 +1,4 @@
-//! Everything that can be seen of a cluster at one moment.
+//! A snapshot of the cluster's internal state, for the checkers.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -22,83 +22,85 @@ use super::COMPACTED;
 use crate::clients::Deletions;
 use crate::histories::{RETAINED, Retention};
 
-/// One batch of a log, by what is in its header.
+/// The header fields that identify a batch.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+// RENAME BatchMark BatchSummary
 pub struct BatchMark {
-    /// First offset.
     pub base: i64,
-    /// One beyond the last offset.
+    /// The offset after the last record.
     pub end: i64,
-    /// Leader epoch.
     pub epoch: i32,
-    /// Checksum of the rest.
+    /// The batch's CRC.
     pub crc: u32,
-    /// Its size.
+    /// The size in bytes.
     pub bytes: usize,
-    /// The latest time of its records.
+    /// The maximum record timestamp.
+    // RENAME latest max_timestamp
     pub latest: Timestamp,
 }
 
-/// One node.
+/// The state of one node.
 #[derive(Debug)]
+// RENAME NodeSight NodeView
 pub struct NodeSight<'a> {
-    /// Its id.
     pub id: BrokerId,
-    /// Whether its process runs.
+    // RENAME runs is_running
     pub runs: bool,
-    /// Its replicas, while it runs.
+    /// The hosted replicas; empty if the broker is down.
     pub replicas: Vec<ReplicaView>,
-    /// Its disk.
     pub disk: &'a SimDisk,
-    /// What is known of its logs.
+    /// Parsed batch headers, cached across views.
+    // RENAME observed segment_cache
     pub observed: &'a ObservedLogs,
-    /// The batches of replicas that were looked at in this moment.
+    /// The results of [`Self::batches`], cached for this view.
+    // RENAME seen batch_cache
     pub seen: RefCell<Vec<(TopicPartition, Rc<[BatchMark]>)>>,
-    /// What its controller has replayed, while it runs and has one.
+    /// The controller's metadata image, or `None` if no controller is running on this node.
     pub image: Option<Image>,
-    /// Whether its controller takes itself for the active one.
+    /// Whether the node's controller considers itself active.
     pub is_active: bool,
-    /// The newest epoch of controllers that its controller knows of, and who is the active one in it.
+    /// The newest controller epoch known to the node's controller, and the leader of that epoch.
     pub quorum_leader: Option<(ControllerEpoch, Option<BrokerId>)>,
-    /// The run of its broker, while it runs.
+    /// The broker's incarnation ID, or `None` if it is down.
     pub incarnation: Option<IncarnationId>,
-    /// Whether its disk has lost something since its broker registered last.
+    /// Whether the disk has lost data since the broker last registered.
+    // RENAME has_lost has_lost_data
     pub has_lost: bool,
-    /// Whether what groups have committed is compacted, too.
+    /// Whether the offsets topic is being compacted in this history.
     pub compacts_groups: bool,
 }
 
-/// A cluster.
+/// The state of the cluster at one instant.
 #[derive(Debug)]
+// RENAME Sight ClusterView
 pub struct Sight<'a> {
-    /// All nodes, running or not.
+    /// All nodes, including stopped ones.
     pub nodes: Vec<NodeSight<'a>>,
-    /// When it is looked at.
     pub now: Instant,
-    /// What a wall clock shows that is right.
+    /// The true wall-clock time.
     pub wall: Timestamp,
-    /// So much later it was at most on the wall clock of a node.
+    /// The maximum amount by which any node's wall clock has been ahead.
     pub clocks_ahead: Duration,
-    /// What clients have asked to be deleted.
+    /// The record deletions that clients have requested.
     pub deletions: Deletions,
-    /// What retention may delete.
+    /// The retention limits, if the history has a topic with retention.
     pub retention: Option<Retention>,
 }
 
 const DATA: &str = "/data";
-/// Where groups keep what they have committed.
 const GROUPS: &str = CONSUMER_OFFSETS;
-/// Where coordinators keep transactions.
 const TRANSACTIONS: &str = TRANSACTION_STATE;
 
-/// What is known of the logs of one node, so that a look at them costs what changed since the last one.
+/// A cache of the batch headers on one node's disk, so that each check parses only the bytes that
+/// changed.
 #[derive(Debug, Default)]
+// RENAME ObservedLogs SegmentCache
 pub struct ObservedLogs {
     segments: Mutex<BTreeMap<PathBuf, Vec<(usize, BatchMark)>>>,
 }
 
 impl NodeSight<'_> {
-    /// The batches of a replica's log on the disk, from its first segment on.
+    /// Returns all batches of a replica's log on disk.
     #[must_use]
     pub fn batches(&self, name: &TopicPartition) -> Rc<[BatchMark]> {
         let seen = |(known, _): &&(TopicPartition, Rc<[BatchMark]>)| known == name;
@@ -129,7 +131,8 @@ impl NodeSight<'_> {
             let known = segments.entry(path.clone()).or_default();
             self.disk
                 .look_at_changes(&path, |from, bytes| learn(known, from, bytes));
-            // Where a log is cut within damage, all of that stays, and what comes after is in the next segment.
+            // Truncation inside a corrupt range keeps the whole range, and the log continues in the
+            // next segment.
             let is_cut = |(at, mark): &(usize, BatchMark)| {
                 mark.base >= next
                     && damaged
@@ -149,7 +152,7 @@ impl NodeSight<'_> {
         let topic = name.topic.as_str();
         let is_compacted = super::is_compacted(topic) || topic == TRANSACTIONS;
         if is_compacted || (self.compacts_groups && topic == GROUPS) {
-            // A batch may have lost records, and keeps its offsets.
+            // Compaction may remove records from a batch, but preserves its offsets.
             for mark in &mut found {
                 (mark.crc, mark.bytes, mark.latest) = (0, 0, Timestamp::NONE);
             }
@@ -157,7 +160,8 @@ impl NodeSight<'_> {
         found
     }
 
-    /// The bytes of segments, by their bases, that are known to be damaged.
+    /// Returns the known corrupt byte ranges, each with the base offset of its segment.
+    // RENAME damaged corrupt_ranges
     fn damaged(&self, name: &TopicPartition) -> Vec<(i64, Range<usize>)> {
         let path = Path::new(DATA)
             .join(name.to_string())
@@ -176,9 +180,11 @@ impl NodeSight<'_> {
         self.disk.look_at(&path, ranges).unwrap_or_default()
     }
 
-    /// Where a replica's log on the disk ends. Its last segment says so even while it has no batch, as after all was deleted; where
-    /// a crash took the name of that, or brought back what was there before, it is what is written down of its start.
+    /// Returns the log end offset on disk. If all records were deleted, this is the base offset of
+    /// the empty last segment. If a crash lost that segment or restored older ones, it is the
+    /// checkpointed log start offset.
     #[must_use]
+    // RENAME end log_end_offset
     pub fn end(&self, name: &TopicPartition, batches: &[BatchMark]) -> i64 {
         let directory = Path::new(DATA).join(name.to_string());
         let entries = self.disk.list(&directory).unwrap_or_default();
@@ -189,6 +195,7 @@ impl NodeSight<'_> {
         end.max(self.written_start(name).unwrap_or(0))
     }
 
+    // RENAME written_start checkpointed_start
     fn written_start(&self, name: &TopicPartition) -> Option<i64> {
         let path = Path::new(DATA).join("log-start-offset-checkpoint");
         let before = format!("{} {} ", name.topic, name.partition.0);
@@ -200,7 +207,7 @@ impl NodeSight<'_> {
         self.disk.look_at(&path, start_in)?
     }
 
-    /// What is known of a replica, while it is hosted.
+    /// Returns the replica of a partition, if the node hosts it.
     #[must_use]
     pub fn replica(&self, topic: TopicId, name: &TopicPartition) -> Option<&ReplicaView> {
         let is_it = |it: &&ReplicaView| it.topic_id == topic && it.name == *name;
@@ -213,9 +220,11 @@ pub(crate) fn is_being_copied(disk: &SimDisk, partition: &str) -> bool {
     disk.exists(&Path::new(DATA).join(partition).join("incomplete-copy"))
 }
 
-/// Learns the batches of a segment whose bytes changed from `from` on, up to what is no batch.
+/// Updates the cached batches of a segment that changed from byte `from`, up to the first invalid
+/// batch.
+// RENAME learn parse_changed_batches
 fn learn(known: &mut Vec<(usize, BatchMark)>, from: usize, bytes: &[u8]) {
-    // A batch whose size is not known ends where the next begins; the last one is looked at again.
+    // Only start positions are compared, so the last batch before the change is parsed again.
     let keep = known.partition_point(|(position, _)| *position < from);
     known.truncate(keep.saturating_sub(1));
     let mut position = match known.pop() {
@@ -249,15 +258,16 @@ fn learn(known: &mut Vec<(usize, BatchMark)>, from: usize, bytes: &[u8]) {
 }
 
 impl Sight<'_> {
-    /// Whether records of a topic go by their age or the size of the log.
+    /// Returns whether time-based or size-based retention applies to a topic.
     #[must_use]
     pub fn has_retention(&self, topic: &str) -> bool {
         let retention = self.retention.as_ref();
         retention.is_some_and(|it| topic == RETAINED || (it.of_compacted && topic == COMPACTED))
     }
 
-    /// The metadata of the active controller, which has replayed everything that is committed. None while the only one that takes
-    /// itself for active was deposed: another controller has replayed more.
+    /// Returns the active controller's image, which contains all committed metadata. Returns `None`
+    /// if another controller has a newer image, which means that the apparently active one was
+    /// deposed.
     #[must_use]
     pub fn active_image(&self) -> Option<&Image> {
         let active = self.nodes.iter().filter(|node| node.is_active);
@@ -268,7 +278,7 @@ impl Sight<'_> {
             .filter(|image| Some(image.position()) >= newest)
     }
 
-    /// The newest metadata that a controller has replayed.
+    /// Returns the newest metadata image of any controller.
     #[must_use]
     pub fn newest_image(&self) -> Option<&Image> {
         let images = self.nodes.iter().filter_map(|node| node.image.as_ref());

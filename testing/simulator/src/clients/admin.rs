@@ -1,4 +1,4 @@
-//! An administrator and what it wishes for.
+//! The simulated admin client.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -31,48 +31,40 @@ use super::wire::{check, decode, encode, missing};
 use super::{Acl, Ask, Context, Failure, Place, Task, Turn, acls};
 use crate::audit_log::{Conclusion, Subject, next_sequence};
 
-/// What an administrator wants.
+/// An administrative operation.
 #[derive(Clone, PartialEq, Eq, Debug)]
+// RENAME Wish AdminOperation
 pub enum Wish {
-    /// A topic.
+    // RENAME Create CreateTopic
     Create {
-        /// Its name.
         topic: Arc<str>,
-        /// Its partitions.
         partitions: i32,
-        /// Replicas of each.
         replication_factor: i16,
-        /// Its own configs.
         configs: Vec<(String, String)>,
     },
-    /// That a topic is no more.
+    // RENAME Delete DeleteTopic
     Delete {
-        /// Its name.
         topic: Arc<str>,
     },
-    /// More partitions.
+    // RENAME Grow CreatePartitions
     Grow {
-        /// Its name.
         topic: Arc<str>,
-        /// So many in all.
+        /// The new total number of partitions.
         partitions: i32,
     },
-    /// Other replicas of a partition; none cancels what is under way.
+    /// Starts or cancels a partition reassignment.
     Reassign {
-        /// Which.
+        // RENAME place partition
         place: Place,
-        /// The brokers.
+        /// The target replicas, or `None` to cancel.
         replicas: Option<Vec<i32>>,
     },
-    /// Preferred leaders for all.
+    // RENAME ElectPreferred ElectPreferredLeaders
     ElectPreferred,
-    /// A config of a topic.
+    // RENAME Set SetTopicConfig
     Set {
-        /// Its name.
         topic: Arc<str>,
-        /// The key.
         key: String,
-        /// The value.
         value: String,
     },
     /// Creates ACLs in one request, so that they take effect together.
@@ -82,16 +74,20 @@ pub enum Wish {
     SetCredential,
 }
 
-/// An administrator, until its wishes are granted one after the other, or make no sense.
+/// Runs operations sequentially, retrying each until it succeeds or fails permanently.
 pub(super) struct Admin {
+    // RENAME wishes operations
     wishes: VecDeque<Wish>,
+    // RENAME tries attempts
     tries: u32,
     /// The audit sequence number at which the latest request was sent.
     sent: u64,
 }
 
 const SCRAM_USER: &str = "auditor";
+// RENAME TRIES_MAX ATTEMPTS_MAX
 const TRIES_MAX: u32 = 200;
+// RENAME PATIENCE REQUEST_TIMEOUT
 const PATIENCE: Duration = Duration::from_secs(5);
 
 impl Admin {
@@ -193,6 +189,8 @@ impl Wish {
     }
 
     /// Decodes the response. A success proves a change only for requests that are not idempotent.
+    // RENAME outcome decode_outcome
+    // RENAME answer response
     fn outcome(&self, answer: Bytes) -> Result<Conclusion, Failure> {
         let mut is_change = matches!(
             self,
@@ -267,6 +265,7 @@ fn set_credential() -> Frame {
     })
 }
 
+// RENAME create create_topic
 fn create(
     topic: &str,
     partitions: i32,
@@ -291,7 +290,8 @@ fn create(
     })
 }
 
-/// Whether asking again can help.
+/// Returns whether a retry may succeed.
+// RENAME passes is_retriable
 fn passes(failure: &Failure) -> bool {
     matches!(
         failure,

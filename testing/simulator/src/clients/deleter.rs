@@ -1,4 +1,4 @@
-//! Has records of a partition deleted (KIP-107).
+//! A client that sends `DeleteRecords` requests (KIP-107).
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -11,30 +11,34 @@ use types::{BrokerId, Instant};
 
 use super::{Ask, Context, Failure, Place, Task, Turn, wire};
 
-/// A deletion that a broker has acknowledged.
+/// An acknowledged record deletion.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Deletion {
-    /// Where.
+    // RENAME place partition
     pub place: Place,
-    /// The first record that is kept.
+    /// The first offset to keep.
     pub below: i64,
-    /// Who has acknowledged it.
+    /// The broker that acknowledged the deletion.
+    // RENAME by broker
     pub by: BrokerId,
-    /// When it was asked for.
+    /// When the request was sent.
+    // RENAME asked_at requested_at
     pub asked_at: Instant,
 }
 
-/// What clients have asked to be deleted.
+/// The requested and the acknowledged record deletions.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Deletions {
+    // RENAME asked requested
     asked: BTreeMap<Place, i64>,
-    /// In the order of their answers.
+    /// In order of acknowledgement.
     pub acknowledged: Vec<Deletion>,
 }
 
 impl Deletions {
-    /// The highest offset below which records of a partition were asked to be deleted.
+    /// Returns the highest offset in a deletion request for a partition, or 0.
     #[must_use]
+    // RENAME asked highest_requested
     pub fn asked(&self, topic: &str, partition: i32) -> i64 {
         let of = |(place, below): (&Place, &i64)| {
             (&*place.0 == topic && place.1 == partition).then_some(*below)
@@ -43,22 +47,28 @@ impl Deletions {
     }
 }
 
-/// Deletes once: asks where the partition ends, and then for what is below some offset to go.
+/// Queries a partition's end offset and then deletes a share of its records, once.
 pub(super) struct Deleter {
     name: Arc<str>,
+    // RENAME place partition
     place: Place,
-    /// So many percent; none leaves it to chance.
+    /// The percentage to delete, or `None` for a random share.
     share: Option<u8>,
     below: Option<i64>,
+    // RENAME asked last_request
     asked: Option<(BrokerId, Instant)>,
     op: u64,
+    // RENAME tries attempts
     tries: u32,
 }
 
+// RENAME TRIES_MAX ATTEMPTS_MAX
 const TRIES_MAX: u32 = 30;
+// RENAME RETRY RETRY_BACKOFF
 const RETRY: Duration = Duration::from_millis(100);
-/// How long a broker may take, in milliseconds, and how long to wait for its answer.
+/// The broker-side timeout of the request.
 const TIMEOUT_MS: i32 = 2_000;
+// RENAME PATIENCE REQUEST_TIMEOUT
 const PATIENCE: Duration = Duration::from_secs(3);
 
 impl Deleter {
@@ -74,6 +84,7 @@ impl Deleter {
         }
     }
 
+    // RENAME ask_to_delete record_request
     fn ask_to_delete(&mut self, context: &mut Context<'_>, leader: BrokerId, below: i64) {
         let now = context.now.instant;
         let operation = Operation::Delete {
@@ -88,7 +99,8 @@ impl Deleter {
         *highest = below.max(*highest);
     }
 
-    /// Takes the end; what is to go below it is decided once, for the answer to a delete may be lost.
+    /// Chooses the deletion offset. It is chosen once, so that retries after a lost response repeat
+    /// it.
     fn on_end(&mut self, context: &mut Context<'_>, end: i64) {
         let share = self.share.map_or_else(
             || i64::try_from(context.random.below(101)).unwrap_or(0),

@@ -56,6 +56,7 @@ impl Task for MetadataRefresher {
 /// Adds connection setup and other timeouts to a [`Producer`], and records how long its writes wait.
 pub(super) struct FastFailoverProducer {
     producer: Producer,
+    // RENAME place partition
     place: Place,
     /// The leader at the time of the last request.
     leader: Option<BrokerId>,
@@ -65,7 +66,10 @@ pub(super) struct FastFailoverProducer {
 
 impl FastFailoverProducer {
     pub(super) fn new(settings: ProducerSettings) -> Self {
-        assert_eq!(settings.acks, -1, "the promise covers acks=all");
+        assert_eq!(
+            settings.acks, -1,
+            "the liveness guarantee requires acks=all"
+        );
         Self {
             place: settings.place.clone(),
             producer: Producer::new(settings),

@@ -1,13 +1,15 @@
-//! Clients of a cluster: producers, readers and administrators that go on over every fault and write down the answers.
+//! Simulated producers, consumers and admin clients that keep running through faults and record
+//! their results.
 //!
-//! All run in one [`Clients`] node. Each is a [`Task`] that asks one thing at a time; they share what is known of leaders, as
-//! the clients of one application do.
+//! All clients run in one [`Clients`] node. Each is a [`Task`] with at most one request in flight.
+//! They share a cache of partition leaders, like the clients of one application.
 
 mod acls;
 mod admin;
 mod deleter;
 mod fast_failover;
 mod groups;
+// RENAME permitted permission_probe
 mod permitted;
 mod producer;
 mod reader;
@@ -44,58 +46,56 @@ use producer::Producer;
 pub use producer::ProducerSettings;
 use reader::{LastReader, Reader};
 pub use recorder::Recorder;
-pub(crate) use transactions::{Content, Scan, TableHistory, TransactionStatus};
-use transactions::{Ending, Ledger, LedgerReader, OffsetReader, ReplicaReader, Transactor};
+pub(crate) use transactions::{Content, Ending, Scan, TableHistory, TransactionStatus};
 pub use transactions::{
     IDLE_PARTITION, LEDGER, LEDGER_PARTITIONS, ReplicaReaderSettings, ScannedPartition, Script,
     TABLE, TABLE_PARTITIONS, TransactorSettings,
 };
 #[cfg(test)]
 pub(crate) use transactions::{KeyedRecord, LogEntry};
+use transactions::{Ledger, LedgerReader, OffsetReader, ReplicaReader, Transactor};
 pub use workload::{Observed, Workload, WorkloadSettings};
 
-/// A topic and a partition.
+/// A topic name and a partition index.
+// RENAME Place PartitionKey
 pub type Place = (Arc<str>, i32);
 
-/// What a task does when it is its turn.
+/// The next step of a task.
+// RENAME Turn TaskAction
 pub(crate) enum Turn {
-    /// Nothing, for so long.
+    /// Sleep for this duration.
     Wait(Duration),
-    /// Ask somebody.
+    /// Send a request.
+    // RENAME Ask Send
     Ask(Ask),
-    /// Never anything again.
+    /// Terminate the task.
     Done,
 }
 
-/// A request of a task.
+// RENAME Ask ClientRequest
 pub(crate) struct Ask {
     pub(crate) to: BrokerId,
     pub(crate) frame: Frame,
+    // RENAME patience timeout
     pub(crate) patience: Duration,
 }
 
-/// Why a request got no answer that helps.
-#[derive(Clone, PartialEq, Eq, Debug)]
+/// The reason why a request failed.
+#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 pub(crate) enum Failure {
-    /// No answer.
+    /// No response was received.
+    #[error("{0:?}")]
     Call(CallError),
-    /// The broker says so.
+    /// The response has an error code.
+    #[error("{0:?}")]
     Code(ErrorCode),
-    /// The answer makes no sense.
+    /// The response is malformed or unexpected.
+    #[error("{0}")]
+    // RENAME Odd Unexpected
     Odd(String),
 }
 
-impl std::fmt::Display for Failure {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        match self {
-            Self::Call(error) => write!(f, "{error:?}"),
-            Self::Code(code) => write!(f, "{code:?}"),
-            Self::Odd(what) => f.write_str(what),
-        }
-    }
-}
-
-/// What a task may use.
+/// The environment that a task runs in.
 pub(crate) struct Context<'a> {
     pub(crate) now: Now,
     pub(crate) random: &'a mut Random,
@@ -103,12 +103,14 @@ pub(crate) struct Context<'a> {
     pub(crate) recorder: &'a Recorder,
 }
 
-/// One client.
+/// A simulated client.
 pub(crate) trait Task: Send {
-    /// It is free to act.
+    /// Returns the next step. Called only when the task has no request in flight.
+    // RENAME turn next_action
     fn turn(&mut self, context: &mut Context<'_>) -> Turn;
 
-    /// What it asked last has an outcome; it acts again after the time that it returns.
+    /// Handles the result of the latest request. Returns the delay until the next step.
+    // RENAME heard on_response
     fn heard(&mut self, context: &mut Context<'_>, outcome: Result<Bytes, CallError>) -> Duration;
 
     /// Returns whether to stop waiting for the request in flight, which then counts as disconnected.
@@ -117,24 +119,42 @@ pub(crate) trait Task: Send {
     }
 }
 
-/// Who leads a partition.
+/// A partition's leader and leader epoch.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) struct Leader {
     pub(crate) broker: BrokerId,
     pub(crate) epoch: i32,
 }
 
-/// What the tasks know together.
+/// The produce activity of one topic.
+#[derive(Clone, Copy, Debug)]
+struct SendActivity {
+    in_flight: u64,
+    last_completed: Instant,
+}
+
+impl SendActivity {
+    const NONE: Self = Self {
+        in_flight: 0,
+        last_completed: Instant(0),
+    };
+}
+
+/// State shared by all tasks.
 #[derive(Debug, Default)]
+// RENAME Shared SharedState
 pub(crate) struct Shared {
     brokers: i32,
     leaders: BTreeMap<Place, Leader>,
+    // RENAME is_stale needs_metadata
     is_stale: bool,
     /// Clients do not negotiate versions, so tests with older nodes have to lower this one.
     list_offsets_version: i16,
-    /// No new sends, and no new wishes.
+    /// Whether producers must stop sending new batches.
+    // RENAME winds_down is_stopping
     pub(crate) winds_down: bool,
     errors: BTreeMap<String, u64>,
+    // RENAME contradictions violations
     contradictions: Vec<String>,
     acknowledged: u64,
     /// Number of fetch responses that named a preferred read replica.
@@ -142,8 +162,7 @@ pub(crate) struct Shared {
     /// Number of records that were read from a preferred read replica.
     follower_records: u64,
     unfinished: u64,
-    /// Batches that are under way to a topic, and when the last one ended.
-    sends: BTreeMap<Arc<str>, (u64, Instant)>,
+    sends: BTreeMap<Arc<str>, SendActivity>,
     deletions: Deletions,
     ledger: Ledger,
     table: TableHistory,
@@ -161,8 +180,9 @@ impl Shared {
         self.leaders.get(place).copied()
     }
 
-    /// Takes what a broker knows, but for what is older than what is known (KIP-320): a broker that is cut off from the
-    /// controllers does not know better.
+    /// Updates the leader cache, ignoring older epochs (KIP-320). A broker that is partitioned from
+    /// the controllers returns stale metadata.
+    // RENAME learn update_leaders
     fn learn(&mut self, leaders: BTreeMap<Place, Leader>) {
         for (place, leader) in leaders {
             let known = self.leaders.entry(place).or_insert(leader);
@@ -177,7 +197,8 @@ impl Shared {
         BrokerId(i32::try_from(place).unwrap_or(0) + 1)
     }
 
-    /// Notes an answer that nobody may give.
+    /// Records a response that violates an invariant.
+    // RENAME contradict report_violation
     pub(crate) fn contradict(&mut self, what: String) {
         self.contradictions.push(what);
     }
@@ -191,31 +212,35 @@ impl Shared {
         });
     }
 
-    /// Counts what went wrong, and has leaders looked up again where that may help.
+    /// Counts an error and schedules a metadata refresh.
+    // RENAME note record_failure
     pub(crate) fn note(&mut self, who: &str, failure: &Failure) {
         *self.errors.entry(format!("{who}: {failure}")).or_default() += 1;
         self.is_stale = true;
     }
 }
 
+// RENAME Due Schedule
 type Due = BTreeMap<(Instant, u64), usize>;
 
 struct State {
     random: Random,
     shared: Shared,
     tasks: Vec<Option<Box<dyn Task>>>,
+    // RENAME under_way in_flight
     under_way: BTreeMap<CallId, usize>,
     due: Due,
+    // RENAME next next_id
     next: u64,
 }
 
-/// The node of all clients.
+/// The simulation node that runs all clients.
 pub struct Clients {
     recorder: Recorder,
     state: Mutex<State>,
 }
 
-/// How a client reaches a broker.
+/// Returns a broker's client endpoint.
 #[must_use]
 pub(crate) fn endpoint_of(broker: BrokerId) -> Endpoint {
     Endpoint {
@@ -224,6 +249,7 @@ pub(crate) fn endpoint_of(broker: BrokerId) -> Endpoint {
     }
 }
 
+// RENAME LOOKUP METADATA_TASK
 const LOOKUP: usize = 0;
 
 impl Clients {
@@ -262,7 +288,7 @@ impl Clients {
         state.due.insert(key, number);
     }
 
-    /// Adds a producer. Clients that are added while the node runs begin when it is woken next.
+    /// Adds a producer. A client added to a running node starts at the node's next tick.
     pub fn produce(&self, settings: ProducerSettings) {
         self.add(Box::new(Producer::new(settings)));
     }
@@ -283,38 +309,43 @@ impl Clients {
         self.state().shared.write_waits.clone()
     }
 
-    /// Adds a reader that follows a partition for ever; with a rack, perhaps from a follower there.
+    /// Adds a consumer that tails a partition. With a rack, it may fetch from a follower in that
+    /// rack.
+    // RENAME read start_reader
     pub fn read(&self, name: &str, place: Place, rack: Option<String>) {
         self.add(Box::new(Reader::new(name, place, rack)));
     }
 
-    /// Adds a reader that reads a partition to its end once.
+    /// Adds a consumer that reads a partition once, up to its end.
+    // RENAME read_last start_final_read
     pub fn read_last(&self, name: &str, place: Place) {
         self.state().shared.unfinished += 1;
         self.add(Box::new(LastReader::new(name, place)));
     }
 
-    /// Has so many percent of what is committed in a partition deleted, or as much as chance has it.
+    /// Deletes `share` percent of a partition's committed records, or a random share if `None`.
     pub fn delete_records(&self, place: Place, share: Option<u8>) {
         self.state().shared.unfinished += 1;
         self.add(Box::new(Deleter::new(place, share)));
     }
 
-    /// Adds a producer that writes in transactions.
+    /// Adds a transactional producer.
+    // RENAME transact start_transactional_producer
     pub fn transact(&self, settings: TransactorSettings) {
         self.add(Box::new(Transactor::new(settings)));
     }
 
-    /// Adds a reader that follows the committed records of a partition that transactions write to.
+    /// Adds a `read_committed` consumer that tails a partition of the ledger topic.
     pub fn read_ledger(&self, partition: i32) {
-        self.add(Box::new(LedgerReader::new(partition, false)));
+        self.add(Box::new(LedgerReader::tailing(partition)));
     }
 
-    /// Reads what transactions have committed, records and the offsets of these producers.
+    /// Starts the final read of the ledger topic and of the offsets that these producers committed.
+    // RENAME read_ledger_last start_final_ledger_read
     pub fn read_ledger_last(&self, producers: impl IntoIterator<Item = u32>) {
         for partition in 0..LEDGER_PARTITIONS {
             self.state().shared.unfinished += 1;
-            self.add(Box::new(LedgerReader::new(partition, true)));
+            self.add(Box::new(LedgerReader::for_final_read(partition)));
         }
         for number in producers {
             self.state().shared.unfinished += 1;
@@ -333,38 +364,45 @@ impl Clients {
         check(std::mem::take(&mut shared.scans), &shared.table)
     }
 
-    /// What is wrong with the transactions, once everything is read.
+    /// Returns the violations of the transaction invariants. Call this after the final read.
     #[must_use]
+    // RENAME judge_ledger check_ledger
     pub fn judge_ledger(&self) -> Vec<String> {
         self.state().shared.ledger.judge()
     }
 
-    /// How many transactions were committed, were aborted, and have an outcome that no client received.
-    #[must_use]
-    pub fn transactions(&self) -> [u64; 3] {
+    /// Returns the number of transactions with this outcome.
+    pub(crate) fn transaction_count(&self, outcome: Ending) -> u64 {
         let state = self.state();
         let written = &state.shared.ledger.written;
-        [Ending::Committed, Ending::Aborted, Ending::Unknown]
-            .map(|ending| written.iter().filter(|it| it.ending == ending).count() as u64)
+        written.iter().filter(|it| it.ending == outcome).count() as u64
     }
 
-    /// Adds clients that use the permission whenever they can.
+    /// Adds clients that continuously access the guarded topic.
+    // RENAME use_permission start_permission_probes
     pub fn use_permission(&self) {
         for writes in [true, false] {
             self.add(Box::new(Permitted::new(writes)));
         }
     }
 
-    /// Notes what all brokers have applied of the permission; none while it changes.
+    /// Sets the permission state that all brokers have applied, or `None` while a change
+    /// propagates.
+    // RENAME note_permission set_applied_permission
     pub fn note_permission(&self, standing: Option<Standing>) {
         self.state().shared.permission.standing = standing;
     }
 
-    /// How often the permission was used, and how often it was refused.
+    /// Returns the number of allowed requests for the guarded topic.
     #[must_use]
-    pub fn permission_uses(&self) -> [u64; 2] {
-        let permission = &self.state().shared.permission;
-        [permission.used, permission.refused]
+    pub fn allowed_requests(&self) -> u64 {
+        self.state().shared.permission.used
+    }
+
+    /// Returns the number of denied requests for the guarded topic.
+    #[must_use]
+    pub fn denied_requests(&self) -> u64 {
+        self.state().shared.permission.refused
     }
 
     /// Returns the administrative and the denied requests, in the order of their completion.
@@ -372,55 +410,61 @@ impl Clients {
         self.state().shared.audited.clone()
     }
 
-    /// What was asked to be deleted so far.
+    /// Returns the record deletions requested so far.
     #[must_use]
     pub fn deletions(&self) -> Deletions {
         self.state().shared.deletions.clone()
     }
 
-    /// Adds an administrator with one wish, which is asked for until it is granted or makes no sense.
+    /// Adds an admin client that retries one request until it succeeds or fails permanently.
+    // RENAME wish submit
     pub fn wish(&self, wish: Wish) {
         self.wish_in_turn([wish]);
     }
 
-    /// Adds an administrator with several wishes: each is asked for once the one before it is granted or makes no sense.
+    /// Adds an admin client that runs requests sequentially, retrying each until it succeeds or
+    /// fails permanently.
+    // RENAME wish_in_turn submit_in_order
     pub fn wish_in_turn(&self, wishes: impl IntoIterator<Item = Wish>) {
         self.state().shared.unfinished += 1;
         self.add(Box::new(Admin::new(wishes)));
     }
 
-    /// Since when nothing is sent to a topic; none while something is.
+    /// Returns when the last send to a topic completed, or `None` while one is in flight.
     #[must_use]
+    // RENAME quiet_since idle_since
     pub fn quiet_since(&self, topic: &str) -> Option<Instant> {
         let sends = self.state().shared.sends.get(topic).copied();
-        let (under_way, ended) = sends.unwrap_or((0, Instant(0)));
-        (under_way == 0).then_some(ended)
+        let sends = sends.unwrap_or(SendActivity::NONE);
+        (sends.in_flight == 0).then_some(sends.last_completed)
     }
 
-    /// Has producers send nothing new.
+    /// Stops the producers from sending new batches.
+    // RENAME wind_down stop_producers
     pub fn wind_down(&self) {
         self.state().shared.winds_down = true;
     }
 
-    /// Wishes, last reads and batches under way that are not finished.
+    /// Returns the number of unfinished admin requests, final reads, batches and transactions.
     #[must_use]
     pub fn unfinished(&self) -> u64 {
         self.state().shared.unfinished
     }
 
-    /// Records that were acknowledged.
+    /// Returns the number of acknowledged records.
     #[must_use]
     pub fn acknowledged(&self) -> u64 {
         self.state().shared.acknowledged
     }
 
-    /// Answers that nobody may give.
+    /// Returns the responses that violated an invariant.
     #[must_use]
+    // RENAME contradictions violations
     pub fn contradictions(&self) -> Vec<String> {
         self.state().shared.contradictions.clone()
     }
 
-    /// How often each error came.
+    /// Returns the number of errors by client type and error.
     #[must_use]
     pub fn errors(&self) -> BTreeMap<String, u64> {
         self.state().shared.errors.clone()
@@ -428,12 +472,13 @@ impl Clients {
 }
 
 impl State {
+    // RENAME plan schedule
     fn plan(&mut self, task: usize, at: Instant) {
         self.next += 1;
         self.due.insert((at, self.next), task);
     }
 
-    /// Lets a task act, or hear what came of what it asked.
+    /// Calls `act` with a task and its context. Returns `None` if the task has terminated.
     fn with_task<T>(
         &mut self,
         number: usize,
@@ -478,6 +523,7 @@ impl State {
         })
     }
 
+    // RENAME hurry_lookup expedite_metadata_refresh
     fn hurry_lookup(&mut self, now: Instant) {
         if !self.shared.is_stale {
             return;
@@ -541,7 +587,7 @@ impl Node for Clients {
                 None => {}
             }
         }
-        // Tasks may be added from outside at any time.
+        // Poll at least once a second, because tasks can be added at any time.
         let soon = now.instant + Duration::from_secs(1);
         let next = state
             .due
@@ -551,9 +597,11 @@ impl Node for Clients {
     }
 }
 
+// RENAME LOOKUP_PAUSE METADATA_BACKOFF
 const LOOKUP_PAUSE: Duration = Duration::from_millis(50);
 
-/// Looks up who leads what, now and then, and soon after something went wrong.
+/// Refreshes the leader cache periodically, and soon after an error.
+// RENAME Lookup MetadataUpdater
 struct Lookup;
 
 impl Task for Lookup {

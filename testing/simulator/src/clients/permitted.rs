@@ -1,7 +1,7 @@
-//! Clients that use a permission whenever they can, and the promise that they are held to.
+//! Clients that check that ACL changes take effect.
 //!
-//! From when every broker has applied that the permission is taken away, nobody may use it; from when every broker has applied that
-//! it is given, nobody may be refused.
+//! Once every broker has applied a revocation, no request may be allowed. Once every broker has
+//! applied a grant, no request may be denied.
 
 use std::time::Duration;
 
@@ -15,26 +15,31 @@ use types::Instant;
 use super::{Ask, Context, Failure, Task, Turn, wire};
 use crate::audit_log::{Conclusion, Subject, next_sequence};
 
-/// The topic that the permission is for.
+/// The topic whose write permission is granted and revoked.
 pub const GUARDED: &str = "guarded";
-/// The number of the producer in its values.
+/// The producer number in the record values.
+// RENAME NUMBER PRODUCER_NUMBER
 const NUMBER: u32 = 5000;
 
-/// What every broker has applied of the permission.
+/// The permission state that all brokers have applied.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+// RENAME Standing AppliedPermission
 pub struct Standing {
-    /// Whether it is given, or else taken away.
+    // RENAME given is_granted
     pub given: bool,
-    /// Since when all have applied that.
+    /// When the last broker was observed to have applied it.
     pub since: Instant,
 }
 
-/// A client that writes to the topic, or asks any broker about it.
+/// A client that sends Produce or Metadata requests for the guarded topic.
+// RENAME Permitted PermissionProbe
 pub(super) struct Permitted {
     writes: bool,
-    /// Whether it has written last, or else asked.
+    /// Whether the latest request was a Produce request.
+    // RENAME wrote last_was_produce
     wrote: bool,
     next: u64,
+    // RENAME asked_at sent_at
     asked_at: Instant,
     /// The audit sequence number at which the latest request was sent.
     sent: u64,
@@ -69,7 +74,8 @@ impl Task for Permitted {
             return Turn::Done;
         }
         let place = (GUARDED.into(), 0);
-        // Who has no permission does not hear of new leaders, and asks the one that it knows.
+        // Without the permission, the client receives no leader updates and keeps using the cached
+        // leader.
         let leader = context.shared.leader(&place);
         let leader = leader.filter(|_| self.writes);
         self.wrote = leader.is_some();
@@ -124,16 +130,24 @@ impl Task for Permitted {
     }
 }
 
-/// What clients know of the permission.
+/// The applied permission state, and the number of allowed and denied requests.
 #[derive(Debug, Default)]
+// RENAME Permission PermissionChecker
 pub(super) struct Permission {
+    // RENAME standing applied
     pub(super) standing: Option<Standing>,
+    // RENAME used allowed
     pub(super) used: u64,
+    // RENAME refused denied
     pub(super) refused: u64,
 }
 
 impl Permission {
-    /// Takes note of a request that was sent at `asked_at`, and used the permission or was refused; what is wrong with that.
+    /// Counts an allowed or denied request that was sent at `sent_at`. Returns a violation if the
+    /// result contradicts the applied permission.
+    // RENAME judge check
+    // RENAME asked_at sent_at
+    // RENAME used was_allowed
     fn judge(&mut self, asked_at: Instant, used: bool) -> Option<String> {
         match used {
             true => self.used += 1,
@@ -144,10 +158,10 @@ impl Permission {
         let (asked, since) = (seconds(asked_at), seconds(standing.since));
         match (standing.given, used) {
             (false, true) => Some(format!(
-                "a request of {asked:.3} s used a permission, which all brokers had taken away since {since:.3} s"
+                "a request sent at {asked:.3} s was allowed, but all brokers had revoked the permission at {since:.3} s"
             )),
             (true, false) => Some(format!(
-                "a request of {asked:.3} s was refused a permission, which all brokers had given since {since:.3} s"
+                "a request sent at {asked:.3} s was denied, but all brokers had granted the permission at {since:.3} s"
             )),
             _ => None,
         }
@@ -159,7 +173,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_permission_is_judged_by_what_all_brokers_had_applied_before_a_request() {
+    fn request_is_checked_against_permission_applied_before_it() {
         for (given, since, used, is_wrong) in [
             (false, 10, true, true),
             (false, 10, false, false),

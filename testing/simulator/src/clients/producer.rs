@@ -1,4 +1,4 @@
-//! A producer of one partition.
+//! A producer that writes to one partition.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -9,34 +9,34 @@ use history::{Operation, Outcome, Value};
 use protocol::ErrorCode;
 use types::{Instant, ProducerEpoch, ProducerId};
 
-use super::{Ask, Context, Failure, Place, Task, Turn, wire};
+use super::{Ask, Context, Failure, Place, SendActivity, Task, Turn, wire};
 
-/// How a producer sends.
 #[derive(Clone, Debug)]
 pub struct ProducerSettings {
-    /// Its number, which every value of it carries.
+    /// The producer number, which is part of every record value.
     pub number: u32,
-    /// Where it sends to.
+    // RENAME place partition
     pub place: Place,
-    /// 0, 1 or −1.
+    /// 0, 1 or -1.
     pub acks: i16,
-    /// Whether it numbers its batches and repeats them until they are there.
+    /// Whether the producer uses sequence numbers and retries until a batch is acknowledged.
     pub idempotent: bool,
-    /// Most records in a batch.
+    /// Maximum number of records per batch.
     pub batch_records_max: u64,
-    /// Most bytes of padding in a record.
+    /// Maximum padding per record, in bytes.
     pub padding_max: u64,
-    /// How many keys its records have; none has them without a key.
+    /// Number of distinct keys, or `None` for records without keys.
     pub keys: Option<u64>,
-    /// Whether some of them are tombstones.
+    /// Whether some records are tombstones.
     pub tombstones: bool,
-    /// Most time from an answer to the next batch.
+    /// Maximum time between a response and the next batch.
     pub pause_max: Duration,
-    /// Nothing new is sent from then on.
+    /// When the producer stops sending new batches.
     pub until: Instant,
 }
 
-/// A batch that has no outcome yet.
+/// A batch without a result yet.
+// RENAME Pending PendingBatch
 struct Pending {
     op: u64,
     first: u64,
@@ -45,7 +45,7 @@ struct Pending {
     since: Instant,
 }
 
-/// A producer, with one batch under way at a time.
+/// A producer with at most one batch in flight.
 pub(super) struct Producer {
     settings: ProducerSettings,
     name: Arc<str>,
@@ -53,11 +53,14 @@ pub(super) struct Producer {
     identity: Option<(ProducerId, ProducerEpoch)>,
     sequence: i32,
     pending: Option<Pending>,
+    // RENAME asks_for_identity awaits_producer_id
     asks_for_identity: bool,
 }
 
-/// As `delivery.timeout.ms`, though shorter.
+/// Like `delivery.timeout.ms`, but shorter than its default.
+// RENAME DELIVERY DELIVERY_TIMEOUT
 const DELIVERY: Duration = Duration::from_secs(40);
+// RENAME RETRY RETRY_BACKOFF
 const RETRY: Duration = Duration::from_millis(100);
 
 impl Producer {
@@ -78,6 +81,7 @@ impl Producer {
         self.pending.as_ref().map(|pending| pending.bytes.clone())
     }
 
+    // RENAME begin begin_batch
     fn begin(&mut self, context: &mut Context<'_>) {
         let settings = &self.settings;
         let count = 1 + context.random.below(settings.batch_records_max);
@@ -108,7 +112,7 @@ impl Producer {
         context.shared.unfinished += 1;
         let topic = settings.place.0.clone();
         let sends = context.shared.sends.entry(topic);
-        sends.or_insert((0, Instant(0))).0 += 1;
+        sends.or_insert(SendActivity::NONE).in_flight += 1;
         self.pending = Some(Pending {
             op,
             first,
@@ -118,11 +122,13 @@ impl Producer {
         });
     }
 
+    // RENAME end end_batch
     fn end(&mut self, context: &mut Context<'_>) -> Option<Pending> {
         let pending = self.pending.take()?;
         context.shared.unfinished -= 1;
         if let Some(sends) = context.shared.sends.get_mut(&self.settings.place.0) {
-            *sends = (sends.0 - 1, context.now.instant);
+            sends.in_flight -= 1;
+            sends.last_completed = context.now.instant;
         }
         Some(pending)
     }
@@ -144,7 +150,7 @@ impl Producer {
         context.random.between(least, self.settings.pause_max)
     }
 
-    /// What became of the batch is not known and never will be.
+    /// Abandons the pending batch and records its result as unknown.
     fn give_up(&mut self, context: &mut Context<'_>, why: &Failure) {
         if let Some(pending) = self.end(context) {
             let now = context.now.instant;
@@ -152,7 +158,7 @@ impl Producer {
                 .recorder
                 .info(now, &self.name, pending.op, why.to_string());
         }
-        // Its numbers may be used or not: go on as another producer.
+        // The sequence numbers may have been consumed, so continue with a new producer ID.
         self.identity = None;
         self.sequence = 0;
     }
@@ -183,7 +189,7 @@ impl Producer {
             return RETRY;
         }
         if refused && !self.settings.idempotent {
-            // Nothing was appended, says the broker, and is held to it.
+            // This error guarantees that nothing was appended, which the history checker verifies.
             if let Some(pending) = self.end(context) {
                 let now = context.now.instant;
                 let why = failure.to_string();
@@ -194,7 +200,7 @@ impl Producer {
         let first = self.pending.as_ref().map(|pending| pending.first);
         self.give_up(context, failure);
         if !self.settings.idempotent && context.random.below(2) == 0 {
-            // Some send the same again, and may have it twice.
+            // Some applications resend the same values, which may create duplicates.
             self.next = first.unwrap_or(self.next);
         }
         RETRY
@@ -229,7 +235,7 @@ impl Task for Producer {
                 .as_ref()
                 .is_some_and(|it| context.now.instant.since(it.since) > DELIVERY);
             if late {
-                self.give_up(context, &Failure::Odd("nobody leads".into()));
+                self.give_up(context, &Failure::Odd("the partition has no leader".into()));
             }
             return Turn::Wait(RETRY);
         };
@@ -264,12 +270,12 @@ impl Task for Producer {
             }
         }
         if self.settings.acks == 0 {
-            // There is never an answer: that the time is up says nothing.
+            // With acks=0 there is no response, so a timeout is expected.
             return self.on_sent(context, None);
         }
         match outcome.map_err(Failure::Call).and_then(wire::produced) {
             Ok(base_offset) => self.on_sent(context, Some(base_offset)),
-            // It is there, and the broker has forgotten where.
+            // The batch was appended earlier, but the broker no longer knows its offset.
             Err(Failure::Code(ErrorCode::DuplicateSequenceNumber)) => self.on_sent(context, None),
             Err(failure) => self.on_failure(context, &failure),
         }

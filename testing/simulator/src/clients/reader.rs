@@ -1,4 +1,4 @@
-//! Readers of one partition.
+//! Consumers that read one partition.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -11,43 +11,55 @@ use types::BrokerId;
 
 use super::{Ask, Context, Failure, Leader, Place, Shared, Task, Turn, wire};
 
+// RENAME RETRY RETRY_BACKOFF
 const RETRY: Duration = Duration::from_millis(100);
+// RENAME PATIENCE REQUEST_TIMEOUT
 const PATIENCE: Duration = Duration::from_secs(3);
 
-/// Follows a partition from its start for ever, and asks for its end now and then.
+/// Tails a partition from its start, and occasionally queries its end offset.
 pub(super) struct Reader {
+    // RENAME base base_name
     base: String,
     name: Arc<str>,
+    // RENAME lives restarts
     lives: u32,
+    // RENAME place partition
     place: Place,
     position: i64,
     op: u64,
+    // RENAME asks request_kind
     asks: Asks,
-    /// Where it is, if it says so: it may be sent to a follower there (KIP-392).
+    /// The `client.rack`. With a rack, the leader may redirect the reader to a follower (KIP-392).
     rack: Option<String>,
-    /// The follower that it was sent to.
+    /// The preferred read replica, if any.
     follower: Option<BrokerId>,
-    /// Who answered last, under which leader epoch.
+    /// The broker and leader epoch of the latest successful response.
+    // RENAME answered last_responder
     answered: Option<Leader>,
+    // RENAME asked last_target
     asked: Option<Leader>,
-    /// The leader epoch under which it asked for the end last.
+    /// The leader epoch of the latest successful end offset query.
+    // RENAME reported end_offset_epoch
     reported: i32,
     /// Maximum time between a successful response and the next request.
     pause_max: Duration,
 }
 
-/// What a reader asks.
+/// The type of a reader's request.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+// RENAME Asks RequestKind
 enum Asks {
     Records,
     End,
-    /// Where the log starts: the answer was that all that it asked for lies outside, also from the first offset on.
+    /// Queries the log start offset, after a fetch at offset 0 was out of range.
     Start,
-    /// For records, naming a leader epoch that the broker must not answer under (KIP-320).
+    /// Fetches with a leader epoch that the broker must reject (KIP-320).
+    // RENAME Wrongly WrongEpoch
     Wrongly(i32),
 }
 
-/// So far ahead there is no leader epoch.
+/// Added to the leader epoch to get one that cannot exist yet.
+// RENAME AHEAD FUTURE_EPOCH_DELTA
 const AHEAD: i32 = 1_000_000;
 
 impl Reader {
@@ -73,9 +85,10 @@ impl Reader {
         Self { pause_max, ..self }
     }
 
+    // RENAME choose choose_request
     fn choose(&self, leader: Leader, context: &mut Context<'_>) -> Asks {
         match context.random.below(32) {
-            // What a new leader says first is what may go back.
+            // The end offset is most likely to decrease right after a leader change.
             _ if self.reported != leader.epoch => Asks::End,
             0..4 => Asks::End,
             4 => Asks::Wrongly(leader.epoch + AHEAD),
@@ -102,6 +115,7 @@ impl Reader {
         }
     }
 
+    // RENAME heard_of_wrong_epoch check_wrong_epoch_response
     fn heard_of_wrong_epoch(
         &self,
         epoch: i32,
@@ -117,7 +131,7 @@ impl Reader {
             Err(Failure::Call(_)) => context.shared.is_stale = true,
             Err(Failure::Code(ErrorCode::OffsetOutOfRange)) | Ok(_) => {
                 context.shared.contradict(format!(
-                    "KIP-320: {:?} was asked under leader epoch {epoch} of {}-{}, and answered",
+                    "KIP-320: {:?} accepted a fetch with the wrong leader epoch {epoch} for {}-{}",
                     self.asked, self.place.0, self.place.1
                 ));
             }
@@ -230,11 +244,12 @@ impl Task for Reader {
                 context.shared.note("reader", &failure);
                 let why = failure.to_string();
                 context.recorder.info(now, &self.name, self.op, why);
-                // A follower may be behind, or be none any more: the leader knows.
+                // A follower may lag or no longer be a replica, so retry at the leader first.
                 if self.follower.take().is_none()
                     && failure == Failure::Code(ErrorCode::OffsetOutOfRange)
                 {
-                    // Begins again, as another client: what it has seen says nothing of what it sees next.
+                    // Start over under a new name, so that the checker does not compare later reads
+                    // with earlier ones.
                     self.lives += 1;
                     self.name = format!("{}#{}", self.base, self.lives).into();
                     if self.position == 0 {
@@ -248,13 +263,16 @@ impl Task for Reader {
     }
 }
 
-/// Reads a partition from its start to the end that it learned first.
+/// Reads a partition from its start up to the end offset of its first query.
+// RENAME LastReader FinalReader
 pub(super) struct LastReader {
     name: Arc<str>,
+    // RENAME place partition
     place: Place,
     position: i64,
     end: Option<i64>,
-    /// Whether it has to ask where the log starts, for it is not at the first offset.
+    /// Whether the log start offset must be queried because a fetch was out of range.
+    // RENAME asks_for_start needs_log_start
     asks_for_start: bool,
     op: u64,
 }
@@ -271,7 +289,9 @@ impl LastReader {
         }
     }
 
-    /// Nothing is left to be read from where it is, which is a read, too.
+    /// Records an empty poll if the reader is already at the end, so that the history has a final
+    /// read.
+    // RENAME has_read_nothing record_empty_poll
     fn has_read_nothing(&mut self, context: &mut Context<'_>, end: i64) {
         let now = context.now.instant;
         let operation = poll(&self.place, self.position, true);

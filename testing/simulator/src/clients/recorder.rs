@@ -1,11 +1,11 @@
-//! Writes down what clients do and which answers they get.
+//! Records the operations of clients and their results.
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use history::{Entry, Happened, Operation, Outcome};
 use types::Instant;
 
-/// The history of all clients of a cluster. Clones write into the same one.
+/// The history of all clients of a cluster. Clones share the same history.
 #[derive(Clone, Debug, Default)]
 pub struct Recorder {
     history: Arc<Mutex<History>>,
@@ -22,6 +22,7 @@ impl Recorder {
         self.history.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
+    // RENAME put push
     fn put(&self, now: Instant, client: &Arc<str>, op: u64, what: Happened) {
         let entry = Entry {
             at: now.0,
@@ -54,12 +55,12 @@ impl Recorder {
         self.put(now, client, op, Happened::Info(why));
     }
 
-    /// Adds what is no client's doing, such as a fault.
+    /// Adds an annotation, such as an injected fault.
     pub fn note(&self, now: Instant, what: String) {
         self.put(now, &Arc::from("world"), 0, Happened::Note(what));
     }
 
-    /// What is written down.
+    /// Returns a copy of the entries.
     #[must_use]
     pub fn entries(&self) -> Vec<Entry> {
         self.history().entries.clone()
@@ -70,7 +71,7 @@ impl Recorder {
         inspect(&self.history().entries)
     }
 
-    /// Takes what is written down, and begins again.
+    /// Removes and returns the entries.
     #[must_use]
     pub fn take(&self) -> Vec<Entry> {
         std::mem::take(&mut self.history().entries)

@@ -1,4 +1,4 @@
-//! The requests of clients, and what their answers say.
+//! Encodes the clients' requests and decodes the responses.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -25,7 +25,7 @@ use super::{Failure, Leader, Place, Shared};
 
 const INFLATED_BYTES_MAX: u64 = 1 << 20;
 
-/// One version of each, below those that need ids of topics.
+/// Returns the highest version of a request that does not require topic IDs.
 fn version_of<R: Request>() -> i16 {
     R::KEY.versions().highest.min(match R::NAME {
         "ProduceRequest" | "FetchRequest" => 12,
@@ -38,16 +38,19 @@ pub(super) fn encode<R: Request>(request: &R) -> Frame {
 }
 
 fn encode_version<R: Request>(version: i16, request: &R) -> Frame {
-    // A task asks one thing at a time on a lane of its own: the number tells nothing. What is sent is made here, and fits.
+    // The correlation ID is constant because each task has its own connection and one request in
+    // flight. The requests built here always encode successfully.
     encode_request(version, 1, Some("client"), request).unwrap_or_default()
 }
 
+// RENAME answer response
 pub(super) fn decode<R: Request>(answer: Bytes) -> Result<R::Response, Failure> {
     decode_response::<R>(version_of::<R>(), answer)
         .map(|(_, response)| response)
         .map_err(|error| Failure::Odd(error.to_string()))
 }
 
+// RENAME check check_error_code
 pub(super) fn check(code: i16) -> Result<(), Failure> {
     match ErrorCode::from_code(code) {
         Some(ErrorCode::None) => Ok(()),
@@ -56,8 +59,9 @@ pub(super) fn check(code: i16) -> Result<(), Failure> {
     }
 }
 
+// RENAME missing missing_field
 pub(super) fn missing(what: &str) -> Failure {
-    Failure::Odd(format!("no {what} in the answer"))
+    Failure::Odd(format!("no {what} in the response"))
 }
 
 pub(super) fn metadata() -> Frame {
@@ -67,7 +71,7 @@ pub(super) fn metadata() -> Frame {
     })
 }
 
-/// The first request on a new connection.
+/// Builds the first request on a new connection.
 pub(super) fn api_versions() -> Frame {
     encode(&ApiVersionsRequest {
         client_software_name: "simulator".into(),
@@ -76,7 +80,8 @@ pub(super) fn api_versions() -> Frame {
     })
 }
 
-/// Asks about one topic.
+/// Builds a Metadata request for one topic.
+// RENAME metadata_of topic_metadata
 pub(super) fn metadata_of(topic: &str) -> Frame {
     let topic = MetadataRequestTopic {
         name: Some(topic.into()),
@@ -88,13 +93,17 @@ pub(super) fn metadata_of(topic: &str) -> Frame {
     })
 }
 
-/// Whether the one topic was described.
+/// Returns the error of the only topic in a Metadata response.
+// RENAME described decode_topic_metadata
+// RENAME answer response
 pub(super) fn described(answer: Bytes) -> Result<(), Failure> {
     let response = decode::<MetadataRequest>(answer)?;
     let topic = response.topics.first().ok_or_else(|| missing("topic"))?;
     check(topic.error_code)
 }
 
+// RENAME leaders decode_leaders
+// RENAME answer response
 pub(super) fn leaders(answer: Bytes) -> Result<BTreeMap<Place, Leader>, Failure> {
     let response = decode::<MetadataRequest>(answer)?;
     let mut leaders = BTreeMap::new();
@@ -115,6 +124,7 @@ pub(super) fn leaders(answer: Bytes) -> Result<BTreeMap<Place, Leader>, Failure>
     Ok(leaders)
 }
 
+// RENAME new_producer init_producer_id
 pub(super) fn new_producer() -> Frame {
     encode(&InitProducerIdRequest {
         transactional_id: None,
@@ -125,6 +135,8 @@ pub(super) fn new_producer() -> Frame {
     })
 }
 
+// RENAME producer decode_producer_id
+// RENAME answer response
 pub(super) fn producer(answer: Bytes) -> Result<(ProducerId, ProducerEpoch), Failure> {
     let response = decode::<InitProducerIdRequest>(answer)?;
     check(response.error_code)?;
@@ -134,17 +146,18 @@ pub(super) fn producer(answer: Bytes) -> Result<(ProducerId, ProducerEpoch), Fai
     ))
 }
 
-/// The identity of an idempotent batch.
+/// The producer ID, epoch and base sequence of an idempotent batch.
+// RENAME Identity BatchIdentity
 pub(super) type Identity = (ProducerId, ProducerEpoch, i32);
 
-/// Of so many records with keys one is a tombstone, where there are any.
+/// If tombstones are enabled, one in this many records is a tombstone.
 const TOMBSTONE_ONE_IN: u64 = 7;
 
-/// What the records of a batch are like.
+/// The keys, tombstones and padding of a batch's records.
+// RENAME Form RecordShape
 pub(super) struct Form {
-    /// How many keys there are; none has records without a key.
+    /// Number of distinct keys, or `None` for records without keys.
     pub(super) keys: Option<u64>,
-    /// Whether some have no value.
     pub(super) tombstones: bool,
     pub(super) padding: usize,
 }
@@ -199,6 +212,8 @@ pub(super) fn produce_with_timeout(
     })
 }
 
+// RENAME produced decode_produce
+// RENAME answer response
 pub(super) fn produced(answer: Bytes) -> Result<i64, Failure> {
     let response = decode::<ProduceRequest>(answer)?;
     let partition = response
@@ -235,18 +250,21 @@ pub(super) fn fetch(place: &Place, from: i64, leader_epoch: i32, rack: Option<&s
     })
 }
 
-/// What a fetch brought.
+/// The data of one partition in a fetch response.
 #[derive(Debug)]
+// RENAME Fetched FetchedData
 pub(super) struct Fetched {
     pub(super) records: Vec<Read>,
     pub(super) high_watermark: i64,
     pub(super) log_start: i64,
-    /// Where the batches that came end.
+    /// The offset after the last batch.
     pub(super) end: Option<i64>,
-    /// The follower to read from instead.
+    /// The preferred read replica.
     pub(super) preferred: Option<BrokerId>,
 }
 
+// RENAME fetched decode_fetch
+// RENAME answer response
 pub(super) fn fetched(answer: Bytes, from: i64) -> Result<Fetched, Failure> {
     let response = decode::<FetchRequest>(answer)?;
     check(response.error_code)?;
@@ -278,7 +296,7 @@ pub(super) fn fetched(answer: Bytes, from: i64) -> Result<Fetched, Failure> {
             let record = record.map_err(|error| odd(&error))?;
             let value = record.value.as_deref().and_then(Value::parse);
             let value = value.ok_or_else(|| Failure::Odd("a record without a value".into()))?;
-            // A batch is sent as a whole; a client drops what it has not asked for.
+            // Brokers return whole batches, so skip the records before the fetch offset.
             if record.offset.0 >= from {
                 fetched.records.push(Read(record.offset.0, value));
             }
@@ -287,10 +305,12 @@ pub(super) fn fetched(answer: Bytes, from: i64) -> Result<Fetched, Failure> {
     Ok(fetched)
 }
 
+// RENAME end list_latest_offset
 pub(super) fn end(shared: &Shared, place: &Place, leader_epoch: i32) -> Frame {
     offset(shared, place, leader_epoch, LATEST)
 }
 
+// RENAME start list_earliest_offset
 pub(super) fn start(shared: &Shared, place: &Place, leader_epoch: i32) -> Frame {
     offset(shared, place, leader_epoch, EARLIEST)
 }
@@ -299,6 +319,7 @@ const LATEST: i64 = -1;
 const EARLIEST: i64 = -2;
 
 /// The response has the same format in all versions that are used.
+// RENAME offset list_offsets
 fn offset(shared: &Shared, place: &Place, leader_epoch: i32, timestamp: i64) -> Frame {
     let partition = ListOffsetsPartition {
         partition_index: place.1,
@@ -317,6 +338,7 @@ fn offset(shared: &Shared, place: &Place, leader_epoch: i32, timestamp: i64) -> 
     encode_version(shared.list_offsets_version, &request)
 }
 
+// RENAME delete delete_records
 pub(super) fn delete(place: &Place, below: i64, timeout_ms: i32) -> Frame {
     let partition = DeleteRecordsPartition {
         partition_index: place.1,
@@ -332,7 +354,9 @@ pub(super) fn delete(place: &Place, below: i64, timeout_ms: i32) -> Frame {
     })
 }
 
-/// The log start that an answer tells.
+/// Returns the log start offset in a `DeleteRecords` response.
+// RENAME deleted decode_delete_records
+// RENAME answer response
 pub(super) fn deleted(answer: Bytes) -> Result<i64, Failure> {
     let response = decode::<DeleteRecordsRequest>(answer)?;
     let partition = response
@@ -344,7 +368,9 @@ pub(super) fn deleted(answer: Bytes) -> Result<i64, Failure> {
     Ok(partition.low_watermark)
 }
 
-/// The start or the end that was asked for.
+/// Returns the offset in a `ListOffsets` response.
+// RENAME ended decode_list_offsets
+// RENAME answer response
 pub(super) fn ended(answer: Bytes) -> Result<i64, Failure> {
     let response = decode::<ListOffsetsRequest>(answer)?;
     let partition = response

@@ -19,7 +19,7 @@ const LIST_OFFSETS_VERSION: i16 = 10;
 /// The topic of a [`Workload`] and the size of its records.
 #[derive(Clone, Debug)]
 pub struct WorkloadSettings {
-    /// Created unless it exists.
+    /// The topic name. The topic is created if it does not exist.
     pub topic: String,
     pub partitions: i32,
     pub replication_factor: i16,
@@ -48,6 +48,7 @@ type Records = BTreeMap<(i32, i64), Value>;
 
 /// A summary of the responses that the clients of a [`Workload`] received.
 #[derive(Clone, Debug, Default)]
+// RENAME Observed WorkloadSummary
 pub struct Observed {
     /// Values that were sent at least once.
     pub sent: BTreeSet<Value>,
@@ -55,6 +56,7 @@ pub struct Observed {
     /// The first value that was read at each offset.
     pub read: Records,
     /// Records of the final pass, which [`Workload::read_back`] starts.
+    // RENAME last_read final_read
     pub last_read: Records,
     /// The high watermark of each partition during the final pass.
     pub high_watermarks: BTreeMap<i32, i64>,
@@ -244,7 +246,7 @@ impl Consumer {
 impl Task for Consumer {
     fn turn(&mut self, context: &mut Context<'_>) -> Turn {
         let sends = context.shared.sends.get(&self.topic);
-        let is_idle = sends.is_none_or(|&(in_flight, _)| in_flight == 0);
+        let is_idle = sends.is_none_or(|sends| sends.in_flight == 0);
         self.is_in_final_pass = context.shared.winds_down && is_idle;
         self.current_reader().turn(context)
     }

@@ -32,7 +32,7 @@ pub struct AvailabilityPlan {
 }
 
 impl AvailabilityPlan {
-    /// The bytes per second that a leader needs to replicate the writes of the plan.
+    /// Returns the bytes per second that a leader needs to replicate the plan's writes.
     pub(super) fn required_bandwidth(&self) -> u32 {
         self.request_memory.map_or(2_000, |_| 200_000)
     }

@@ -1,4 +1,5 @@
-//! Faults that come together: what single ones hardly ever amount to.
+//! Fault sequences that reproduce known failure scenarios, which independent random faults rarely
+//! produce.
 
 use std::time::Duration;
 
@@ -7,10 +8,11 @@ use environment_sim::{Crash, Random};
 use super::fault::{DiskTrouble, Fault, Target};
 use super::plan::{Durability, millis, pick};
 
-/// Faults, and when they begin after the first of them could.
+/// Faults with their delays from the start of the sequence.
+// RENAME Together FaultSequence
 pub(super) type Together = Vec<(Duration, Fault)>;
 
-/// Some faults that belong together.
+/// Returns a random fault sequence.
 pub(super) fn combination(
     random: &mut Random,
     controllers: usize,
@@ -35,7 +37,8 @@ fn crash(target: Target, down: Duration) -> Fault {
     Fault::Crash(target, Crash::Process, down)
 }
 
-/// KIP-101: the new leader lacks what a follower of the old one has.
+/// KIP-101: the new leader lacks records that another follower fetched from the old leader.
+// RENAME leader_dies_with_a_tail leader_crash_with_unreplicated_tail
 fn leader_dies_with_a_tail(random: &mut Random) -> Together {
     let cut = millis(random, 400, 3_500);
     let dies = random.between(Duration::from_millis(300), cut);
@@ -45,8 +48,9 @@ fn leader_dies_with_a_tail(random: &mut Random) -> Together {
     ]
 }
 
-/// KAFKA-7128: who comes back with the others lacks what was committed without it, and the watermarks that they remember are
-/// older still.
+/// KAFKA-7128: a replica restarts together with the others but lacks the records committed in its
+/// absence, and all checkpointed high watermarks are older still.
+// RENAME all_die_while_one_is_away full_crash_while_follower_is_down
 fn all_die_while_one_is_away(random: &mut Random) -> Together {
     let all = millis(random, 300, 6_000);
     let away = all + millis(random, 100, 1_000);
@@ -57,8 +61,9 @@ fn all_die_while_one_is_away(random: &mut Random) -> Together {
     ]
 }
 
-/// KIP-966: followers leave until fewer than the minimum are in sync, and one that holds everything loses what it has not
-/// flushed.
+/// KIP-966: followers fail until the ISR is below its minimum size, and then an ELR member loses
+/// its unflushed records.
+// RENAME one_after_the_other successive_replica_failures
 fn one_after_the_other(random: &mut Random, durability: Durability) -> Together {
     let second = millis(random, 100, 2_000);
     let third = second + millis(random, 200, 3_000);
@@ -82,7 +87,9 @@ fn one_after_the_other(random: &mut Random, durability: Durability) -> Together 
     ]
 }
 
-/// KIP-279: of two that led one after the other, each with a tail of its own, the first leads again.
+/// KIP-279: two successive leaders each have a divergent tail, and the first becomes the leader
+/// again.
+// RENAME old_leader_comes_back_first old_leader_returns_first
 fn old_leader_comes_back_first(random: &mut Random) -> Together {
     let cut = millis(random, 300, 1_500);
     let back = cut + millis(random, 1_500, 4_000);
@@ -101,7 +108,7 @@ fn old_leader_comes_back_first(random: &mut Random) -> Together {
     ]
 }
 
-/// A member that left is taken in again by a proposal of long ago.
+/// A delayed `AlterPartition` request tries to add a replica that has since left the ISR.
 fn late_proposals(random: &mut Random) -> Together {
     let cut = millis(random, 1_500, 4_000);
     vec![
@@ -115,7 +122,8 @@ fn late_proposals(random: &mut Random) -> Together {
     ]
 }
 
-/// A voter that lacks what was committed is up when the active controller goes.
+/// The active controller crashes just as a voter that lacks committed metadata returns.
+// RENAME controller_dies_while_a_voter_lags controller_crash_while_voter_lags
 fn controller_dies_while_a_voter_lags(random: &mut Random) -> Together {
     let away = millis(random, 1_000, 5_000);
     let lags = if random.below(2) == 0 {
@@ -134,14 +142,16 @@ fn controller_dies_while_a_voter_lags(random: &mut Random) -> Together {
     ]
 }
 
-/// The active controller goes on without the others.
+/// The active controller is isolated from the other voters, or paused.
+// RENAME controller_is_cut_off isolated_controller
 fn controller_is_cut_off(random: &mut Random) -> Together {
     let cut = millis(random, 2_000, 9_000);
     let fault = pick(random, &[Fault::Isolate, Fault::Mute, Fault::Pause]);
     vec![(Duration::ZERO, fault(Target::Controller, cut))]
 }
 
-/// KIP-903: a follower is back before anybody has missed it, without what it had.
+/// KIP-903: a follower loses data and restarts before its absence is detected.
+// RENAME lost_and_back_at_once quick_restart_with_data_loss
 fn lost_and_back_at_once(random: &mut Random) -> Together {
     let down = millis(random, 50, 1_500);
     let fault = match random.below(3) {
@@ -152,7 +162,7 @@ fn lost_and_back_at_once(random: &mut Random) -> Together {
     vec![(Duration::ZERO, fault)]
 }
 
-/// A follower stops in order while its leader goes on sending.
+/// A follower shuts down gracefully, and its leader crashes at about the same time.
 fn stop_and_crash(random: &mut Random) -> Together {
     let stopped = millis(random, 100, 3_000);
     vec![
@@ -164,7 +174,9 @@ fn stop_and_crash(random: &mut Random) -> Together {
     ]
 }
 
-/// The new leader is alone: its watermark stays where the old one's was when it heard of it last.
+/// The new leader is the only ISR member, so its high watermark stays at the last value that it
+/// received as a follower.
+// RENAME leader_dies_below_the_minimum leader_crash_below_min_isr
 fn leader_dies_below_the_minimum(random: &mut Random) -> Together {
     let second = millis(random, 50, 1_500);
     vec![
@@ -176,8 +188,8 @@ fn leader_dies_below_the_minimum(random: &mut Random) -> Together {
     ]
 }
 
-/// Some faults that belong together and need more of the plan than others: batches that are fetched one by one, a producer that
-/// does not wait for followers.
+/// Returns a random fault sequence that is effective only with single-batch fetches or an `acks=1`
+/// producer.
 pub(super) fn rare_combination(
     random: &mut Random,
     controllers: usize,
@@ -193,7 +205,9 @@ pub(super) fn rare_combination(
     }
 }
 
-/// KAFKA-7128: the leader remembers an old watermark, and a follower that lacks what was committed is beyond it.
+/// KAFKA-7128: the leader restarts with an old high watermark, which a follower has reached
+/// although it lacks committed records.
+// RENAME joins_before_the_epoch_starts isr_join_at_stale_high_watermark
 fn joins_before_the_epoch_starts(random: &mut Random) -> Together {
     let all = millis(random, 3_000, 8_000);
     let down = millis(random, 100, 800);
@@ -206,7 +220,7 @@ fn joins_before_the_epoch_starts(random: &mut Random) -> Together {
             Fault::Slow(Target::Behind, slow, down * 8),
         ),
         (all, Fault::AllCrash(Crash::Process, down)),
-        // The one that has everything is away until the other has caught up, or not.
+        // Pause the complete follower, so that the lagging one may or may not catch up first.
         (
             all + down + Duration::from_millis(1),
             Fault::Pause(Target::Follower, millis(random, 100, 900)),
@@ -214,7 +228,7 @@ fn joins_before_the_epoch_starts(random: &mut Random) -> Together {
     ]
 }
 
-/// KIP-279: two led one after the other, each with a tail of its own in an epoch that the other has nothing of.
+/// KIP-279: two successive leaders each have a tail in an epoch that the other has never seen.
 fn unknown_epochs(random: &mut Random) -> Together {
     let first = Duration::from_millis(50);
     let second = first + millis(random, 1_000, 2_500);
@@ -228,7 +242,7 @@ fn unknown_epochs(random: &mut Random) -> Together {
     ]
 }
 
-/// Two voters that do not reach each other ask the third for its vote at about the same time.
+/// Two voters that cannot reach each other request the third one's vote at about the same time.
 fn two_candidates(random: &mut Random) -> Together {
     let time = millis(random, 2_000, 6_000);
     let slow = millis(random, 20, 120);
@@ -242,7 +256,9 @@ fn two_candidates(random: &mut Random) -> Together {
     ]
 }
 
-/// KIP-903: who is proposed to join loses all that it has, and is back before the controller hears of the proposal.
+/// KIP-903: a follower proposed for the ISR loses its data and restarts before the controller
+/// receives the proposal.
+// RENAME proposed_before_it_lost_everything data_loss_after_isr_proposal
 fn proposed_before_it_lost_everything(random: &mut Random) -> Together {
     let away = millis(random, 3_000, 6_000);
     let unheard = millis(random, 600, 1_800);
@@ -267,7 +283,7 @@ fn proposed_before_it_lost_everything(random: &mut Random) -> Together {
     ]
 }
 
-/// Some faults around records that are deleted.
+/// Returns a random fault sequence that involves `DeleteRecords`.
 pub(super) fn deleting_combination(random: &mut Random, durability: Durability) -> Together {
     match random.below(3) {
         0 => deleted_while_one_is_away(random, durability),
@@ -276,7 +292,8 @@ pub(super) fn deleting_combination(random: &mut Random, durability: Durability) 
     }
 }
 
-/// All that a follower lacks is gone when it comes back: it has nothing that its leader has.
+/// Records are deleted while a follower is down, so that its log no longer overlaps the leader's.
+// RENAME deleted_while_one_is_away deletion_while_follower_is_down
 fn deleted_while_one_is_away(random: &mut Random, durability: Durability) -> Together {
     let away = millis(random, 9_000, 17_000);
     let deleted = away - millis(random, 20, 1_500);
@@ -290,7 +307,9 @@ fn deleted_while_one_is_away(random: &mut Random, durability: Durability) -> Tog
     ]
 }
 
-/// As before, to a follower that goes on running, and perhaps loses what it has not flushed after it has begun again.
+/// Records are deleted while a follower is partitioned. It may then lose unflushed data after
+/// restarting its log at the new offset.
+// RENAME deleted_while_one_is_cut_off deletion_while_follower_is_partitioned
 fn deleted_while_one_is_cut_off(random: &mut Random) -> Together {
     let cut = millis(random, 9_000, 16_000);
     let deleted = cut - millis(random, 20, 1_500);
@@ -305,7 +324,8 @@ fn deleted_while_one_is_cut_off(random: &mut Random) -> Together {
     ]
 }
 
-/// The broker that leads next is to know of what was deleted.
+/// The leader crashes right after a deletion, which the next leader must preserve.
+// RENAME leader_dies_after_deleting leader_crash_after_deletion
 fn leader_dies_after_deleting(random: &mut Random) -> Together {
     let dies = millis(random, 1, 120);
     vec![
@@ -314,8 +334,9 @@ fn leader_dies_after_deleting(random: &mut Random) -> Together {
     ]
 }
 
-/// KIP-903: a follower has been away, and is proposed when its leader knows that it is in service and has caught up, batch by
-/// batch. Only then does the controller not hear of it for a while, in which the follower loses everything and registers again.
+/// KIP-903: a restarted follower catches up batch by batch, and the leader proposes it for the ISR.
+/// The proposal is delayed while the follower loses its data and registers again.
+// RENAME lost_while_proposed data_loss_during_isr_expansion
 pub(super) fn lost_while_proposed(random: &mut Random) -> Together {
     let away = millis(random, 3_000, 6_000);
     let slow = millis(random, 5, 20);

@@ -1,4 +1,4 @@
-//! A topic that is compacted while everything else happens.
+//! Adds compacted topics to a plan.
 
 use environment_sim::Random;
 
@@ -8,8 +8,9 @@ use super::plan::{Plan, millis, pick};
 const THROTTLED: &str = "20000";
 
 impl Plan {
-    /// A compacted topic with segments of a few seconds. No disk has damage in it: batches of a replica that was cleaned do not fit
-    /// where another one is damaged, so that nothing would say when it has healed.
+    /// Adds a compacted topic whose segments roll every few seconds. Corruption is never injected
+    /// into it: the batches of a cleaned replica do not fit another replica's corrupt range, so the
+    /// end of the repair could not be detected.
     pub(super) fn add_compaction(&mut self, random: &mut Random) {
         let rate = pick(random, &[THROTTLED, "1000000", "1.7976931348623157E308"]);
         for line in [
@@ -35,7 +36,7 @@ impl Plan {
         self.recreates_compacted = self.properties.contains(&throttled);
     }
 
-    /// The settings of the first topic, with these in place of its own.
+    /// Returns the first topic's settings, with `settings` in place of its segment settings.
     pub(super) fn configs_with(&self, settings: &[(&str, &str)]) -> Vec<(String, String)> {
         let mut configs = self.topics[0].configs.clone();
         configs.retain(|(key, _)| !matches!(key.as_str(), "segment.ms" | "file.delete.delay.ms"));

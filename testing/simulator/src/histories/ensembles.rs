@@ -1,4 +1,4 @@
-//! Histories of clusters that are kept in ZooKeeper: which they are, and what goes wrong with the ensemble in them.
+//! Selects the histories that use ZooKeeper, and plans their ZooKeeper faults.
 
 use std::time::Duration;
 
@@ -7,14 +7,17 @@ use environment_sim::{EnsembleModel, Random};
 use super::fault::{EnsembleTrouble, Fault, any_target};
 use super::plan::{millis, pick};
 
-/// One history in so many.
+/// One in this many histories uses ZooKeeper.
 const ONE_IN: u64 = 5;
-/// Chance of its own: the other histories stay as they are.
+/// Seeds a separate random generator, so that the other histories are unaffected.
+// RENAME CHANCE SEED_SALT
 const CHANCE: u64 = 0x7a00_6b33_9e72_0000;
-/// Every cluster has so many nodes at least.
+/// The minimum number of nodes in any plan.
+// RENAME NODES NODES_MIN
 const NODES: usize = 3;
 
-/// The ensemble of a history that has one, whose faults are added to the others.
+/// Returns the ZooKeeper model if this seed uses one, and adds its faults to `faults`.
+// RENAME of plan_zookeeper
 pub(super) fn of(
     seed: u64,
     faulty_for: Duration,
@@ -37,6 +40,7 @@ pub(super) fn of(
     })
 }
 
+// RENAME trouble random_fault
 fn trouble(random: &mut Random) -> EnsembleTrouble {
     let target = any_target(random, NODES);
     let time = millis(random, 500, 12_000);

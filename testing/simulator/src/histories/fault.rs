@@ -1,4 +1,7 @@
-//! What may go wrong in a history.
+//! The transient faults that a history can inject.
+//!
+//! Most faults take a [`Target`] and a duration. Their variant names appear in the trace, so
+//! renaming one changes the digests.
 
 use std::time::Duration;
 
@@ -6,22 +9,22 @@ use environment_sim::{Crash, DiskOperation, Random};
 
 use super::lasting_fault::LastingFault;
 
-/// Whom it happens to; found out when it happens.
+/// The node that a fault affects, resolved at the time of injection.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Target {
-    /// A node by its place.
+    /// The node with this index.
     Node(usize),
-    /// Who leads the first partition of the first topic.
+    /// The leader of the first partition of the first topic.
     Leader,
-    /// Who follows there, and is in sync.
+    /// An in-sync follower of that partition.
     Follower,
-    /// Who is a replica there, and not in sync.
+    /// A replica of that partition that is not in the ISR.
     Behind,
-    /// Who is not in sync there, and would hold everything if nobody else came back: a member of the ELR.
+    /// A member of that partition's ELR.
     Eligible,
     /// The active controller.
     Controller,
-    /// A controller that is not the active one.
+    /// A standby controller.
     Standby,
     /// The leader of a partition of the table topic.
     TableLeader(i32),
@@ -29,26 +32,27 @@ pub enum Target {
     TableFollower(i32),
 }
 
-/// What a disk does.
+/// A disk fault.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+// RENAME DiskTrouble TransientDiskFault
 pub enum DiskTrouble {
-    /// An operation fails.
+    /// One operation of this type fails.
     Fails(DiskOperation),
-    /// No space is left, for a while.
+    /// The disk is full for this duration.
     Full(Duration),
-    /// Everything takes longer, for a while.
+    /// All operations are slow for this duration.
     Slow(Duration),
-    /// A flush takes longer than a follower may lag, for a while.
+    /// For this duration, flushes take longer than `replica.lag.time.max.ms`.
     KeepsNoPace(Duration),
-    /// A bit flips in what was flushed of a log.
+    /// A bit flips in the flushed part of a log.
     BitFlip,
-    /// Some of what was flushed of a log turns out to have been written elsewhere in it.
+    /// Flushed sectors of a log were written to the wrong position.
     Misdirected,
-    /// Some of what was flushed of a log turns out not to have been written.
+    /// Flushed sectors of a log were never written.
     LostWrite,
-    /// The node goes down, and comes back with an empty disk.
+    /// The node crashes and restarts with an empty disk.
     Gone(Duration),
-    /// The node goes down, and comes back with its disk as it was some time ago.
+    /// The node crashes and restarts with an old copy of its disk.
     Stale(Duration),
     /// The process dies, and its volume loses unflushed data and is mounted again without a reboot.
     Remounted(Duration),
@@ -59,97 +63,99 @@ pub enum DiskTrouble {
 }
 
 impl DiskTrouble {
-    /// Whether a disk has other bytes from then on than those that were written.
+    /// Returns whether the fault silently corrupts log data.
+    // RENAME is_damage is_corruption
     pub(super) fn is_damage(self) -> bool {
         matches!(self, Self::BitFlip | Self::Misdirected | Self::LostWrite)
     }
 }
 
-/// What goes wrong with a ZooKeeper ensemble.
+/// A ZooKeeper fault.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+// RENAME EnsembleTrouble ZookeeperFault
 pub enum EnsembleTrouble {
-    /// The session of a node ends.
+    /// A node's session expires.
     Expired(Target),
-    /// A node does not reach the ensemble, for a while.
+    /// A node cannot reach ZooKeeper for this duration.
     CutOff(Target, Duration),
-    /// The majority of its servers is down, for a while.
+    /// A majority of the ZooKeeper servers is down for this duration.
     NoMajority(Duration),
-    /// Somebody removes `/controller`.
+    /// An operator deletes `/controller`.
     ControllerRemoved,
-    /// Requests and replies are lost with their connections, for a while.
+    /// For this duration, connections break and lose their requests or responses.
     LosesReplies(Duration),
 }
 
-/// What goes wrong.
+/// An injected fault or administrative change.
 #[derive(Clone, PartialEq, Debug)]
 pub enum Fault {
-    /// A crash, and a start after so long.
+    /// A node crashes and restarts after this duration.
     Crash(Target, Crash, Duration),
-    /// A stop in order, and a start after so long.
+    /// A node shuts down gracefully and restarts after this duration.
     Stop(Target, Duration),
-    /// All nodes are stopped in order and started again, one after the other.
+    /// All nodes are restarted gracefully, one at a time.
     RollingRestart,
     /// All nodes crash at once.
     AllCrash(Crash, Duration),
-    /// SIGSTOP and SIGCONT.
+    /// A process is paused, as with SIGSTOP and SIGCONT.
     Pause(Target, Duration),
-    /// It takes longer over everything.
+    /// A process is slowed down by the first duration, and recovers after the second.
     Slow(Target, Duration, Duration),
-    /// Nothing gets to it or from it.
+    /// A node can neither send nor receive.
     Isolate(Target, Duration),
-    /// Nothing gets to it.
+    /// A node cannot receive.
     Deaf(Target, Duration),
-    /// Nothing gets from it.
+    /// A node cannot send.
     Mute(Target, Duration),
-    /// Two nodes do not reach each other.
+    /// Two nodes cannot reach each other.
     CutPair(usize, usize, Duration),
-    /// Who leads the first partition of the first topic and one who follows there do not reach each other.
+    /// [`Target::Leader`] and [`Target::Follower`] cannot reach each other.
     CutFollower(Duration),
-    /// Those who follow the first partition of the first topic do not reach each other.
+    /// Two followers of the first partition of the first topic cannot reach each other.
     CutFollowers(Duration),
-    /// What somebody sends to the active controller waits.
+    /// A node's traffic to the active controller is held back.
     Unheard(Target, Duration),
-    /// The nodes fall into two halves that only the last node reaches.
+    /// The network is partitioned into two halves, and only the last node can reach both.
     Bridge(Duration),
-    /// Its connections to all others are reset.
+    /// All connections of a node are reset.
     Reset(Target),
-    /// Connections break, stall and are refused, and what is sent is slow, for so long.
+    /// Connections randomly break, stall, slow down or are refused.
     BadNetwork(Duration),
-    /// Changes of in-sync sets that were proposed to the controller some time ago come once more.
+    /// Old `AlterPartition` requests are delivered again.
     LateProposals,
     /// A follower loses its unflushed records and registers again before the controller receives
     /// the request to add it to the ISR (KIP-903).
     StaleExpansion,
-    /// The wall clock jumps by so many milliseconds.
+    /// A node's wall clock jumps by this many milliseconds.
     ClockStep(Target, i64),
-    /// Both clocks gain so much in a million.
+    /// A node's wall and monotonic clocks drift by this many parts per million.
     Drift(Target, i64),
-    /// A disk.
     Disk(Target, DiskTrouble),
-    /// The ensemble, in a cluster that is kept in one.
+    /// A ZooKeeper fault, if the cluster uses ZooKeeper.
     Ensemble(EnsembleTrouble),
-    /// The store in memory ends the controllership of the node that has it.
+    /// The in-memory store deposes the active controller.
     Deposed,
-    /// The partition moves to other replicas.
+    /// The first partition of the first topic is reassigned.
     Reassign,
     /// A reassignment is cancelled.
     CancelReassignment,
     /// Preferred leaders are elected.
     ElectPreferred,
-    /// `min.insync.replicas` of the first topic is set to this.
+    /// `min.insync.replicas` of the first topic is set to this value.
     MinInSync(i32),
-    /// A topic is made, and deleted after so long.
+    /// A topic is created, and deleted after this duration.
     ShortTopic(Duration),
-    /// The first topic gets one more partition.
+    /// A partition is added to the first topic.
     Grow,
-    /// So many percent of what is committed of the first partition of the first topic are deleted, or as many as chance has it.
+    /// This percentage of the committed records of the first topic's first partition is deleted; a
+    /// random share if `None`.
     DeleteRecords(Option<u8>),
-    /// A permission is given, or taken away.
+    /// The write permission for the guarded topic is granted (`true`) or revoked.
     Permission(bool),
 }
 
 impl Fault {
-    /// What it is called where faults are counted.
+    /// Returns the name under which the fault is counted.
     #[must_use]
     pub fn class(&self) -> &'static str {
         match self {
@@ -210,7 +216,7 @@ impl Fault {
         }
     }
 
-    /// All classes that a history may have.
+    /// Returns the names of all fault classes.
     #[must_use]
     pub fn classes() -> Vec<&'static str> {
         let target = Target::Leader;
@@ -279,7 +285,8 @@ impl Fault {
     }
 }
 
-/// Somebody, the ones that matter more often.
+/// Returns a random target, with a bias towards leaders, followers and the active controller.
+// RENAME any_target random_target
 pub(super) fn any_target(random: &mut Random, nodes: usize) -> Target {
     match random.below(10) {
         0..3 => Target::Leader,

@@ -10,6 +10,7 @@ use super::plan::{Durability, Plan};
 
 impl Plan {
     /// Adds faults whose random timing rarely hits the pending expansion.
+    // RENAME add_lost_members add_losses_during_expansion
     pub(super) fn add_lost_members(&mut self, random: &mut Random) {
         if !self.may_lose_members() || random.below(2) == 0 {
             return;
@@ -41,6 +42,7 @@ impl Plan {
         self.durability == Durability::PageCache && self.controllers > 1
     }
 
+    // RENAME start_of_loss random_loss_time
     fn start_of_loss(&self, random: &mut Random) -> Duration {
         let last = self.faulty_for - Duration::from_secs(12);
         random.between(Duration::from_secs(2), last)

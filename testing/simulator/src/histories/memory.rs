@@ -1,4 +1,4 @@
-//! Histories of clusters that are kept in the reference store, in memory: which they are, and what goes wrong with it in them.
+//! Selects the histories that use the in-memory reference store, and plans its faults.
 
 use std::time::Duration;
 
@@ -8,10 +8,12 @@ use metadata_store::MemoryFaults;
 use super::fault::Fault;
 use super::plan::millis;
 
-/// One history in so many of those that are not kept in ZooKeeper.
+/// One in this many histories without ZooKeeper uses the in-memory store.
 const ONE_IN: u64 = 6;
 
-/// The store of a history that has it, whose active controllers are deposed.
+/// Returns the store's fault settings if this history uses it, and adds controller failovers to
+/// `faults`.
+// RENAME of plan_memory_store
 pub(super) fn of(
     random: &mut Random,
     faulty_for: Duration,
@@ -24,7 +26,8 @@ pub(super) fn of(
         let at = random.between(Duration::from_secs(1), faulty_for - Duration::from_secs(2));
         faults.push((at, Fault::Deposed));
     }
-    // Neither of the real stores cuts a commit where this one would.
+    // Partial commits stay disabled, because neither real store splits a commit where this one
+    // would.
     Some(MemoryFaults {
         delay_max: millis(random, 1, 60),
         ..MemoryFaults::default()

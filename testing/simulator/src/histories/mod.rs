@@ -1,12 +1,17 @@
-//! Seeded histories of whole clusters.
+//! Seeded runs of whole clusters, called histories.
 //!
-//! A seed gives a [`Plan`]: how many nodes, which settings, which clients, and what goes wrong when. [`run`] carries it out in
-//! two phases: with faults, in which nothing that was promised may break, and without, in which everything has to heal. The
-//! same plan gives the same history, byte for byte.
+//! A seed determines a [`Plan`]: the nodes, their settings, the clients and a schedule of faults.
+//! [`run`] executes the plan in two phases. While faults are injected, the safety invariants must
+//! hold. After the faults end, the cluster must also recover completely. The same plan always
+//! produces the same history, byte for byte.
+//!
+//! The trace and its digest include the `Debug` output of faults, and a plan depends on the order
+//! of its random draws. Changing either changes the digests.
 
 mod availability;
 mod combination;
 mod compaction;
+// RENAME ensembles zookeeper
 mod ensembles;
 mod fault;
 mod lasting_fault;
@@ -16,6 +21,7 @@ mod permissions;
 mod plan;
 mod retention;
 mod run;
+// RENAME shown display
 mod shown;
 mod shrink;
 mod table;

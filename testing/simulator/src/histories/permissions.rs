@@ -1,4 +1,5 @@
-//! A permission that is given and taken away, and clients that log in, while everything else happens.
+//! Adds authentication and ACL changes to a history, and tracks when brokers have applied the
+//! changes.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -14,13 +15,14 @@ use crate::audit_log;
 use crate::checkers::AuditChecker;
 use crate::clients::{Acl, GUARDED, Standing, Wish};
 
-/// Without an access control entry everything is allowed: what clients of other topics do needs none.
+/// Resources without ACLs are open to everyone, so clients of other topics need no ACLs.
 const AUTHORIZER: [&str; 2] = [
     "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
     "allow.everyone.if.no.acl.found=true",
 ];
 
-/// Nodes log in with SCRAM as a user who may do everything, and clients with a password as another one.
+/// Nodes authenticate with SCRAM as a super user, and clients with PLAIN as an ordinary user.
+// RENAME LOGINS SASL_SETTINGS
 const LOGINS: [&str; 10] = [
     "super.users=User:node",
     "listener.security.protocol.map=PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:SASL_PLAINTEXT",
@@ -68,8 +70,9 @@ impl Plan {
         })
     }
 
-    /// Changes of a permission, half of them soon after something else goes wrong. In a quorum everybody logs in: its controllers
-    /// have to know each other before they know any permission.
+    /// Adds permission changes, half of them shortly after another fault. With a quorum, this also
+    /// enables authentication, because the controllers must trust each other before they have
+    /// loaded any ACLs.
     pub(super) fn add_permissions(&mut self, random: &mut Random) {
         if self.ensemble.is_some() {
             return;
@@ -95,25 +98,30 @@ impl Plan {
     }
 }
 
-/// What is known of the permission.
+/// Tracks the propagation of permission changes to the brokers.
 #[derive(Debug, Default)]
+// RENAME Applied PermissionTracker
 pub(super) struct Applied {
-    /// The newest metadata that a controller had, and whether the permission was given in it.
+    /// The newest metadata position of any controller, and whether the permission is granted there.
     newest: Option<(Position, bool)>,
     /// The first metadata that was seen with the current permission. A broker with older metadata
     /// may agree only because it has yet to apply two changes.
     changed_at: Option<Position>,
-    /// Nodes whose brokers have applied that. What they have applied once counts for later runs of theirs.
+    /// The brokers that have applied the current permission. They remain in the set across
+    /// restarts.
     nodes: BTreeSet<usize>,
+    // RENAME standing applied
     standing: Option<Standing>,
 }
 
+// RENAME is_given allows_write
 fn is_given(image: &Image) -> bool {
     Acl::ALLOW_WRITE.exists_in(image) && !Acl::DENY_ALL.exists_in(image)
 }
 
 impl Applied {
-    /// Takes note of the newest metadata of a controller, and of the metadata that brokers have applied.
+    /// Updates the state from the newest controller image and the brokers' images.
+    // RENAME note update
     fn note(&mut self, newest: &Image, brokers: &[(usize, Image)], nodes: usize, now: Instant) {
         let (position, given) = (newest.position(), is_given(newest));
         let before = self.newest;
@@ -141,6 +149,7 @@ impl Applied {
 }
 
 impl Run {
+    // RENAME wish_for_guarded create_guarded_topic
     pub(super) fn wish_for_guarded(&self) {
         if self.plan.has_permissions {
             let create = Wish::Create {
@@ -199,13 +208,15 @@ impl Run {
         }
     }
 
+    // RENAME begin_to_use_permission start_permission_probes
     pub(super) fn begin_to_use_permission(&self) {
         if self.plan.has_permissions {
             self.clients.use_permission();
         }
     }
 
-    /// Has clients know whether all brokers have applied what holds of the permission.
+    /// Updates the clients with the permission state that all brokers have applied.
+    // RENAME watch_permission track_permission
     pub(super) fn watch_permission(&mut self) {
         if !self.plan.has_permissions {
             return;
@@ -219,7 +230,10 @@ impl Run {
     }
 
     pub(super) fn count_permission_uses(&mut self) {
-        let uses = self.clients.permission_uses();
+        let uses = [
+            self.clients.allowed_requests(),
+            self.clients.denied_requests(),
+        ];
         let names = ["a permission used", "a permission refused"];
         for (what, count) in names.into_iter().zip(uses) {
             if count > 0 {

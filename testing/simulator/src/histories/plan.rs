@@ -1,4 +1,8 @@
-//! What a seed stands for.
+//! Derives the plan of a history from its seed.
+//!
+//! Plans are versioned by *edition*. Each addition applies only from its own edition onward, so a
+//! seed and an edition identify the same plan forever, and failing seeds can serve as regression
+//! tests.
 
 use std::time::Duration;
 
@@ -14,104 +18,106 @@ use super::table::TablePlan;
 use super::transactions::TransactorPlan;
 use super::{ensembles, memory};
 
-/// What acknowledged records rest on, which decides what may go wrong.
+/// The durability model, which determines the faults that a plan may inject.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Durability {
-    /// Page caches, as in Kafka; no machine ever crashes.
+    /// Records are acknowledged from the page cache, as in Kafka. Only processes crash, never
+    /// machines.
     ProcessesOnly,
-    /// Page caches of two in-sync replicas; one machine at a time may lose what it did not flush, or its disk.
+    /// Records are acknowledged from the page caches of two in-sync replicas. One machine at a time
+    /// may lose its unflushed data or its disk.
     PageCache,
-    /// Flushed before acknowledged; any machines may crash, and keep their disks.
+    /// Records are flushed before they are acknowledged. Any number of machines may crash, but they
+    /// keep their disks.
     Flushed,
 }
 
-/// A topic.
+/// A topic to create.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct TopicPlan {
-    /// Its name.
     pub name: String,
-    /// Its partitions.
     pub partitions: i32,
-    /// Replicas of each.
     pub replication_factor: i16,
-    /// Its own configs.
     pub configs: Vec<(String, String)>,
 }
 
-/// A producer.
+/// A producer to run.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct ProducerPlan {
-    /// Place of its topic.
+    /// Index into [`Plan::topics`].
     pub topic: usize,
-    /// Its partition.
     pub partition: i32,
-    /// 0, 1 or −1.
+    /// 0, 1 or -1.
     pub acks: i16,
-    /// Whether it numbers its batches.
     pub idempotent: bool,
-    /// Most time from an answer to the next batch.
+    /// Maximum time between a response and the next batch.
     pub pause_max: Duration,
-    /// Most bytes of padding.
+    /// Maximum padding per record, in bytes.
     pub padding_max: u64,
 }
 
-/// A topic that is written to, deleted, and made again under its name when all that was sent has arrived or never will: a cut
-/// holds it back for less than 20 seconds.
+/// A topic that is written to, deleted and recreated. The deletion waits until no request for the
+/// topic can still arrive; a network partition delays a request by less than 20 seconds.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+// RENAME TopicAgain RecreatedTopicPlan
 pub struct TopicAgain {
-    /// How long somebody writes to it.
+    /// How long the producers write to the topic.
+    // RENAME written_for write_duration
     pub written_for: Duration,
-    /// When it is deleted and made again; nobody writes to it after.
+    /// When the topic is deleted and recreated. The new topic has no producers.
     pub recreated_after: Duration,
 }
 
-/// The newest edition of plans. A seed stands for its plan in this one where no other is given.
+/// The newest edition of plans, which is the default.
 pub const EDITION: u32 = 17;
 
-/// A history before it is lived.
+/// The cluster, clients and faults of a history.
 #[derive(Clone, PartialEq, Debug)]
 pub struct Plan {
-    /// Where it came from, and the source of all chance within it.
+    /// The seed of the plan and of all randomness in the simulation.
     pub seed: u64,
-    /// Nodes.
+    /// Number of nodes.
     pub nodes: usize,
-    /// So many of them, the first, vote.
+    /// Number of voters, starting with the first node.
     pub controllers: usize,
-    /// The ZooKeeper ensemble that the cluster is kept in, in place of a quorum; every node is a controller then.
+    /// The ZooKeeper model, if the cluster uses ZooKeeper instead of a quorum. Every node is then a
+    /// controller.
+    // RENAME ensemble zookeeper
     pub ensemble: Option<EnsembleModel>,
-    /// How the store in memory is that the cluster is kept in, in place of a quorum.
+    /// The faults of the in-memory store, if the cluster uses it instead of a quorum.
     pub memory: Option<MemoryFaults>,
-    /// What acknowledged records rest on.
     pub durability: Durability,
-    /// Whether leaders may be elected who lack what is committed: what was acknowledged may be lost, and all the rest holds.
+    /// Whether unclean leader election is enabled. Acknowledged records may then be lost, but all
+    /// other invariants hold.
     pub unclean: bool,
-    /// Lines of every node's `server.properties`.
+    /// `server.properties` lines for all nodes.
     pub properties: Vec<String>,
-    /// The topics.
     pub topics: Vec<TopicPlan>,
-    /// The producers.
     pub producers: Vec<ProducerPlan>,
-    /// Whether readers say where they are, and read from followers there.
+    /// Whether consumers set `client.rack` and fetch from followers.
     pub follower_reads: bool,
-    /// Whether a group of consumers joins and commits.
+    /// Whether the consumer group workload runs.
     pub group: bool,
-    /// How the network is when nothing is wrong with it.
+    /// The network settings in the absence of faults.
     pub network: NetworkSettings,
-    /// How long a flush takes, at least and at most.
+    /// The minimum and maximum duration of a flush.
     pub flush: (Duration, Duration),
-    /// How long faults last.
+    /// The duration of the fault phase.
+    // RENAME faulty_for fault_duration
     pub faulty_for: Duration,
-    /// Whether a topic is deleted and made again under its name.
+    /// The topic that is deleted and recreated, if any.
+    // RENAME again recreated_topic
     pub again: Option<TopicAgain>,
-    /// The settings of a compacted topic, if there is one.
+    /// The settings of the compacted topic, if any.
     pub compacted: Option<Vec<(String, String)>>,
-    /// A topic with retention, if there is one.
+    /// The topic with retention, if any.
     pub retained: Option<RetainedTopic>,
-    /// Whether what groups have committed is compacted, too.
+    /// Whether the offsets topic rolls often enough to be compacted.
     pub compacts_groups: bool,
-    /// Producers that write in transactions.
+    /// The transactional producers.
+    // RENAME transactors transactional_producers
     pub transactors: Vec<TransactorPlan>,
-    /// Whether a permission is given and taken away.
+    /// Whether a permission is granted and revoked.
     pub has_permissions: bool,
     /// Whether brokers have only `ClusterAction`, instead of being super users.
     pub restricts_brokers: bool,
@@ -126,10 +132,11 @@ pub struct Plan {
     pub recreates_compacted: bool,
     /// The lasting faults during which writes must resume, if any.
     pub availability: Option<AvailabilityPlan>,
-    /// What goes wrong, and when, from the moment when the clients begin.
+    /// The faults, each with its delay from the start of the clients.
     pub faults: Vec<(Duration, Fault)>,
 }
 
+// RENAME millis random_millis
 pub(super) fn millis(random: &mut Random, least: u64, most: u64) -> Duration {
     Duration::from_millis(least + random.below(most - least + 1))
 }
@@ -139,15 +146,16 @@ pub(super) fn pick<T: Copy>(random: &mut Random, choices: &[T]) -> T {
 }
 
 impl Plan {
-    /// The plan of a seed.
+    /// Returns the plan of a seed in the newest edition.
     #[must_use]
+    // RENAME of from_seed
     pub fn of(seed: u64) -> Self {
         Self::of_edition(EDITION, seed)
     }
 
-    /// The plan that a seed stood for in an edition: what later ones add is left out, so that a seed that found a bug stands for
-    /// the same plan for ever.
+    /// Returns the plan of a seed in the given edition, without the additions of later editions.
     #[must_use]
+    // RENAME of_edition from_edition
     pub fn of_edition(edition: u32, seed: u64) -> Self {
         let random = &mut Random::new(seed);
         let mut plan = Self::first(seed, random);
@@ -210,7 +218,8 @@ impl Plan {
         plan
     }
 
-    /// What belongs to edition 1.
+    /// Returns the plan of edition 1.
+    // RENAME first first_edition
     fn first(seed: u64, random: &mut Random) -> Self {
         let nodes = pick(random, &[3, 3, 3, 4, 5]);
         let controllers = pick(random, if nodes == 5 { &[1, 3, 5] } else { &[1, 3, 3] });
@@ -276,9 +285,11 @@ impl Plan {
     }
 }
 
-/// What follows the first edition.
+/// Additions of later editions.
 impl Plan {
-    /// Faults that seldom amount to anything, and what they need.
+    /// Adds fault sequences that rarely have an effect, with the settings and the producer that
+    /// they need.
+    // RENAME add_rare add_rare_faults
     fn add_rare(&mut self, random: &mut Random) {
         if random.below(2) == 0 {
             return;
@@ -306,8 +317,9 @@ impl Plan {
         }
     }
 
-    /// Bytes on disks that are others than those that were written. Such damage is found within seconds, and there is something
-    /// that it may befall: what is known to be flushed.
+    /// Adds disk corruption. Frequent scrubbing finds it within seconds, and frequent flushes
+    /// provide flushed data to corrupt.
+    // RENAME add_damage add_corruption
     fn add_damage(&mut self, random: &mut Random) {
         if self.unclean || random.below(4) > 0 {
             return;
@@ -334,17 +346,18 @@ impl Plan {
     }
 }
 
-/// What deletes records.
 impl Plan {
-    /// Whether disks have other bytes than those that were written.
+    /// Returns whether the plan injects disk corruption.
+    // RENAME has_damage has_corruption
     pub(super) fn has_damage(&self) -> bool {
         let is_damage =
             |fault: &Fault| matches!(fault, Fault::Disk(_, trouble) if trouble.is_damage());
         self.faults.iter().any(|(_, fault)| is_damage(fault))
     }
 
-    /// Records that are deleted, and segments small enough in time for files to go with them. Not where disks are damaged: what
-    /// is damaged below the start of a log is neither read nor repaired, so that nothing would say when it has healed.
+    /// Adds record deletions, with segments that roll often enough for files to be deleted. Plans
+    /// with corruption are excluded: corruption below the log start offset is never read or
+    /// repaired, so the end of the repair could not be detected.
     fn add_deletions(&mut self, random: &mut Random) {
         if self.has_damage() || random.below(2) == 0 {
             return;
@@ -374,9 +387,8 @@ impl Plan {
     }
 }
 
-/// Disks that are of no use.
 impl Plan {
-    /// Disks that keep no pace, where acknowledgements wait for them.
+    /// Adds very slow disks to plans in which acknowledgements wait for flushes.
     fn add_slow_disks(&mut self, random: &mut Random) {
         if self.durability != Durability::Flushed || random.below(2) == 0 {
             return;
@@ -394,6 +406,7 @@ impl Plan {
     }
 }
 
+// RENAME topics random_topics
 fn topics(random: &mut Random, durability: Durability, unclean: bool) -> Vec<TopicPlan> {
     let count = 1 + random.below(2);
     (0..count)
@@ -426,6 +439,7 @@ fn topics(random: &mut Random, durability: Durability, unclean: bool) -> Vec<Top
         .collect()
 }
 
+// RENAME producers random_producers
 fn producers(random: &mut Random, topics: &[TopicPlan]) -> Vec<ProducerPlan> {
     let mut producers = Vec::new();
     for (topic, plan) in topics.iter().enumerate() {
@@ -450,6 +464,7 @@ fn producers(random: &mut Random, topics: &[TopicPlan]) -> Vec<ProducerPlan> {
     producers
 }
 
+// RENAME properties random_properties
 fn properties(random: &mut Random, durability: Durability) -> Vec<String> {
     let mut lines = vec![
         format!(
@@ -485,6 +500,7 @@ fn properties(random: &mut Random, durability: Durability) -> Vec<String> {
     lines
 }
 
+// RENAME faults random_faults
 fn faults(
     random: &mut Random,
     faulty_for: Duration,
@@ -515,6 +531,7 @@ fn faults(
     faults
 }
 
+// RENAME fault random_fault
 fn fault(random: &mut Random, nodes: usize, controllers: usize, durability: Durability) -> Fault {
     let target = any_target(random, nodes);
     let down = millis(random, 100, 6_000);
@@ -559,6 +576,7 @@ fn fault(random: &mut Random, nodes: usize, controllers: usize, durability: Dura
     }
 }
 
+// RENAME disk_fault random_disk_fault
 fn disk_fault(
     random: &mut Random,
     target: Target,

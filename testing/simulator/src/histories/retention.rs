@@ -1,4 +1,4 @@
-//! Records that go by their age and by the size of the log while everything else happens.
+//! Adds time-based and size-based retention to a plan.
 
 use std::time::Duration;
 
@@ -6,10 +6,10 @@ use environment_sim::Random;
 
 use super::plan::{Plan, millis, pick};
 
-/// The topic of a history that is written to faster than retention lets it grow.
+/// The topic whose producers exceed its retention limits.
 pub const RETAINED: &str = "retained";
 
-/// What retention keeps of it.
+/// The retention limits.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Retention {
     /// `retention.ms`.
@@ -17,21 +17,21 @@ pub struct Retention {
     /// `retention.bytes`.
     pub bytes_max: u64,
     /// Whether the compacted topic has the same limits.
+    // RENAME of_compacted applies_to_compacted
     pub of_compacted: bool,
 }
 
 /// A topic with retention.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct RetainedTopic {
-    /// What stays.
     pub limits: Retention,
-    /// Its own configs.
     pub configs: Vec<(String, String)>,
 }
 
 impl Plan {
-    /// A topic that is written to faster than its retention lets it grow; now and then the compacted one has the same limits. What
-    /// groups have committed is compacted, but for where disks are damaged. A tombstone outlives every clock that is wrong.
+    /// Adds a topic whose producers exceed its retention limits, and sometimes applies the limits
+    /// to the compacted topic too. Its tombstones are kept for longer than any clock error. Also
+    /// enables compaction of the offsets topic, unless the plan injects corruption.
     pub(super) fn add_retention(&mut self, random: &mut Random) {
         let limits = Retention {
             age_max: millis(random, 3_000, 15_000),
@@ -79,5 +79,6 @@ impl Plan {
     }
 }
 
-/// A month.
+/// 30 days.
+// RENAME TOMBSTONES_FOR_MS DELETE_RETENTION_MS
 const TOMBSTONES_FOR_MS: &str = "2592000000";

@@ -1,11 +1,20 @@
-//! Carries out a plan.
+//! Executes a plan.
+//!
+//! A [`Run`] keeps a queue of scheduled actions, such as injecting a fault or restarting a node,
+//! and advances the simulation from one action to the next. It checks the invariants around each
+//! action, at a fixed interval, and whenever the metadata changes or a log is truncated. The first
+//! violation ends the history.
 
 mod availability;
+// RENAME damage corruption
 mod damage;
+// RENAME ensemble zookeeper
 mod ensemble;
 mod faults;
 mod lasting_faults;
+mod network;
 mod phases;
+// RENAME pulse change_detector
 mod pulse;
 mod recreation;
 mod restarts;
@@ -32,70 +41,85 @@ use crate::{Cluster, ClusterSettings, audit_log, branches, logging};
 pub(crate) use availability::PREMISE_HELD;
 use pulse::Pulse;
 
-/// What came of a history.
+/// The result of a history.
 #[derive(Clone, Debug, Default)]
 pub struct Outcome {
-    /// What must not be, a line for each violation.
+    /// The invariant violations.
     pub violations: Vec<String>,
-    /// Things that happened in the simulation.
+    /// Number of simulation events.
     pub events: u64,
-    /// Time that passed in it.
+    /// The simulated time.
     pub simulated: Duration,
-    /// Records that were acknowledged.
+    /// Number of acknowledged records.
     pub acknowledged: u64,
-    /// Leaderships that were seen.
+    /// Number of partition leader epochs observed.
     pub leaderships: u64,
     /// The longest time that a write waited although its partition had a healthy majority, in plans with lasting faults.
     pub longest_write_wait: Duration,
-    /// How often each fault class and each thing worth seeing was hit.
+    /// Number of occurrences of each fault class, recovery branch and other notable event.
+    // RENAME sometimes counters
     pub sometimes: BTreeMap<&'static str, u64>,
-    /// Errors that clients got, and how often.
+    /// Number of client errors by client type and error.
     pub errors: BTreeMap<String, u64>,
     /// Digest of the trace.
     pub digest: u64,
-    /// The trace, when its lines are kept.
+    /// The trace lines, if they were requested.
     pub trace: Vec<String>,
-    /// What clients saw.
+    /// The client history.
     pub history: Vec<Entry>,
 }
 
-/// Something that is to be done at some moment.
+/// A scheduled step of a history.
 #[derive(Clone, PartialEq, Debug)]
 enum Action {
+    // RENAME Begin InjectPlanned
     Begin(usize),
+    // RENAME Retry Inject
     Retry(Fault),
     Start(usize),
+    // RENAME Heal RestoreLinks
     Heal(Vec<(ProcessId, ProcessId)>),
+    // RENAME CalmNetwork RestoreNetwork
     CalmNetwork,
+    // RENAME CalmEnsemble RestoreZookeeper
     CalmEnsemble,
+    // RENAME Hasten RestoreSpeed
     Hasten(usize),
+    // RENAME FreeDisk ClearDiskFaults
     FreeDisk(usize),
     DeleteTopic(Arc<str>),
+    // RENAME RollOn ContinueRollingRestart
     RollOn(usize),
     CopyDisks,
     Recreate,
 }
 
-/// A node that stops in order.
+/// A graceful shutdown in progress.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+// RENAME Stopping Shutdown
 struct Stopping {
     part: usize,
     since: Instant,
+    // RENAME down downtime
     down: Duration,
-    /// Whether the next node is to be stopped once this one is back.
+    /// Whether the shutdown is part of a rolling restart.
+    // RENAME rolls is_rolling
     rolls: bool,
 }
 
-/// What a disk lost.
+/// A data loss on a node's disk.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+// RENAME Loss DataLoss
 struct Loss {
-    /// The run of the process in which it did; none while it was down.
+    /// The broker's incarnation at the time of the loss, or `None` if it was down.
+    // RENAME run incarnation
     run: Option<IncarnationId>,
-    /// Whether a later run has registered.
+    /// Whether a later incarnation has registered, which informs the controller of the loss.
+    // RENAME is_informed is_reported
     is_informed: bool,
 }
 
-/// A plan while it is carried out.
+/// The state of a running history.
 pub struct Run {
     pub(super) plan: Plan,
     cluster: Cluster,
@@ -103,35 +127,44 @@ pub struct Run {
     clients_process: ProcessId,
     pub(super) group: Option<Arc<GroupWorkload>>,
     recorder: Recorder,
+    // RENAME watch checker
     watch: Watch,
+    // RENAME served scan_checker
     served: ReplicasServeTheSame,
     pub(super) audit: Option<AuditChecker>,
+    // RENAME observed segment_caches
     observed: Vec<ObservedLogs>,
     actions: BTreeMap<(Instant, u64), Action>,
     next: u64,
     stopping: BTreeMap<usize, Stopping>,
-    /// Nodes whose disks lost something since all was well last.
+    /// The nodes that have lost data since the cluster was last fully in sync.
+    // RENAME lost data_losses
     lost: BTreeMap<usize, Loss>,
+    // RENAME copies disk_copies
     copies: BTreeMap<usize, DiskCopy>,
     /// Nodes whose index files are deleted before their next start.
     losing_indexes: BTreeSet<usize>,
     /// Until this time, a cleaning of the recreated topic triggers its deletion.
     recreate_until: Option<Instant>,
-    /// So much later it was at most on the wall clock of a node.
+    /// The maximum amount by which any node's wall clock has been ahead.
     clocks_ahead: Duration,
-    /// Partitions as they were noted last, and the metadata that they were in.
-    noted: (Option<Position>, BTreeMap<String, String>),
+    /// The partition states last written to the trace, by partition name.
+    traced_partitions: BTreeMap<String, String>,
+    /// The metadata position of those states.
+    traced_position: Option<Position>,
     random: Random,
+    // RENAME applied permission
     pub(super) applied: Applied,
     pub(super) outcome: Outcome,
 }
 
-/// The request that proposes a change of an in-sync set.
+/// The API key of `AlterPartition`.
 const ALTER_PARTITION: i16 = 56;
-/// How long to wait between two looks at the cluster.
+/// Maximum time between two invariant checks.
+// RENAME LOOK_EVERY CHECK_INTERVAL
 const LOOK_EVERY: Duration = Duration::from_millis(250);
 
-/// Carries out a plan to its end.
+/// Executes a plan and returns its outcome.
 #[must_use]
 pub fn run(plan: &Plan, keeps_trace: bool) -> Outcome {
     logging::install(None);
@@ -168,7 +201,7 @@ impl Run {
         let recorder = Recorder::default();
         let (clients_process, clients) = cluster.start_clients(recorder.clone());
         let random = cluster.simulation.random().fork(0x00fa_0175);
-        // What a history before this one left behind is not of this one.
+        // Discard the counts of the previous history on this thread.
         let _ = branches::take();
         let mut faults = plan.faults.iter().map(|(_, fault)| fault);
         let has_wrong_clocks =
@@ -192,7 +225,8 @@ impl Run {
             losing_indexes: BTreeSet::new(),
             recreate_until: None,
             clocks_ahead: Duration::ZERO,
-            noted: (None, BTreeMap::new()),
+            traced_partitions: BTreeMap::new(),
+            traced_position: None,
             random,
             applied: Applied::default(),
             outcome: Outcome::default(),
@@ -203,7 +237,7 @@ impl Run {
         self.cluster.simulation.now()
     }
 
-    /// The newest metadata that a controller has replayed, and those that each broker has applied.
+    /// Returns the newest controller image and the image of each running broker.
     pub(super) fn images(&self) -> (Option<Image>, Vec<(usize, Image)>) {
         let nodes = 0..self.plan.nodes;
         let controllers = nodes.clone().filter_map(|it| self.cluster.controller(it));
@@ -212,6 +246,7 @@ impl Run {
         (newest.max_by_key(Image::position), brokers.collect())
     }
 
+    // RENAME at schedule
     fn at(&mut self, after: Duration, action: Action) {
         self.next += 1;
         let key = (self.now() + after, self.next);
@@ -228,15 +263,18 @@ impl Run {
         self.recorder.note(now, what);
     }
 
+    // RENAME violate report_violation
     fn violate(&mut self, what: String) {
         self.outcome.violations.push(what);
     }
 
+    // RENAME is_broken has_violations
     fn is_broken(&self) -> bool {
         !self.outcome.violations.is_empty() || !self.watch.violations().is_empty()
     }
 
-    /// Everything that can be seen of the cluster now.
+    /// Returns a snapshot of the cluster.
+    // RENAME sight view
     pub(super) fn sight(&self) -> Sight<'_> {
         let nodes = (0..self.plan.nodes).map(|member| {
             let process = self.cluster.process(member);
@@ -269,19 +307,21 @@ impl Run {
         }
     }
 
-    /// The newest epoch of controllers that the controller of a node knows of, and who is the active one in it. In ZooKeeper the
-    /// two are read one after the other, and only the active one knows that they belong together.
+    /// Returns the newest controller epoch known to a node, and its leader. With ZooKeeper the two
+    /// are read separately, so only the active controller knows that they belong together.
     fn leader_known_to(&self, member: usize) -> Option<(ControllerEpoch, Option<BrokerId>)> {
         let controller = self.cluster.controller(member)?;
         let counts = self.plan.ensemble.is_none() || controller.is_active();
         counts.then(|| controller.leader())
     }
 
-    /// Notes whose losses the cluster knows of.
+    /// Marks a loss as reported once the node has registered again.
+    // RENAME hear_of_losses update_reported_losses
     fn hear_of_losses(&mut self) {
         if self.lost.values().all(|loss| loss.is_informed) {
             return;
         }
+        // RENAME sight view
         let sight = self.sight();
         let image = sight.newest_image();
         let registered = |member: usize, run| {
@@ -312,11 +352,13 @@ impl Run {
         }
     }
 
+    // RENAME look check_invariants
     fn look(&mut self) {
         self.hear_of_losses();
         let mut watch = std::mem::take(&mut self.watch);
         let mut served = std::mem::take(&mut self.served);
         let mut audit = self.audit.take();
+        // RENAME sight view
         let sight = self.sight();
         watch.look(&sight);
         if let Some(audit) = &mut audit {
@@ -332,13 +374,15 @@ impl Run {
         self.note_partitions();
     }
 
-    /// Writes down how partitions have changed.
+    /// Writes changes of partition state to the trace.
+    // RENAME note_partitions trace_partition_changes
     fn note_partitions(&mut self) {
+        // RENAME sight view
         let sight = self.sight();
         let Some(image) = sight.newest_image() else {
             return;
         };
-        if self.noted.0 >= Some(image.position()) {
+        if self.traced_position >= Some(image.position()) {
             return;
         }
         let position = image.position();
@@ -355,19 +399,19 @@ impl Run {
                     ids(&known.in_sync),
                     ids(&known.eligible_leaders)
                 );
-                if self.noted.1.get(&name) != Some(&state) {
+                if self.traced_partitions.get(&name) != Some(&state) {
                     changes.push((name, state));
                 }
             }
         }
-        self.noted.0 = Some(position);
+        self.traced_position = Some(position);
         for (name, state) in changes {
             self.note(format!("{name}: {state}"));
-            self.noted.1.insert(name, state);
+            self.traced_partitions.insert(name, state);
         }
     }
 
-    /// Starts a node that is down.
+    /// Starts a node unless it is running.
     fn start(&mut self, member: usize) {
         if self
             .cluster
@@ -378,14 +422,14 @@ impl Run {
         }
         self.delete_lost_indexes(member);
         if let Err(why) = self.cluster.start(member) {
-            // It may be that its disk still fails: it is tried again.
+            // The disk may still be failing, so retry.
             self.count("a start that fails");
             self.note(format!("n{} does not start: {why}", member + 1));
             self.at(Duration::from_secs(1), Action::Start(member));
         }
     }
 
-    /// Notices nodes that ended by themselves, and has them started again.
+    /// Schedules a restart for each node that has exited on its own.
     fn reap(&mut self) {
         for member in 0..self.plan.nodes {
             if let Some(why) = self.cluster.reap(member) {
@@ -400,7 +444,8 @@ impl Run {
         }
     }
 
-    /// Lets time pass, and what is due be done; looks at the cluster now and then.
+    /// Advances the simulation by `duration`, performing due actions and checking the invariants.
+    // RENAME pass advance
     fn pass(&mut self, duration: Duration) {
         let end = self.now() + duration;
         while self.now() < end && !self.is_broken() {
@@ -414,7 +459,7 @@ impl Run {
                 .next()
                 .is_some_and(|key| key.0 <= self.now())
             {
-                // Before what is due changes anything.
+                // Check the state before the due actions change it.
                 self.look();
             }
             self.go_on_stopping();
@@ -430,7 +475,9 @@ impl Run {
         }
     }
 
-    /// Lets time pass, and looks at the cluster whenever something has changed that a checker holds on to.
+    /// Advances the simulation to `end`, checking the invariants after each metadata change or log
+    /// truncation.
+    // RENAME pass_until advance_until
     fn pass_until(&mut self, end: Instant) {
         while self.now() < end && !self.is_broken() {
             let pulse = Pulse::of(&self.cluster);
@@ -445,11 +492,13 @@ impl Run {
         }
     }
 
+    // RENAME calm restore_network
     fn calm(&mut self) {
         let network: NetworkSettings = self.plan.network.clone();
         self.cluster.simulation.set_network(network);
     }
 
+    // RENAME outcome into_outcome
     fn outcome(mut self) -> Outcome {
         let mut outcome = std::mem::take(&mut self.outcome);
         outcome
@@ -461,9 +510,9 @@ impl Run {
         outcome.simulated = self.now().since(Instant(1_000_000_000));
         outcome.acknowledged = self.clients.acknowledged();
         outcome.leaderships = self.watch.leaderships();
-        let (unclean, lost) = self.watch.unclean();
+        let lost = self.watch.lost_records();
         for (what, count) in [
-            ("an unclean election", unclean),
+            ("an unclean election", self.watch.unclean_elections()),
             ("a committed record lost to an unclean election", lost),
             ("a record compacted away", self.watch.compacted_away()),
         ] {

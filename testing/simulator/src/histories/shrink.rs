@@ -1,10 +1,10 @@
-//! Makes a plan that breaks a promise smaller.
+//! Minimizes a failing plan.
 
 use super::plan::Plan;
 use super::run::run;
 
-/// Leaves out faults, clients and topics one after the other for as long as a promise is broken still, in so many runs at
-/// most.
+/// Removes faults, episodes and clients one at a time, keeping each removal after which the plan
+/// still fails. Runs at most `runs_max` histories.
 #[must_use]
 pub fn shrink(plan: &Plan, runs_max: usize) -> Plan {
     let mut smallest = plan.clone();
@@ -13,7 +13,7 @@ pub fn shrink(plan: &Plan, runs_max: usize) -> Plan {
         runs += 1;
         runs <= runs_max && !run(candidate, false).violations.is_empty()
     };
-    // All faults behind the last that matters at once, then each alone.
+    // Find the shortest failing prefix of the faults first, then try removing each fault.
     for count in 0..smallest.faults.len() {
         let mut candidate = smallest.clone();
         candidate.faults.truncate(count);

@@ -15,9 +15,7 @@ const HANGING_CHECK: Duration = Duration::from_secs(55);
 /// The table topic and its clients.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct TablePlan {
-    /// The number of replicas.
     pub replication_factor: i16,
-    /// The topic settings.
     pub configs: Vec<(String, String)>,
     /// The transaction in the idle partition, if any.
     pub long_transaction: Option<LongTransaction>,

@@ -1,4 +1,4 @@
-//! Producers that write in transactions while everything else happens.
+//! Adds transactional producers to a history.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -8,26 +8,29 @@ use environment_sim::Random;
 use super::plan::{Plan, millis, pick};
 use super::run::Run;
 use crate::checkers::open_transactions;
-use crate::clients::{LEDGER, LEDGER_PARTITIONS, Script, TransactorSettings, Wish};
+use crate::clients::{Ending, LEDGER, LEDGER_PARTITIONS, Script, TransactorSettings, Wish};
 
-/// The numbers of these producers begin here.
+/// The number of the first transactional producer.
+// RENAME FIRST FIRST_PRODUCER
 const FIRST: u32 = 3000;
 
-/// A producer that writes in transactions.
+/// A transactional producer to run.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+// RENAME TransactorPlan TransactionalProducerPlan
 pub struct TransactorPlan {
-    /// The number of its transactional id. Who shares it with another is a zombie, again and again.
+    /// The number in the transactional ID. Producers that share it repeatedly fence each other.
     pub id: u32,
-    /// Whether it adds partitions by itself, as clients do before `transaction.version` 2.
+    /// Whether the producer uses `transaction.version` 1, and so adds partitions explicitly.
+    // RENAME is_old uses_transaction_v1
     pub is_old: bool,
-    /// After so long its coordinator aborts a transaction.
+    /// The transaction timeout.
     pub timeout: Duration,
-    /// Most time between two transactions.
+    /// Maximum time between two transactions.
     pub pause_max: Duration,
 }
 
 impl Plan {
-    /// Two or three producers, of which two may have the same transactional id.
+    /// Adds two or three producers, which may share a transactional ID.
     pub(super) fn add_transactions(&mut self, random: &mut Random) {
         self.properties.extend(
             [
@@ -48,7 +51,7 @@ impl Plan {
         }
     }
 
-    /// The settings of the topic that they write into: those of the first one.
+    /// Returns the ledger topic's settings, which are the durability settings of the first topic.
     pub(super) fn ledger_configs(&self) -> Vec<(String, String)> {
         let kept = [
             "min.insync.replicas",
@@ -62,6 +65,7 @@ impl Plan {
 }
 
 impl Run {
+    // RENAME wish_for_ledger create_ledger_topic
     pub(super) fn wish_for_ledger(&self) {
         if !self.plan.transactors.is_empty() {
             self.clients.wish(Wish::Create {
@@ -73,6 +77,7 @@ impl Run {
         }
     }
 
+    // RENAME begin_transactions start_transactional_clients
     pub(super) fn begin_transactions(&self) {
         for (number, transactor) in (FIRST..).zip(&self.plan.transactors) {
             self.clients.transact(TransactorSettings {
@@ -89,7 +94,7 @@ impl Run {
         }
     }
 
-    /// Waits until no transaction hides anything, and reads what they have written.
+    /// Waits until no transaction is open, and starts the final read.
     pub(super) fn read_transactions(&mut self) {
         if self.plan.transactors.is_empty() {
             return;
@@ -101,16 +106,21 @@ impl Run {
         self.clients.read_ledger_last(numbers);
     }
 
-    /// What an unclean election costs is not known by transactions.
+    /// Counts the transaction outcomes and checks atomicity. The check is skipped if unclean
+    /// elections may have lost records.
+    // RENAME judge_transactions check_transactions
     pub(super) fn judge_transactions(&mut self) {
-        let [committed, aborted, unknown] = self.clients.transactions();
-        for (what, count) in [
-            ("a transaction committed", committed),
-            ("a transaction aborted", aborted),
-            ("a transaction whose producer never learns its end", unknown),
+        for (counter, ending) in [
+            ("a transaction committed", Ending::Committed),
+            ("a transaction aborted", Ending::Aborted),
+            (
+                "a transaction whose producer never learns its end",
+                Ending::Unknown,
+            ),
         ] {
+            let count = self.clients.transaction_count(ending);
             if count > 0 {
-                self.outcome.sometimes.insert(what, count);
+                self.outcome.sometimes.insert(counter, count);
             }
         }
         if !self.plan.transactors.is_empty() && !self.plan.unclean {

@@ -1,8 +1,10 @@
-//! Consumers of one group that join, commit, fall silent, leave and come back, and a reader of what they committed.
+//! A consumer group workload. Its members join, commit, time out, leave and rejoin, while a
+//! separate reader fetches the committed offsets.
 //!
-//! Every offset that is committed is larger than all before it, whichever member commits it. A member that does not know what became
-//! of a commit goes and comes back under another id: its old commit is then fenced by the generation. So of a partition's
-//! committed offset must hold, at every moment: it never goes back, and it is never below what was acknowledged.
+//! Each commit has a higher offset than all earlier commits of any member. A member that does not
+//! know the result of a commit rejoins with a new member ID, so the new generation fences the old
+//! commit. A partition's committed offset must therefore never decrease, and never be lower than an
+//! acknowledged commit.
 
 mod observed;
 mod reads;
@@ -23,16 +25,16 @@ use types::{BrokerId, Instant, Now};
 pub use observed::GroupObserved;
 use reads::CommittedReads;
 
-/// What the consumers do.
+/// The settings of a [`GroupWorkload`].
 #[derive(Clone, Debug)]
 pub struct GroupSettings {
-    /// The topic that they have offsets in; made if it is not there.
+    /// The topic to commit offsets for. It is created if it does not exist.
     pub topic: String,
-    /// Its partitions.
+    /// Number of partitions of the topic.
     pub partitions: i32,
-    /// How many consumers there are.
+    /// Number of consumers.
     pub members: usize,
-    /// Most time between an answer and the next request of a consumer.
+    /// Maximum time between a response and a consumer's next request.
     pub pause_max: Duration,
 }
 
@@ -47,12 +49,15 @@ impl Default for GroupSettings {
     }
 }
 
-/// What a consumer does next.
+/// A consumer's phase in the group protocol.
 #[derive(Clone, PartialEq, Eq, Debug)]
+// RENAME Doing Phase
 enum Doing {
+    // RENAME Find FindCoordinator
     Find,
     Join,
     Sync { members: Vec<String> },
+    // RENAME Own Stable
     Own,
 }
 
@@ -61,13 +66,16 @@ struct Consumer {
     member: String,
     generation: i32,
     partitions: Vec<i32>,
-    /// Who it was before its group went on without it.
+    /// The previous member ID and generation, for testing that stale commits are rejected.
+    // RENAME before previous_membership
     before: Option<(String, i32)>,
     coordinator: Option<(BrokerId, Endpoint)>,
+    // RENAME doing phase
     doing: Doing,
 }
 
 #[derive(Clone, PartialEq, Eq, Debug)]
+// RENAME Purpose RequestKind
 enum Purpose {
     Create,
     Find,
@@ -80,19 +88,19 @@ enum Purpose {
         offset: i64,
         to: BrokerId,
     },
-    /// By a member, or for a generation, that is no more.
+    /// A commit with a stale member ID or generation.
     LateCommit {
         generation: i32,
         now: i32,
     },
-    /// With what was acknowledged when it was sent, and to whom.
+    /// An offset fetch, with the commits acknowledged before it was sent and the target broker.
     Read {
         acknowledged: BTreeMap<i32, i64>,
         from: BrokerId,
     },
 }
 
-/// Who calls: a consumer, or the reader.
+/// The index of a consumer, or `None` for the offset reader.
 type Caller = Option<usize>;
 
 #[derive(Debug)]
@@ -100,6 +108,7 @@ struct State {
     random: Random,
     observed: GroupObserved,
     consumers: Vec<Consumer>,
+    // RENAME under_way in_flight
     under_way: BTreeMap<CallId, (Caller, Purpose)>,
     due: BTreeMap<(Instant, u64), Caller>,
     next: u64,
@@ -108,10 +117,11 @@ struct State {
     created: bool,
     coordinator: Option<(BrokerId, Endpoint)>,
     reads: CommittedReads,
+    // RENAME commits is_committing
     commits: bool,
 }
 
-/// The consumers of one group, and a reader of its offsets.
+/// The consumers of one group, and a reader of its committed offsets.
 #[derive(Debug)]
 pub struct GroupWorkload {
     settings: GroupSettings,
@@ -119,12 +129,14 @@ pub struct GroupWorkload {
     state: Mutex<State>,
 }
 
-/// Longer than a rebalance takes.
+/// Longer than a rebalance.
+// RENAME PATIENCE REQUEST_TIMEOUT
 const PATIENCE: Duration = Duration::from_secs(12);
+// RENAME RETRY_MAX RETRY_BACKOFF_MAX
 const RETRY_MAX: Duration = Duration::from_millis(100);
 
 impl GroupWorkload {
-    /// Consumers that find their coordinator through any of `bootstrap`.
+    /// Creates consumers that find their coordinator through a random `bootstrap` broker.
     #[must_use]
     pub fn new(settings: GroupSettings, bootstrap: Vec<Endpoint>, random: Random) -> Self {
         let consumer = || Consumer {
@@ -160,7 +172,7 @@ impl GroupWorkload {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// What was seen so far.
+    /// Summarizes the responses so far.
     #[must_use]
     pub fn observed(&self) -> GroupObserved {
         let state = self.state();
@@ -169,25 +181,26 @@ impl GroupWorkload {
         observed
     }
 
-    /// How many commits were acknowledged so far.
+    /// Returns the number of acknowledged commits.
     #[must_use]
     pub fn commits(&self) -> u64 {
         self.state().observed.commits
     }
 
-    /// How many times the offsets were read.
+    /// Returns the number of successful offset fetches.
     #[must_use]
     pub fn reads(&self) -> u64 {
         self.state().reads.count
     }
 
-    /// Commits no more, so that what is read settles.
+    /// Stops committing, so that the committed offsets no longer change.
     pub fn stop_committing(&self) {
         self.state().commits = false;
     }
 }
 
 impl State {
+    // RENAME plan_within schedule_within
     fn plan_within(&mut self, now: Instant, most: Duration, caller: Caller, out: &mut Vec<Output>) {
         let at = now + self.random.between(Duration::from_micros(10), most);
         self.next += 1;
@@ -195,6 +208,7 @@ impl State {
         out.push(Output::WakeAt(at));
     }
 
+    // RENAME count count_error
     fn count(&mut self, purpose: &Purpose, error: &str) {
         let purpose = format!("{purpose:?}");
         let name = purpose.split([' ', '{']).next().unwrap_or_default();
@@ -205,11 +219,13 @@ impl State {
             .or_default() += 1;
     }
 
+    // RENAME contradict report_violation
     fn contradict(&mut self, what: String) {
         self.observed.contradictions.push(what);
     }
 
-    /// The consumer is as one that has never been there.
+    /// Resets a consumer, so that it rejoins as a new member.
+    // RENAME forget reset_member
     fn forget(&mut self, number: usize) {
         if let Some(consumer) = self.consumers.get_mut(number) {
             if consumer.generation >= 0 {
@@ -222,6 +238,7 @@ impl State {
         }
     }
 
+    // RENAME own on_assigned
     fn own(&mut self, number: usize, partitions: Vec<i32>) {
         let Some(consumer) = self.consumers.get_mut(number) else {
             return;
@@ -245,6 +262,7 @@ impl State {
         }
     }
 
+    // RENAME answer response
     fn on_joined(&mut self, caller: Caller, answer: Bytes) -> Result<(), ErrorCode> {
         let joined = requests::joined(answer);
         let Some(consumer) = caller.and_then(|number| self.consumers.get_mut(number)) else {
@@ -285,6 +303,7 @@ impl State {
 }
 
 impl GroupWorkload {
+    // RENAME act send_next_request
     fn act(&self, state: &mut State, now: Now, caller: Caller, out: &mut Vec<Output>) {
         let Some((purpose, frame, place)) = self.request(state, caller) else {
             return state.plan_within(now.instant, self.settings.pause_max, caller, out);
@@ -311,7 +330,7 @@ impl GroupWorkload {
         Some((BrokerId(i32::try_from(place).unwrap_or(0) + 1), endpoint))
     }
 
-    /// What a caller asks next, and whom; nothing when it lets this turn pass.
+    /// Returns a caller's next request and its target, or `None` to skip this turn.
     fn request(
         &self,
         state: &mut State,
@@ -365,6 +384,7 @@ impl GroupWorkload {
         }
     }
 
+    // RENAME own_turn stable_member_request
     fn own_turn(
         &self,
         state: &mut State,
@@ -375,7 +395,7 @@ impl GroupWorkload {
     ) -> Option<(Purpose, Frame)> {
         match state.random.below(200) {
             0 => {
-                // Falls silent: its session has to end.
+                // Abandon the membership without leaving, so that the session has to expire.
                 state.forget(number);
                 None
             }
@@ -413,7 +433,8 @@ impl GroupWorkload {
         }
     }
 
-    /// A commit of who the consumer was before: its group has gone on, and must not take it.
+    /// Builds a commit with the consumer's previous generation, which the coordinator must reject.
+    // RENAME late_commit stale_commit
     fn late_commit(&self, state: &mut State, number: usize) -> Option<(Purpose, Frame)> {
         let newest = state.newest_generation;
         let (member, generation) = state.consumers.get_mut(number)?.before.take()?;
@@ -429,11 +450,13 @@ impl GroupWorkload {
         Some((purpose, frame))
     }
 
+    // RENAME on_answer on_response
     fn on_answer(
         &self,
         state: &mut State,
         caller: Caller,
         purpose: &Purpose,
+        // RENAME answer response
         answer: Bytes,
     ) -> Result<(), ErrorCode> {
         match purpose {
@@ -483,7 +506,7 @@ impl GroupWorkload {
             Purpose::LateCommit { generation, now } => {
                 if requests::committed(answer).is_ok() {
                     state.contradict(format!(
-                        "generation {now} was formed, and a commit of generation {generation} was taken"
+                        "generation {now} had formed, but a commit of generation {generation} was accepted"
                     ));
                 }
             }
@@ -495,7 +518,7 @@ impl GroupWorkload {
         Ok(())
     }
 
-    /// What a caller makes of an error.
+    /// Updates a caller's state after an error.
     fn on_error(&self, state: &mut State, caller: Caller, purpose: &Purpose, error: ErrorCode) {
         state.count(purpose, error.name());
         let Some(number) = caller else {
@@ -509,7 +532,7 @@ impl GroupWorkload {
                     consumer.doing = Doing::Join;
                 }
             }
-            // What became of a commit that failed for another reason is not known.
+            // After any other error, the result of a commit is unknown.
             _ if matches!(purpose, Purpose::Commit { .. }) => state.forget(number),
             _ => {
                 if let Some(consumer) = state.consumers.get_mut(number) {
@@ -520,7 +543,7 @@ impl GroupWorkload {
     }
 }
 
-/// Every partition to one member, in turn.
+/// Assigns the partitions to the members round-robin.
 fn assignments(members: &[String], partitions: i32) -> Vec<(String, String)> {
     if members.is_empty() {
         return Vec::new();

@@ -1,18 +1,19 @@
-//! The answers that consumers of a group got.
+//! The results of a consumer group workload.
 
 use std::collections::BTreeMap;
 
-/// The answers that the consumers got.
+/// A summary of the responses that the consumers received.
 #[derive(Clone, Debug, Default)]
+// RENAME GroupObserved GroupSummary
 pub struct GroupObserved {
-    /// The largest offset of each partition whose commit was acknowledged.
+    /// The highest acknowledged commit of each partition.
     pub acknowledged: BTreeMap<i32, i64>,
-    /// Commits that were acknowledged.
+    /// Number of acknowledged commits.
     pub commits: u64,
-    /// Who owned a partition in a generation.
+    /// The owning member ID, by generation and partition.
     pub owners: BTreeMap<(i32, i32), String>,
-    /// What must not be.
+    /// The invariant violations.
     pub contradictions: Vec<String>,
-    /// How often each error came.
+    /// Number of errors by request type and error.
     pub errors: BTreeMap<String, u64>,
 }

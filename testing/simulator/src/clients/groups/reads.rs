@@ -1,24 +1,27 @@
-//! Committed offsets as they are read: never before what was acknowledged, unless who answered coordinates no longer.
+//! Checks that fetched offsets are never lower than acknowledged commits, unless a stale
+//! coordinator returned them.
 
 use std::collections::BTreeMap;
 
 use types::BrokerId;
 
-/// What was read, and what that puts in doubt.
+/// The fetched offsets and the suspected violations.
 ///
-/// A coordinator that is cut off from its cluster answers from what it knew: it leads no more, and cannot know. Nothing is lost
-/// by that, and it can take no commit either. So a read from before what was acknowledged is a suspicion only. It is void once
-/// any read is as late as it has to be, and it holds if the broker that answered so takes a commit, or if nothing ever clears it.
+/// A coordinator that is partitioned from the cluster cannot know that it was replaced, and returns
+/// outdated offsets. This loses nothing, because it cannot accept commits either. An outdated read
+/// is therefore only a suspected violation. Any up-to-date read clears it. It is confirmed if the
+/// same broker accepts a commit, or if it is never cleared.
 #[derive(Debug, Default)]
 pub(super) struct CommittedReads {
     latest: BTreeMap<i32, i64>,
     suspicions: BTreeMap<BrokerId, Vec<String>>,
-    /// How many reads were answered.
+    /// Number of successful offset fetches.
     pub(super) count: u64,
 }
 
 impl CommittedReads {
-    /// Offsets that a broker answered with, to a read that was sent when `acknowledged` was known.
+    /// Checks the offsets that a broker returned. `acknowledged` has the commits acknowledged
+    /// before the request was sent.
     pub(super) fn on_read(
         &mut self,
         from: BrokerId,
@@ -50,12 +53,14 @@ impl CommittedReads {
         }
     }
 
-    /// A broker has taken a commit: so it does coordinate, and what it answered is so.
+    /// Returns the violations that an accepted commit confirms, since it proves that the broker is
+    /// the coordinator.
     pub(super) fn on_commit(&mut self, by: BrokerId) -> Vec<String> {
         self.suspicions.remove(&by).unwrap_or_default()
     }
 
-    /// What was never cleared.
+    /// Returns the suspected violations that have not been cleared.
+    // RENAME open unresolved
     pub(super) fn open(&self) -> impl Iterator<Item = &String> {
         self.suspicions.values().flatten()
     }
@@ -73,7 +78,7 @@ mod tests {
     }
 
     #[test]
-    fn one_that_coordinates_no_more_may_be_behind() {
+    fn stale_coordinator_may_return_outdated_offsets() {
         let mut reads = CommittedReads::default();
         reads.on_read(ONE, &at(41), &at(41));
         reads.on_read(OTHER, &at(29), &at(41));
@@ -84,14 +89,14 @@ mod tests {
     }
 
     #[test]
-    fn one_that_takes_commits_may_not() {
+    fn outdated_read_is_violation_if_broker_accepts_commit() {
         let mut reads = CommittedReads::default();
         reads.on_read(OTHER, &at(29), &at(41));
         assert_eq!(reads.on_commit(OTHER).len(), 1);
     }
 
     #[test]
-    fn what_is_never_read_again_is_lost() {
+    fn outdated_read_is_violation_if_never_cleared() {
         let mut reads = CommittedReads::default();
         reads.on_read(ONE, &at(41), &at(41));
         reads.on_read(OTHER, &at(29), &at(40));

@@ -1,4 +1,4 @@
-//! The requests of consumers, and what their answers say.
+//! Encodes the requests of the group workload and decodes the responses.
 
 use std::collections::BTreeMap;
 
@@ -22,7 +22,7 @@ use types::BrokerId;
 
 const GROUP: &str = "readers";
 
-/// One version of each, below those that need ids of topics.
+/// Returns the highest version of a request that does not require topic IDs.
 fn version_of<R: Request>() -> i16 {
     R::KEY.versions().highest.min(match R::NAME {
         "OffsetCommitRequest" | "OffsetFetchRequest" => 9,
@@ -31,10 +31,12 @@ fn version_of<R: Request>() -> i16 {
 }
 
 fn encode<R: Request>(request: &R) -> Frame {
-    // Calls of one lane are made one at a time: the number tells nothing. What is sent here is made here, and fits its version.
+    // The correlation ID is constant because each connection has one request in flight. The
+    // requests built here always encode successfully.
     encode_request(version_of::<R>(), 1, Some("consumer"), request).unwrap_or_default()
 }
 
+// RENAME answer response
 fn decode<R: Request>(answer: Bytes) -> Result<R::Response, ErrorCode> {
     let decoded = decode_response::<R>(version_of::<R>(), answer);
     decoded
@@ -42,6 +44,7 @@ fn decode<R: Request>(answer: Bytes) -> Result<R::Response, ErrorCode> {
         .map_err(|_| ErrorCode::CorruptMessage)
 }
 
+// RENAME check check_error_code
 fn check(code: i16) -> Result<(), ErrorCode> {
     match ErrorCode::from_code(code) {
         Some(ErrorCode::None) => Ok(()),
@@ -54,6 +57,7 @@ fn text(text: &str) -> Text {
     Text::from(text)
 }
 
+// RENAME create create_topic
 pub(super) fn create(topic: &str, partitions: i32) -> Frame {
     let topic = CreatableTopic {
         name: text(topic),
@@ -68,6 +72,8 @@ pub(super) fn create(topic: &str, partitions: i32) -> Frame {
     })
 }
 
+// RENAME created decode_create_topic
+// RENAME answer response
 pub(super) fn created(answer: Bytes) -> Result<(), ErrorCode> {
     let response = decode::<CreateTopicsRequest>(answer)?;
     let topic = response
@@ -81,6 +87,7 @@ pub(super) fn created(answer: Bytes) -> Result<(), ErrorCode> {
     }
 }
 
+// RENAME find find_coordinator
 pub(super) fn find() -> Frame {
     encode(&FindCoordinatorRequest {
         coordinator_keys: vec![text(GROUP)],
@@ -88,6 +95,8 @@ pub(super) fn find() -> Frame {
     })
 }
 
+// RENAME found decode_find_coordinator
+// RENAME answer response
 pub(super) fn found(answer: Bytes) -> Result<(BrokerId, Endpoint), ErrorCode> {
     let response = decode::<FindCoordinatorRequest>(answer)?;
     let found = response
@@ -105,7 +114,7 @@ pub(super) fn found(answer: Bytes) -> Result<(BrokerId, Endpoint), ErrorCode> {
     ))
 }
 
-/// Metadata that subscribes to one topic.
+/// Encodes a consumer protocol subscription to one topic.
 fn subscription(topic: &str) -> Bytes {
     let mut bytes = vec![0, 1, 0, 0, 0, 1];
     bytes.extend(u16::try_from(topic.len()).unwrap_or(0).to_be_bytes());
@@ -129,14 +138,17 @@ pub(super) fn join(member: &str, topic: &str) -> Frame {
     })
 }
 
-/// What a member learned when it joined.
+/// The result of a successful `JoinGroup` request.
+// RENAME Joined JoinResult
 pub(super) struct Joined {
     pub(super) member: String,
     pub(super) generation: i32,
     pub(super) members: Vec<String>,
 }
 
-/// An error comes with the id to go on with.
+/// Decodes a `JoinGroup` response. An error includes the member ID to retry with.
+// RENAME joined decode_join
+// RENAME answer response
 pub(super) fn joined(answer: Bytes) -> Result<Joined, (ErrorCode, String)> {
     let response = decode::<JoinGroupRequest>(answer).map_err(|error| (error, String::new()))?;
     check(response.error_code).map_err(|error| (error, response.member_id.to_string()))?;
@@ -169,6 +181,8 @@ pub(super) fn sync(member: &str, generation: i32, given: &[(String, String)]) ->
     })
 }
 
+// RENAME synced decode_sync
+// RENAME answer response
 pub(super) fn synced(answer: Bytes) -> Result<Vec<i32>, ErrorCode> {
     let response = decode::<SyncGroupRequest>(answer)?;
     check(response.error_code)?;
@@ -188,6 +202,8 @@ pub(super) fn heartbeat(member: &str, generation: i32) -> Frame {
     })
 }
 
+// RENAME beaten decode_heartbeat
+// RENAME answer response
 pub(super) fn beaten(answer: Bytes) -> Result<(), ErrorCode> {
     check(decode::<HeartbeatRequest>(answer)?.error_code)
 }
@@ -230,6 +246,8 @@ pub(super) fn commit(
     })
 }
 
+// RENAME committed decode_commit
+// RENAME answer response
 pub(super) fn committed(answer: Bytes) -> Result<(), ErrorCode> {
     let response = decode::<OffsetCommitRequest>(answer)?;
     let partition = response
@@ -239,6 +257,7 @@ pub(super) fn committed(answer: Bytes) -> Result<(), ErrorCode> {
     check(partition.ok_or(ErrorCode::UnknownServerError)?.error_code)
 }
 
+// RENAME read fetch_offsets
 pub(super) fn read(topic: &str, partitions: i32, require_stable: bool) -> Frame {
     let topic = OffsetFetchRequestTopics {
         name: text(topic),
@@ -257,6 +276,8 @@ pub(super) fn read(topic: &str, partitions: i32, require_stable: bool) -> Frame 
     })
 }
 
+// RENAME offsets decode_offsets
+// RENAME answer response
 pub(super) fn offsets(answer: Bytes) -> Result<BTreeMap<i32, i64>, ErrorCode> {
     let response = decode::<OffsetFetchRequest>(answer)?;
     let group = response

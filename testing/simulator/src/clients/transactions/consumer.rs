@@ -37,6 +37,7 @@ pub(crate) enum Content {
 
 /// The data of one partition in a fetch response.
 #[derive(Debug)]
+// RENAME Fetched FetchedData
 pub(super) struct Fetched {
     pub(super) entries: Vec<LogEntry>,
     pub(super) high_watermark: i64,

@@ -1,4 +1,4 @@
-//! All or nothing, and nothing else.
+//! Checks that transactions are atomic and that consumers receive only committed records.
 
 use std::collections::BTreeMap;
 
@@ -7,8 +7,10 @@ use history::Value;
 use super::{Ending, LEDGER, Ledger, Written};
 
 impl Ledger {
-    /// What is wrong with what was read in the end, a line for each.
+    /// Compares the final read with the transaction outcomes, and returns the violations.
+    // RENAME judge check
     pub(crate) fn judge(&self) -> Vec<String> {
+        // RENAME found violations
         let mut found = self.contradictions.clone();
         let mut counts: BTreeMap<(Value, i32), usize> = BTreeMap::new();
         for (partition, records) in &self.last {
@@ -28,8 +30,7 @@ impl Ledger {
             let expected = newest.get(number).copied().flatten();
             if *offset != expected {
                 found.push(format!(
-                    "offsets commit with the writes: the group of producer {number} is at {offset:?}, and its last transaction that \
-                     was committed says {expected:?}"
+                    "offsets commit with the writes: the group of producer {number} is at {offset:?}, but its last committed transaction has {expected:?}"
                 ));
             }
         }
@@ -37,11 +38,13 @@ impl Ledger {
         found
     }
 
-    /// Whether the records of a transaction are there.
+    /// Checks that a transaction is atomic. Returns whether any of its records are visible.
+    // RENAME judge_one check_transaction
     fn judge_one(
         &self,
         written: &Written,
         counts: &BTreeMap<(Value, i32), usize>,
+        // RENAME found violations
         found: &mut Vec<String>,
     ) -> bool {
         let there = |partition: &i32| counts.get(&(written.value, *partition)).copied();
@@ -67,7 +70,9 @@ impl Ledger {
         !none
     }
 
-    /// What was delivered once is there in the end.
+    /// Checks that the final read contains every delivered record.
+    // RENAME judge_delivered check_delivered
+    // RENAME found violations
     fn judge_delivered(&self, found: &mut Vec<String>) {
         for (partition, delivered) in &self.delivered {
             let last = self.last.get(partition).into_iter().flatten();
@@ -106,7 +111,7 @@ mod tests {
     }
 
     #[test]
-    fn a_transaction_is_there_as_a_whole_or_not_at_all() {
+    fn partially_visible_transaction_is_violation() {
         let whole = [(0, 3), (1, 4)];
         for (ending, there, offset, wrong) in [
             (Ending::Committed, &whole[..], Some(7), 0),

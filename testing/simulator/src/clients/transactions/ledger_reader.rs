@@ -1,4 +1,4 @@
-//! Reads committed records of one partition.
+//! A `read_committed` consumer of the ledger topic.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -12,28 +12,40 @@ use super::{LEDGER, wire};
 use crate::clients::wire::{end, ended};
 use crate::clients::{Ask, Context, Failure, Leader, Place, Task, Turn};
 
+// RENAME RETRY RETRY_BACKOFF
 const RETRY: Duration = Duration::from_millis(100);
 const FETCH_WAIT_MS: i32 = 300;
+// RENAME PATIENCE REQUEST_TIMEOUT
 const PATIENCE: Duration = Duration::from_secs(3);
 
-/// Follows a partition from its start for ever, or reads it to its end once.
+/// Tails a partition from its start, or reads it once up to its end.
 pub(crate) struct LedgerReader {
+    // RENAME place partition
     place: Place,
     position: i64,
+    // RENAME is_last is_final
     is_last: bool,
-    /// Where a last reader stops.
+    /// The offset at which a final read stops.
     end: Option<i64>,
+    // RENAME asked last_target
     asked: Option<Leader>,
-    /// Who answered last, and how far one could read there.
+    /// The leader that sent the latest response, and its last stable offset.
     stable: Option<(Leader, i64)>,
 }
 
 impl LedgerReader {
-    pub(in crate::clients) fn new(partition: i32, is_last: bool) -> Self {
+    pub(in crate::clients) fn for_final_read(partition: i32) -> Self {
+        Self {
+            is_last: true,
+            ..Self::tailing(partition)
+        }
+    }
+
+    pub(in crate::clients) fn tailing(partition: i32) -> Self {
         Self {
             place: (Arc::from(LEDGER), partition),
             position: 0,
-            is_last,
+            is_last: false,
             end: None,
             asked: None,
             stable: None,
@@ -45,7 +57,7 @@ impl LedgerReader {
         let end = fetched.end.unwrap_or(0);
         if fetched.last_stable > fetched.high_watermark || end > fetched.last_stable.max(0) {
             context.shared.contradict(format!(
-                "read_committed: {LEDGER}-{partition} answers up to {end}, with the last stable offset {} and the high watermark {}",
+                "read_committed: {LEDGER}-{partition} returned records up to {end}, with the last stable offset {} and the high watermark {}",
                 fetched.last_stable, fetched.high_watermark
             ));
         }

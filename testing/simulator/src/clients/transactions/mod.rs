@@ -1,12 +1,15 @@
-//! Clients that write in transactions, those that read only what was committed, and what has to be true of both.
+//! Transactional producers, `read_committed` consumers, and the checks that transactions are
+//! atomic.
 
 mod consumer;
+// RENAME judge atomicity
 mod judge;
 mod ledger_reader;
 mod offset_reader;
 mod replica_reader;
 mod script;
 mod table;
+// RENAME transactor producer
 mod transactor;
 mod wire;
 
@@ -30,49 +33,53 @@ pub(crate) use table::{TableHistory, TransactionStatus};
 pub(crate) use transactor::Transactor;
 pub use transactor::TransactorSettings;
 
-/// The topic that transactions write into.
+/// The topic that transactional producers write to.
 pub const LEDGER: &str = "ledger";
-/// Its partitions.
 pub const LEDGER_PARTITIONS: i32 = 3;
 
-/// How a transaction ended, as far as its producer knows.
+/// The outcome of a transaction, as known to its producer.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+// RENAME Ending TransactionOutcome
 pub(crate) enum Ending {
     Committed,
     Aborted,
-    /// It asked for the commit, and never heard what came of it.
+    /// The producer requested a commit but never received the result.
     Unknown,
 }
 
-/// A transaction that is over for its producer.
+/// A transaction that its producer has finished.
 #[derive(Clone, PartialEq, Eq, Debug)]
+// RENAME Written FinishedTransaction
 pub(crate) struct Written {
-    /// The same value in every partition.
+    /// The value of all records of the transaction.
     pub(crate) value: Value,
-    /// How often it was written to each partition.
+    /// Number of records written to each partition.
     pub(crate) counts: BTreeMap<i32, usize>,
-    /// The offset that was committed with it, for a group of the producer's own.
+    /// The offset committed in the transaction, for the producer's own group.
     pub(crate) offset: Option<i64>,
+    // RENAME ending outcome
     pub(crate) ending: Ending,
 }
 
-/// What clients know of transactions.
+/// The client history of the ledger topic.
 #[derive(Debug, Default)]
 pub(crate) struct Ledger {
-    /// In the order in which each producer has ended them.
+    /// Each producer's transactions appear in the order of completion.
+    // RENAME written transactions
     pub(crate) written: Vec<Written>,
-    /// What readers of committed records were given, by partition and offset.
+    /// The records delivered to `read_committed` consumers, by partition and offset.
     pub(crate) delivered: BTreeMap<i32, BTreeMap<i64, Value>>,
-    /// What was read in the end.
+    /// The records of the final read, by partition.
+    // RENAME last final_read
     pub(crate) last: BTreeMap<i32, Vec<(i64, Value)>>,
-    /// The offsets of the producers' groups in the end, by the number of the producer.
+    /// The final committed offset of each producer's group, by producer number.
     pub(crate) offsets: BTreeMap<u32, Option<i64>>,
-    /// What readers were given that others were not.
+    /// Offsets at which different values were delivered.
     contradictions: Vec<String>,
 }
 
 impl Ledger {
-    /// Notes a record that a reader of committed records was given.
+    /// Records a delivery to a `read_committed` consumer.
     pub(crate) fn deliver(&mut self, partition: i32, offset: i64, value: Value) {
         let delivered = self.delivered.entry(partition).or_default();
         if let Some(before) = delivered.insert(offset, value)
@@ -85,7 +92,7 @@ impl Ledger {
     }
 }
 
-/// The group that a producer commits offsets for.
+/// Returns the group that a producer commits offsets for.
 fn group_of(number: u32) -> Arc<str> {
     format!("group-of-{number}").into()
 }

@@ -1,4 +1,4 @@
-//! Reads the offset of a producer's group once, when no transaction may change it any more.
+//! Fetches the committed offset of a producer's group once, after all transactions have ended.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -10,9 +10,9 @@ use types::BrokerId;
 use super::{group_of, wire};
 use crate::clients::{Ask, Context, Failure, Task, Turn};
 
+// RENAME RETRY RETRY_BACKOFF
 const RETRY: Duration = Duration::from_millis(100);
 
-/// Reads one offset.
 pub(crate) struct OffsetReader {
     number: u32,
     group: Arc<str>,
@@ -30,6 +30,8 @@ impl OffsetReader {
         }
     }
 
+    // RENAME on_answer handle_response
+    // RENAME answer response
     fn on_answer(&mut self, context: &mut Context<'_>, answer: Bytes) -> Result<(), Failure> {
         if self.coordinator.is_none() {
             self.coordinator = Some(wire::found(answer)?);

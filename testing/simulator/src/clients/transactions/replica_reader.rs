@@ -31,10 +31,9 @@ pub(crate) struct Scan {
 /// The settings of a client that scans the replicas of one broker.
 #[derive(Clone, Debug)]
 pub struct ReplicaReaderSettings {
-    /// The broker.
     pub broker: BrokerId,
-    /// Its disk. A scan is discarded if a segment was replaced meanwhile: like any slow consumer, it
-    /// could have read a value and then missed its expired tombstone.
+    /// The broker's disk. A scan is discarded if a segment was replaced meanwhile: like any slow
+    /// consumer, it could have read a value and then missed its expired tombstone.
     pub disk: SimDisk,
     /// The partitions, which are scanned in rotation.
     pub partitions: Vec<ScannedPartition>,
@@ -44,12 +43,12 @@ pub struct ReplicaReaderSettings {
     pub is_final: bool,
 }
 
-/// Scans one partition after the other.
+/// Scans a broker's replicas in rotation.
 pub(crate) struct ReplicaReader {
     settings: ReplicaReaderSettings,
     position: i64,
     entries: Vec<LogEntry>,
-    /// [`SimDisk::shortened`] at the start of the current scan.
+    /// [`SimDisk::truncation_count`] at the start of the current scan.
     disk_version: u64,
 }
 

@@ -23,14 +23,12 @@ pub enum Script {
     AbortAtAndRestart(Instant),
 }
 
-/// One batch of a transaction.
 pub(super) struct PlannedBatch {
     pub(super) partition: i32,
     /// One entry per record; `None` for a record without a key.
     pub(super) records: Vec<Option<KeyedRecord>>,
 }
 
-/// One transaction.
 pub(super) struct PlannedTransaction {
     pub(super) batches: Vec<PlannedBatch>,
     pub(super) has_offset: bool,

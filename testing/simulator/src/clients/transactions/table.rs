@@ -6,7 +6,7 @@ use history::Value;
 
 /// The compacted topic that transactions write to.
 pub const TABLE: &str = "table";
-/// The number of its partitions. Partition 0 is written continuously.
+/// Number of partitions of the table topic. Partition 0 is written continuously.
 pub const TABLE_PARTITIONS: i32 = 2;
 /// The partition for long transactions, which would stop compaction in partition 0.
 pub const IDLE_PARTITION: i32 = 1;

@@ -1,4 +1,5 @@
-//! A producer that writes in transactions, as an application does: some it commits, some it aborts, some it forgets.
+//! A transactional producer that commits, aborts or abandons its transactions, as a real
+//! application does.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
@@ -12,54 +13,59 @@ use types::{BrokerId, Instant};
 
 use super::script::{PlannedBatch, Script};
 use super::table::{KeyedRecord, TransactionStatus};
-use super::wire::{self, Identity};
+use super::wire::{self, Identity, TransactionVersion};
 use super::{Ending, Written, group_of};
 use crate::clients::{Ask, Context, Failure, Task, Turn};
 
-/// How a producer writes.
 #[derive(Clone, Debug)]
+// RENAME TransactorSettings TransactionalProducerSettings
 pub struct TransactorSettings {
-    /// Its number, which every value of it carries.
+    /// The producer number, which is part of every record value.
     pub number: u32,
-    /// Its transactional id. Who shares it with another fences him whenever he begins, and is fenced.
+    /// Producers that share a transactional ID fence each other whenever they initialize.
     pub transactional_id: Arc<str>,
-    /// Whether it is a client of `transaction.version` 1, which adds partitions by itself.
+    /// Whether the producer uses `transaction.version` 1, and so adds partitions explicitly.
+    // RENAME is_old uses_transaction_v1
     pub is_old: bool,
-    /// After so long its coordinator aborts a transaction.
+    /// The transaction timeout.
     pub timeout: Duration,
-    /// Most time between two transactions.
+    /// Maximum time between two transactions.
     pub pause_max: Duration,
-    /// The transactions that it runs.
+    /// The transactions to run.
     pub script: Script,
 }
 
-/// A batch that is to be in the transaction.
+/// A batch that has not been acknowledged yet.
 struct Batch {
     partition: i32,
     records: Vec<Option<KeyedRecord>>,
     bytes: Option<Bytes>,
 }
 
-/// The transaction that is under way.
+/// The transaction in progress.
+// RENAME Open OpenTransaction
 struct Open {
+    // RENAME written summary
     written: Written,
     batches: VecDeque<Batch>,
-    /// Partitions that were added, by a client that does so.
+    /// Partitions added with `AddPartitionsToTxn`, in transaction version 1.
     added: BTreeSet<i32>,
     has_added_offsets: bool,
     /// Whether the offset still has to be committed.
+    // RENAME owes_offset needs_offset_commit
     owes_offset: bool,
     commits: bool,
-    /// Whether anything was asked of a broker.
+    /// Whether any request of this transaction has been sent.
     has_begun: bool,
-    /// It has asked for the commit, and does not know what came of it.
+    /// Whether a commit was requested and its result is unknown.
     may_be_committed: bool,
-    /// The earliest time at which it may end. The limits for retries count from here.
+    /// The earliest time at which the transaction may end. Retry timeouts count from this time.
     since: Instant,
 }
 
 impl Open {
-    /// An abort need not wait for what was to be sent. Whether a batch is under way, perhaps.
+    /// Discards the remaining writes before an abort. Returns whether a batch may be in flight.
+    // RENAME forget discard_writes
     fn forget(&mut self) -> bool {
         let is_under_way = |batch: &Batch| batch.bytes.is_some();
         let is_unsure = self.batches.front().is_some_and(is_under_way);
@@ -69,38 +75,52 @@ impl Open {
     }
 }
 
-/// What it has asked last.
+/// The type of the producer's request.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+// RENAME Asked RequestKind
 enum Asked {
+    // RENAME Coordinator FindCoordinator
     Coordinator,
+    // RENAME GroupCoordinator FindGroupCoordinator
     GroupCoordinator,
+    // RENAME Identity InitProducerId
     Identity,
     AddPartition(i32),
+    // RENAME Send Produce
     Send,
     AddOffsets,
+    // RENAME Offset CommitOffset
     Offset,
+    // RENAME End EndTxn
     End,
 }
 
-/// A transactional producer, with one request under way at a time.
+/// A transactional producer with at most one request in flight.
+// RENAME Transactor TransactionalProducer
 pub(crate) struct Transactor {
     settings: TransactorSettings,
     group: Arc<str>,
     coordinator: Option<BrokerId>,
     group_coordinator: Option<BrokerId>,
     identity: Option<Identity>,
-    /// The next sequence in each partition.
+    /// The next sequence number of each partition.
     sequences: BTreeMap<i32, i32>,
     next: u64,
     open: Option<Open>,
-    /// A batch may be there or not: an old client cannot go on with its sequences.
+    /// Whether a batch has an unknown result. In transaction version 1, the producer then needs a
+    /// new epoch to reset its sequence numbers.
+    // RENAME is_unsure needs_new_epoch
     is_unsure: bool,
+    // RENAME asked request_kind
     asked: Asked,
 }
 
+// RENAME RETRY RETRY_BACKOFF
 const RETRY: Duration = Duration::from_millis(100);
+// RENAME PATIENCE REQUEST_TIMEOUT
 const PATIENCE: Duration = Duration::from_secs(4);
-/// So long a transaction is tried; then it is aborted, and after as long again given up.
+/// A transaction is aborted after retrying for this long, and abandoned after twice as long.
+// RENAME TRIES_FOR RETRY_TIMEOUT
 const TRIES_FOR: Duration = Duration::from_secs(20);
 
 impl Transactor {
@@ -116,6 +136,14 @@ impl Transactor {
             open: None,
             is_unsure: false,
             asked: Asked::Coordinator,
+        }
+    }
+
+    fn version(&self) -> TransactionVersion {
+        if self.settings.is_old {
+            TransactionVersion::V1
+        } else {
+            TransactionVersion::V2
         }
     }
 
@@ -175,7 +203,7 @@ impl Transactor {
         statuses.insert(open.written.value, status);
     }
 
-    /// What it has asked for may have come to pass, and this producer will never know.
+    /// Abandons the transaction without learning whether its last request took effect.
     fn give_up(&mut self, context: &mut Context<'_>) {
         let may_be_committed = self.open.as_ref().is_some_and(|it| it.may_be_committed);
         let ending = match may_be_committed {
@@ -186,7 +214,8 @@ impl Transactor {
         self.identity = None;
     }
 
-    /// What comes next; none when there is nothing more to do.
+    /// Returns the next request type, or `None` if the producer has finished.
+    // RENAME choose choose_request
     fn choose(&mut self, context: &mut Context<'_>) -> Option<Asked> {
         let has_more = self.settings.script.has_transaction(self.next);
         if self.open.is_none() && (context.shared.winds_down || !has_more) {
@@ -223,7 +252,7 @@ impl Transactor {
 
     fn request(&mut self, context: &mut Context<'_>) -> Option<Ask> {
         let id = &*self.settings.transactional_id;
-        let is_old = self.settings.is_old;
+        let version = self.version();
         let (identity, topic) = (self.identity, self.settings.script.topic());
         let (to, frame) = match self.asked {
             Asked::Coordinator => {
@@ -256,7 +285,7 @@ impl Transactor {
                 let bytes = batch
                     .bytes
                     .get_or_insert_with(|| wire::batch(now, value, records, identity, sequence));
-                let frame = wire::produce(is_old, id, (topic, batch.partition), bytes.clone());
+                let frame = wire::produce(version, id, (topic, batch.partition), bytes.clone());
                 (leader.broker, frame)
             }
             Asked::AddOffsets => (
@@ -265,7 +294,7 @@ impl Transactor {
             ),
             Asked::Offset => {
                 let offset = self.open.as_ref()?.written.offset?;
-                let frame = wire::commit_offset(is_old, id, identity?, &self.group, offset);
+                let frame = wire::commit_offset(version, id, identity?, &self.group, offset);
                 (self.group_coordinator?, frame)
             }
             Asked::End => {
@@ -276,7 +305,7 @@ impl Transactor {
                 }
                 (
                     self.coordinator?,
-                    wire::end(is_old, id, identity?, open.commits),
+                    wire::end(version, id, identity?, open.commits),
                 )
             }
         };
@@ -287,8 +316,10 @@ impl Transactor {
         })
     }
 
+    // RENAME on_answer handle_response
+    // RENAME answer response
     fn on_answer(&mut self, context: &mut Context<'_>, answer: Bytes) -> Result<(), Failure> {
-        let is_old = self.settings.is_old;
+        let version = self.version();
         match self.asked {
             Asked::Coordinator => self.coordinator = Some(wire::found(answer)?),
             Asked::GroupCoordinator => self.group_coordinator = Some(wire::found(answer)?),
@@ -302,7 +333,7 @@ impl Transactor {
                     open.added.insert(partition);
                 }
             }
-            Asked::Send => self.on_sent(context, wire::produced(is_old, answer)?),
+            Asked::Send => self.on_sent(context, wire::produced(version, answer)?),
             Asked::AddOffsets => {
                 wire::added_offsets(answer)?;
                 if let Some(open) = &mut self.open {
@@ -310,13 +341,13 @@ impl Transactor {
                 }
             }
             Asked::Offset => {
-                wire::committed_offset(is_old, answer)?;
+                wire::committed_offset(version, answer)?;
                 if let Some(open) = &mut self.open {
                     open.owes_offset = false;
                 }
             }
             Asked::End => {
-                if let Some(next) = wire::ended(is_old, answer)? {
+                if let Some(next) = wire::ended(version, answer)? {
                     self.identity = Some(next);
                     self.sequences.clear();
                 }
@@ -326,7 +357,7 @@ impl Transactor {
                     false => Ending::Aborted,
                 };
                 self.finish(context, ending);
-                if std::mem::take(&mut self.is_unsure) && is_old {
+                if std::mem::take(&mut self.is_unsure) && version == TransactionVersion::V1 {
                     self.identity = None;
                 }
             }
@@ -374,7 +405,8 @@ impl Transactor {
             return RETRY;
         }
         match failure {
-            // Somebody else has its id now, or the coordinator has lost patience.
+            // Another producer has taken over the transactional ID, or the transaction has timed
+            // out.
             Failure::Code(
                 ErrorCode::InvalidProducerEpoch
                 | ErrorCode::ProducerFenced
@@ -407,7 +439,7 @@ impl Task for Transactor {
         self.asked = asked;
         let has_begun = self.open.as_ref().is_some_and(|open| open.has_begun);
         if asked == Asked::End && !has_begun {
-            // Nobody knows of it.
+            // No broker knows about the transaction.
             self.finish(context, Ending::Aborted);
             return Turn::Wait(RETRY);
         }

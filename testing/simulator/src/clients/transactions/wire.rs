@@ -1,4 +1,5 @@
-//! The requests of transactional producers and their readers, and what the answers say.
+//! Encodes the requests of transactional producers and `read_committed` consumers, and decodes the
+//! responses.
 
 use bytes::Bytes;
 use codec::Frame;
@@ -27,43 +28,55 @@ use super::consumer::{Fetched, consume};
 use super::table::KeyedRecord;
 use crate::clients::Failure;
 use crate::clients::wire::{check, missing};
+use TransactionVersion::{V1, V2};
 
-/// A producer as its coordinator knows it.
+/// The `transaction.version` that a client implements.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum TransactionVersion {
+    V1,
+    V2,
+}
+
+// RENAME Identity ProducerIdAndEpoch
 pub(super) type Identity = (ProducerId, ProducerEpoch);
 
-/// The version of a request: below those that name topics by their ids, and for a client of `transaction.version` 1 below those
-/// that have an epoch for each transaction.
-fn version_of<R: Request>(is_old: bool) -> i16 {
-    R::KEY.versions().highest.min(match (R::NAME, is_old) {
-        ("ProduceRequest", true) => 11,
+/// Returns the highest version of a request that does not require topic IDs. Transaction version 1
+/// also excludes the versions that bump the epoch after each transaction.
+fn version_of<R: Request>(version: TransactionVersion) -> i16 {
+    R::KEY.versions().highest.min(match (R::NAME, version) {
+        ("ProduceRequest", V1) => 11,
         ("ProduceRequest" | "FetchRequest", _) => 12,
         ("OffsetFetchRequest", _) => 9,
-        ("TxnOffsetCommitRequest" | "EndTxnRequest", true) => 4,
-        ("TxnOffsetCommitRequest", false) => 5,
+        ("TxnOffsetCommitRequest" | "EndTxnRequest", V1) => 4,
+        ("TxnOffsetCommitRequest", V2) => 5,
         ("AddPartitionsToTxnRequest", _) => 3,
         ("InitProducerIdRequest", _) => 5,
         _ => i16::MAX,
     })
 }
 
-fn encode<R: Request>(is_old: bool, request: &R) -> Frame {
-    encode_request(version_of::<R>(is_old), 1, Some("client"), request).unwrap_or_default()
+fn encode<R: Request>(version: TransactionVersion, request: &R) -> Frame {
+    encode_request(version_of::<R>(version), 1, Some("client"), request).unwrap_or_default()
 }
 
-fn decode<R: Request>(is_old: bool, answer: Bytes) -> Result<R::Response, Failure> {
-    decode_response::<R>(version_of::<R>(is_old), answer)
+// RENAME answer response
+fn decode<R: Request>(version: TransactionVersion, answer: Bytes) -> Result<R::Response, Failure> {
+    decode_response::<R>(version_of::<R>(version), answer)
         .map(|(_, response)| response)
         .map_err(|error| Failure::Odd(error.to_string()))
 }
 
-/// Who coordinates a group.
+/// The `FindCoordinator` key type for a group.
+// RENAME OF_GROUP GROUP_KEY_TYPE
 pub(super) const OF_GROUP: i8 = 0;
-/// Who coordinates the transactions of an id.
+/// The `FindCoordinator` key type for a transactional ID.
+// RENAME OF_TRANSACTIONS TRANSACTION_KEY_TYPE
 pub(super) const OF_TRANSACTIONS: i8 = 1;
 
+// RENAME find find_coordinator
 pub(super) fn find(key: &str, key_type: i8) -> Frame {
     encode(
-        false,
+        V2,
         &FindCoordinatorRequest {
             key_type,
             coordinator_keys: vec![key.into()],
@@ -72,17 +85,20 @@ pub(super) fn find(key: &str, key_type: i8) -> Frame {
     )
 }
 
+// RENAME found decode_find_coordinator
+// RENAME answer response
 pub(super) fn found(answer: Bytes) -> Result<BrokerId, Failure> {
-    let response = decode::<FindCoordinatorRequest>(false, answer)?;
+    let response = decode::<FindCoordinatorRequest>(V2, answer)?;
     let found = response.coordinators.first();
     let found = found.ok_or_else(|| missing("coordinator"))?;
     check(found.error_code)?;
     Ok(BrokerId(found.node_id))
 }
 
+// RENAME init init_producer_id
 pub(super) fn init(transactional_id: &str, timeout_ms: i32) -> Frame {
     encode(
-        false,
+        V2,
         &InitProducerIdRequest {
             transactional_id: Some(transactional_id.into()),
             transaction_timeout_ms: timeout_ms,
@@ -93,8 +109,10 @@ pub(super) fn init(transactional_id: &str, timeout_ms: i32) -> Frame {
     )
 }
 
+// RENAME initiated decode_init_producer_id
+// RENAME answer response
 pub(super) fn initiated(answer: Bytes) -> Result<Identity, Failure> {
-    let response = decode::<InitProducerIdRequest>(false, answer)?;
+    let response = decode::<InitProducerIdRequest>(V2, answer)?;
     check(response.error_code)?;
     Ok((
         ProducerId(response.producer_id),
@@ -108,7 +126,7 @@ pub(super) fn add_partition(
     (topic, partition): (&str, i32),
 ) -> Frame {
     encode(
-        true,
+        V1,
         &AddPartitionsToTxnRequest {
             v3_and_below_transactional_id: id.into(),
             v3_and_below_producer_id: producer.0,
@@ -122,8 +140,10 @@ pub(super) fn add_partition(
     )
 }
 
+// RENAME added_partition decode_add_partition
+// RENAME answer response
 pub(super) fn added_partition(answer: Bytes) -> Result<(), Failure> {
-    let response = decode::<AddPartitionsToTxnRequest>(true, answer)?;
+    let response = decode::<AddPartitionsToTxnRequest>(V1, answer)?;
     let topic = response.results_by_topic_v3_and_below.first();
     let partition = topic.and_then(|topic| topic.results_by_partition.first());
     check(
@@ -155,7 +175,7 @@ pub(super) fn batch(
 }
 
 pub(super) fn produce(
-    is_old: bool,
+    version: TransactionVersion,
     id: &str,
     (topic, partition): (&str, i32),
     batch: Bytes,
@@ -170,7 +190,7 @@ pub(super) fn produce(
         ..TopicProduceData::default()
     };
     encode(
-        is_old,
+        version,
         &ProduceRequest {
             transactional_id: Some(id.into()),
             acks: -1,
@@ -181,8 +201,10 @@ pub(super) fn produce(
 }
 
 /// Returns the base offset of the batch.
-pub(super) fn produced(is_old: bool, answer: Bytes) -> Result<i64, Failure> {
-    let response = decode::<ProduceRequest>(is_old, answer)?;
+// RENAME produced decode_produce
+// RENAME answer response
+pub(super) fn produced(version: TransactionVersion, answer: Bytes) -> Result<i64, Failure> {
+    let response = decode::<ProduceRequest>(version, answer)?;
     let topic = response.responses.first();
     let partition = topic.and_then(|topic| topic.partition_responses.first());
     let partition = partition.ok_or_else(|| missing("partition"))?;
@@ -192,7 +214,7 @@ pub(super) fn produced(is_old: bool, answer: Bytes) -> Result<i64, Failure> {
 
 pub(super) fn add_offsets(id: &str, (producer, epoch): Identity, group: &str) -> Frame {
     encode(
-        true,
+        V1,
         &AddOffsetsToTxnRequest {
             transactional_id: id.into(),
             producer_id: producer.0,
@@ -202,12 +224,14 @@ pub(super) fn add_offsets(id: &str, (producer, epoch): Identity, group: &str) ->
     )
 }
 
+// RENAME added_offsets decode_add_offsets
+// RENAME answer response
 pub(super) fn added_offsets(answer: Bytes) -> Result<(), Failure> {
-    check(decode::<AddOffsetsToTxnRequest>(true, answer)?.error_code)
+    check(decode::<AddOffsetsToTxnRequest>(V1, answer)?.error_code)
 }
 
 pub(super) fn commit_offset(
-    is_old: bool,
+    version: TransactionVersion,
     id: &str,
     (producer, epoch): Identity,
     group: &str,
@@ -225,7 +249,7 @@ pub(super) fn commit_offset(
         ..TxnOffsetCommitRequestTopic::default()
     };
     encode(
-        is_old,
+        version,
         &TxnOffsetCommitRequest {
             transactional_id: id.into(),
             group_id: group.into(),
@@ -238,16 +262,24 @@ pub(super) fn commit_offset(
     )
 }
 
-pub(super) fn committed_offset(is_old: bool, answer: Bytes) -> Result<(), Failure> {
-    let response = decode::<TxnOffsetCommitRequest>(is_old, answer)?;
+// RENAME committed_offset decode_commit_offset
+// RENAME answer response
+pub(super) fn committed_offset(version: TransactionVersion, answer: Bytes) -> Result<(), Failure> {
+    let response = decode::<TxnOffsetCommitRequest>(version, answer)?;
     let topic = response.topics.first();
     let partition = topic.and_then(|topic| topic.partitions.first());
     check(partition.ok_or_else(|| missing("partition"))?.error_code)
 }
 
-pub(super) fn end(is_old: bool, id: &str, (producer, epoch): Identity, committed: bool) -> Frame {
+// RENAME end end_txn
+pub(super) fn end(
+    version: TransactionVersion,
+    id: &str,
+    (producer, epoch): Identity,
+    committed: bool,
+) -> Frame {
     encode(
-        is_old,
+        version,
         &EndTxnRequest {
             transactional_id: id.into(),
             producer_id: producer.0,
@@ -257,15 +289,21 @@ pub(super) fn end(is_old: bool, id: &str, (producer, epoch): Identity, committed
     )
 }
 
-/// The identity for the next transaction, where the answer has one.
-pub(super) fn ended(is_old: bool, answer: Bytes) -> Result<Option<Identity>, Failure> {
-    let response = decode::<EndTxnRequest>(is_old, answer)?;
+/// Decodes an `EndTxn` response. Returns the producer ID and epoch for the next transaction, if it
+/// has them.
+// RENAME ended decode_end_txn
+// RENAME answer response
+pub(super) fn ended(
+    version: TransactionVersion,
+    answer: Bytes,
+) -> Result<Option<Identity>, Failure> {
+    let response = decode::<EndTxnRequest>(version, answer)?;
     check(response.error_code)?;
     let next = (
         ProducerId(response.producer_id),
         ProducerEpoch(response.producer_epoch),
     );
-    Ok((!is_old && response.producer_id >= 0).then_some(next))
+    Ok((version == V2 && response.producer_id >= 0).then_some(next))
 }
 
 pub(super) fn fetch(
@@ -287,7 +325,7 @@ pub(super) fn fetch(
         ..FetchTopic::default()
     };
     encode(
-        false,
+        V2,
         &FetchRequest {
             replica_id: -1,
             max_wait_ms,
@@ -301,10 +339,13 @@ pub(super) fn fetch(
     )
 }
 
+// RENAME fetched decode_fetch
+// RENAME answer response
 pub(super) fn fetched(answer: Bytes, from: i64) -> Result<Fetched, Failure> {
-    consume(decode::<FetchRequest>(false, answer)?, from)
+    consume(decode::<FetchRequest>(V2, answer)?, from)
 }
 
+// RENAME offset fetch_offset
 pub(super) fn offset(group: &str) -> Frame {
     let topic = OffsetFetchRequestTopics {
         name: LEDGER.into(),
@@ -318,7 +359,7 @@ pub(super) fn offset(group: &str) -> Frame {
         ..OffsetFetchRequestGroup::default()
     };
     encode(
-        false,
+        V2,
         &OffsetFetchRequest {
             groups: vec![group],
             require_stable: true,
@@ -327,8 +368,10 @@ pub(super) fn offset(group: &str) -> Frame {
     )
 }
 
+// RENAME offset_found decode_fetch_offset
+// RENAME answer response
 pub(super) fn offset_found(answer: Bytes) -> Result<Option<i64>, Failure> {
-    let response = decode::<OffsetFetchRequest>(false, answer)?;
+    let response = decode::<OffsetFetchRequest>(V2, answer)?;
     let group = response.groups.first().ok_or_else(|| missing("group"))?;
     check(group.error_code)?;
     let partition = group.topics.first().and_then(|it| it.partitions.first());
@@ -337,7 +380,8 @@ pub(super) fn offset_found(answer: Bytes) -> Result<Option<i64>, Failure> {
     Ok((partition.committed_offset >= 0).then_some(partition.committed_offset))
 }
 
-/// Whether the same request may succeed later.
+/// Returns whether a retry may succeed.
+// RENAME may_pass is_retriable
 pub(super) fn may_pass(failure: &Failure) -> bool {
     match failure {
         Failure::Call(_) => true,

@@ -11,6 +11,7 @@ use crate::clients::{Place, ProducerSettings};
 use crate::histories::availability::Episode;
 
 /// Counts the partitions that were checked during a lasting fault for longer than a write may wait.
+// RENAME PREMISE_HELD LIVENESS_CHECKED
 pub(crate) const PREMISE_HELD: &str = "liveness checked: partition with a healthy majority";
 const TWO_FAULTS: &str = "liveness checked: two faults at once";
 const NO_MAJORITY: &str = "lasting fault skipped: it would leave no healthy majority";

@@ -1,11 +1,12 @@
-//! Disks that have other bytes than those that were written.
+//! Injects silent disk corruption.
 //!
-//! Damage befalls what is known to be flushed and committed, of one node at a time, while all others have everything: it has to
-//! be found, must cost nothing, and is to be repaired. The checkers see what was written where damage has left something else,
-//! until somebody writes there or cuts it off: so a replica that gives up what is damaged is one that lacks it.
+//! Corruption affects only flushed and committed data, on one node at a time, while all other
+//! replicas are complete. The cluster must detect and repair it without losing records. The
+//! checkers see the original bytes until the range is overwritten or truncated, so a replica that
+//! discards a corrupt range counts as missing those records.
 //!
-//! A batch's base offset and leader epoch are spared: no checksum of the format covers them, and until a pass over the log has
-//! compared them with their neighbours, a reader may be led astray.
+//! A batch's base offset and leader epoch are never corrupted. The CRC does not cover them, so a
+//! consumer could be misled until a scan compares them with the neighboring batches.
 
 use std::ops::Range;
 use std::path::{Path, PathBuf};
@@ -21,16 +22,17 @@ use crate::histories::fault::DiskTrouble;
 
 const RECOVERY_POINTS: &str = "/data/recovery-point-offset-checkpoint";
 const SECTOR: u64 = 512;
-/// Sectors that are written at once.
+/// Maximum number of sectors in one write.
 const SECTORS_MAX: u64 = 8;
-/// Where in a batch its base offset and its leader epoch are.
+/// The byte ranges of the base offset and the leader epoch within a batch.
 const BASE_OFFSET: Range<u64> = 0..8;
 const EPOCH: Range<u64> = 12..16;
 
-/// What of a segment is flushed and committed.
+/// The flushed and committed part of a segment.
+// RENAME Settled DurableSegment
 struct Settled {
     path: PathBuf,
-    /// Where its batches are; the last ends where the next might begin.
+    /// The byte range of each batch.
     batches: Vec<Range<u64>>,
 }
 
@@ -39,7 +41,9 @@ impl Settled {
         self.batches.last().map_or(0, |batch| batch.end)
     }
 
-    /// How many of so many bytes may be damaged from a place on: none are that end within the first fields of a batch.
+    /// Returns how many of the `len` bytes at `start` may be corrupted. The range must not end
+    /// within the first fields of a batch.
+    // RENAME fit clamp_length
     fn fit(&self, start: u64, len: u64) -> u64 {
         let end = (start + len).min(self.end());
         let is_cut =
@@ -49,7 +53,7 @@ impl Settled {
     }
 }
 
-/// Whether a path is of a log that somebody may read.
+/// Returns whether a path is a segment of a log that is still in use.
 fn is_live(path: &str) -> bool {
     path.ends_with(".log") && !path.contains("-delete") && !path.contains("-stray")
 }
@@ -71,7 +75,7 @@ pub(super) fn batches_below(bytes: &[u8], end: i64) -> Vec<Range<u64>> {
     found
 }
 
-/// The recovery points of a disk, as they are written down.
+/// Reads the recovery point checkpoint of a disk.
 fn recovery_points(disk: &SimDisk) -> Vec<(String, i64)> {
     let read = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
     let text = disk.look_at(Path::new(RECOVERY_POINTS), read);
@@ -86,6 +90,7 @@ fn recovery_points(disk: &SimDisk) -> Vec<(String, i64)> {
 }
 
 impl Run {
+    // RENAME is_damaged is_corrupt
     pub(super) fn is_damaged(&self, member: usize) -> bool {
         let disk = self.cluster.simulation.disk(self.cluster.process(member));
         disk.damaged().iter().any(|(path, _)| is_live(path))
@@ -98,24 +103,28 @@ impl Run {
         !self.is_damaged(member) && !(0..TABLE_PARTITIONS).any(is_copied)
     }
 
+    // RENAME are_others_damaged is_other_node_corrupt
     pub(super) fn are_others_damaged(&self, member: usize) -> bool {
         (0..self.plan.nodes).any(|other| other != member && !self.is_intact(other))
     }
 
-    /// What is damaged still, a line for each file.
+    /// Describes each file that is still corrupt.
+    // RENAME what_is_damaged corrupt_files
     pub(super) fn what_is_damaged(&self) -> Vec<String> {
         let lines = (0..self.plan.nodes).flat_map(|member| {
             let disk = self.cluster.simulation.disk(self.cluster.process(member));
             let damaged = disk.damaged().into_iter();
             let live = damaged.filter(|(path, _)| is_live(path));
             live.map(move |(path, place)| {
-                format!("n{}: {path} is damaged at byte {place}", member + 1)
+                format!("n{}: {path} is corrupt at byte {place}", member + 1)
             })
         });
         lines.collect()
     }
 
-    /// Whether a disk may be damaged: all others have everything, and go on having it.
+    /// Returns whether a node's disk may be corrupted now, which requires all other replicas to be
+    /// complete.
+    // RENAME may_be_damaged may_corrupt
     pub(super) fn may_be_damaged(&mut self, member: usize) -> bool {
         self.forget_made_up();
         !self.plan.unclean
@@ -124,7 +133,8 @@ impl Run {
             && self.is_whole()
     }
 
-    /// What of the topics is flushed and committed on a node.
+    /// Returns the flushed and committed parts of a node's segments, for the topics in the plan.
+    // RENAME settled durable_segments
     fn settled(&self, member: usize) -> Vec<Settled> {
         let disk = self.cluster.simulation.disk(self.cluster.process(member));
         let replicas = self.cluster.broker(member);
@@ -156,6 +166,7 @@ impl Run {
         found
     }
 
+    // RENAME damage inject_corruption
     pub(super) fn damage(&mut self, member: usize, trouble: DiskTrouble) -> bool {
         if !self.may_be_damaged(member) {
             return false;
@@ -184,11 +195,13 @@ impl Run {
         done.is_ok() && self.is_damaged(member)
     }
 
+    // RENAME any random_index
     pub(super) fn any(&mut self, count: usize) -> Option<usize> {
         let place = usize::try_from(self.random.below(count as u64)).ok()?;
         (place < count).then_some(place)
     }
 
+    // RENAME a_bit random_bit_flip
     fn a_bit(&mut self, segment: &Settled) -> Option<DiskDamage> {
         let batch = segment.batches[self.any(segment.batches.len())?].clone();
         let within = self.random.below(batch.end - batch.start);
@@ -200,13 +213,15 @@ impl Run {
         })
     }
 
-    /// Some sectors.
+    /// Returns a random range of sectors.
+    // RENAME sectors random_sectors
     fn sectors(&mut self, segment: &Settled) -> Option<Range<u64>> {
         let start = self.random.below(segment.end()) / SECTOR * SECTOR;
         let len = segment.fit(start, SECTOR * (1 + self.random.below(SECTORS_MAX)));
         (len > 0).then_some(start..start + len)
     }
 
+    // RENAME misdirection random_misdirected_write
     fn misdirection(&mut self, segment: &Settled) -> Option<DiskDamage> {
         let (range, over) = (self.sectors(segment)?, self.sectors(segment)?);
         let len = (range.end - range.start).min(over.end - over.start);

@@ -1,4 +1,4 @@
-//! Has things go wrong with the ensemble that the cluster is kept in.
+//! Injects ZooKeeper faults.
 
 use std::time::Duration;
 
@@ -7,11 +7,12 @@ use environment::Write;
 use super::{Action, Run};
 use crate::histories::fault::EnsembleTrouble;
 
-/// One message in so many is lost while replies are.
+/// While responses are being lost, one in this many messages is dropped.
 const LOST_ONE_IN: u64 = 60;
 
 impl Run {
-    /// Whether there was an ensemble to trouble.
+    /// Injects a ZooKeeper fault. Returns whether it had an effect.
+    // RENAME trouble_ensemble inject_zookeeper_fault
     pub(super) fn trouble_ensemble(&mut self, trouble: EnsembleTrouble) -> bool {
         if self.plan.ensemble.is_none() {
             return false;
@@ -55,7 +56,8 @@ impl Run {
         }
     }
 
-    /// Whether there was a connection to cut.
+    /// Partitions a node from ZooKeeper for `time`. Returns whether the node had a connection.
+    // RENAME cut_from_ensemble partition_from_zookeeper
     pub(super) fn cut_from_ensemble(&mut self, member: usize, time: Duration) -> bool {
         if self.plan.ensemble.is_none() {
             return false;
@@ -71,7 +73,8 @@ impl Run {
         simulation.with_ensemble(|ensemble, now| ensemble.set_majority(now, has_majority));
     }
 
-    /// All its servers run, and as much is lost as the plan has it.
+    /// Restores the ZooKeeper majority and the plan's normal message loss rate.
+    // RENAME calm_ensemble restore_zookeeper
     pub(super) fn calm_ensemble(&mut self) {
         let Some(model) = self.plan.ensemble else {
             return;

@@ -1,22 +1,28 @@
-//! Has things go wrong, and right again.
+//! Injects and reverts transient faults.
+//!
+//! A fault is skipped if it could lose more data than the plan's durability model tolerates. The
+//! functions that inject faults return whether they did, so that only effective faults are counted.
 
 use std::sync::Arc;
 use std::time::Duration;
 
-use environment_sim::{Crash, DiskDelay, DiskFault, DiskOperation, NetworkSettings, ProcessId};
+use environment_sim::{Crash, DiskDelay, DiskFault, DiskOperation};
 use types::{BrokerId, PartitionIndex};
 
+use super::network::Direction;
 use super::{Action, Loss, Run, Stopping};
 use crate::clients::{TABLE, Wish};
 use crate::histories::fault::{DiskTrouble, Fault, Target};
 use crate::histories::plan::Durability;
 
-/// A stop that takes longer is followed by a kill, as operators do.
+/// A node that takes longer to shut down is killed, as an operator would do.
+// RENAME STOP_MAX SHUTDOWN_TIMEOUT
 const STOP_MAX: Duration = Duration::from_secs(20);
-/// No history lasts longer.
+/// An upper bound on the simulated duration of a history.
 const HISTORY_MAX: Duration = Duration::from_secs(300);
 
 impl Run {
+    // RENAME act perform
     pub(super) fn act(&mut self, action: Action) {
         match action {
             Action::Begin(number) => {
@@ -47,7 +53,7 @@ impl Run {
                 if member < self.plan.nodes {
                     let is_back = self.is_whole();
                     if is_back {
-                        self.stop(member, Duration::from_millis(100), true);
+                        self.roll(member);
                     } else {
                         self.at(Duration::from_millis(500), Action::RollOn(member));
                     }
@@ -64,8 +70,10 @@ impl Run {
         }
     }
 
-    /// Whether every replica is in sync and every broker in service.
+    /// Returns whether all replicas are in sync and all brokers are active.
+    // RENAME is_whole is_fully_in_sync
     pub(super) fn is_whole(&self) -> bool {
+        // RENAME sight view
         let sight = self.sight();
         let Some(image) = sight.newest_image() else {
             return false;
@@ -78,7 +86,9 @@ impl Run {
         in_service && partitions.all(|(_, it)| it.in_sync.len() >= it.replicas.len())
     }
 
+    // RENAME target resolve_target
     pub(super) fn target(&mut self, target: Target) -> usize {
+        // RENAME sight view
         let sight = self.sight();
         let image = sight.newest_image();
         let (name, index) = match target {
@@ -109,7 +119,8 @@ impl Run {
             .unwrap_or(any)
     }
 
-    /// A controller that runs and is the active one, or is not.
+    /// Returns a running controller whose active state matches `is_active`.
+    // RENAME a_controller find_controller
     fn a_controller(&self, is_active: bool) -> Option<BrokerId> {
         let member = (0..self.plan.nodes).find(|member| {
             let controller = self.cluster.controller(*member);
@@ -118,6 +129,7 @@ impl Run {
         BrokerId(i32::try_from(member).ok()? + 1).into()
     }
 
+    // RENAME begin inject_fault
     fn begin(&mut self, fault: &Fault) {
         self.note(format!("fault: {fault:?}"));
         let done = match fault {
@@ -128,9 +140,9 @@ impl Run {
             Fault::AllCrash(crash, down) => self.crash_all(*crash, *down),
             Fault::Stop(target, down) => {
                 let member = self.target(*target);
-                self.stop(member, *down, false)
+                self.stop(member, *down)
             }
-            Fault::RollingRestart => self.stop(0, Duration::from_millis(100), true),
+            Fault::RollingRestart => self.roll(0),
             Fault::Pause(target, time) => {
                 let member = self.target(*target);
                 let process = self.cluster.process(member);
@@ -144,9 +156,9 @@ impl Run {
                 self.at(*time, Action::Hasten(member));
                 true
             }
-            Fault::Isolate(target, time) => self.isolate(*target, *time, true, true),
-            Fault::Deaf(target, time) => self.isolate(*target, *time, true, false),
-            Fault::Mute(target, time) => self.isolate(*target, *time, false, true),
+            Fault::Isolate(target, time) => self.isolate(*target, *time, Direction::Both),
+            Fault::Deaf(target, time) => self.isolate(*target, *time, Direction::Inbound),
+            Fault::Mute(target, time) => self.isolate(*target, *time, Direction::Outbound),
             Fault::CutPair(one, other, time) => self.cut_pair(*one, *other, *time),
             Fault::CutFollower(time) => {
                 let (one, other) = (self.target(Target::Leader), self.target(Target::Follower));
@@ -192,6 +204,7 @@ impl Run {
         crashes.contains(&true)
     }
 
+    // RENAME put_clocks_wrong inject_clock_fault
     fn put_clocks_wrong(&mut self, fault: &Fault) -> bool {
         let (Fault::ClockStep(target, by) | Fault::Drift(target, by)) = fault else {
             return false;
@@ -210,7 +223,9 @@ impl Run {
         true
     }
 
-    /// Whether a node may lose what it has not flushed, or its disk: not while another has not yet made up for such a loss.
+    /// Returns whether a node may lose its disk now. It may not while another node is recovering
+    /// from a loss.
+    // RENAME may_lose may_lose_disk
     pub(super) fn may_lose(&mut self, member: usize) -> bool {
         if self.plan.durability == Durability::ProcessesOnly {
             return false;
@@ -222,8 +237,9 @@ impl Run {
             && (self.lost.contains_key(&member) || self.is_whole())
     }
 
-    /// Whether all other voters know everything that is committed of the metadata: a voter whose disk is an old copy has
-    /// forgotten what it said that it had, and nothing tells it or anybody else.
+    /// Returns whether all other voters have all committed metadata. A voter restored from an old
+    /// disk copy loses records that it acknowledged, and no node can detect that.
+    // RENAME do_others_know_all are_other_voters_caught_up
     fn do_others_know_all(&self, member: usize) -> bool {
         if self.plan.ensemble.is_some() || self.plan.memory.is_some() {
             return true;
@@ -237,11 +253,12 @@ impl Run {
         others.all(|voter| known(voter) == Some(newest))
     }
 
-    /// Whether a machine may lose what it has not flushed: of all that it may hold alone, another keeps everything, and nobody
-    /// else lost something without the controller knowing. Two of those can make up the minimum of an in-sync set, which
-    /// the replica that has it all may then leave.
+    /// Returns whether a machine may lose its unflushed data now. Each of its partitions needs
+    /// another complete replica, and no other loss may be unreported: two replicas with unreported
+    /// losses could form a minimum ISR, which the complete replica could then leave.
     fn may_lose_unflushed(&mut self, member: usize) -> bool {
-        // Where a flush failed and a node began again all the same, later flushes reported more than its disk has.
+        // If a node restarted after a failed flush, later flushes reported data as durable that is
+        // not on disk.
         let process = self.cluster.process(member);
         let is_to_be_replaced = self.cluster.simulation.disk(process).is_falsely_clean();
         if self.plan.durability == Durability::ProcessesOnly || is_to_be_replaced {
@@ -255,11 +272,13 @@ impl Run {
         if self.lost.iter().any(unreported) {
             return false;
         }
+        // RENAME sight view
         let sight = self.sight();
         let id = sight.nodes[member].id;
-        // What a controller knows that is not the newest says nothing of who holds what.
+        // An outdated image does not show which replicas are complete.
         let image = sight.active_image();
-        let Some(image) = image.filter(|image| Some(image.position()) >= self.noted.0) else {
+        let Some(image) = image.filter(|image| Some(image.position()) >= self.traced_position)
+        else {
             return false;
         };
         let mut partitions = image
@@ -276,27 +295,30 @@ impl Run {
         })
     }
 
-    /// What was lost is no loss any more where every replica is in sync again, and the controller knows who had lost it.
+    /// Clears the data losses once they have been reported and all replicas are in sync again.
+    // RENAME forget_made_up clear_recovered_losses
     pub(super) fn forget_made_up(&mut self) {
         if !self.lost.is_empty() && self.is_whole() && self.lost_are_reported() {
             self.lost.clear();
         }
     }
 
-    /// Whether all that lost something have registered since.
+    /// Returns whether every node that lost data has registered since.
+    // RENAME lost_are_reported are_losses_reported
     fn lost_are_reported(&self) -> bool {
         self.lost.values().all(|loss| loss.is_informed)
     }
 
+    // RENAME lose record_data_loss
     pub(super) fn lose(&mut self, member: usize) {
         let run = self.cluster.broker(member).map(|it| it.incarnation());
         let is_informed = false;
         self.lost.insert(member, Loss { run, is_informed });
     }
 
-    /// Whether a process that ends for want of space may count as one that lost something, while another really did. That is so
-    /// before its registration is answered, where there was no space to write down what it asks for. Of members that are all
-    /// suspected, the one that led last leads (KIP-966).
+    /// Returns whether a full disk could make this node appear to have lost data while another node
+    /// really has. That happens before registration completes, if the broker has no space to save
+    /// its request. If all members are suspect, the last known leader is elected (KIP-966).
     fn would_be_suspected(&self, member: usize) -> bool {
         let broker = self.cluster.broker(member);
         !self.lost.is_empty() && broker.is_none_or(|broker| !broker.is_registered())
@@ -333,7 +355,17 @@ impl Run {
         true
     }
 
-    pub(super) fn stop(&mut self, member: usize, down: Duration, rolls: bool) -> bool {
+    /// Shuts a node down gracefully and restarts it after `down`.
+    pub(super) fn stop(&mut self, member: usize, down: Duration) -> bool {
+        self.begin_shutdown(member, down, false)
+    }
+
+    /// Restarts a node, and then continues the rolling restart with the next one.
+    fn roll(&mut self, member: usize) -> bool {
+        self.begin_shutdown(member, Duration::from_millis(100), true)
+    }
+
+    fn begin_shutdown(&mut self, member: usize, down: Duration, rolls: bool) -> bool {
         let process = self.cluster.process(member);
         if !self.cluster.simulation.is_running(process) || self.stopping.contains_key(&member) {
             if rolls {
@@ -353,6 +385,7 @@ impl Run {
         true
     }
 
+    // RENAME go_on_stopping advance_shutdowns
     pub(super) fn go_on_stopping(&mut self) {
         for (member, stopping) in self.stopping.clone() {
             let process = self.cluster.process(member);
@@ -378,106 +411,7 @@ impl Run {
         }
     }
 
-    fn cut(&mut self, ways: Vec<(ProcessId, ProcessId)>, time: Duration) {
-        for (from, to) in &ways {
-            self.cluster.simulation.cut(*from, *to);
-        }
-        self.at(time, Action::Heal(ways));
-    }
-
-    fn cut_pair(&mut self, one: usize, other: usize, time: Duration) -> bool {
-        let (from, to) = (self.cluster.process(one), self.cluster.process(other));
-        if one != other {
-            self.cut(vec![(from, to), (to, from)], time);
-        }
-        one != other
-    }
-
-    fn cut_followers(&mut self, time: Duration) -> bool {
-        let sight = self.sight();
-        let partition = sight.newest_image().and_then(|image| {
-            let topic = image.topic(&self.plan.topics[0].name)?;
-            topic.partition(PartitionIndex(0))
-        });
-        let follows = |id: &&BrokerId| partition.is_some_and(|it| it.leader != **id);
-        let followers = partition.into_iter().flat_map(|it| &it.replicas);
-        let places = followers
-            .filter(follows)
-            .filter_map(|id| usize::try_from(id.0 - 1).ok());
-        let places: Vec<usize> = places.collect();
-        match places.as_slice() {
-            [one, other, ..] => self.cut_pair(*one, *other, time),
-            _ => false,
-        }
-    }
-
-    fn isolate(&mut self, target: Target, time: Duration, inward: bool, outward: bool) -> bool {
-        let member = self.target(target);
-        let process = self.cluster.process(member);
-        let with_clients = self.random.below(2) == 0;
-        let clients = with_clients.then_some(self.clients_process);
-        let others = (0..self.plan.nodes).filter(|other| *other != member);
-        let others: Vec<ProcessId> = others.map(|other| self.cluster.process(other)).collect();
-        let mut ways = Vec::new();
-        for other in others.into_iter().chain(clients) {
-            if inward {
-                ways.push((other, process));
-            }
-            if outward {
-                ways.push((process, other));
-            }
-        }
-        self.cut(ways, time);
-        if inward && outward {
-            self.cut_from_ensemble(member, time);
-        }
-        true
-    }
-
-    fn bridge(&mut self, time: Duration) -> bool {
-        let (bridge, half) = (self.plan.nodes - 1, (self.plan.nodes - 1) / 2);
-        let mut ways = Vec::new();
-        for one in 0..half.max(1) {
-            for other in half.max(1)..bridge {
-                let (one, other) = (self.cluster.process(one), self.cluster.process(other));
-                ways.extend([(one, other), (other, one)]);
-            }
-        }
-        self.cut(ways, time);
-        true
-    }
-
-    fn reset(&mut self, member: usize) -> bool {
-        let process = self.cluster.process(member);
-        for other in 0..self.plan.nodes {
-            let other = self.cluster.process(other);
-            if other != process {
-                self.cluster.simulation.break_links(process, other);
-            }
-        }
-        self.cluster
-            .simulation
-            .break_links(process, self.clients_process);
-        true
-    }
-
-    fn worsen_network(&mut self, time: Duration) {
-        let mut chance = |most: u64| u32::try_from(self.random.below(most)).unwrap_or(0);
-        let network = NetworkSettings {
-            slow_per_million: chance(100_000),
-            slow_max: Duration::from_millis(800),
-            break_per_million: chance(20_000),
-            stall_per_million: chance(3_000),
-            refuse_per_million: chance(100_000),
-            hang_per_million: chance(100_000),
-            split_per_million: chance(200_000),
-            ..self.plan.network.clone()
-        };
-        self.note(format!("{network:?}"));
-        self.cluster.simulation.set_network(network);
-        self.at(time, Action::CalmNetwork);
-    }
-
+    // RENAME trouble inject_transient_disk_fault
     fn trouble(&mut self, member: usize, trouble: DiskTrouble) -> bool {
         let process = self.cluster.process(member);
         match trouble {
@@ -486,11 +420,11 @@ impl Run {
                 self.slow_down_disk(member, DiskDelay { operation, flush }, time)
             }
             DiskTrouble::KeepsNoPace(time) => {
-                // Longer than any plan lets a follower lag.
+                // Longer than `replica.lag.time.max.ms` in any plan.
                 let (operation, flush) = (Duration::ZERO, Duration::from_secs(12));
                 self.slow_down_disk(member, DiskDelay { operation, flush }, time)
             }
-            // Who is not in the cluster yet may end for want of space right after its registration.
+            // An unregistered broker may run out of space and exit right after it registers.
             DiskTrouble::Full(_) if self.would_be_suspected(member) => false,
             DiskTrouble::Full(time) => {
                 self.cluster.simulation.set_disk_space(process, 2_000);
@@ -547,7 +481,8 @@ impl Run {
         true
     }
 
-    /// Changes that administrators make.
+    /// Submits an administrative change. Returns false for any other fault.
+    // RENAME change submit_admin_change
     fn change(&mut self, fault: &Fault) -> bool {
         let topic: Arc<str> = self.plan.topics[0].name.as_str().into();
         match fault {

@@ -82,6 +82,7 @@ impl Run {
     }
 
     /// Injects a fault that lasts until `end`. Returns false if it could lose acknowledged records.
+    // RENAME inject inject_lasting_fault
     pub(super) fn inject(&mut self, resolved: &ResolvedFault, end: Instant) -> bool {
         let (member, duration) = (resolved.member, end.since(self.now()));
         let process = self.cluster.process(member);

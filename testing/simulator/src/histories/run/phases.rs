@@ -1,4 +1,4 @@
-//! From empty disks to the last read.
+//! The phases of a history: cluster formation, fault injection, recovery and the final read.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -13,20 +13,28 @@ use crate::clients::{GroupSettings, Place, ProducerSettings, Wish};
 use crate::histories::RETAINED;
 use crate::histories::plan::TopicAgain;
 
-/// How long a healthy cluster may take to form, and to heal.
+/// Maximum time for a cluster without faults to form or recover.
+// RENAME HEAL_MAX RECOVERY_TIMEOUT
 const HEAL_MAX: Duration = Duration::from_secs(90);
 
-/// A topic that is deleted and made again, and its producers.
+/// The topic that is deleted and recreated.
+// RENAME AGAIN RECREATED_TOPIC
 const AGAIN: &str = "again";
+// RENAME AGAIN_PARTITIONS RECREATED_PARTITIONS
 const AGAIN_PARTITIONS: i32 = 2;
+// RENAME FIRST_OF_AGAIN FIRST_RECREATED_PRODUCER
 const FIRST_OF_AGAIN: u32 = 1000;
-/// The first producers of the compacted topic and of the one with retention.
+/// The first producer numbers of the compacted topic and of the topic with retention.
+// RENAME OF_COMPACTED FIRST_COMPACTED_PRODUCER
 const OF_COMPACTED: u32 = 2000;
+// RENAME OF_RETAINED FIRST_RETAINED_PRODUCER
 const OF_RETAINED: u32 = 3000;
 
-/// What was sent is held back by a cut for less than this.
+/// An upper bound on the time that a network partition delays a request.
+// RENAME LATE_MAX REQUEST_DELAY_MAX
 const LATE_MAX: Duration = Duration::from_secs(20);
 
+// RENAME again_wish recreated_topic_creation
 fn again_wish() -> Wish {
     Wish::Create {
         topic: AGAIN.into(),
@@ -37,6 +45,7 @@ fn again_wish() -> Wish {
 }
 
 impl Run {
+    // RENAME live run_phases
     pub(super) fn live(&mut self) {
         self.form();
         if self.is_broken() {
@@ -56,10 +65,13 @@ impl Run {
         self.read_back();
     }
 
-    /// Waits until something holds; when it does not in time, says what is wrong.
+    /// Waits until `problems` returns nothing. On timeout, reports the remaining problems as
+    /// violations.
     pub(in crate::histories) fn wait(
         &mut self,
+        // RENAME what phase
         what: &str,
+        // RENAME wrong problems
         mut wrong: impl FnMut(&mut Self) -> Vec<String>,
     ) {
         let end = self.now() + HEAL_MAX;
@@ -81,11 +93,12 @@ impl Run {
         }
     }
 
+    // RENAME form form_cluster
     fn form(&mut self) {
         for member in 0..self.plan.nodes {
             self.start(member);
         }
-        self.wait("a cluster forms", |run| what_is_not_healed(&run.sight()));
+        self.wait("cluster formation", |run| what_is_not_healed(&run.sight()));
         for topic in self.plan.topics.clone() {
             self.clients.wish(Wish::Create {
                 topic: topic.name.as_str().into(),
@@ -116,19 +129,21 @@ impl Run {
         self.wish_for_guarded();
         self.create_table();
         self.create_recreated_topic();
-        self.wait("topics are made", Self::what_is_unfinished);
+        self.wait("topic creation", Self::what_is_unfinished);
     }
 
+    // RENAME what_is_unfinished unfinished_requests
     fn what_is_unfinished(&mut self) -> Vec<String> {
         match self.clients.unfinished() {
             0 => Vec::new(),
             count => vec![format!(
-                "{count} requests of clients are not answered; errors so far: {:?}",
+                "{count} client requests are unfinished; errors so far: {:?}",
                 self.clients.errors()
             )],
         }
     }
 
+    // RENAME places partitions
     pub(super) fn places(&self) -> Vec<Place> {
         let topics = self.plan.topics.iter();
         let retained = self.plan.retained.iter().map(|_| (RETAINED.into(), 0));
@@ -141,6 +156,7 @@ impl Run {
             .collect()
     }
 
+    // RENAME begin_clients start_clients
     fn begin_clients(&mut self) {
         for (number, producer) in (1..).zip(self.plan.producers.clone()) {
             let topic = &self.plan.topics[producer.topic];
@@ -181,7 +197,9 @@ impl Run {
         }
     }
 
-    /// Producers of the topics whose records go by themselves. With retention there are some that do not wait for other replicas.
+    /// Starts the producers of the compacted topic and of the topic with retention. Plans with
+    /// retention also get `acks=1` producers.
+    // RENAME begin_to_write_what_goes start_cleanup_topic_producers
     fn begin_to_write_what_goes(&mut self) {
         let has_retention = self.plan.retained.is_some();
         let compacted = ProducerSettings {
@@ -217,7 +235,7 @@ impl Run {
         };
         let all = [hasty(&compacted), hasty(&retained), retained];
         all.into_iter().for_each(|it| self.clients.produce(it));
-        // Whatever is there may be deleted.
+        // Tell the history checker that any record may be deleted.
         let operation = Operation::Delete {
             topic: RETAINED.into(),
             partition: 0,
@@ -227,7 +245,8 @@ impl Run {
         self.recorder.invoke(now, &"retention".into(), operation);
     }
 
-    /// Has a topic written to, and created again when nothing of that is under way any more.
+    /// Starts the producers of the topic to be recreated, and schedules its recreation.
+    // RENAME begin_topic_again start_topic_recreation
     fn begin_topic_again(&mut self, again: TopicAgain) {
         for partition in 0..AGAIN_PARTITIONS {
             self.clients.produce(ProducerSettings {
@@ -246,7 +265,7 @@ impl Run {
         self.at(again.recreated_after, Action::Recreate);
     }
 
-    /// Makes the topic again, once nothing that was sent to it can come any more.
+    /// Recreates the topic, or postpones this while a request for it may still arrive.
     pub(super) fn recreate(&mut self) {
         let quiet = self.clients.quiet_since(AGAIN);
         if quiet.is_none_or(|since| self.now().since(since) < LATE_MAX) {
@@ -259,7 +278,8 @@ impl Run {
             .wish_in_turn([Wish::Delete { topic }, again_wish()]);
     }
 
-    /// Nothing fails from now on.
+    /// Ends all faults and starts all stopped nodes.
+    // RENAME calm_down end_faults
     pub(super) fn calm_down(&mut self) {
         self.note("faults end".to_owned());
         self.actions.clear();
@@ -286,16 +306,18 @@ impl Run {
         }
     }
 
+    // RENAME heal await_recovery
     fn heal(&mut self) {
-        self.wait("everything heals", |run| {
+        self.wait("recovery", |run| {
             let mut found = what_is_not_healed(&run.sight());
             found.extend(run.what_is_damaged());
             found
         });
         self.clients.wind_down();
-        self.wait("requests end", Self::what_is_unfinished);
+        self.wait("client shutdown", Self::what_is_unfinished);
     }
 
+    // RENAME read_back read_and_verify
     fn read_back(&mut self) {
         if self.is_broken() {
             return;
@@ -307,8 +329,8 @@ impl Run {
             self.clients.read_last("last", place);
         }
         self.read_transactions();
-        self.wait("everything is read", Self::what_is_unfinished);
-        // A fetch that hangs on a connection that fell silent has to end first.
+        self.wait("final read", Self::what_is_unfinished);
+        // A fetch that hangs on a silent connection has to time out first.
         self.wait("replicas become equal", |run| equal_replicas(&run.sight()));
         self.compare_replicas();
         let promises = Promises {

@@ -1,4 +1,5 @@
-//! Tells cheaply whether a cluster should be looked at: its metadata moved on, or a log was cut.
+//! Cheaply detects the changes that require an invariant check: new metadata, a new controller
+//! epoch or a log truncation.
 
 use std::sync::Arc;
 
@@ -9,19 +10,23 @@ use types::ControllerEpoch;
 
 use crate::Cluster;
 
-/// What a cluster was like at one moment.
+/// A baseline of the controllers' positions and the disks' truncation counts.
+// RENAME Pulse ChangeDetector
 pub(super) struct Pulse {
     controllers: Vec<(Arc<Controller>, Beat)>,
     disks: Vec<(SimDisk, u64)>,
 }
 
+// RENAME Beat ControllerProgress
 type Beat = (Position, ControllerEpoch);
 
+// RENAME beat controller_progress
 fn beat(controller: &Controller) -> Beat {
     (controller.position(), controller.leader().0)
 }
 
 impl Pulse {
+    // RENAME of new
     pub(super) fn of(cluster: &Cluster) -> Self {
         let members = 0..cluster.len();
         let controllers = members

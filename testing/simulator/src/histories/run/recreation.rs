@@ -12,6 +12,7 @@ use crate::clients::{ProducerSettings, Wish};
 const FIRST_PRODUCER: u32 = 7000;
 const SEGMENT: Duration = Duration::from_secs(1);
 /// Long enough for the first cleaning to finish.
+// RENAME WRITTEN_FOR WRITE_DURATION
 const WRITTEN_FOR: Duration = Duration::from_secs(9);
 
 impl Run {

@@ -52,7 +52,7 @@ impl Run {
     pub(super) fn lose_indexes(&mut self, member: usize, down: Duration) -> bool {
         let is_stopping = match self.random.below(3) {
             0 => self.crash(member, Crash::Process, down),
-            _ => self.stop(member, down, false),
+            _ => self.stop(member, down),
         };
         self.losing_indexes.extend(is_stopping.then_some(member));
         is_stopping

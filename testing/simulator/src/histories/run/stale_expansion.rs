@@ -17,7 +17,8 @@ const DELAY: Duration = Duration::from_millis(1_400);
 const DOWNTIME: Duration = Duration::from_millis(50);
 
 impl Run {
-    /// Schedules the steps of [`Fault::StaleExpansion`]. Returns `false` if no partition suits.
+    /// Schedules the steps of [`Fault::StaleExpansion`]. Returns `false` if no partition is
+    /// suitable.
     pub(super) fn delay_expansion(&mut self) -> bool {
         let controller = self.target(Target::Controller);
         let Some((leader, follower)) = self.leader_and_follower_other_than(controller) else {
@@ -43,6 +44,7 @@ impl Run {
 
     /// Returns the leader and an in-sync follower of some partition, neither of which is `excluded`.
     fn leader_and_follower_other_than(&self, excluded: usize) -> Option<(usize, usize)> {
+        // RENAME sight view
         let sight = self.sight();
         let member = |id: BrokerId| {
             let found = sight.nodes.iter().position(|node| node.id == id);

@@ -127,7 +127,7 @@ impl Outcomes {
             };
             if key != Some(record.key) || value != (!record.is_tombstone).then_some(transaction) {
                 return Err(format!(
-                    "has another record at offset {offset} than was written"
+                    "has a record at offset {offset} that differs from the one written"
                 ));
             }
             match self.is_committed(transaction, history) {

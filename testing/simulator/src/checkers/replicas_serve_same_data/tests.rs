@@ -53,7 +53,7 @@ fn scan(history: &TableHistory, records: &[(i64, bool)], last_stable: i64) -> Sc
 }
 
 #[test]
-fn scan_must_show_the_newest_committed_value() {
+fn scan_must_show_newest_committed_value() {
     let (old, new) = ((0, true), (2, true));
     for (second, records, last_stable, violation) in [
         ((VALUE, Committed), &[old, new][..], 4, ""),
@@ -86,7 +86,7 @@ fn scan_must_show_the_newest_committed_value() {
 }
 
 #[test]
-fn record_may_be_missing_only_until_the_scan_reaches_its_successor() {
+fn record_may_be_missing_until_scan_reaches_its_successor() {
     let history = history(&[
         (VALUE, Committed),
         (TOMBSTONE, Committed),
@@ -100,7 +100,7 @@ fn record_may_be_missing_only_until_the_scan_reaches_its_successor() {
 }
 
 #[test]
-fn replicas_must_agree_on_an_outcome_that_the_producer_does_not_know() {
+fn replicas_must_agree_on_outcome_unknown_to_producer() {
     let history = history(&[(VALUE, CommitRequested)]);
     for is_delivered in [false, true] {
         let mut checker = ReplicasServeTheSame::default();
@@ -111,7 +111,7 @@ fn replicas_must_agree_on_an_outcome_that_the_producer_does_not_know() {
 }
 
 #[test]
-fn aborted_ranges_must_match_the_markers() {
+fn aborted_ranges_must_match_markers() {
     let history = history(&[(VALUE, CommitRequested)]);
     for (is_delivered, committed) in [(true, true), (true, false), (false, true), (false, false)] {
         let mut scan = scan(&history, &[(0, is_delivered)], 2);

@@ -1,4 +1,5 @@
-//! Retention deletes records because they are too old or the log is too large, and never what is not committed.
+//! Retention deletes records only if they are too old or the log is too large, and never deletes
+//! uncommitted records.
 
 use std::collections::BTreeMap;
 
@@ -9,30 +10,37 @@ use super::super::{BatchMark, Sight};
 use super::CommittedNeverChanges;
 use crate::histories::{RETAINED, Retention};
 
-/// What was seen of the topic's only partition.
+/// The observed state of the single partition of the topic with retention.
 #[derive(Debug, Default)]
+// RENAME RetentionHasReasons RetentionChecker
 pub(super) struct RetentionHasReasons {
-    /// All batches that were ever seen, by their first offset.
+    /// The observed batches that have not been deleted, by base offset.
     batches: BTreeMap<i64, Known>,
-    /// All below was deleted for a reason.
+    /// Deletions below this offset have been checked.
     start: i64,
     newest: Option<Position>,
     partition: Option<(TopicId, TopicPartition)>,
 }
 
-/// Where a leader was cut, others may have taken the place of a batch: the largest counts.
+/// An observed batch. Truncation may replace a batch with another at the same offset; the largest
+/// size is kept.
 #[derive(Debug)]
+// RENAME Known ObservedBatch
 struct Known {
     bytes: u64,
-    /// The latest time of its records, once it was seen to be committed.
+    /// The maximum record timestamp, once the batch is committed.
+    // RENAME latest max_timestamp
     latest: Option<Timestamp>,
 }
 
 impl RetentionHasReasons {
+    // RENAME look check
     pub(super) fn look(
         &mut self,
+        // RENAME sight view
         sight: &Sight<'_>,
         committed: &CommittedNeverChanges,
+        // RENAME found violations
         found: &mut Vec<String>,
     ) {
         // Logs grow and are truncated also while no controller is active.
@@ -47,7 +55,7 @@ impl RetentionHasReasons {
             return;
         };
         let partition = PartitionIndex(0);
-        // After an unclean election other records have the same offsets.
+        // After an unclean election, offsets are reused for other records.
         if self.newest > Some(image.position()) || committed.is_unclean(topic.id, partition) {
             return;
         }
@@ -78,7 +86,7 @@ impl RetentionHasReasons {
             let end = member.end(&name, &member.batches(&name));
             if end < leads.log_start.0 {
                 found.push(format!(
-                    "nothing is deleted that is not committed: {name} starts at {} on its leader {}, and ends at {end} on broker {}, \
+                    "only committed records are deleted: {name} starts at {} on its leader {}, and ends at {end} on broker {}, \
                      which is in sync",
                     leads.log_start, known.leader.0, member.id.0
                 ));
@@ -86,6 +94,8 @@ impl RetentionHasReasons {
         }
     }
 
+    // RENAME learn record_batches
+    // RENAME sight view
     fn learn(&mut self, sight: &Sight<'_>, topic: TopicId, name: &TopicPartition) {
         let start = self.start;
         for node in sight.nodes.iter().filter(|node| node.runs) {
@@ -99,6 +109,7 @@ impl RetentionHasReasons {
         }
     }
 
+    // RENAME note record_batch
     fn note(&mut self, batch: &BatchMark, is_committed: bool) {
         let bytes = batch.bytes as u64;
         let known = self.batches.entry(batch.base).or_insert(Known {
@@ -109,12 +120,16 @@ impl RetentionHasReasons {
         known.latest = known.latest.or(is_committed.then_some(batch.latest));
     }
 
-    /// By its age goes what was too old a moment ago, by the size of the log only what is above the limit.
+    /// Checks that the newly deleted records had expired, or that the remaining log still reaches
+    /// the size limit.
+    // RENAME look_for_reasons check_limits
     fn look_for_reasons(
         &mut self,
+        // RENAME sight view
         sight: &Sight<'_>,
         retention: &Retention,
         (topic, name): (TopicId, &TopicPartition),
+        // RENAME found violations
         found: &mut Vec<String>,
     ) {
         let replicas = sight
@@ -134,7 +149,7 @@ impl RetentionHasReasons {
         let left: u64 = self.batches.range(start..).map(|(_, it)| it.bytes).sum();
         if is_young && left < retention.bytes_max {
             found.push(format!(
-                "retention has a reason: {name} starts at {start} and not at {} any more. The latest of the deleted records is \
+                "retention respects its limits: {name} now starts at {start} instead of {}. The latest of the deleted records is \
                  {age} ms old, {left} bytes are left, and the limits are {retention:?}",
                 self.start
             ));

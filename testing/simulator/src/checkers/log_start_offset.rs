@@ -1,11 +1,15 @@
-//! A log without retention starts later for one reason alone, that somebody has asked for it, and, where it has records, no log starts
-//! earlier again while a process runs; what was acknowledged to be deleted is deleted at everybody who is in sync.
+//! Invariants of the log start offset:
 //!
-//! Not promised, as in Kafka: a process that ends may forget where its logs start, as far back as it wrote that down last. So a
-//! run of a process is held to what it knew itself, and an acknowledgement to those who were in sync and up since before it was
-//! asked for. A log that is emptied to be copied again starts over at zero.
+//! - Without retention, it advances only on request.
+//! - In a non-empty log, it never decreases while the broker is running.
+//! - An acknowledged deletion has reached every ISR member.
+//!
+//! As in Kafka, a restarted broker may fall back to the last checkpointed log start offset. Offsets
+//! are therefore compared only within one incarnation, and an acknowledgement covers only replicas
+//! that were running and in sync since before the request. A log that is emptied for a new copy
+//! starts over at zero.
 
-mod retention_has_reasons;
+mod retention;
 
 use std::collections::BTreeMap;
 
@@ -15,32 +19,39 @@ use types::{BrokerId, IncarnationId, Instant, LeaderEpoch, PartitionIndex, Topic
 use super::committed_never_changes::CommittedNeverChanges;
 use super::{NodeSight, Sight, is_being_copied};
 use crate::clients::Deletion;
-use retention_has_reasons::RetentionHasReasons;
+use retention::RetentionHasReasons;
 
+// RENAME Place PartitionId
 type Place = (TopicId, PartitionIndex);
 
-/// What was seen of the starts of logs.
+/// The log start offsets and leaders at the previous check.
 #[derive(Debug, Default)]
+// RENAME LogStartMovesOn LogStartOffsetChecker
 pub(super) struct LogStartMovesOn {
     replicas: BTreeMap<(BrokerId, Place), Seen>,
     leaders: BTreeMap<Place, Led>,
-    /// Acknowledgements that were judged.
+    /// Number of acknowledged deletions checked so far.
+    // RENAME heard checked_deletions
     heard: usize,
     newest: Option<Position>,
     retention: RetentionHasReasons,
 }
 
 #[derive(Debug)]
+// RENAME Seen ReplicaState
 struct Seen {
+    // RENAME run incarnation
     run: Option<IncarnationId>,
     start: i64,
-    /// Whether it had no record: it begins where its next leader does then, which may not know yet of a deletion.
+    /// An empty log adopts the start offset of its next leader, which may not have seen a deletion
+    /// yet.
     is_empty: bool,
-    /// Since when the controllers have had it in sync.
+    /// When the replica was first observed in the ISR, or `None` if it is not a member.
     in_sync_since: Option<Instant>,
 }
 
 #[derive(Debug, PartialEq, Eq)]
+// RENAME Led Leadership
 struct Led {
     leader: BrokerId,
     epoch: LeaderEpoch,
@@ -48,13 +59,16 @@ struct Led {
 }
 
 impl LogStartMovesOn {
+    // RENAME look check
     pub(super) fn look(
         &mut self,
+        // RENAME sight view
         sight: &Sight<'_>,
         committed: &CommittedNeverChanges,
+        // RENAME found violations
         found: &mut Vec<String>,
     ) {
-        // Controllers that come back know less at first than was known before.
+        // A restarted controller may have outdated metadata.
         let image = sight.active_image();
         let image = image.filter(|image| Some(image.position()) >= self.newest);
         self.newest = image.map(Image::position).or(self.newest);
@@ -73,6 +87,8 @@ impl LogStartMovesOn {
         self.retention.look(sight, committed, found);
     }
 
+    // RENAME see_leaders track_leaders
+    // RENAME sight view
     fn see_leaders(&mut self, sight: &Sight<'_>, image: Option<&Image>) {
         let Some(image) = image else {
             self.leaders.clear();
@@ -94,14 +110,18 @@ impl LogStartMovesOn {
         }
     }
 
-    /// An acknowledgement counts when who gave it has led since before it was asked for: one that leads no more, and does not
-    /// know that yet, speaks for itself alone.
+    /// Checks that a deletion has reached the ISR. This applies only if the acknowledging broker
+    /// has been the leader since before the request, because a stale leader cannot vouch for other
+    /// replicas.
+    // RENAME judge check_deletion
     fn judge(
         &self,
         deletion: &Deletion,
+        // RENAME sight view
         sight: &Sight<'_>,
         image: Option<&Image>,
         committed: &CommittedNeverChanges,
+        // RENAME found violations
         found: &mut Vec<String>,
     ) {
         let (name, partition) = (&*deletion.place.0, PartitionIndex(deletion.place.1));
@@ -122,7 +142,7 @@ impl LogStartMovesOn {
             let was_there = seen.in_sync_since < Some(deletion.asked_at);
             if seen.in_sync_since.is_some() && was_there && seen.start < deletion.below {
                 found.push(format!(
-                    "an acknowledged deletion has reached everybody in sync: {name}-{} on broker {} starts at {}, and {deletion:?}",
+                    "an acknowledged deletion has reached the ISR: {name}-{} on broker {} starts at {}, and {deletion:?}",
                     partition.0, node.id.0, seen.start
                 ));
             }
@@ -130,13 +150,17 @@ impl LogStartMovesOn {
     }
 }
 
-/// What is seen of the replicas of a node now; `known` is what was seen of all before.
+/// Checks a node's replicas against their `previous` state, and returns their current state.
+// RENAME see check_replicas
 fn see(
     node: &NodeSight<'_>,
+    // RENAME sight view
     sight: &Sight<'_>,
     image: Option<&Image>,
+    // RENAME known previous
     known: &mut BTreeMap<(BrokerId, Place), Seen>,
     committed: &CommittedNeverChanges,
+    // RENAME found violations
     found: &mut Vec<String>,
 ) -> Vec<(Place, Seen)> {
     let mut all = Vec::new();
@@ -147,7 +171,7 @@ fn see(
         let asked = sight.deletions.asked(topic.as_str(), partition.0);
         if start > asked && !sight.has_retention(topic.as_str()) {
             found.push(format!(
-                "nothing is deleted unasked: {} on broker {} starts at {start}, and below {asked} was asked to be deleted",
+                "records are deleted only on request: {} on broker {} starts at {start}, but deletion was requested only below {asked}",
                 replica.name, node.id.0
             ));
         }

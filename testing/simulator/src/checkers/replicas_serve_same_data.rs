@@ -15,8 +15,8 @@ use super::Sight;
 use crate::clients::{IDLE_PARTITION, Scan, ScannedPartition, TABLE, TableHistory};
 use expectations::{Outcomes, check_aborted_values, check_markers, visible_records};
 
-/// The state of the checker.
 #[derive(Debug, Default)]
+// RENAME ReplicasServeTheSame ReplicasServeSameData
 pub(crate) struct ReplicasServeTheSame {
     /// Whether the plan allows acknowledged records to be lost.
     allows_loss: bool,
@@ -47,6 +47,7 @@ impl ReplicasServeTheSame {
     /// Checks the scans that have completed since the last call, and returns the first violation.
     pub(crate) fn check(
         &mut self,
+        // RENAME sight view
         sight: &Sight<'_>,
         scans: Vec<Scan>,
         history: &TableHistory,
@@ -95,6 +96,7 @@ impl ReplicasServeTheSame {
     /// A replica that lost data may have lost a tombstone that has expired elsewhere. The broker
     /// detects that by its clock, and copies the log again only if two other replicas are in sync
     /// (see "Known limits" in `docs/guarantees.md`).
+    // RENAME sight view
     fn update_exemptions(&mut self, sight: &Sight<'_>, image: Option<&Image>) {
         for index in [0, IDLE_PARTITION] {
             let partition = image.and_then(|image| registration(image, (TABLE, index)));
@@ -132,9 +134,11 @@ impl ReplicasServeTheSame {
     /// up to the leader's log end offset, and serve the same records.
     pub(crate) fn differences(
         &self,
+        // RENAME sight view
         sight: &Sight<'_>,
         partitions: &[ScannedPartition],
     ) -> Vec<String> {
+        // RENAME found violations
         let mut found = Vec::new();
         for partition in partitions.iter().filter(|it| !self.exempt.contains(it)) {
             let name = format!("{}-{}", partition.0, partition.1);
