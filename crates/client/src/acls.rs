@@ -1,4 +1,4 @@
-//! Access control entries: which there are, and changes of them.
+//! Lists, creates and deletes ACLs.
 
 use metadata::records::AccessControlEntryRecord;
 use protocol::Text;
@@ -9,11 +9,11 @@ use protocol::messages::describe_acls::DescribeAclsRequest;
 use crate::admin::{check, empty};
 use crate::{ClientError, Cluster};
 
-/// Kafka's number for "all" in filters.
+/// The `ANY` wildcard in ACL filters.
 const ANY: i8 = 1;
 
 impl Cluster {
-    /// All entries, without their ids, which only the cluster knows.
+    /// Returns all ACLs. Their IDs are left unset, because DescribeAcls does not return them.
     pub fn acls(&mut self) -> Result<Vec<AccessControlEntryRecord>, ClientError> {
         let request = DescribeAclsRequest {
             resource_type_filter: ANY,
@@ -24,11 +24,11 @@ impl Cluster {
             operation: ANY,
             permission_type: ANY,
         };
-        let answer = self.retrying(|cluster| cluster.call_any(&request, i16::MAX))?;
-        let message = answer.error_message.as_deref();
-        check("listing ACLs".to_owned(), answer.error_code, message)?;
+        let response = self.retrying(|cluster| cluster.call_any(&request, i16::MAX))?;
+        let message = response.error_message.as_deref();
+        check("listing ACLs".to_owned(), response.error_code, message)?;
         let mut entries = Vec::new();
-        for resource in &answer.resources {
+        for resource in &response.resources {
             entries.extend(resource.acls.iter().map(|acl| AccessControlEntryRecord {
                 resource_type: resource.resource_type,
                 resource_name: resource.resource_name.clone(),
@@ -43,7 +43,7 @@ impl Cluster {
         Ok(entries)
     }
 
-    /// Adds entries, or says why the first that failed is none.
+    /// Creates ACLs. Fails with the error of the first rejected entry.
     pub fn create_acls(&mut self, entries: &[AccessControlEntryRecord]) -> Result<(), ClientError> {
         let creations = entries.iter().map(|entry| AclCreation {
             resource_type: entry.resource_type,
@@ -57,15 +57,15 @@ impl Cluster {
         let request = CreateAclsRequest {
             creations: creations.collect(),
         };
-        let answer = self.retrying(|cluster| cluster.call_any(&request, i16::MAX))?;
-        for reported in &answer.results {
-            let message = reported.error_message.as_deref();
-            check("adding an ACL".to_owned(), reported.error_code, message)?;
+        let response = self.retrying(|cluster| cluster.call_any(&request, i16::MAX))?;
+        for result in &response.results {
+            let message = result.error_message.as_deref();
+            check("adding an ACL".to_owned(), result.error_code, message)?;
         }
         Ok(())
     }
 
-    /// Removes exactly these entries. Returns how many there were.
+    /// Deletes the ACLs that match `entries` exactly, and returns their number.
     pub fn delete_acls(
         &mut self,
         entries: &[AccessControlEntryRecord],
@@ -83,15 +83,15 @@ impl Cluster {
         let request = DeleteAclsRequest {
             filters: filters.collect(),
         };
-        let answer = self.retrying(|cluster| cluster.call_any(&request, i16::MAX))?;
-        if answer.filter_results.len() != entries.len() {
+        let response = self.retrying(|cluster| cluster.call_any(&request, i16::MAX))?;
+        if response.filter_results.len() != entries.len() {
             return Err(empty("DeleteAcls"));
         }
         let mut deleted = 0;
-        for reported in &answer.filter_results {
-            let message = reported.error_message.as_deref();
-            check("removing an ACL".to_owned(), reported.error_code, message)?;
-            deleted += reported.matching_acls.len();
+        for result in &response.filter_results {
+            let message = result.error_message.as_deref();
+            check("removing an ACL".to_owned(), result.error_code, message)?;
+            deleted += result.matching_acls.len();
         }
         Ok(deleted)
     }

@@ -1,4 +1,4 @@
-//! Topics and offsets: what there is, and changes of it.
+//! Topic administration and offset lookups.
 
 use std::collections::BTreeMap;
 
@@ -16,16 +16,16 @@ use protocol::messages::metadata::MetadataResponseTopic;
 use crate::cluster::AutoCreate;
 use crate::{ClientError, Cluster};
 
-/// A topic to make.
+/// The parameters of a CreateTopics request.
 #[derive(Clone, Debug)]
 pub struct NewTopic {
     pub name: String,
-    /// -1 for the brokers' default.
+    /// -1 for the broker default.
     pub partitions: i32,
-    /// -1 for the brokers' default.
+    /// -1 for the broker default.
     pub replication_factor: i16,
     pub configs: Vec<(String, String)>,
-    /// Whether only to check.
+    /// Whether to validate the request without creating the topic.
     pub validate_only: bool,
 }
 
@@ -43,7 +43,7 @@ pub enum ChangeMode {
     ValidateOnly,
 }
 
-/// A topic as the cluster tells of it.
+/// The metadata of a topic.
 #[derive(Clone, Debug)]
 pub struct TopicState {
     pub name: String,
@@ -52,7 +52,7 @@ pub struct TopicState {
     pub partitions: Vec<PartitionState>,
 }
 
-/// A partition as the cluster tells of it.
+/// The leader and replica sets of a partition.
 #[derive(Clone, Debug)]
 pub struct PartitionState {
     pub index: i32,
@@ -61,52 +61,55 @@ pub struct PartitionState {
     pub replicas: Vec<i32>,
     pub in_sync: Vec<i32>,
     pub offline: Vec<i32>,
-    /// Replicas out of the ISR that have all that is committed (KIP-966); empty where the cluster does not tell of them.
+    /// Eligible leader replicas (ELR, KIP-966): outside the ISR, but with all committed records.
+    /// Empty if the cluster does not report them.
     pub eligible: Vec<i32>,
-    /// Those that led or were eligible when nobody was any more.
+    /// The replicas that were last known to be leader or eligible before the ISR and ELR became
+    /// empty.
     pub last_known_eligible: Vec<i32>,
 }
 
-/// A place in a partition.
+/// A way to specify an offset in a partition.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum OffsetSpec {
-    /// The first record that is kept.
+    /// The log start offset.
     Earliest,
-    /// Behind the last committed record.
+    /// The high watermark.
     Latest,
-    /// The first record at or after this time, in milliseconds of 1970; the end when there is none.
+    /// The first record at or after this Unix time in milliseconds, or the high watermark if there
+    /// is no such record.
     AtTime(i64),
-    /// This offset.
+    /// An absolute offset.
     At(i64),
-    /// This many records before the end.
+    /// This many offsets before the high watermark, but not before the log start offset.
     BeforeEnd(i64),
 }
 
 impl Cluster {
-    /// All topics, or those named; unknown ones are an error.
+    /// Returns the metadata of the named topics, or of all topics. Fails if a named topic does not
+    /// exist.
     pub fn topics(&mut self, names: Option<&[String]>) -> Result<Vec<TopicState>, ClientError> {
-        let answer = self.retrying(|cluster| {
-            let answer = cluster.metadata(names, AutoCreate::No)?;
-            match answer.topics.iter().find(|topic| topic.error_code != 0) {
+        let response = self.retrying(|cluster| {
+            let response = cluster.metadata(names, AutoCreate::No)?;
+            match response.topics.iter().find(|topic| topic.error_code != 0) {
                 Some(topic) => {
-                    let what = format!("topic {}", topic.name.as_deref().unwrap_or_default());
+                    let context = format!("topic {}", topic.name.as_deref().unwrap_or_default());
                     let code = topic.error_code;
                     let unknown = code == ErrorCode::UnknownTopicOrPartition.code();
-                    let refused = ClientError::refused(what, code, None);
+                    let refused = ClientError::refused(context, code, None);
                     match unknown {
                         true => Ok(Err(refused)),
                         false => Err(refused),
                     }
                 }
-                None => Ok(Ok(answer)),
+                None => Ok(Ok(response)),
             }
         })??;
-        let mut topics: Vec<TopicState> = answer.topics.iter().map(topic_state).collect();
+        let mut topics: Vec<TopicState> = response.topics.iter().map(topic_state).collect();
         topics.sort_by(|a, b| a.name.cmp(&b.name));
         Ok(topics)
     }
 
-    /// Makes a topic.
     pub fn create_topic(&mut self, topic: &NewTopic) -> Result<CreatedTopic, ClientError> {
         let config = |(name, value): &(String, String)| CreatableTopicConfig {
             name: name.into(),
@@ -123,20 +126,22 @@ impl Cluster {
             timeout_ms: self.timeout_ms(),
             validate_only: topic.validate_only,
         };
-        let answer = self.retrying(|cluster| cluster.call_any(&request, i16::MAX))?;
-        let reported = answer.topics.first().ok_or_else(|| empty("CreateTopics"))?;
+        let response = self.retrying(|cluster| cluster.call_any(&request, i16::MAX))?;
+        let result = response
+            .topics
+            .first()
+            .ok_or_else(|| empty("CreateTopics"))?;
         check(
             format!("creating topic {}", topic.name),
-            reported.error_code,
-            reported.error_message.as_deref(),
+            result.error_code,
+            result.error_message.as_deref(),
         )?;
         Ok(CreatedTopic {
-            partitions: reported.num_partitions,
-            replication_factor: reported.replication_factor,
+            partitions: result.num_partitions,
+            replication_factor: result.replication_factor,
         })
     }
 
-    /// Deletes a topic.
     pub fn delete_topic(&mut self, name: &str) -> Result<(), ClientError> {
         let request = DeleteTopicsRequest {
             topics: vec![DeleteTopicState {
@@ -146,19 +151,19 @@ impl Cluster {
             timeout_ms: self.timeout_ms(),
             ..Default::default()
         };
-        let answer = self.retrying(|cluster| cluster.call_any(&request, i16::MAX))?;
-        let reported = answer
+        let response = self.retrying(|cluster| cluster.call_any(&request, i16::MAX))?;
+        let result = response
             .responses
             .first()
             .ok_or_else(|| empty("DeleteTopics"))?;
         check(
             format!("deleting topic {name}"),
-            reported.error_code,
-            reported.error_message.as_deref(),
+            result.error_code,
+            result.error_message.as_deref(),
         )
     }
 
-    /// Gives a topic more partitions.
+    /// Increases the partition count of a topic to `count`.
     pub fn create_partitions(
         &mut self,
         name: &str,
@@ -178,16 +183,16 @@ impl Cluster {
             timeout_ms: self.timeout_ms(),
             validate_only: mode == ChangeMode::ValidateOnly,
         };
-        let answer = self.retrying(|cluster| cluster.call_any(&request, i16::MAX))?;
-        let reported = answer
+        let response = self.retrying(|cluster| cluster.call_any(&request, i16::MAX))?;
+        let result = response
             .results
             .first()
             .ok_or_else(|| empty("CreatePartitions"))?;
-        let what = format!("adding partitions to topic {name}");
-        check(what, reported.error_code, reported.error_message.as_deref())
+        let context = format!("adding partitions to topic {name}");
+        check(context, result.error_code, result.error_message.as_deref())
     }
 
-    /// Finds offsets in partitions of one topic, whose leaders must be known.
+    /// Resolves `spec` to an offset for each of the given partitions, using the cached leaders.
     pub fn offsets(
         &mut self,
         topic: &str,
@@ -244,14 +249,14 @@ impl Cluster {
                     return Err(ClientError::refused(format!("topic {topic}"), code, None));
                 }
                 let request = offsets_request(topic, &partitions, timestamp);
-                let answer = cluster.call(leader, &request, i16::MAX)?;
-                for reported in answer.topics.iter().flat_map(|topic| &topic.partitions) {
-                    if reported.error_code != 0 {
+                let response = cluster.call(leader, &request, i16::MAX)?;
+                for result in response.topics.iter().flat_map(|topic| &topic.partitions) {
+                    if result.error_code != 0 {
                         cluster.refresh(topic)?;
-                        let what = format!("offsets of {topic}-{}", reported.partition_index);
-                        return Err(ClientError::refused(what, reported.error_code, None));
+                        let context = format!("offsets of {topic}-{}", result.partition_index);
+                        return Err(ClientError::refused(context, result.error_code, None));
                     }
-                    found.insert(reported.partition_index, reported.offset);
+                    found.insert(result.partition_index, result.offset);
                 }
             }
             Ok(found)
@@ -307,18 +312,20 @@ fn topic_state(topic: &MetadataResponseTopic) -> TopicState {
     }
 }
 
-/// Makes an error of a code that is not zero.
-pub(crate) fn check(what: String, code: i16, message: Option<&str>) -> Result<(), ClientError> {
+/// Converts a nonzero error code to an error.
+// RENAME check check_error_code
+pub(crate) fn check(context: String, code: i16, message: Option<&str>) -> Result<(), ClientError> {
     match code {
         0 => Ok(()),
-        code => Err(ClientError::refused(what, code, message)),
+        code => Err(ClientError::refused(context, code, message)),
     }
 }
 
-/// An answer that does not answer.
-pub(crate) fn empty(what: &str) -> ClientError {
+/// Returns the error for a response that lacks the expected result.
+// RENAME empty empty_response
+pub(crate) fn empty(context: &str) -> ClientError {
     ClientError::Protocol {
-        what: what.to_owned(),
+        context: context.to_owned(),
         reason: "the answer is empty".to_owned(),
     }
 }

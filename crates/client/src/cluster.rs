@@ -1,4 +1,4 @@
-//! The brokers of a cluster, connections to them, and who leads what.
+//! Broker connections, cached metadata and request retries.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -14,22 +14,21 @@ use tls::rustls::ClientConfig;
 use crate::ClientError;
 use crate::connection::Connection;
 
-/// How the client behaves.
+/// The client configuration.
 #[derive(Clone, Debug)]
 pub struct Options {
-    /// Where to begin, as `host:port,host:port`.
+    /// Bootstrap addresses, as `host:port,host:port`.
     pub bootstrap: String,
-    /// What the client calls itself.
     pub client_id: String,
-    /// How long one request may take, with all its repetitions.
+    /// Timeout for one request, including retries.
     pub timeout: Duration,
-    /// TLS of all connections; none for plain ones.
+    /// The TLS configuration, or `None` for plaintext connections.
     pub encryption: Option<Arc<ClientConfig>>,
-    /// With what it logs in; none where it does not.
+    /// The SASL credentials, or `None` to connect without authentication.
     pub login: Option<Credentials>,
 }
 
-/// A broker as the cluster tells of it.
+/// A broker as listed in the cluster metadata.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Broker {
     pub id: i32,
@@ -38,7 +37,7 @@ pub struct Broker {
     pub rack: Option<String>,
 }
 
-/// A cluster and the connections to it.
+/// A client for one cluster. Connections are opened on first use.
 #[derive(Debug)]
 pub struct Cluster {
     options: Options,
@@ -46,7 +45,7 @@ pub struct Cluster {
     cluster_id: String,
     controller_id: i32,
     connections: BTreeMap<i32, Connection>,
-    /// Leader of each partition by topic, as last reported: the place is the partition's number.
+    /// Cached leader IDs by topic, indexed by partition.
     leaders: BTreeMap<String, Vec<i32>>,
 }
 
@@ -58,7 +57,7 @@ pub(crate) enum AutoCreate {
 }
 
 impl Cluster {
-    /// Finds the cluster through the first bootstrap address that answers.
+    /// Loads the cluster metadata from the first bootstrap address that responds.
     pub fn connect(options: Options) -> Result<Self, ClientError> {
         let mut cluster = Self {
             options,
@@ -71,7 +70,7 @@ impl Cluster {
         let deadline = Instant::now() + cluster.options.timeout;
         cluster.bootstrap()?;
         while cluster.brokers.is_empty() {
-            // A broker that has just started answers before the cluster has let it in.
+            // A broker that has just started responds before it is unfenced, and lists no brokers.
             if Instant::now() >= deadline {
                 return Err(ClientError::Unreachable {
                     addresses: cluster.options.bootstrap,
@@ -84,7 +83,6 @@ impl Cluster {
         Ok(cluster)
     }
 
-    /// Its name.
     pub fn cluster_id(&self) -> &str {
         &self.cluster_id
     }
@@ -94,29 +92,29 @@ impl Cluster {
         self.controller_id
     }
 
-    /// The brokers that live, by id.
+    /// Returns the live brokers, ordered by ID.
     pub fn brokers(&self) -> impl Iterator<Item = &Broker> {
         self.brokers.values()
     }
 
-    /// How the client behaves.
     pub(crate) fn options(&self) -> &Options {
         &self.options
     }
 
-    /// How long one request may take.
+    /// Returns the request timeout.
     pub fn timeout(&self) -> Duration {
         self.options.timeout
     }
 
-    /// Asks the bootstrap addresses one after the other. One that hangs leaves the others their share of the time.
+    /// Tries the bootstrap addresses in order. Each gets an equal share of the timeout, so an
+    /// unresponsive address cannot use all of it.
     fn bootstrap(&mut self) -> Result<(), ClientError> {
         let addresses = self.options.bootstrap.clone();
         let named = addresses.split(',').map(str::trim);
         let named: Vec<&str> = named.filter(|address| !address.is_empty()).collect();
         let share = u32::try_from(named.len()).unwrap_or(u32::MAX).max(1);
         let limit = self.options.timeout / share;
-        let mut reason = "no address is given".to_owned();
+        let mut reason = "no bootstrap address specified".to_owned();
         for address in named {
             let Some((host, port)) = split(address) else {
                 reason = format!("{address} is not HOST:PORT");
@@ -126,14 +124,14 @@ impl Cluster {
                 topics: Some(Vec::new()),
                 ..Default::default()
             };
-            let answer = Connection::open(host, port, &self.options, limit)
+            let response = Connection::open(host, port, &self.options, limit)
                 .and_then(|mut connection| connection.call(&request, i16::MAX));
-            match answer {
-                Ok(answer) => {
-                    self.learn(&answer);
+            match response {
+                Ok(response) => {
+                    self.learn(&response);
                     return Ok(());
                 }
-                // The other brokers have the same users.
+                // The other brokers would reject the same credentials.
                 Err(error @ ClientError::LoginRefused { .. }) => return Err(error),
                 Err(ClientError::Disconnected { reason: why, .. }) => reason = why,
                 Err(error) => reason = error.to_string(),
@@ -142,11 +140,12 @@ impl Cluster {
         Err(ClientError::Unreachable { addresses, reason })
     }
 
-    fn learn(&mut self, answer: &MetadataResponse) {
-        if !answer.brokers.is_empty() {
+    // RENAME learn update_metadata
+    fn learn(&mut self, response: &MetadataResponse) {
+        if !response.brokers.is_empty() {
             self.brokers.clear();
         }
-        for broker in &answer.brokers {
+        for broker in &response.brokers {
             let known = Broker {
                 id: broker.node_id,
                 host: broker.host.to_string(),
@@ -161,11 +160,11 @@ impl Cluster {
                 connection.address() == format!("{}:{}", broker.host, broker.port)
             })
         });
-        if let Some(id) = &answer.cluster_id {
+        if let Some(id) = &response.cluster_id {
             self.cluster_id = id.to_string();
         }
-        self.controller_id = answer.controller_id;
-        for topic in &answer.topics {
+        self.controller_id = response.controller_id;
+        for topic in &response.topics {
             let Some(name) = &topic.name else { continue };
             if topic.error_code != 0 {
                 self.leaders.remove(name.as_str());
@@ -173,8 +172,8 @@ impl Cluster {
             }
             let mut leaders = vec![-1; topic.partitions.len()];
             for partition in &topic.partitions {
-                let place = usize::try_from(partition.partition_index).unwrap_or(usize::MAX);
-                if let Some(leader) = leaders.get_mut(place) {
+                let index = usize::try_from(partition.partition_index).unwrap_or(usize::MAX);
+                if let Some(leader) = leaders.get_mut(index) {
                     *leader = partition.leader_id;
                 }
             }
@@ -182,7 +181,7 @@ impl Cluster {
         }
     }
 
-    /// The connection to one broker, opened when there is none.
+    /// Returns the connection to a broker, opening it if necessary.
     pub(crate) fn connection(&mut self, node: i32) -> Result<&mut Connection, ClientError> {
         if !self.connections.contains_key(&node) {
             let Some(broker) = self.brokers.get(&node) else {
@@ -198,35 +197,38 @@ impl Cluster {
         }
         match self.connections.get_mut(&node) {
             Some(connection) => Ok(connection),
-            None => panic!("the connection was just put there"),
+            None => panic!("the connection was just inserted"),
         }
     }
 
-    /// Closes the connection to a broker, with all that waits on it.
+    /// Closes the connection to a broker and discards its in-flight requests.
     pub(crate) fn drop_connection(&mut self, node: i32) {
         self.connections.remove(&node);
     }
 
-    /// Asks one broker. After a failure of the connection the next request opens a new one.
+    /// Sends a request to one broker and waits for the response. On failure, the connection is
+    /// closed so that the next request opens a new one.
     pub(crate) fn call<R: Request>(
         &mut self,
         node: i32,
         request: &R,
+        // RENAME highest max_version
         highest: i16,
     ) -> Result<R::Response, ClientError> {
-        let answer = self
+        let response = self
             .connection(node)
             .and_then(|connection| connection.call(request, highest));
-        if answer.is_err() {
+        if response.is_err() {
             self.drop_connection(node);
         }
-        answer
+        response
     }
 
-    /// Asks any broker; when a connection fails, another broker.
+    /// Sends a request to any broker, and tries the next broker if the connection fails.
     pub(crate) fn call_any<R: Request>(
         &mut self,
         request: &R,
+        // RENAME highest max_version
         highest: i16,
     ) -> Result<R::Response, ClientError> {
         let open = self.connections.keys().copied();
@@ -235,18 +237,19 @@ impl Cluster {
         for node in nodes {
             match self.call(node, request, highest) {
                 Err(error @ ClientError::Disconnected { .. }) => failure = Some(error),
-                answer => return answer,
+                response => return response,
             }
         }
-        let what = super::connection::name_of::<R>();
+        let context = super::connection::name_of::<R>();
         let reason = || "the cluster reports no running broker".to_owned();
         Err(failure.unwrap_or_else(|| ClientError::Protocol {
-            what: what.to_owned(),
+            context: context.to_owned(),
             reason: reason(),
         }))
     }
 
-    /// Does something again and again while it fails in a way that passes, until the time for a request is over.
+    /// Retries `action` on retriable errors, with exponential backoff, until the request timeout.
+    // RENAME retrying with_retries
     pub(crate) fn retrying<T>(
         &mut self,
         mut action: impl FnMut(&mut Self) -> Result<T, ClientError>,
@@ -257,7 +260,8 @@ impl Cluster {
             match action(self) {
                 Err(error) if error.is_retriable() && Instant::now() + pause < deadline => {
                     if matches!(error, ClientError::Disconnected { .. }) {
-                        // The brokers may have moved; what cannot be refreshed now is tried with what is known.
+                        // Broker addresses may have changed. If the refresh fails, retry with the
+                        // cached ones.
                         let _ = self.bootstrap();
                     }
                     thread::sleep(pause);
@@ -268,7 +272,7 @@ impl Cluster {
         }
     }
 
-    /// Asks what there is of topics, all of them when `names` is none.
+    /// Fetches and caches the metadata of the named topics, or of all topics if `names` is `None`.
     pub(crate) fn metadata(
         &mut self,
         names: Option<&[String]>,
@@ -283,9 +287,9 @@ impl Cluster {
             allow_auto_topic_creation: create == AutoCreate::Yes,
             ..Default::default()
         };
-        let answer = self.call_any(&request, i16::MAX)?;
-        self.learn(&answer);
-        Ok(answer)
+        let response = self.call_any(&request, i16::MAX)?;
+        self.learn(&response);
+        Ok(response)
     }
 
     /// Refreshes the metadata of a topic and returns its number of partitions. Waits while the
@@ -301,24 +305,25 @@ impl Cluster {
 
     fn await_topic(&mut self, topic: &str, create: AutoCreate) -> Result<usize, ClientError> {
         let names = [topic.to_owned()];
-        let what = || format!("topic {topic}");
+        let context = || format!("topic {topic}");
         let found = self.retrying(|cluster| {
-            let answer = cluster.metadata(Some(&names), create)?;
-            let reported = answer.topics.first();
+            let response = cluster.metadata(Some(&names), create)?;
+            let result = response.topics.first();
             let unknown = ErrorCode::UnknownTopicOrPartition.code();
-            match reported.map_or((unknown, 0), |reported| {
-                (reported.error_code, reported.partitions.len())
+            match result.map_or((unknown, 0), |result| {
+                (result.error_code, result.partitions.len())
             }) {
                 (0, partitions) => Ok(Some(partitions)),
                 (code, _) if code == unknown && create == AutoCreate::No => Ok(None),
-                (code, _) => Err(ClientError::refused(what(), code, None)),
+                (code, _) => Err(ClientError::refused(context(), code, None)),
             }
         })?;
         let unknown = ErrorCode::UnknownTopicOrPartition.code();
-        found.ok_or_else(|| ClientError::refused(what(), unknown, None))
+        found.ok_or_else(|| ClientError::refused(context(), unknown, None))
     }
 
-    /// Asks again who leads a topic's partitions. When no known broker answers, the bootstrap addresses are asked.
+    /// Refreshes the partition leaders of a topic. Falls back to the bootstrap addresses if no
+    /// known broker responds.
     pub fn refresh(&mut self, topic: &str) -> Result<(), ClientError> {
         let names = [topic.to_owned()];
         if self.metadata(Some(&names), AutoCreate::No).is_err() {
@@ -328,22 +333,22 @@ impl Cluster {
         Ok(())
     }
 
-    /// The leader of a partition as last reported; -1 when there is none.
+    /// Returns the cached leader of a partition, or -1 if there is none.
     pub(crate) fn leader(&self, topic: &str, partition: i32) -> i32 {
-        let place = usize::try_from(partition).unwrap_or(usize::MAX);
+        let index = usize::try_from(partition).unwrap_or(usize::MAX);
         let leaders = self.leaders.get(topic);
         leaders
-            .and_then(|leaders| leaders.get(place))
+            .and_then(|leaders| leaders.get(index))
             .copied()
             .unwrap_or(-1)
     }
 
-    /// The broker that keeps a group.
+    /// Returns the ID of the group's coordinator.
     pub(crate) fn coordinator(&mut self, group: &str) -> Result<i32, ClientError> {
         self.find_coordinator(0, group)
     }
 
-    /// The broker that keeps a transactional id.
+    /// Returns the ID of the coordinator for a transactional ID.
     pub(crate) fn transaction_coordinator(&mut self, id: &str) -> Result<i32, ClientError> {
         self.find_coordinator(1, id)
     }
@@ -355,20 +360,20 @@ impl Cluster {
             ..Default::default()
         };
         self.retrying(|cluster| {
-            let answer = cluster.call_any(&request, i16::MAX)?;
-            let Some(found) = answer.coordinators.first() else {
+            let response = cluster.call_any(&request, i16::MAX)?;
+            let Some(found) = response.coordinators.first() else {
                 return Err(ClientError::Protocol {
-                    what: "FindCoordinator".to_owned(),
-                    reason: "the answer names no coordinator".to_owned(),
+                    context: "FindCoordinator".to_owned(),
+                    reason: "the response contains no coordinator".to_owned(),
                 });
             };
             if found.error_code != 0 {
                 let message = found.error_message.as_deref();
-                let what = match key_type {
+                let context = match key_type {
                     0 => format!("group {key}"),
                     _ => format!("transactional id {key}"),
                 };
-                return Err(ClientError::refused(what, found.error_code, message));
+                return Err(ClientError::refused(context, found.error_code, message));
             }
             if !cluster.brokers.contains_key(&found.node_id) {
                 cluster.metadata(Some(&[]), AutoCreate::No)?;
@@ -378,6 +383,7 @@ impl Cluster {
     }
 }
 
+// RENAME split split_address
 fn split(address: &str) -> Option<(&str, u16)> {
     let (host, port) = address.rsplit_once(':')?;
     let bare = host

@@ -1,4 +1,4 @@
-//! Settings of topics and brokers: what holds, and changes.
+//! Describes and alters topic and broker configs.
 
 use std::collections::BTreeMap;
 
@@ -12,33 +12,31 @@ use protocol::messages::incremental_alter_configs::{
 use crate::admin::{check, empty};
 use crate::{ChangeMode, ClientError, Cluster};
 
-/// Whose settings.
+/// The resource that a config belongs to.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Resource {
-    /// A topic's.
     Topic(String),
-    /// A broker's.
     Broker(i32),
-    /// Those of all brokers.
+    /// The cluster-wide broker defaults.
     AllBrokers,
 }
 
-/// A change of one setting.
+/// A change to one config.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum ConfigChange {
-    /// It is to have this value.
+    /// Sets a key to a value.
     Set(String, String),
-    /// It is to have no value of its own.
+    /// Removes the override of a key.
     Delete(String),
 }
 
-/// A setting as the broker tells of it.
+/// One config from a DescribeConfigs response.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct ConfigEntry {
     pub name: String,
-    /// None when there is none or it is not shown.
+    /// `None` if the value is unset or sensitive.
     pub value: Option<String>,
-    /// Where the value comes from, in a word or two.
+    /// A short label for the config source, such as `default`.
     pub source: &'static str,
     pub read_only: bool,
     pub sensitive: bool,
@@ -46,6 +44,7 @@ pub struct ConfigEntry {
 }
 
 impl Resource {
+    // RENAME kind resource_type
     fn kind(&self) -> i8 {
         match self {
             Self::Topic(_) => 2,
@@ -61,6 +60,7 @@ impl Resource {
         }
     }
 
+    // RENAME reported label
     fn reported(&self) -> String {
         match self {
             Self::Topic(name) => format!("topic {name}"),
@@ -71,7 +71,8 @@ impl Resource {
 }
 
 impl Cluster {
-    /// The settings that hold for something; a broker's are asked of that broker.
+    /// Returns the effective configs of a resource, sorted by name. A request for a broker's
+    /// configs is sent to that broker.
     pub fn describe_configs(
         &mut self,
         resource: &Resource,
@@ -85,23 +86,27 @@ impl Cluster {
             include_synonyms: false,
             include_documentation: true,
         };
-        let answer = self.retrying(|cluster| match resource {
+        let response = self.retrying(|cluster| match resource {
             Resource::Broker(id) => cluster.call(*id, &request, i16::MAX),
             Resource::Topic(_) | Resource::AllBrokers => cluster.call_any(&request, i16::MAX),
         })?;
-        let reported = answer
+        let reported = response
             .results
             .into_iter()
             .next()
             .ok_or_else(|| empty("DescribeConfigs"))?;
-        let what = format!("settings of {}", resource.reported());
-        check(what, reported.error_code, reported.error_message.as_deref())?;
+        let context = format!("settings of {}", resource.reported());
+        check(
+            context,
+            reported.error_code,
+            reported.error_message.as_deref(),
+        )?;
         let mut entries: Vec<ConfigEntry> = reported.configs.into_iter().map(entry).collect();
         entries.sort_by(|a, b| a.name.cmp(&b.name));
         Ok(entries)
     }
 
-    /// The values of one setting for each of some topics; those without a value are left out.
+    /// Returns the value of config `key` for each topic. Topics without a value are omitted.
     pub fn topic_setting(
         &mut self,
         topics: &[&str],
@@ -119,11 +124,15 @@ impl Cluster {
         if topics.is_empty() {
             return Ok(BTreeMap::new());
         }
-        let answer = self.retrying(|cluster| cluster.call_any(&request, i16::MAX))?;
+        let response = self.retrying(|cluster| cluster.call_any(&request, i16::MAX))?;
         let mut values = BTreeMap::new();
-        for reported in answer.results {
-            let what = format!("settings of topic {}", reported.resource_name);
-            check(what, reported.error_code, reported.error_message.as_deref())?;
+        for reported in response.results {
+            let context = format!("settings of topic {}", reported.resource_name);
+            check(
+                context,
+                reported.error_code,
+                reported.error_message.as_deref(),
+            )?;
             let value = reported
                 .configs
                 .iter()
@@ -135,14 +144,14 @@ impl Cluster {
         Ok(values)
     }
 
-    /// How many replicas must be in sync for a write with acks=all, for each of some topics.
+    /// Returns `min.insync.replicas` for each topic.
     pub fn min_in_sync(&mut self, topics: &[&str]) -> Result<BTreeMap<String, usize>, ClientError> {
         let values = self.topic_setting(topics, "min.insync.replicas")?;
         let number = |(topic, value): (String, String)| Some((topic, value.parse().ok()?));
         Ok(values.into_iter().filter_map(number).collect())
     }
 
-    /// Changes settings, all or none.
+    /// Applies the changes atomically.
     pub fn alter_configs(
         &mut self,
         resource: &Resource,
@@ -169,19 +178,24 @@ impl Cluster {
             }],
             validate_only: mode == ChangeMode::ValidateOnly,
         };
-        let answer = self.retrying(|cluster| match resource {
+        let response = self.retrying(|cluster| match resource {
             Resource::Broker(id) => cluster.call(*id, &request, i16::MAX),
             Resource::Topic(_) | Resource::AllBrokers => cluster.call_any(&request, i16::MAX),
         })?;
-        let reported = answer
+        let reported = response
             .responses
             .first()
             .ok_or_else(|| empty("IncrementalAlterConfigs"))?;
-        let what = format!("changing settings of {}", resource.reported());
-        check(what, reported.error_code, reported.error_message.as_deref())
+        let context = format!("changing settings of {}", resource.reported());
+        check(
+            context,
+            reported.error_code,
+            reported.error_message.as_deref(),
+        )
     }
 }
 
+// RENAME entry config_entry
 fn entry(reported: DescribeConfigsResourceResult) -> ConfigEntry {
     ConfigEntry {
         name: reported.name.to_string(),

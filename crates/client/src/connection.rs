@@ -1,4 +1,4 @@
-//! One connection: requests out, answers in, in the same order.
+//! A connection to one broker. Requests can be pipelined, and responses arrive in request order.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::io::{self, Read, Write};
@@ -16,10 +16,11 @@ use protocol::{ApiKey, ErrorCode, Message, Request, decode_response, encode_requ
 use crate::stream::Stream;
 use crate::{ClientError, Options};
 
-/// Longest answer that is read.
+/// Maximum response size in bytes.
+// RENAME ANSWER_BYTES_MAX RESPONSE_BYTES_MAX
 const ANSWER_BYTES_MAX: usize = 512 << 20;
 
-/// An open connection whose versions are agreed.
+/// An open connection that has negotiated its API versions.
 #[derive(Debug)]
 pub(crate) struct Connection {
     stream: Stream,
@@ -28,11 +29,13 @@ pub(crate) struct Connection {
     timeout: Duration,
     versions: BTreeMap<i16, RangeInclusive<i16>>,
     correlation_id: i32,
+    // RENAME waiting in_flight
     waiting: VecDeque<Waiting>,
 }
 
-/// A request that has no answer yet.
+/// A request that is awaiting its response.
 #[derive(Debug)]
+// RENAME Waiting InFlightRequest
 struct Waiting {
     api: ApiKey,
     version: i16,
@@ -40,7 +43,7 @@ struct Waiting {
 }
 
 impl Connection {
-    /// Connects and asks which versions the broker serves.
+    /// Connects, negotiates API versions, and authenticates if credentials are configured.
     pub(crate) fn open(
         host: &str,
         port: u16,
@@ -81,7 +84,7 @@ impl Connection {
         };
         let agreed = connection.agree();
         agreed.map_err(|error| match error {
-            // A listener with TLS ends a connection that has none without a word.
+            // A TLS listener closes a plaintext connection without sending an error.
             ClientError::Disconnected { address, reason } if options.encryption.is_none() => {
                 let reason = format!(
                     "{reason}. If the listener has TLS, set security.protocol to SSL, or to SASL_SSL where it asks for a login, in the \
@@ -97,6 +100,7 @@ impl Connection {
         Ok(connection)
     }
 
+    // RENAME log_in authenticate
     fn log_in(&mut self, credentials: &Credentials) -> Result<(), ClientError> {
         let address = self.address.clone();
         let refused = |reason: String| ClientError::LoginRefused {
@@ -111,9 +115,13 @@ impl Connection {
         let handshake = SaslHandshakeRequest {
             mechanism: credentials.mechanism.name().into(),
         };
-        let answer = self.call(&handshake, 1)?;
-        if answer.error_code != 0 {
-            let names: Vec<&str> = answer.mechanisms.iter().map(|name| name.as_str()).collect();
+        let response = self.call(&handshake, 1)?;
+        if response.error_code != 0 {
+            let names: Vec<&str> = response
+                .mechanisms
+                .iter()
+                .map(|name| name.as_str())
+                .collect();
             return Err(refused(match names.is_empty() {
                 true => "the listener has no SASL. Set security.protocol without it".to_owned(),
                 false => format!(
@@ -127,12 +135,12 @@ impl Connection {
             let request = SaslAuthenticateRequest {
                 auth_bytes: message.into(),
             };
-            let answer = self.call(&request, 2)?;
-            if answer.error_code != 0 {
-                let reported = answer.error_message.unwrap_or_default();
+            let response = self.call(&request, 2)?;
+            if response.error_code != 0 {
+                let reported = response.error_message.unwrap_or_default();
                 return Err(refused(reported.as_str().to_owned()));
             }
-            match attempt.next(&answer.auth_bytes) {
+            match attempt.next(&response.auth_bytes) {
                 Ok(Some(next)) => message = next,
                 Ok(None) => return Ok(()),
                 Err(failed) => return Err(refused(failed.0)),
@@ -140,16 +148,18 @@ impl Connection {
         }
     }
 
-    /// Who is at the other end.
+    /// Returns the broker's address as `host:port`.
     pub(crate) fn address(&self) -> &str {
         &self.address
     }
 
-    /// When the certificate of the other end expires, in seconds since 1970; none where it has none.
+    /// Returns the expiry of the broker's certificate in Unix seconds, or `None` without TLS.
+    // RENAME expires_at certificate_expiry
     pub(crate) fn expires_at(&self) -> Option<u64> {
         self.stream.expires_at()
     }
 
+    // RENAME agree negotiate_versions
     fn agree(&mut self) -> Result<(), ClientError> {
         let request = ApiVersionsRequest {
             client_software_name: "highwater".into(),
@@ -158,32 +168,39 @@ impl Connection {
         };
         let timeout = self.timeout;
         self.post_as(&request, 3)?;
-        let mut answer = self.receive_within::<ApiVersionsRequest>(timeout);
+        let mut response = self.receive_within::<ApiVersionsRequest>(timeout);
         let unsupported = ErrorCode::UnsupportedVersion.code();
-        let needs_version_zero = match &answer {
+        let needs_version_zero = match &response {
             Ok(response) => response.error_code == unsupported,
             // A late response would be mistaken for that of the second request.
             Err(error) => !matches!(error, ClientError::TimedOut { .. }),
         };
         if needs_version_zero {
             self.post_as(&ApiVersionsRequest::default(), 0)?;
-            answer = self.receive_within::<ApiVersionsRequest>(timeout);
+            response = self.receive_within::<ApiVersionsRequest>(timeout);
         }
-        let answer = answer?;
-        if answer.error_code != 0 {
-            return Err(ClientError::refused("ApiVersions", answer.error_code, None));
+        let response = response?;
+        if response.error_code != 0 {
+            return Err(ClientError::refused(
+                "ApiVersions",
+                response.error_code,
+                None,
+            ));
         }
-        for api in answer.api_keys {
+        for api in response.api_keys {
             self.versions
                 .insert(api.api_key, api.min_version..=api.max_version);
         }
         Ok(())
     }
 
-    /// Sends a request without waiting, in the highest version that both sides have and that is not above `highest`.
+    /// Sends a request without waiting for the response. Uses the highest version that both sides
+    /// support, up to `max_version`.
+    // RENAME post send
     pub(crate) fn post<R: Request>(
         &mut self,
         request: &R,
+        // RENAME highest max_version
         highest: i16,
     ) -> Result<(), ClientError> {
         let ours = R::KEY.versions();
@@ -197,10 +214,12 @@ impl Connection {
         self.post_as(request, version)
     }
 
-    /// Sends a request that is never answered.
+    /// Sends a request that gets no response, such as Produce with acks=0.
+    // RENAME post_unanswered send_without_response
     pub(crate) fn post_unanswered<R: Request>(
         &mut self,
         request: &R,
+        // RENAME highest max_version
         highest: i16,
     ) -> Result<(), ClientError> {
         self.post(request, highest)?;
@@ -210,17 +229,18 @@ impl Connection {
 
     fn unsupported(&self, api: ApiKey) -> ClientError {
         ClientError::Unsupported {
-            what: api.name().to_owned(),
+            context: api.name().to_owned(),
             address: self.address.clone(),
         }
     }
 
+    // RENAME post_as send_with_version
     fn post_as<R: Request>(&mut self, request: &R, version: i16) -> Result<(), ClientError> {
         self.correlation_id = self.correlation_id.wrapping_add(1);
         let correlation_id = self.correlation_id;
         let frame = encode_request(version, correlation_id, Some(&self.client_id), request)
             .map_err(|error| ClientError::Protocol {
-                what: R::KEY.name().to_owned(),
+                context: R::KEY.name().to_owned(),
                 reason: error.to_string(),
             })?;
         let body = frame.into_bytes().map_err(|error| self.ended(&error))?;
@@ -239,33 +259,33 @@ impl Connection {
         Ok(())
     }
 
-    /// Reads the answer to the oldest request, which must have been one of this kind.
+    /// Reads the response to the oldest in-flight request, which must be of type `R`.
     pub(crate) fn receive<R: Request>(&mut self) -> Result<R::Response, ClientError> {
         self.receive_within::<R>(self.timeout)
     }
 
     fn receive_within<R: Request>(&mut self, limit: Duration) -> Result<R::Response, ClientError> {
         let Some(waiting) = self.waiting.pop_front() else {
-            panic!("an answer is read that no request waits for");
+            panic!("no request is in flight");
         };
         assert_eq!(
             waiting.api,
             R::KEY,
-            "answers come in the order of the requests"
+            "responses must be read in request order"
         );
-        let what = waiting.api.name();
+        let context = waiting.api.name();
         self.stream
             .set_read_timeout(limit)
             .map_err(|error| self.ended(&error))?;
         let frame = self.read_frame().map_err(|error| match error.kind() {
             io::ErrorKind::WouldBlock | io::ErrorKind::TimedOut => ClientError::TimedOut {
-                what: format!("{what} at {}", self.address),
+                context: format!("{context} at {}", self.address),
                 limit,
             },
             _ => self.ended(&error),
         })?;
         let wrong = |reason: String| ClientError::Protocol {
-            what: what.to_owned(),
+            context: context.to_owned(),
             reason,
         };
         let version = match answered_in_version_zero(waiting.api, &frame) {
@@ -283,20 +303,22 @@ impl Connection {
         Ok(response)
     }
 
-    /// Sends a request and waits for its answer.
+    /// Sends a request and waits for its response.
     pub(crate) fn call<R: Request>(
         &mut self,
         request: &R,
+        // RENAME highest max_version
         highest: i16,
     ) -> Result<R::Response, ClientError> {
         self.post(request, highest)?;
         self.receive::<R>()
     }
 
-    /// As [`Connection::call`], for a request that the broker may hold for long.
+    /// Like [`Connection::call`], with a custom timeout for requests that the broker may delay.
     pub(crate) fn call_within<R: Request>(
         &mut self,
         request: &R,
+        // RENAME highest max_version
         highest: i16,
         limit: Duration,
     ) -> Result<R::Response, ClientError> {
@@ -323,6 +345,7 @@ impl Connection {
         Ok(frame.into())
     }
 
+    // RENAME ended disconnected
     fn ended(&self, error: &io::Error) -> ClientError {
         ClientError::Disconnected {
             address: self.address.clone(),
@@ -331,7 +354,9 @@ impl Connection {
     }
 }
 
-/// A broker that does not know the version of ApiVersions answers in version 0 with UNSUPPORTED_VERSION (KIP-511).
+/// Returns whether `frame` is the version 0 UNSUPPORTED_VERSION response that a broker sends for an
+/// unknown ApiVersions version (KIP-511).
+// RENAME answered_in_version_zero is_version_zero_response
 fn answered_in_version_zero(api: ApiKey, frame: &Bytes) -> bool {
     let code = frame
         .get(4..6)
@@ -340,6 +365,7 @@ fn answered_in_version_zero(api: ApiKey, frame: &Bytes) -> bool {
     api == ApiKey::ApiVersions && code == Some(ErrorCode::UnsupportedVersion.code())
 }
 
+// RENAME reported describe_io_error
 fn reported(error: &io::Error) -> String {
     match error.kind() {
         io::ErrorKind::UnexpectedEof => "the other side closed it".to_owned(),
@@ -349,7 +375,8 @@ fn reported(error: &io::Error) -> String {
     }
 }
 
-/// Text of a message's kind, for errors.
+/// Returns the API name of a request type, for error messages.
+// RENAME name_of api_name
 pub(crate) fn name_of<R: Request>() -> &'static str {
     <R as Message>::NAME.trim_end_matches("Request")
 }

@@ -1,36 +1,38 @@
-//! Why the client has no answer, and what to do about it.
+//! Client errors and their suggested remedies.
 
 use std::time::Duration;
 
 use protocol::ErrorCode;
 
-/// A request that did not succeed.
+/// A failed request.
 #[derive(Clone, Debug, thiserror::Error)]
 pub enum ClientError {
-    /// None of the bootstrap addresses answers.
+    /// No bootstrap address responded.
     #[error("cannot reach a broker at {addresses}: {reason}")]
     Unreachable { addresses: String, reason: String },
-    /// A connection ended.
+    /// The connection could not be opened or was closed.
     #[error("the connection to {address} ended: {reason}")]
     Disconnected { address: String, reason: String },
-    /// No answer came in time.
-    #[error("{what}: no answer within {:.1} s", .limit.as_secs_f64())]
-    TimedOut { what: String, limit: Duration },
-    /// The broker answered with an error.
-    #[error("{what}: {}", describe(*.code, .message.as_deref()))]
+    /// The request timed out.
+    #[error("{context}: no answer within {:.1} s", .limit.as_secs_f64())]
+    TimedOut { context: String, limit: Duration },
+    /// The broker responded with an error code.
+    #[error("{context}: {}", describe(*.code, .message.as_deref()))]
+    // RENAME Refused Rejected
     Refused {
-        what: String,
+        context: String,
         code: ErrorCode,
         message: Option<String>,
     },
-    /// The broker does not offer what is asked for.
-    #[error("{what}: {address} supports no version that this client supports")]
-    Unsupported { what: String, address: String },
-    /// The other side does not speak as expected.
-    #[error("{what}: {reason}")]
-    Protocol { what: String, reason: String },
-    /// The broker does not let this client in.
+    /// The broker and the client have no version of this API in common.
+    #[error("{context}: {address} supports no version that this client supports")]
+    Unsupported { context: String, address: String },
+    /// A request could not be encoded, or a response is malformed.
+    #[error("{context}: {reason}")]
+    Protocol { context: String, reason: String },
+    /// SASL authentication failed.
     #[error("cannot log in at {address} as {user}: {reason}")]
+    // RENAME LoginRefused AuthenticationFailed
     LoginRefused {
         address: String,
         user: String,
@@ -39,21 +41,23 @@ pub enum ClientError {
 }
 
 impl ClientError {
-    pub fn refused(what: impl Into<String>, code: i16, message: Option<&str>) -> Self {
+    // RENAME refused rejected
+    pub fn refused(context: impl Into<String>, code: i16, message: Option<&str>) -> Self {
         let code = ErrorCode::from_code(code).unwrap_or(ErrorCode::UnknownServerError);
         let message = match code {
-            // Kafka's words are about the server, and sound as if another one had the topic.
+            // Kafka's message mentions "this server", which wrongly suggests that another one has
+            // the topic.
             _ if is_unknown_topic(code) => Some("there is no such topic"),
             _ => message.filter(|text| !text.is_empty()),
         };
         Self::Refused {
-            what: what.into(),
+            context: context.into(),
             code,
             message: message.map(str::to_owned),
         }
     }
 
-    /// The broker's error, if it answered with one.
+    /// Returns the error code if the broker responded with one.
     pub fn code(&self) -> Option<ErrorCode> {
         match self {
             Self::Refused { code, .. } => Some(*code),
@@ -61,12 +65,12 @@ impl ClientError {
         }
     }
 
-    /// Whether the broker does not offer what is asked for.
+    /// Returns whether the broker does not support the request.
     pub fn is_unsupported(&self) -> bool {
         matches!(self, Self::Unsupported { .. })
     }
 
-    /// Whether the ACLs deny the request.
+    /// Returns whether the ACLs denied the request.
     pub fn is_denied(&self) -> bool {
         matches!(
             self.code(),
@@ -74,7 +78,7 @@ impl ClientError {
         )
     }
 
-    /// Whether the same request may succeed a moment later.
+    /// Returns whether the request may succeed if it is retried.
     pub fn is_retriable(&self) -> bool {
         match self {
             Self::Refused { code, .. } => code.is_retriable(),
@@ -87,35 +91,40 @@ impl ClientError {
         }
     }
 
-    /// Whether the cluster understood the request and says no. A topic that is not there is an answer, though a client may ask
-    /// again.
+    /// Returns whether the cluster definitively rejected the request. This includes an unknown
+    /// topic, although that error is retriable.
+    // RENAME is_refusal is_rejection
     pub fn is_refusal(&self) -> bool {
         matches!(self, Self::Refused { code, .. } if is_unknown_topic(*code)
             || !code.is_retriable() && *code != ErrorCode::UnknownServerError)
     }
 
-    /// What to do next, where that is known.
+    /// Returns a suggested remedy, if one is known.
     pub fn remedy(&self) -> Option<&'static str> {
         let code = match self {
             Self::Unreachable { .. } => {
                 return Some(
-                    "Start a broker with `highwater dev`, or name a running one with \
+                    "Start a broker with `highwater dev`, or specify a running one with \
                      --bootstrap-server HOST:PORT.",
                 );
             }
             Self::Disconnected { .. } => {
                 return Some("See the broker's log for why it closed the connection.");
             }
-            Self::TimedOut { .. } => return Some("Allow more with --request-timeout SECONDS."),
+            Self::TimedOut { .. } => {
+                return Some("Increase the timeout with --request-timeout SECONDS.");
+            }
             Self::Unsupported { .. } => {
-                return Some("It needs a newer broker; see ApiVersions for what this one offers.");
+                return Some(
+                    "This command requires a newer broker. ApiVersions lists the versions that this broker supports.",
+                );
             }
             Self::Protocol { .. } => {
                 return Some("Check that the address is a Kafka listener without TLS.");
             }
             Self::LoginRefused { .. } => {
                 return Some(
-                    "Check sasl.mechanism and sasl.jaas.config in the file of --command-config.",
+                    "Check sasl.mechanism and sasl.jaas.config in the --command-config file.",
                 );
             }
             Self::Refused { code, .. } => *code,
@@ -139,19 +148,19 @@ impl ClientError {
                 "Too few replicas are in sync; `highwater topic describe` shows which."
             }
             ErrorCode::PreferredLeaderNotAvailable => {
-                "The first replica must be up and in sync; `highwater explain` says why it is not."
+                "The first replica must be up and in sync; `highwater explain` shows why it is not."
             }
             ErrorCode::EligibleLeadersNotAvailable => {
-                "No replica is up; `highwater explain` shows which broker must return."
+                "No replica is up; `highwater explain` shows which broker must be restarted."
             }
             ErrorCode::InvalidReplicaAssignment => {
                 "`highwater cluster describe` shows the brokers."
             }
             ErrorCode::OffsetOutOfRange => {
-                "These records are deleted or not written yet; use --offset earliest or latest."
+                "The records have been deleted or do not exist yet; use --offset earliest or latest."
             }
             ErrorCode::InvalidConfig => "`highwater config describe` shows settings and values.",
-            ErrorCode::PolicyViolation => "A setting of the broker forbids it.",
+            ErrorCode::PolicyViolation => "A broker policy does not allow this request.",
             _ => return None,
         })
     }
@@ -177,7 +186,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_topic_that_is_not_there_is_a_refusal_that_says_so() {
+    fn unknown_topic_is_a_rejection_with_a_clear_message() {
         let kafkas = "This server does not host this topic-partition.";
         for message in [None, Some(kafkas)] {
             let code = ErrorCode::UnknownTopicOrPartition;

@@ -1,4 +1,4 @@
-//! Reads records of one topic's partitions, from all their leaders at once.
+//! Fetches records from the partitions of one topic, querying all leaders in parallel.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -9,40 +9,42 @@ use records::{Batch, Record};
 
 use crate::{ClientError, Cluster, OffsetSpec};
 
-/// The last version of Fetch that names topics by name.
+/// The last Fetch version that identifies topics by name.
 const FETCH_VERSION: i16 = 12;
 const FETCH_BYTES_MAX: i32 = 16 << 20;
 const PARTITION_BYTES_MAX: i32 = 1 << 20;
-/// Most bytes that one batch may inflate to.
+/// Maximum decompressed size of one batch.
+// RENAME INFLATED_BYTES_MAX DECOMPRESSED_BYTES_MAX
 const INFLATED_BYTES_MAX: u64 = 1 << 30;
 
-/// A record and where it was.
+/// A record and the partition that it was fetched from.
 #[derive(Clone, Debug)]
+// RENAME Fetched FetchedRecord
 pub struct Fetched {
     pub partition: i32,
     pub record: Record,
 }
 
-/// Where reading stands in one partition.
+/// The fetch position in one partition.
 #[derive(Clone, Copy, Debug)]
 struct Position {
     /// The next offset to read.
     next: i64,
-    /// The first offset that is not committed, as last reported.
+    /// The last reported high watermark, or `i64::MAX` before the first response.
     high_watermark: i64,
 }
 
-/// Reads some partitions of a topic.
+/// Fetches a fixed set of partitions of one topic.
 #[derive(Debug)]
 pub struct Fetcher {
     topic: String,
     positions: BTreeMap<i32, Position>,
-    /// Where to go on when an offset is out of range.
+    /// The offset to reset to after OFFSET_OUT_OF_RANGE.
     reset: OffsetSpec,
 }
 
 impl Fetcher {
-    /// Reads from the given offsets by partition.
+    /// Creates a fetcher that starts at the given offset in each partition.
     pub fn new(topic: &str, from: BTreeMap<i32, i64>, reset: OffsetSpec) -> Self {
         let position = |next| Position {
             next,
@@ -58,7 +60,7 @@ impl Fetcher {
         }
     }
 
-    /// The next offset to read of each partition.
+    /// Returns the next offset to fetch for each partition.
     pub fn positions(&self) -> BTreeMap<i32, i64> {
         self.positions
             .iter()
@@ -66,21 +68,22 @@ impl Fetcher {
             .collect()
     }
 
-    /// Moves behind a record that has been used.
+    /// Sets the fetch position of a partition.
+    // RENAME advance seek
     pub(crate) fn advance(&mut self, partition: i32, next: i64) {
         if let Some(position) = self.positions.get_mut(&partition) {
             position.next = next;
         }
     }
 
-    /// Whether all partitions are read to the end that was last reported.
+    /// Returns whether every partition has reached its last reported high watermark.
     pub fn is_at_end(&self) -> bool {
         self.positions
             .values()
             .all(|position| position.next >= position.high_watermark)
     }
 
-    /// Waits up to `wait` for records. Positions move behind what is returned.
+    /// Waits up to `wait` for records, and advances the positions past the returned records.
     pub fn poll(
         &mut self,
         cluster: &mut Cluster,
@@ -102,19 +105,19 @@ impl Fetcher {
         let mut fetched = Vec::new();
         let mut failure = None;
         for &leader in by_leader.keys() {
-            let answer = cluster
+            let response = cluster
                 .connection(leader)
                 .and_then(|open| open.receive::<FetchRequest>());
-            let outcome = answer.and_then(|answer| {
-                if answer.error_code != 0 {
-                    return Err(ClientError::refused("Fetch", answer.error_code, None));
+            let outcome = response.and_then(|response| {
+                if response.error_code != 0 {
+                    return Err(ClientError::refused("Fetch", response.error_code, None));
                 }
-                let partitions = answer
+                let partitions = response
                     .responses
                     .into_iter()
                     .flat_map(|topic| topic.partitions);
-                for reported in partitions {
-                    if let Err(error) = self.take(cluster, reported, &mut fetched) {
+                for result in partitions {
+                    if let Err(error) = self.take(cluster, result, &mut fetched) {
                         failure = Some(error);
                     }
                 }
@@ -126,12 +129,13 @@ impl Fetcher {
             }
         }
         match failure {
-            // What came is given first; a failure that lasts shows itself again.
+            // Return the fetched records first. A persistent error will recur in the next poll.
             Some(error) if fetched.is_empty() => Err(error),
             _ => Ok(fetched),
         }
     }
 
+    // RENAME by_leader partitions_by_leader
     fn by_leader(&self, cluster: &mut Cluster) -> Result<BTreeMap<i32, Vec<i32>>, ClientError> {
         let mut by_leader: BTreeMap<i32, Vec<i32>> = BTreeMap::new();
         for &partition in self.positions.keys() {
@@ -143,14 +147,14 @@ impl Fetcher {
         match by_leader.get(&-1) {
             None => Ok(by_leader),
             Some(leaderless) => {
-                let what = format!(
+                let context = format!(
                     "partition {}-{}",
                     self.topic,
                     leaderless.first().unwrap_or(&0)
                 );
                 cluster.refresh(&self.topic)?;
                 Err(ClientError::refused(
-                    what,
+                    context,
                     ErrorCode::LeaderNotAvailable.code(),
                     None,
                 ))
@@ -181,15 +185,16 @@ impl Fetcher {
         }
     }
 
+    // RENAME take handle_partition_response
     fn take(
         &mut self,
         cluster: &mut Cluster,
-        reported: PartitionData,
+        result: PartitionData,
         fetched: &mut Vec<Fetched>,
     ) -> Result<(), ClientError> {
-        let partition = reported.partition_index;
-        let what = || format!("reading {}-{partition}", self.topic);
-        match ErrorCode::from_code(reported.error_code) {
+        let partition = result.partition_index;
+        let context = || format!("reading {}-{partition}", self.topic);
+        match ErrorCode::from_code(result.error_code) {
             Some(ErrorCode::None) => {}
             Some(ErrorCode::OffsetOutOfRange) => {
                 let next = cluster.offsets(&self.topic, &[partition], self.reset)?;
@@ -200,18 +205,18 @@ impl Fetcher {
             }
             _ => {
                 cluster.refresh(&self.topic)?;
-                return Err(ClientError::refused(what(), reported.error_code, None));
+                return Err(ClientError::refused(context(), result.error_code, None));
             }
         }
         let broken = |reason: String| ClientError::Protocol {
-            what: what(),
+            context: context(),
             reason,
         };
         let Some(position) = self.positions.get_mut(&partition) else {
             return Ok(());
         };
-        position.high_watermark = reported.high_watermark;
-        let bytes = reported
+        position.high_watermark = result.high_watermark;
+        let bytes = result
             .records
             .map(protocol::Records::into_bytes)
             .transpose();

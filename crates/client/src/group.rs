@@ -1,4 +1,5 @@
-//! Membership of a consumer group by the classic protocol: join, assignment by ranges, heartbeats, commits.
+//! Consumer group membership with the classic protocol: joining, range assignment, heartbeats and
+//! offset commits.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
@@ -22,13 +23,13 @@ use protocol::{ErrorCode, Message, Reader, Request};
 use crate::{ClientError, Cluster};
 
 const PROTOCOL: &str = "range";
-/// The last version of OffsetCommit that names topics by name.
+/// The last OffsetCommit version that identifies topics by name.
 pub(crate) const COMMIT_VERSION: i16 = 9;
 const SESSION_TIMEOUT: Duration = Duration::from_secs(45);
 const REBALANCE_TIMEOUT: Duration = Duration::from_secs(60);
 const HEARTBEAT_INTERVAL: Duration = Duration::from_secs(3);
 
-/// One member of a group that reads one topic.
+/// A consumer group member that subscribes to one topic.
 #[derive(Debug)]
 pub struct Membership {
     group: String,
@@ -56,12 +57,12 @@ impl Membership {
         Ok(membership)
     }
 
-    /// The partitions that this member reads.
+    /// Returns the partitions assigned to this member.
     pub fn assigned(&self) -> &[i32] {
         &self.assigned
     }
 
-    /// Joins again after the group has changed, until there is an assignment.
+    /// Rejoins the group, and retries until this member has an assignment.
     pub fn rejoin(&mut self, cluster: &mut Cluster) -> Result<(), ClientError> {
         let deadline = Instant::now() + cluster.timeout() + REBALANCE_TIMEOUT;
         loop {
@@ -76,6 +77,9 @@ impl Membership {
         }
     }
 
+    /// Returns whether rejoining can resolve the error. Clears the member ID if the coordinator
+    /// does not know it.
+    // RENAME may_pass can_rejoin_after
     fn may_pass(&mut self, error: &ClientError) -> bool {
         match error.code() {
             Some(ErrorCode::UnknownMemberId) => {
@@ -139,6 +143,7 @@ impl Membership {
         self.call_long(cluster, &request)
     }
 
+    // RENAME call_long call_with_rebalance_timeout
     fn call_long<R: Request>(
         &self,
         cluster: &mut Cluster,
@@ -146,16 +151,16 @@ impl Membership {
     ) -> Result<R::Response, ClientError> {
         let limit = REBALANCE_TIMEOUT + cluster.timeout();
         let node = self.coordinator;
-        let answer = cluster
+        let response = cluster
             .connection(node)
             .and_then(|connection| connection.call_within(request, i16::MAX, limit));
-        if answer.is_err() {
+        if response.is_err() {
             cluster.drop_connection(node);
         }
-        answer
+        response
     }
 
-    /// Deals out the partitions of all topics that members ask for: each member a range of each topic.
+    /// Computes the range assignment for all topics that the members subscribe to.
     fn assign(
         &self,
         cluster: &mut Cluster,
@@ -163,6 +168,7 @@ impl Membership {
     ) -> Result<Vec<SyncGroupRequestAssignment>, ClientError> {
         let mut by_topic: BTreeMap<String, Vec<&str>> = BTreeMap::new();
         for member in &joined.members {
+            // RENAME asked subscription
             let asked: ConsumerProtocolSubscription = decode(member.metadata.clone())?;
             for topic in &asked.topics {
                 by_topic
@@ -171,6 +177,7 @@ impl Membership {
                     .push(member.member_id.as_str());
             }
         }
+        // RENAME dealt assignments
         let mut dealt: BTreeMap<&str, Vec<TopicPartition>> = joined
             .members
             .iter()
@@ -218,7 +225,7 @@ impl Membership {
             .collect())
     }
 
-    /// Sends a heartbeat when one is due. False when the group is being rebalanced and this member must join again.
+    /// Sends a heartbeat if one is due. Returns `false` if this member must rejoin the group.
     pub fn heartbeat(&mut self, cluster: &mut Cluster) -> Result<bool, ClientError> {
         if Instant::now() < self.next_heartbeat {
             return Ok(true);
@@ -230,11 +237,11 @@ impl Membership {
             member_id: self.member_id.as_str().into(),
             ..Default::default()
         };
-        let answer = cluster.call(self.coordinator, &request, i16::MAX);
-        self.still_member(answer.map(|answer| answer.error_code), "heartbeat")
+        let response = cluster.call(self.coordinator, &request, i16::MAX);
+        self.still_member(response.map(|response| response.error_code), "heartbeat")
     }
 
-    /// Commits the next offset to read of each partition. False as for [`Membership::heartbeat`].
+    /// Commits the given offsets. Returns `false` if this member must rejoin the group.
     pub fn commit(
         &mut self,
         cluster: &mut Cluster,
@@ -248,9 +255,9 @@ impl Membership {
             member_id: self.member_id.as_str().into(),
             ..commit_request(&self.group, &self.topic, offsets)
         };
-        let answer = cluster.call(self.coordinator, &request, COMMIT_VERSION);
-        let code = answer.map(|answer| {
-            let partitions = answer.topics.iter().flat_map(|topic| &topic.partitions);
+        let response = cluster.call(self.coordinator, &request, COMMIT_VERSION);
+        let code = response.map(|response| {
+            let partitions = response.topics.iter().flat_map(|topic| &topic.partitions);
             partitions
                 .map(|partition| partition.error_code)
                 .find(|&code| code != 0)
@@ -262,16 +269,16 @@ impl Membership {
     fn still_member(
         &mut self,
         code: Result<i16, ClientError>,
-        what: &str,
+        context: &str,
     ) -> Result<bool, ClientError> {
-        match code.and_then(|code| self.checked(what, code)) {
+        match code.and_then(|code| self.checked(context, code)) {
             Ok(()) => Ok(true),
             Err(error) if self.may_pass(&error) => Ok(false),
             Err(error) => Err(error),
         }
     }
 
-    /// Leaves the group, so that the others need not wait for the session to end.
+    /// Leaves the group, so that it can rebalance without waiting for the session timeout.
     pub fn leave(&self, cluster: &mut Cluster) -> Result<(), ClientError> {
         let request = LeaveGroupRequest {
             group_id: self.group.as_str().into(),
@@ -281,12 +288,13 @@ impl Membership {
             }],
             ..Default::default()
         };
-        let answer = cluster.call(self.coordinator, &request, i16::MAX)?;
-        self.checked("leaving", answer.error_code)
+        let response = cluster.call(self.coordinator, &request, i16::MAX)?;
+        self.checked("leaving", response.error_code)
     }
 
-    fn checked(&self, what: &str, code: i16) -> Result<(), ClientError> {
-        super::admin::check(format!("{what}, group {}", self.group), code, None)
+    // RENAME checked check_error
+    fn checked(&self, context: &str, code: i16) -> Result<(), ClientError> {
+        super::admin::check(format!("{context}, group {}", self.group), code, None)
     }
 }
 
@@ -297,7 +305,8 @@ fn is_rebalance(code: ErrorCode) -> bool {
     )
 }
 
-/// Cuts `partitions` into as many ranges as there are members, the first ones longer by one where it does not divide.
+/// Splits `partitions` into one range per member. The first ranges are one longer if the division
+/// has a remainder.
 fn ranges(partitions: usize, members: usize) -> impl Iterator<Item = std::ops::Range<usize>> {
     let (each, more) = (partitions / members.max(1), partitions % members.max(1));
     (0..members).scan(0, move |start, index| {
@@ -306,7 +315,7 @@ fn ranges(partitions: usize, members: usize) -> impl Iterator<Item = std::ops::R
     })
 }
 
-/// A commit outside of any generation.
+/// Builds an OffsetCommit request without a generation or member ID.
 pub(crate) fn commit_request(
     group: &str,
     topic: &str,
@@ -330,16 +339,18 @@ pub(crate) fn commit_request(
     }
 }
 
-/// Reads what a consumer says to others. Later versions only add fields at the end: as in Kafka, the known ones are read.
+/// Decodes a consumer protocol message. Newer versions only append fields, so, as in Kafka, they
+/// are decoded as the highest known version.
 pub(crate) fn decode<M: Message>(bytes: Bytes) -> Result<M, ClientError> {
     let mut reader = Reader::trusting(bytes);
     let version = reader.i16(M::NAME).map_err(|error| broken(&error))?;
     M::decode(&mut reader, version.min(M::HIGHEST_VERSION)).map_err(|error| broken(&error))
 }
 
+// RENAME broken protocol_error
 fn broken(error: &dyn std::fmt::Display) -> ClientError {
     ClientError::Protocol {
-        what: "consumer protocol".to_owned(),
+        context: "consumer protocol".to_owned(),
         reason: error.to_string(),
     }
 }
@@ -349,8 +360,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn assignments_of_later_versions_are_read() {
-        // Faust's assignor says version 4.
+    fn assignment_with_newer_version_is_decoded() {
+        // Faust's assignor sends version 4.
         let bytes = b"\0\x04\0\0\0\x01\0\x01t\0\0\0\x01\0\0\0\x07\0\0\0\0";
         let read: ConsumerProtocolAssignment =
             decode(Bytes::from_static(bytes)).expect("known fields");

@@ -1,4 +1,4 @@
-//! Groups as an operator sees them: which there are, who is in them, where they stand.
+//! Consumer group administration: listing, describing and deleting groups, and resetting offsets.
 
 use std::collections::BTreeMap;
 
@@ -13,10 +13,10 @@ use crate::admin::{check, empty};
 use crate::group::{COMMIT_VERSION, commit_request, decode};
 use crate::{ClientError, Cluster, OffsetSpec};
 
-/// The last version of OffsetFetch that names topics by name.
+/// The last OffsetFetch version that identifies topics by name.
 const FETCH_VERSION: i16 = 9;
 
-/// A group in a list.
+/// One entry of a ListGroups response.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct ListedGroup {
     pub name: String,
@@ -25,7 +25,7 @@ pub struct ListedGroup {
     pub coordinator: i32,
 }
 
-/// A group with its members.
+/// The state and members of a group.
 #[derive(Clone, Debug)]
 pub struct GroupState {
     pub state: String,
@@ -34,39 +34,42 @@ pub struct GroupState {
     pub members: Vec<GroupMember>,
 }
 
-/// A member of a group.
 #[derive(Clone, Debug)]
 pub struct GroupMember {
     pub id: String,
     pub client_id: String,
     pub host: String,
-    /// The partitions that it reads, by topic.
+    /// The assigned partitions, by topic.
     pub assigned: Vec<(String, Vec<i32>)>,
 }
 
-/// Where a group stands in one partition.
+/// A group's committed offset in one partition.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct GroupOffset {
     pub topic: String,
     pub partition: i32,
     /// The next offset to read.
     pub committed: i64,
-    /// Behind the last committed record; none when it cannot be found.
+    /// The high watermark, or `None` if the lookup failed.
     pub end: Option<i64>,
 }
 
 impl Cluster {
-    /// All groups of all brokers.
+    /// Lists the groups of all brokers.
     pub fn list_groups(&mut self) -> Result<Vec<ListedGroup>, ClientError> {
         let nodes: Vec<i32> = self.brokers().map(|broker| broker.id).collect();
         let mut groups = Vec::new();
         for node in nodes {
-            let answer = self.retrying(|cluster| {
-                let answer = cluster.call(node, &ListGroupsRequest::default(), i16::MAX)?;
-                check(format!("groups of broker {node}"), answer.error_code, None)?;
-                Ok(answer)
+            let response = self.retrying(|cluster| {
+                let response = cluster.call(node, &ListGroupsRequest::default(), i16::MAX)?;
+                check(
+                    format!("groups of broker {node}"),
+                    response.error_code,
+                    None,
+                )?;
+                Ok(response)
             })?;
-            groups.extend(answer.groups.iter().map(|group| ListedGroup {
+            groups.extend(response.groups.iter().map(|group| ListedGroup {
                 name: group.group_id.to_string(),
                 state: group.group_state.to_string(),
                 kind: group.group_type.to_string(),
@@ -77,28 +80,28 @@ impl Cluster {
         Ok(groups)
     }
 
-    /// A group's state and members. A group that nobody knows is an error.
+    /// Returns a group's state and members. Fails if the group does not exist.
     pub fn describe_group(&mut self, group: &str) -> Result<GroupState, ClientError> {
         let request = DescribeGroupsRequest {
             groups: vec![group.into()],
             ..Default::default()
         };
-        let (coordinator, reported) = self.retrying(|cluster| {
+        let (coordinator, result) = self.retrying(|cluster| {
             let node = cluster.coordinator(group)?;
-            let answer = cluster.call(node, &request, i16::MAX)?;
-            let reported = answer
+            let response = cluster.call(node, &request, i16::MAX)?;
+            let result = response
                 .groups
                 .into_iter()
                 .next()
                 .ok_or_else(|| empty("DescribeGroups"))?;
             check(
                 format!("group {group}"),
-                reported.error_code,
-                reported.error_message.as_deref(),
+                result.error_code,
+                result.error_message.as_deref(),
             )?;
-            Ok((node, reported))
+            Ok((node, result))
         })?;
-        if reported.group_state == "Dead" {
+        if result.group_state == "Dead" {
             let code = ErrorCode::GroupIdNotFound.code();
             let message = Some("there is no such group");
             return Err(ClientError::refused(
@@ -107,27 +110,27 @@ impl Cluster {
                 message,
             ));
         }
-        let members = reported.members.into_iter().map(|member| GroupMember {
+        let members = result.members.into_iter().map(|member| GroupMember {
             id: member.member_id.to_string(),
             client_id: member.client_id.to_string(),
             host: member.client_host.to_string(),
             assigned: assigned(member.member_assignment),
         });
         Ok(GroupState {
-            state: reported.group_state.to_string(),
-            protocol: reported.protocol_data.to_string(),
+            state: result.group_state.to_string(),
+            protocol: result.protocol_data.to_string(),
             coordinator,
             members: members.collect(),
         })
     }
 
-    /// Where a group stands, in all partitions that it has committed.
+    /// Returns a group's committed offsets with the high watermarks of their partitions.
     pub fn group_offsets(&mut self, group: &str) -> Result<Vec<GroupOffset>, ClientError> {
         let committed = self.committed(group)?;
         let mut offsets = Vec::new();
         for (topic, partitions) in committed {
             let indexes: Vec<i32> = partitions.keys().copied().collect();
-            // A topic that is gone has no end, and is shown all the same.
+            // Offsets of a deleted topic are still listed, without a high watermark.
             let ends = self
                 .find_topic(&topic)
                 .and_then(|_| self.offsets(&topic, &indexes, OffsetSpec::Latest))
@@ -145,7 +148,8 @@ impl Cluster {
         Ok(offsets)
     }
 
-    /// The committed offsets of a group, by topic and partition.
+    /// Returns the committed offsets of a group, by topic and partition.
+    // RENAME committed committed_offsets
     pub fn committed(
         &mut self,
         group: &str,
@@ -158,23 +162,19 @@ impl Cluster {
             }],
             ..Default::default()
         };
-        let reported = self.retrying(|cluster| {
+        let result = self.retrying(|cluster| {
             let node = cluster.coordinator(group)?;
-            let answer = cluster.call(node, &request, FETCH_VERSION)?;
-            let reported = answer
+            let response = cluster.call(node, &request, FETCH_VERSION)?;
+            let result = response
                 .groups
                 .into_iter()
                 .next()
                 .ok_or_else(|| empty("OffsetFetch"))?;
-            check(
-                format!("offsets of group {group}"),
-                reported.error_code,
-                None,
-            )?;
-            Ok(reported)
+            check(format!("offsets of group {group}"), result.error_code, None)?;
+            Ok(result)
         })?;
         let mut committed: BTreeMap<String, BTreeMap<i32, i64>> = BTreeMap::new();
-        for topic in reported.topics {
+        for topic in result.topics {
             for partition in topic.partitions {
                 if partition.error_code == 0 && partition.committed_offset >= 0 {
                     let offsets = committed.entry(topic.name.to_string()).or_default();
@@ -185,7 +185,7 @@ impl Cluster {
         Ok(committed)
     }
 
-    /// Sets where a group without members stands.
+    /// Overwrites the committed offsets of a group, which must have no members.
     pub fn reset_offsets(
         &mut self,
         group: &str,
@@ -195,37 +195,38 @@ impl Cluster {
         let request = commit_request(group, topic, offsets);
         self.retrying(|cluster| {
             let node = cluster.coordinator(group)?;
-            let answer = cluster.call(node, &request, COMMIT_VERSION)?;
-            for reported in answer.topics.iter().flat_map(|topic| &topic.partitions) {
-                let what = format!(
-                    "resetting group {group}, {topic}-{}",
-                    reported.partition_index
+            let response = cluster.call(node, &request, COMMIT_VERSION)?;
+            for result in response.topics.iter().flat_map(|topic| &topic.partitions) {
+                let context = format!(
+                    "resetting offsets of group {group} for {topic}-{}",
+                    result.partition_index
                 );
-                check(what, reported.error_code, None)?;
+                check(context, result.error_code, None)?;
             }
             Ok(())
         })
     }
 
-    /// Deletes a group without members, with its offsets.
+    /// Deletes an empty group and its offsets.
     pub fn delete_group(&mut self, group: &str) -> Result<(), ClientError> {
         let request = DeleteGroupsRequest {
             groups_names: vec![group.into()],
         };
         self.retrying(|cluster| {
             let node = cluster.coordinator(group)?;
-            let answer = cluster.call(node, &request, i16::MAX)?;
-            let reported = answer
+            let response = cluster.call(node, &request, i16::MAX)?;
+            let result = response
                 .results
                 .first()
                 .ok_or_else(|| empty("DeleteGroups"))?;
-            check(format!("deleting group {group}"), reported.error_code, None)
+            check(format!("deleting group {group}"), result.error_code, None)
         })
     }
 }
 
+// RENAME assigned decode_assignment
 fn assigned(assignment: bytes::Bytes) -> Vec<(String, Vec<i32>)> {
-    // What members of other kinds say to each other is not ours to read.
+    // Groups of other protocol types use other formats. Show them as unassigned.
     let assignment: ConsumerProtocolAssignment = decode(assignment).unwrap_or_default();
     let topics = assignment.assigned_partitions.into_iter();
     topics

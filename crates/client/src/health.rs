@@ -1,55 +1,59 @@
-//! What the state of a partition means: what is wrong with it, and what may still fail.
+//! Derives the health of a partition, and the number of broker failures that it tolerates.
 
 use std::collections::BTreeSet;
 
 use crate::PartitionState;
 
-/// A partition, and how many replicas must be in sync for a write with acks=all.
+/// A partition together with its topic's `min.insync.replicas`.
 #[derive(Clone, Copy, Debug)]
 pub struct PartitionHealth<'a> {
     pub partition: &'a PartitionState,
-    /// What `min.insync.replicas` says.
     pub min_in_sync: usize,
 }
 
-/// How many brokers may fail from now on, one after the other.
+/// The number of consecutive broker failures that a partition tolerates.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+// RENAME Survives FailureTolerance
 pub struct Survives {
-    /// So that writes with acks=all are still taken; none when they are refused now.
+    /// Failures after which acks=all writes still succeed. `None` if they are already rejected.
     pub writes: Option<usize>,
-    /// So that there is still a leader that lacks nothing; none when there is none now.
+    /// Failures after which a replica with all committed records can still lead. `None` if there is
+    /// no leader now.
     pub reads: Option<usize>,
-    /// For good, with their disks, so that all that was acknowledged with acks=all is still there.
+    /// Permanent failures, including disk loss, after which all records acknowledged with acks=all
+    /// still exist.
     pub acknowledged: usize,
 }
 
 impl PartitionHealth<'_> {
-    /// Whether nobody leads.
+    /// Returns whether the partition has no leader.
     pub fn is_offline(self) -> bool {
         self.partition.leader < 0
     }
 
-    /// Whether some replica is not in sync.
+    /// Returns whether any replica is outside the ISR.
     pub fn is_under_replicated(self) -> bool {
         self.partition.in_sync.len() < self.partition.replicas.len()
     }
 
-    /// Whether writes with acks=all are refused for want of replicas in sync.
+    /// Returns whether the ISR is too small for acks=all writes.
     pub fn is_under_min_in_sync(self) -> bool {
         self.partition.in_sync.len() < self.needed()
     }
 
-    /// Whether the next replica that falls out of sync stops writes with acks=all.
+    /// Returns whether acks=all writes would fail if one more replica left the ISR.
     pub fn is_at_min_in_sync(self) -> bool {
         self.partition.in_sync.len() == self.needed()
     }
 
-    /// The replicas in sync that a write with acks=all needs: never more than there are replicas.
+    /// Returns `min.insync.replicas`, capped at the replication factor.
+    // RENAME needed effective_min_in_sync
     pub fn needed(self) -> usize {
         self.min_in_sync.min(self.partition.replicas.len()).max(1)
     }
 
-    /// The worst that is wrong, in a few words.
+    /// Returns a label for the most severe condition.
+    // RENAME reported label
     pub fn reported(self) -> &'static str {
         if self.is_offline() {
             "offline"
@@ -62,6 +66,7 @@ impl PartitionHealth<'_> {
         }
     }
 
+    // RENAME survives failure_tolerance
     pub fn survives(self) -> Survives {
         let in_sync = self.partition.in_sync.len();
         let is_up = |id: &&i32| !self.partition.offline.contains(id);
@@ -87,9 +92,10 @@ impl PartitionHealth<'_> {
 }
 
 impl Survives {
-    /// What all of several partitions survive; none of no partition.
+    /// Returns the minimum over all partitions, or `None` if there are none.
+    // RENAME of_all minimum
     pub fn of_all(each: impl IntoIterator<Item = Self>) -> Option<Self> {
-        // An absent number is below zero, and so the smallest.
+        // `None` orders before every `Some`, so it is the minimum.
         each.into_iter().reduce(|a, b| Self {
             writes: a.writes.min(b.writes),
             reads: a.reads.min(b.reads),
@@ -97,10 +103,11 @@ impl Survives {
         })
     }
 
-    /// The numbers in a line.
+    /// Formats the numbers as one line.
+    // RENAME reported summary
     pub fn reported(self) -> String {
         let of = |count: Option<usize>| match count {
-            None => "none (not possible now)".to_owned(),
+            None => "unavailable".to_owned(),
             Some(count) => count.to_string(),
         };
         format!(
@@ -145,19 +152,19 @@ mod tests {
     }
 
     #[test]
-    fn each_loss_takes_one_and_the_eligible_keep_what_was_acknowledged() {
+    fn tolerance_drops_with_each_failure_and_counts_elr_for_data() {
         assert_eq!(
             survives(&partition(1, &[1, 2, 3], &[])),
             (Some(1), Some(2), 2)
         );
         assert_eq!(survives(&partition(1, &[1, 2], &[])), (Some(0), Some(1), 1));
-        // The eligible one is down: it cannot lead now, and its disk still has everything.
+        // The eligible replica is down. It cannot lead, but its disk has all committed records.
         assert_eq!(survives(&partition(1, &[1], &[2])), (None, Some(0), 1));
         assert_eq!(survives(&partition(-1, &[], &[1, 2])), (None, None, 1));
     }
 
     #[test]
-    fn the_worst_trouble_is_informed() {
+    fn label_names_most_severe_condition() {
         let reported = |partition: &PartitionState| {
             PartitionHealth {
                 partition,
@@ -172,7 +179,7 @@ mod tests {
     }
 
     #[test]
-    fn a_topic_survives_what_its_weakest_partition_survives() {
+    fn topic_tolerance_is_that_of_its_weakest_partition() {
         let strong = partition(1, &[1, 2, 3], &[]);
         let weak = partition(1, &[1], &[]);
         let of = |partition| PartitionHealth {
@@ -187,13 +194,13 @@ mod tests {
         );
         assert_eq!(
             all.reported(),
-            "Broker failures tolerated: writes none (not possible now), reads 0, data 0"
+            "Broker failures tolerated: writes unavailable, reads 0, data 0"
         );
         assert_eq!(Survives::of_all([]), None);
     }
 
     #[test]
-    fn a_minimum_above_the_number_of_replicas_asks_for_all_of_them() {
+    fn min_isr_is_capped_at_replication_factor() {
         let mut lone = partition(1, &[1], &[]);
         lone.replicas = vec![1];
         let health = PartitionHealth {

@@ -9,7 +9,7 @@ use protocol::messages::describe_cluster::DescribeClusterRequest;
 use crate::connection::Connection;
 use crate::{Broker, ClientError, Cluster, LogDirectoryState, Quorum, ReplicaProblem};
 
-/// Timeout of each request, and the time for which a transient result is retried.
+/// Timeout for each request, and for retrying a transient result.
 const TIMEOUT: Duration = Duration::from_secs(3);
 const RETRY_BACKOFF: Duration = Duration::from_millis(100);
 
@@ -21,15 +21,16 @@ pub struct BrokerReport {
     /// The listeners whose dynamic settings are unusable.
     pub listener_problems: Result<Vec<String>, ClientError>,
     pub directories: Result<Vec<LogDirectoryState>, ClientError>,
-    /// The brokers that are fenced according to this broker's metadata, if it tells.
+    /// The brokers that are fenced according to this broker's metadata. Empty if it does not report
+    /// them.
     pub fenced: Vec<i32>,
     /// The result of a request that the broker forwarded to the active controller.
     pub quorum: Result<Quorum, ClientError>,
-    /// When its certificate expires, in Unix seconds. `None` without TLS.
+    /// The expiry of the broker's certificate in Unix seconds, or `None` without TLS.
     pub certificate_expiry: Option<u64>,
 }
 
-/// Reports by broker id. An error means that the broker did not respond.
+/// Reports by broker ID. An error means that the broker did not respond.
 pub type BrokerReports = BTreeMap<i32, Result<BrokerReport, ClientError>>;
 
 impl Cluster {
@@ -93,6 +94,7 @@ impl Cluster {
         Connection::open(&broker.host, broker.port, self.options(), timeout)
     }
 
+    // RENAME lasting_problems persistent_problems
     fn lasting_problems(
         &self,
         connection: &mut Connection,
@@ -133,6 +135,7 @@ impl Connection {
 }
 
 /// Moves an error that leaves the connection unusable to the outer result.
+// RENAME unless_broken lift_connection_error
 fn unless_broken<T>(result: Result<T, ClientError>) -> Result<Result<T, ClientError>, ClientError> {
     match result {
         Err(error) if error.code().is_none() && !error.is_unsupported() => Err(error),

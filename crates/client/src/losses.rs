@@ -1,30 +1,31 @@
-//! What a replica had to give up, as its broker tells it: a line for each time, words `key=value` with spaces between.
+//! Parses a broker's history of log truncations that discarded records. Each line describes one
+//! truncation as space-separated `key=value` pairs.
 
 use std::collections::BTreeMap;
 
-/// One time that a replica cut what its leader does not have.
+/// A truncation in which a replica discarded records that its new leader did not have.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Loss {
-    /// When it was found, in milliseconds of 1970.
+    /// The time of the truncation, in Unix milliseconds.
     pub at: i64,
     pub leader: i32,
-    /// Since when that leads.
+    /// The epoch in which `leader` was elected.
     pub leader_epoch: i32,
     pub first_offset: i64,
     pub last_offset: i64,
-    /// Below this they were known to be committed.
+    /// Offsets below this one were known to be committed.
     pub committed_below: i64,
     pub records: u64,
     pub bytes: u64,
-    /// Times of the first and the last record, in milliseconds of 1970.
+    /// Timestamps of the first and last discarded record, in Unix milliseconds.
     pub first_timestamp: i64,
     pub last_timestamp: i64,
-    /// Whether an unclean election is known to be the reason.
+    /// Whether an unclean election is known to be the cause.
     pub unclean: bool,
 }
 
 impl Loss {
-    /// Reads the lines of a broker, oldest first. What cannot be read is left out.
+    /// Parses a broker's history, oldest entry first. Malformed lines are skipped.
     pub fn parse_all(lines: &str) -> Vec<Self> {
         lines.lines().filter_map(Self::parse).collect()
     }
@@ -49,7 +50,7 @@ impl Loss {
         })
     }
 
-    /// How many offsets of it were known to be committed.
+    /// Returns the number of discarded offsets that were known to be committed.
     pub fn committed(&self) -> i64 {
         let end = self.committed_below.min(self.last_offset.saturating_add(1));
         end.saturating_sub(self.first_offset).max(0)
@@ -60,13 +61,13 @@ impl Loss {
 mod tests {
     use super::*;
 
-    /// As a broker writes it.
+    /// A line in the broker's format.
     const LINE: &str = "at.ms=1000 partition=orders-3 topic.id=AAAAAAAAAAAAAAAAAAAAAQ leader=2 leader.epoch=7 \
          first.offset=50 last.offset=99 committed.below=90 records=50 bytes=3400 first.timestamp=0 last.timestamp=999 \
          unclean.election=true";
 
     #[test]
-    fn a_line_of_a_broker_is_read() {
+    fn broker_line_is_parsed() {
         let read = Loss::parse_all(LINE);
         let expected = Loss {
             at: 1000,
@@ -86,7 +87,7 @@ mod tests {
     }
 
     #[test]
-    fn what_cannot_be_read_is_left_out() {
+    fn malformed_lines_are_skipped() {
         let without = LINE.replace("records=50 ", "");
         let overlong = LINE.replace("last.offset=99", "last.offset=9223372036854775807");
         let read = Loss::parse_all(&format!("{without}\n\nnonsense\n{overlong}"));

@@ -1,6 +1,7 @@
-//! Which partition a record goes to: by its key as Java's client does, without a key one batch here, the next there.
+//! Maps record keys to partitions in the same way as the Java client.
 
-/// The partition of a key among `partitions`, the same as every Java producer's.
+/// Returns the partition for a key, as the Java producer's default partitioner does.
+// RENAME of_key partition_for_key
 pub(crate) fn of_key(key: &[u8], partitions: usize) -> usize {
     let hash = usize::try_from(murmur2(key) & 0x7fff_ffff).unwrap_or(0);
     hash % partitions.max(1)
@@ -40,7 +41,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn hashes_are_those_of_kafkas_own_tests() {
+    fn murmur2_matches_kafka_test_vectors() {
         let cases: [(&[u8], i32); 7] = [
             (b"21", -973_932_308),
             (b"foobar", -790_332_482),

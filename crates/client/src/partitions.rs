@@ -1,4 +1,4 @@
-//! Partitions with all that the cluster knows of their replicas, and who is to lead or to keep them.
+//! Partition descriptions, leader elections and reassignments.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -18,10 +18,10 @@ use protocol::messages::list_partition_reassignments::{
 use crate::admin::check;
 use crate::{ClientError, Cluster, PartitionState, TopicState};
 
-/// Partitions in one page of a description.
+/// Maximum number of partitions per DescribeTopicPartitions response.
 const PAGE_PARTITIONS: i32 = 2000;
 
-/// A partition of a topic, by name.
+/// A topic name and partition index.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct PartitionName {
     pub topic: String,
@@ -34,37 +34,38 @@ impl std::fmt::Display for PartitionName {
     }
 }
 
-/// Which leader is wanted (KIP-460).
+/// The type of a leader election (KIP-460).
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Election {
-    /// The first replica.
+    /// Elects the first replica in the assignment.
     Preferred,
-    /// Any that is up, where there is no leader: also one that lacks records.
+    /// Elects any live replica of a leaderless partition, even if records are lost.
     Unclean,
 }
 
-/// A partition whose replicas move (KIP-455).
+/// An ongoing partition reassignment (KIP-455).
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Reassignment {
     pub partition: PartitionName,
-    /// All of them: those that stay, those that come, and those that go.
+    /// All current replicas, including those being added or removed.
     pub replicas: Vec<i32>,
     pub adding: Vec<i32>,
     pub removing: Vec<i32>,
 }
 
-/// How something went for each of several partitions.
+/// The result of an operation for each partition.
+// RENAME Answers PartitionResults
 pub type Answers = BTreeMap<PartitionName, Result<(), ClientError>>;
 
 impl Cluster {
-    /// All topics, or those named, with the eligible leaders of their partitions where the cluster tells of them (KIP-966);
-    /// unknown topics are an error.
+    /// Describes the named topics, or all topics, including the ELR if the cluster supports it
+    /// (KIP-966). Fails if a named topic does not exist.
     pub fn describe_topics(
         &mut self,
         names: Option<&[String]>,
     ) -> Result<Vec<TopicState>, ClientError> {
         let described = self.retrying(|cluster| match cluster.describe_pages(names) {
-            // What is not there is not waited for.
+            // An unknown topic is a retriable error, but should fail immediately here.
             Err(error) if error.code() == Some(ErrorCode::UnknownTopicOrPartition) => {
                 Ok(Err(error))
             }
@@ -88,29 +89,29 @@ impl Cluster {
             cursor: None,
         };
         let mut topics: BTreeMap<String, TopicState> = BTreeMap::new();
-        // An empty list stands for all topics.
+        // In the request, an empty list would select all topics.
         if names.is_some_and(<[String]>::is_empty) {
             return Ok(topics);
         }
         loop {
-            let answer = self.call_any(&request, i16::MAX)?;
-            for reported in answer.topics {
-                let name = reported.name.as_deref().unwrap_or_default().to_owned();
-                let message = match ErrorCode::from_code(reported.error_code) {
+            let response = self.call_any(&request, i16::MAX)?;
+            for result in response.topics {
+                let name = result.name.as_deref().unwrap_or_default().to_owned();
+                let message = match ErrorCode::from_code(result.error_code) {
                     Some(ErrorCode::UnknownTopicOrPartition) => Some("there is no such topic"),
                     _ => None,
                 };
-                check(format!("topic {name}"), reported.error_code, message)?;
+                check(format!("topic {name}"), result.error_code, message)?;
                 match topics.get_mut(&name) {
                     Some(known) => known
                         .partitions
-                        .extend(reported.partitions.iter().map(partition_state)),
+                        .extend(result.partitions.iter().map(partition_state)),
                     None => {
-                        topics.insert(name, topic_state(&reported));
+                        topics.insert(name, topic_state(&result));
                     }
                 }
             }
-            let Some(next) = answer.next_cursor else {
+            let Some(next) = response.next_cursor else {
                 return Ok(topics);
             };
             request.cursor = Some(Cursor {
@@ -120,7 +121,8 @@ impl Cluster {
         }
     }
 
-    /// Elects leaders, for some partitions or for all; those of all that need none are left out of the answer.
+    /// Elects leaders for the given partitions, or for all partitions. In the latter case, the
+    /// result omits partitions that need no election.
     pub fn elect_leaders(
         &mut self,
         election: Election,
@@ -141,28 +143,29 @@ impl Cluster {
             }),
             timeout_ms: self.timeout_ms(),
         };
-        let answer = self.retrying(|cluster| cluster.call_any(&request, i16::MAX))?;
-        let mut answers = Answers::new();
-        for topic in &answer.replica_election_results {
-            for reported in &topic.partition_result {
+        let response = self.retrying(|cluster| cluster.call_any(&request, i16::MAX))?;
+        let mut results = Answers::new();
+        for topic in &response.replica_election_results {
+            for result in &topic.partition_result {
                 let partition = PartitionName {
                     topic: topic.topic.to_string(),
-                    index: reported.partition_id,
+                    index: result.partition_id,
                 };
-                let what = partition.to_string();
-                let outcome = check(what, reported.error_code, reported.error_message.as_deref());
-                answers.insert(partition, outcome);
+                let context = partition.to_string();
+                let outcome = check(context, result.error_code, result.error_message.as_deref());
+                results.insert(partition, outcome);
             }
         }
-        if answers.is_empty() {
-            check("electing leaders".to_owned(), answer.error_code, None)?;
+        if results.is_empty() {
+            check("electing leaders".to_owned(), response.error_code, None)?;
         }
-        Ok(answers)
+        Ok(results)
     }
 
-    /// Has partitions kept by other brokers; none takes a reassignment back that is under way.
+    /// Starts reassignments. A target of `None` cancels the partition's ongoing reassignment.
     pub fn reassign(
         &mut self,
+        // RENAME wanted targets
         wanted: &BTreeMap<PartitionName, Option<Vec<i32>>>,
     ) -> Result<Answers, ClientError> {
         let mut topics: BTreeMap<&str, Vec<ReassignablePartition>> = BTreeMap::new();
@@ -184,25 +187,25 @@ impl Cluster {
                 .collect(),
             ..Default::default()
         };
-        let answer = self.retrying(|cluster| cluster.call_any(&request, i16::MAX))?;
-        let message = answer.error_message.as_deref();
-        check("reassigning".to_owned(), answer.error_code, message)?;
-        let mut answers = Answers::new();
-        for topic in &answer.responses {
-            for reported in &topic.partitions {
+        let response = self.retrying(|cluster| cluster.call_any(&request, i16::MAX))?;
+        let message = response.error_message.as_deref();
+        check("reassigning".to_owned(), response.error_code, message)?;
+        let mut results = Answers::new();
+        for topic in &response.responses {
+            for result in &topic.partitions {
                 let partition = PartitionName {
                     topic: topic.name.to_string(),
-                    index: reported.partition_index,
+                    index: result.partition_index,
                 };
-                let what = partition.to_string();
-                let outcome = check(what, reported.error_code, reported.error_message.as_deref());
-                answers.insert(partition, outcome);
+                let context = partition.to_string();
+                let outcome = check(context, result.error_code, result.error_message.as_deref());
+                results.insert(partition, outcome);
             }
         }
-        Ok(answers)
+        Ok(results)
     }
 
-    /// The partitions whose replicas move, of all or of some.
+    /// Lists the ongoing reassignments of the given partitions, or of all partitions.
     pub fn reassignments(
         &mut self,
         partitions: Option<&BTreeSet<PartitionName>>,
@@ -219,24 +222,24 @@ impl Cluster {
                 by_topic(partitions).into_iter().map(topic).collect()
             }),
         };
-        let answer = self.retrying(|cluster| cluster.call_any(&request, i16::MAX))?;
-        let message = answer.error_message.as_deref();
+        let response = self.retrying(|cluster| cluster.call_any(&request, i16::MAX))?;
+        let message = response.error_message.as_deref();
         check(
             "listing reassignments".to_owned(),
-            answer.error_code,
+            response.error_code,
             message,
         )?;
         let mut found = Vec::new();
-        for topic in answer.topics {
+        for topic in response.topics {
             let name = topic.name.to_string();
-            found.extend(topic.partitions.into_iter().map(|reported| Reassignment {
+            found.extend(topic.partitions.into_iter().map(|result| Reassignment {
                 partition: PartitionName {
                     topic: name.clone(),
-                    index: reported.partition_index,
+                    index: result.partition_index,
                 },
-                replicas: reported.replicas,
-                adding: reported.adding_replicas,
-                removing: reported.removing_replicas,
+                replicas: result.replicas,
+                adding: result.adding_replicas,
+                removing: result.removing_replicas,
             }));
         }
         found.sort_by(|a, b| a.partition.cmp(&b.partition));
@@ -255,31 +258,28 @@ fn by_topic(partitions: &BTreeSet<PartitionName>) -> BTreeMap<&str, Vec<i32>> {
     topics
 }
 
-fn topic_state(reported: &DescribeTopicPartitionsResponseTopic) -> TopicState {
+fn topic_state(result: &DescribeTopicPartitionsResponseTopic) -> TopicState {
     TopicState {
-        name: reported
+        name: result
             .name
             .as_ref()
             .map(ToString::to_string)
             .unwrap_or_default(),
-        id: reported.topic_id.to_string(),
-        internal: reported.is_internal,
-        partitions: reported.partitions.iter().map(partition_state).collect(),
+        id: result.topic_id.to_string(),
+        internal: result.is_internal,
+        partitions: result.partitions.iter().map(partition_state).collect(),
     }
 }
 
-fn partition_state(reported: &DescribeTopicPartitionsResponsePartition) -> PartitionState {
+fn partition_state(result: &DescribeTopicPartitionsResponsePartition) -> PartitionState {
     PartitionState {
-        index: reported.partition_index,
-        leader: reported.leader_id,
-        leader_epoch: reported.leader_epoch,
-        replicas: reported.replica_nodes.clone(),
-        in_sync: reported.isr_nodes.clone(),
-        offline: reported.offline_replicas.clone(),
-        eligible: reported
-            .eligible_leader_replicas
-            .clone()
-            .unwrap_or_default(),
-        last_known_eligible: reported.last_known_elr.clone().unwrap_or_default(),
+        index: result.partition_index,
+        leader: result.leader_id,
+        leader_epoch: result.leader_epoch,
+        replicas: result.replica_nodes.clone(),
+        in_sync: result.isr_nodes.clone(),
+        offline: result.offline_replicas.clone(),
+        eligible: result.eligible_leader_replicas.clone().unwrap_or_default(),
+        last_known_eligible: result.last_known_elr.clone().unwrap_or_default(),
     }
 }

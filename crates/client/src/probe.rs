@@ -1,8 +1,9 @@
-//! What one replica has, asked of its own broker: the log's ends, its leader epochs, its newest time, its size.
+//! Queries a replica's own broker for its log offsets, leader epochs, latest timestamp and size.
 //!
-//! Kafka lets any replica answer ListOffsets of the replica id for debugging, and a Fetch of a client that names its rack
-//! (KIP-392). A Fetch that claims to have read further than there is, in some epoch, is answered with the end of that epoch (KIP-595);
-//! so the epochs of any replica are found, though OffsetForLeaderEpoch is answered by leaders alone.
+//! Any replica serves ListOffsets for the debugging replica ID, and Fetch for consumers (KIP-392).
+//! Only leaders serve OffsetForLeaderEpoch, so epochs are found with Fetch instead: a fetch offset
+//! beyond the end of `last_fetched_epoch` returns the end offset of that epoch as the diverging
+//! epoch (KIP-595).
 
 use std::time::Duration;
 
@@ -20,38 +21,39 @@ use crate::losses::Loss;
 use crate::nodes::{StoredReplica, stored};
 use crate::{Broker, ClientError, Cluster, PartitionName};
 
-/// The type of a resource that is a topic.
+/// The config resource type for topics.
 pub(crate) const TOPIC: i8 = 2;
 const LATEST: i64 = -1;
 const EARLIEST: i64 = -2;
 const MAX_TIMESTAMP: i64 = -3;
-/// The last version of Fetch that names topics by name, and the first that tells where an epoch ends.
+/// The last Fetch version that identifies topics by name, and the first with diverging epochs.
 const FETCH_VERSION: i16 = 12;
-/// Most epochs that are asked for.
+/// Maximum number of leader epochs to query.
 const EPOCHS_MAX: usize = 64;
 
-/// Where an epoch ends in a log.
+/// A leader epoch and its end offset.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct EpochEnd {
     pub epoch: i32,
-    /// The first offset behind it.
+    /// Exclusive.
     pub end: i64,
 }
 
-/// What one replica has.
+/// A summary of one replica's log.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct ReplicaLog {
     pub start: i64,
     pub end: i64,
-    /// What it knows to be committed; none when it does not say.
+    /// `None` if the broker does not report it.
     pub high_watermark: Option<i64>,
-    /// Newest first; empty when it does not say.
+    /// Newest first. Empty if the broker does not report epochs.
     pub epochs: Vec<EpochEnd>,
-    /// The newest time of a record, in milliseconds of 1970; none in an empty log.
+    /// The largest record timestamp in Unix milliseconds, or `None` if the log is empty.
+    // RENAME time_max max_timestamp
     pub time_max: Option<i64>,
     pub size_bytes: Option<u64>,
     pub directory: Option<String>,
-    /// What it had to give up, the newest times, oldest first.
+    /// The most recent truncations that discarded records, oldest first.
     pub losses: Vec<Loss>,
 }
 
@@ -63,12 +65,14 @@ struct EpochHistory {
 }
 
 impl Cluster {
-    /// Asks a broker what its replica of a partition has. No epoch of it is above `epoch_max`. None when it keeps none.
+    /// Queries a broker for its replica of a partition. `epoch_max` is an upper bound for the
+    /// replica's leader epochs. Returns `None` if the broker has no such replica.
     pub fn probe(
         &self,
         broker: &Broker,
         partition: &PartitionName,
         epoch_max: i32,
+        // RENAME patience timeout
         patience: Duration,
     ) -> Result<Option<ReplicaLog>, ClientError> {
         let connection = Connection::open(&broker.host, broker.port, self.options(), patience)?;
@@ -80,16 +84,16 @@ impl Cluster {
         let stored = probe.stored()?;
         let end = match probe.offset(LATEST) {
             Err(error) if is_absent(&error) && stored.is_none() => return Ok(None),
-            answer => answer?.offset,
+            response => response?.offset,
         };
         let start = probe.offset(EARLIEST)?.offset;
         let newest = probe.offset(MAX_TIMESTAMP)?;
-        // A broker that does not tell of its epochs can still be compared by its ends.
+        // Without epochs, replicas can still be compared by their offsets.
         let EpochHistory {
             high_watermark,
             epochs,
         } = probe.epochs(epoch_max).unwrap_or_default();
-        // Only a Highwater broker keeps account of this.
+        // Only Highwater brokers record losses.
         let losses = probe.losses().unwrap_or_default();
         Ok(Some(ReplicaLog {
             start,
@@ -106,7 +110,7 @@ impl Cluster {
     }
 }
 
-/// Whether a broker says that it keeps no such replica.
+/// Returns whether the error means that the broker has no such replica.
 fn is_absent(error: &ClientError) -> bool {
     matches!(
         error.code(),
@@ -114,7 +118,7 @@ fn is_absent(error: &ClientError) -> bool {
     )
 }
 
-/// A replica that is being asked.
+/// A connection for querying one replica.
 struct Probe<'a> {
     connection: Connection,
     broker: i32,
@@ -122,7 +126,7 @@ struct Probe<'a> {
 }
 
 impl Probe<'_> {
-    fn what(&self) -> String {
+    fn context(&self) -> String {
         format!("{} on broker {}", self.partition, self.broker)
     }
 
@@ -133,8 +137,8 @@ impl Probe<'_> {
                 partitions: vec![self.partition.index],
             }]),
         };
-        let answer = self.connection.call(&request, i16::MAX)?;
-        stored(self.broker, &answer)
+        let response = self.connection.call(&request, i16::MAX)?;
+        stored(self.broker, &response)
     }
 
     fn losses(&mut self) -> Result<Vec<Loss>, ClientError> {
@@ -147,13 +151,13 @@ impl Probe<'_> {
             }],
             ..Default::default()
         };
-        let answer = self.connection.call(&request, i16::MAX)?;
-        let reported = answer
+        let response = self.connection.call(&request, i16::MAX)?;
+        let result = response
             .results
             .into_iter()
-            .flat_map(|reported| reported.configs);
-        let reported = reported.filter(|config| config.name.as_str() == key);
-        let lines = reported.filter_map(|config| config.value);
+            .flat_map(|result| result.configs);
+        let result = result.filter(|config| config.name.as_str() == key);
+        let lines = result.filter_map(|config| config.value);
         Ok(lines.flat_map(|lines| Loss::parse_all(&lines)).collect())
     }
 
@@ -170,22 +174,23 @@ impl Probe<'_> {
             }],
             ..Default::default()
         };
-        let mut answer = self.connection.call(&request, i16::MAX)?;
-        let reported = answer.topics.pop().and_then(|mut it| it.partitions.pop());
-        let reported = reported.ok_or_else(|| empty("ListOffsets"))?;
-        check(self.what(), reported.error_code, None)?;
-        Ok(reported)
+        let mut response = self.connection.call(&request, i16::MAX)?;
+        let result = response.topics.pop().and_then(|mut it| it.partitions.pop());
+        let result = result.ok_or_else(|| empty("ListOffsets"))?;
+        check(self.context(), result.error_code, None)?;
+        Ok(result)
     }
 
-    /// The high watermark and the epochs of the log, newest first.
+    /// Returns the high watermark and the leader epochs of the log.
     fn epochs(&mut self, epoch_max: i32) -> Result<EpochHistory, ClientError> {
         let mut epochs: Vec<EpochEnd> = Vec::new();
         let mut high_watermark = None;
-        // The newest epoch lies from `lowest` to `highest`: asked above it, the replica knows no end.
+        // Binary search for the newest epoch in `lowest..=highest`. The replica returns no end
+        // offset for an epoch above its newest one.
         let (mut lowest, mut highest) = (0, epoch_max);
         while lowest <= highest && epochs.is_empty() {
-            let (reported, end) = self.end_of(highest)?;
-            high_watermark = Some(reported.high_watermark).filter(|offset| *offset >= 0);
+            let (result, end) = self.end_of(highest)?;
+            high_watermark = Some(result.high_watermark).filter(|offset| *offset >= 0);
             if let Some(end) = end {
                 epochs.push(end);
                 break;
@@ -215,7 +220,9 @@ impl Probe<'_> {
         })
     }
 
-    /// Where an epoch, or the newest before it, ends; none when the log has no epoch so old or so new.
+    /// Fetches the end of the largest epoch at or below `epoch`. The end is `None` if `epoch` is
+    /// outside the log's range of epochs.
+    // RENAME end_of fetch_epoch_end
     fn end_of(&mut self, epoch: i32) -> Result<(PartitionData, Option<EpochEnd>), ClientError> {
         let request = FetchRequest {
             max_wait_ms: 0,
@@ -234,21 +241,21 @@ impl Probe<'_> {
             }],
             ..Default::default()
         };
-        let mut answer = self.connection.call(&request, FETCH_VERSION)?;
-        check(self.what(), answer.error_code, None)?;
-        let reported = answer
+        let mut response = self.connection.call(&request, FETCH_VERSION)?;
+        check(self.context(), response.error_code, None)?;
+        let result = response
             .responses
             .pop()
             .and_then(|mut it| it.partitions.pop());
-        let reported = reported.ok_or_else(|| empty("Fetch"))?;
-        let diverging = &reported.diverging_epoch;
+        let result = result.ok_or_else(|| empty("Fetch"))?;
+        let diverging = &result.diverging_epoch;
         let end = (diverging.epoch >= 0).then_some(EpochEnd {
             epoch: diverging.epoch,
             end: diverging.end_offset,
         });
-        if ErrorCode::from_code(reported.error_code) != Some(ErrorCode::OffsetOutOfRange) {
-            check(self.what(), reported.error_code, None)?;
+        if ErrorCode::from_code(result.error_code) != Some(ErrorCode::OffsetOutOfRange) {
+            check(self.context(), result.error_code, None)?;
         }
-        Ok((reported, end))
+        Ok((result, end))
     }
 }

@@ -1,8 +1,8 @@
-//! Sends records: batches by partition, several requests in flight, nothing lost and nothing twice.
+//! A producer that batches records by partition and pipelines its requests.
 //!
-//! With acks=all the producer is idempotent: each batch has a sequence number, and one whose answer was lost is sent
-//! again under the same number. After any failure everything in flight is first answered or given up, and what failed is
-//! sent again in its order, one batch at a time.
+//! With acks=all the producer is idempotent: each batch has a sequence number, and a retry reuses
+//! it. After a failure, the producer first drains all in-flight requests. It then resends the
+//! failed batches in their original order, one at a time.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::thread;
@@ -19,38 +19,40 @@ use types::{Offset, ProducerEpoch, ProducerId, Timestamp};
 
 use crate::{ClientError, Cluster, partitioner};
 
-/// The last version of Produce that names topics by name.
+/// The last Produce version that identifies topics by name.
 const PRODUCE_VERSION: i16 = 12;
-/// Requests in flight at one broker; a broker remembers as many batches of a producer.
+/// Maximum number of in-flight requests per broker. Brokers deduplicate only this many batches per
+/// producer.
 const IN_FLIGHT_MAX: usize = 5;
 
-/// How a producer behaves.
 #[derive(Clone, Debug)]
 pub struct ProducerOptions {
     /// 0, 1, or -1 for all in-sync replicas.
     pub acks: i16,
-    /// Codec of the batches.
     pub compression: Compression,
-    /// Size at which a batch is sent.
+    /// Target batch size in bytes.
     pub batch_bytes: usize,
-    /// How long a batch is tried.
+    /// Timeout for retrying a failed batch.
     pub delivery_timeout: Duration,
 }
 
-/// What has been acknowledged.
+/// Totals of the acknowledged batches.
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
+// RENAME Delivered DeliveryStats
 pub struct Delivered {
     pub records: u64,
     pub bytes: u64,
 }
 
-/// A batch on its way.
+/// A closed batch that has not been acknowledged.
 #[derive(Clone, Debug)]
+// RENAME Sent PendingBatch
 struct Sent {
     partition: i32,
     batch: Bytes,
     records: i32,
     base_sequence: i32,
+    // RENAME since created_at
     since: Instant,
 }
 
@@ -63,13 +65,15 @@ pub struct Producer<'c> {
     identity: Option<(ProducerId, ProducerEpoch)>,
     open: Vec<BatchBuilder>,
     next_sequence: Vec<i32>,
+    // RENAME keyless sticky_partition
     keyless: usize,
     in_flight: BTreeMap<i32, VecDeque<Sent>>,
     delivered: Delivered,
 }
 
 impl<'c> Producer<'c> {
-    /// Finds the topic, makes it when the brokers may, and gets an identity.
+    /// Looks up the topic, which the broker may auto-create. With acks=all, also obtains a producer
+    /// ID.
     pub fn new(
         cluster: &'c mut Cluster,
         topic: &str,
@@ -95,17 +99,18 @@ impl<'c> Producer<'c> {
         })
     }
 
-    /// What has been acknowledged so far.
+    /// Returns the totals acknowledged so far.
     pub fn delivered(&self) -> Delivered {
         self.delivered
     }
 
-    /// How many partitions the topic has.
+    /// Returns the topic's partition count.
     pub fn partitions(&self) -> usize {
         self.open.len()
     }
 
-    /// Adds a record to a batch, and sends the batch when it is full. `partition` must be one of the topic's.
+    /// Appends a record, first sending the partition's open batch if the record does not fit.
+    /// Panics if `partition` is out of range.
     pub fn send(
         &mut self,
         partition: Option<usize>,
@@ -134,7 +139,7 @@ impl<'c> Producer<'c> {
         Ok(())
     }
 
-    /// Sends all that is gathered and waits until everything is acknowledged.
+    /// Sends all open batches and waits for their acknowledgements.
     pub fn flush(&mut self) -> Result<(), ClientError> {
         for place in 0..self.open.len() {
             if self.open.get(place).is_some_and(|batch| !batch.is_empty()) {
@@ -154,6 +159,7 @@ impl<'c> Producer<'c> {
             .map(|(&node, _)| node)
     }
 
+    // RENAME close send_open_batch
     fn close(&mut self, place: usize) -> Result<(), ClientError> {
         let (Some(open), Some(sequence)) =
             (self.open.get_mut(place), self.next_sequence.get_mut(place))
@@ -180,7 +186,7 @@ impl<'c> Producer<'c> {
         self.dispatch(sent)
     }
 
-    /// Sends a batch behind those in flight.
+    /// Sends a batch, after waiting for room in the leader's in-flight queue.
     fn dispatch(&mut self, sent: Sent) -> Result<(), ClientError> {
         let node = self.cluster.leader(&self.topic, sent.partition);
         while self
@@ -190,7 +196,7 @@ impl<'c> Producer<'c> {
         {
             self.receive(node)?;
         }
-        // A failure meanwhile may have moved the leader.
+        // Recovering from a failure in the loop above may have changed the leader.
         let node = self.cluster.leader(&self.topic, sent.partition);
         let request = self.request(&sent);
         let posted = match self.cluster.connection(node) {
@@ -213,6 +219,7 @@ impl<'c> Producer<'c> {
         Ok(())
     }
 
+    // RENAME count count_delivered
     fn count(&mut self, sent: &Sent) {
         self.delivered.records += u64::try_from(sent.records).unwrap_or(0);
         self.delivered.bytes += sent.batch.len() as u64;
@@ -235,7 +242,7 @@ impl<'c> Producer<'c> {
         }
     }
 
-    /// Takes the oldest answer of a broker.
+    /// Reads a broker's next response, and retries the affected batches on failure.
     fn receive(&mut self, node: i32) -> Result<(), ClientError> {
         match self.take_answer(node) {
             Ok(()) => Ok(()),
@@ -243,19 +250,20 @@ impl<'c> Producer<'c> {
         }
     }
 
-    /// Takes the oldest answer of a broker; on failure tells which batches have none.
+    /// Reads a broker's next response. On failure, returns the batches that were not acknowledged.
+    // RENAME take_answer read_response
     fn take_answer(&mut self, node: i32) -> Result<(), (Vec<Sent>, ClientError)> {
-        let answer = self
+        let response = self
             .cluster
             .connection(node)
             .and_then(|connection| connection.receive::<ProduceRequest>());
         let waiting = self.in_flight.entry(node).or_default();
-        match answer {
-            Ok(answer) => {
+        match response {
+            Ok(response) => {
                 let Some(sent) = waiting.pop_front() else {
-                    panic!("an answer to no batch");
+                    panic!("received a response without an in-flight batch");
                 };
-                match verdict(&self.topic, &answer) {
+                match verdict(&self.topic, &response) {
                     Ok(()) => {
                         self.count(&sent);
                         Ok(())
@@ -271,7 +279,7 @@ impl<'c> Producer<'c> {
         }
     }
 
-    /// Answers or gives up all that is in flight, then sends again what failed, in its order.
+    /// Drains all in-flight requests, then resends the failed batches in order.
     fn recover(&mut self, mut failed: Vec<Sent>, error: ClientError) -> Result<(), ClientError> {
         if !may_pass(&error) {
             return Err(error);
@@ -279,7 +287,8 @@ impl<'c> Producer<'c> {
         let mut last = error;
         while let Some(node) = self.busy_node() {
             if let Err((more, error)) = self.take_answer(node) {
-                // Batches behind one that failed are out of order for the broker: they are sent again behind it.
+                // The broker rejects batches that follow a failed one as out of order. They are
+                // resent after it.
                 if !may_pass(&error) && error.code() != Some(ErrorCode::OutOfOrderSequenceNumber) {
                     return Err(error);
                 }
@@ -321,9 +330,9 @@ impl<'c> Producer<'c> {
         self.cluster.refresh(&self.topic)?;
         let node = self.cluster.leader(&self.topic, sent.partition);
         if node < 0 {
-            let what = format!("partition {}-{}", self.topic, sent.partition);
+            let context = format!("partition {}-{}", self.topic, sent.partition);
             return Err(ClientError::refused(
-                what,
+                context,
                 ErrorCode::LeaderNotAvailable.code(),
                 None,
             ));
@@ -342,7 +351,8 @@ impl<'c> Producer<'c> {
     }
 }
 
-/// Whether sending again may help.
+/// Returns whether resending the batch may succeed.
+// RENAME may_pass is_retriable
 fn may_pass(error: &ClientError) -> bool {
     error.is_retriable()
         || matches!(
@@ -356,32 +366,34 @@ fn may_pass(error: &ClientError) -> bool {
         )
 }
 
-fn verdict(topic: &str, answer: &ProduceResponse) -> Result<(), ClientError> {
-    let reported = answer
+// RENAME verdict check_response
+fn verdict(topic: &str, response: &ProduceResponse) -> Result<(), ClientError> {
+    let result = response
         .responses
         .first()
         .and_then(|topic| topic.partition_responses.first());
-    let Some(reported) = reported else {
-        let reason = "the answer names no partition".to_owned();
+    let Some(result) = result else {
+        let reason = "the response contains no partition".to_owned();
         return Err(ClientError::Protocol {
-            what: "Produce".to_owned(),
+            context: "Produce".to_owned(),
             reason,
         });
     };
-    // An earlier attempt, whose answer was lost, has stored the batch.
-    let stored = reported.error_code == 0
-        || reported.error_code == ErrorCode::DuplicateSequenceNumber.code();
+    // A duplicate means that an earlier attempt was appended but its response was lost.
+    let stored =
+        result.error_code == 0 || result.error_code == ErrorCode::DuplicateSequenceNumber.code();
     if stored {
         return Ok(());
     }
-    let what = format!("writing to {topic}-{}", reported.index);
+    let context = format!("writing to {topic}-{}", result.index);
     Err(ClientError::refused(
-        what,
-        reported.error_code,
-        reported.error_message.as_deref(),
+        context,
+        result.error_code,
+        result.error_message.as_deref(),
     ))
 }
 
+// RENAME new_identity init_producer_id
 fn new_identity(cluster: &mut Cluster) -> Result<(ProducerId, ProducerEpoch), ClientError> {
     let request = InitProducerIdRequest {
         transactional_id: None,
@@ -391,13 +403,13 @@ fn new_identity(cluster: &mut Cluster) -> Result<(ProducerId, ProducerEpoch), Cl
         ..Default::default()
     };
     cluster.retrying(|cluster| {
-        let answer = cluster.call_any(&request, i16::MAX)?;
-        match answer.error_code {
+        let response = cluster.call_any(&request, i16::MAX)?;
+        match response.error_code {
             0 => Ok((
-                ProducerId(answer.producer_id),
-                ProducerEpoch(answer.producer_epoch),
+                ProducerId(response.producer_id),
+                ProducerEpoch(response.producer_epoch),
             )),
-            code => Err(ClientError::refused("getting a producer id", code, None)),
+            code => Err(ClientError::refused("getting a producer ID", code, None)),
         }
     })
 }

@@ -18,7 +18,7 @@ pub struct Quorum {
     pub high_watermark: i64,
     pub voters: Vec<QuorumReplica>,
     pub observers: Vec<QuorumReplica>,
-    /// Controller addresses by node id.
+    /// Controller addresses by node ID.
     pub addresses: BTreeMap<i32, String>,
 }
 
@@ -43,15 +43,15 @@ impl Connection {
                 partitions: vec![request::PartitionData { partition_index: 0 }],
             }],
         };
-        let what = || "describing the controller quorum".to_owned();
+        let context = || "describing the controller quorum".to_owned();
         let response = self.call(&request, i16::MAX)?;
         let message = response.error_message.as_deref();
-        check(what(), response.error_code, message)?;
+        check(context(), response.error_code, message)?;
         let topic = response.topics.first();
         let partition = topic.and_then(|topic| topic.partitions.first());
         let partition = partition.ok_or_else(|| empty("DescribeQuorum"))?;
         let message = partition.error_message.as_deref();
-        check(what(), partition.error_code, message)?;
+        check(context(), partition.error_code, message)?;
         let replica = |state: &ReplicaState| QuorumReplica {
             id: state.replica_id,
             log_end_offset: state.log_end_offset,

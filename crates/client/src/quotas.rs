@@ -1,4 +1,4 @@
-//! Quotas: which are set, and changes of them.
+//! Describes and alters client quotas.
 
 use protocol::messages::alter_client_quotas::request::{EntityData, EntryData};
 use protocol::messages::alter_client_quotas::{AlterClientQuotasRequest, OpData};
@@ -15,28 +15,28 @@ pub struct EntityPart {
     pub name: Option<String>,
 }
 
-/// One quota that is set.
+/// One configured quota of an entity.
 pub struct Quota {
     pub entity: Vec<EntityPart>,
     pub key: String,
     pub value: f64,
 }
 
-/// A new value of a quota, or its removal.
+/// Sets a quota, or removes it if `value` is `None`.
 pub struct QuotaChange {
     pub key: &'static str,
     pub value: Option<f64>,
 }
 
 impl Cluster {
-    /// All quotas, sorted by entity.
+    /// Returns all quotas, in the order of the broker's response.
     pub fn quotas(&mut self) -> Result<Vec<Quota>, ClientError> {
         let request = DescribeClientQuotasRequest::default();
-        let answer = self.retrying(|cluster| cluster.call_any(&request, i16::MAX))?;
-        let message = answer.error_message.as_deref();
-        check("listing quotas".to_owned(), answer.error_code, message)?;
+        let response = self.retrying(|cluster| cluster.call_any(&request, i16::MAX))?;
+        let message = response.error_message.as_deref();
+        check("listing quotas".to_owned(), response.error_code, message)?;
         let mut quotas = Vec::new();
-        for entry in answer.entries.iter().flatten() {
+        for entry in response.entries.iter().flatten() {
             let entity = entry.entity.iter().map(|part| EntityPart {
                 entity_type: part.entity_type.to_string(),
                 name: part.entity_name.as_ref().map(ToString::to_string),
@@ -51,7 +51,7 @@ impl Cluster {
         Ok(quotas)
     }
 
-    /// Changes quotas of one entity.
+    /// Sets or removes quotas of one entity.
     pub fn alter_quotas(
         &mut self,
         entity: &[EntityPart],
@@ -73,8 +73,8 @@ impl Cluster {
             }],
             validate_only: false,
         };
-        let answer = self.retrying(|cluster| cluster.call_any(&request, i16::MAX))?;
-        for entry in &answer.entries {
+        let response = self.retrying(|cluster| cluster.call_any(&request, i16::MAX))?;
+        for entry in &response.entries {
             let message = entry.error_message.as_deref();
             check("changing quotas".to_owned(), entry.error_code, message)?;
         }

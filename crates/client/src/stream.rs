@@ -1,4 +1,4 @@
-//! The bytes of a connection, plain or encrypted.
+//! A TCP stream with optional TLS.
 
 use std::io::{self, Read, Write};
 use std::net::TcpStream;
@@ -8,7 +8,6 @@ use std::time::Duration;
 use tls::rustls::pki_types::ServerName;
 use tls::rustls::{ClientConfig, ClientConnection, StreamOwned};
 
-/// An open stream to a broker.
 #[derive(Debug)]
 pub(crate) enum Stream {
     Plain(TcpStream),
@@ -16,7 +15,7 @@ pub(crate) enum Stream {
 }
 
 impl Stream {
-    /// Does the handshake, if there is one.
+    /// Wraps `stream`, and completes the TLS handshake if `encryption` is set.
     pub(crate) fn new(
         mut stream: TcpStream,
         host: &str,
@@ -35,7 +34,8 @@ impl Stream {
         Ok(Self::Encrypted(Box::new(StreamOwned::new(session, stream))))
     }
 
-    /// When the certificate of the server expires, in seconds since 1970; none where there is none.
+    /// Returns the expiry of the server's certificate in Unix seconds, or `None` without TLS.
+    // RENAME expires_at certificate_expiry
     pub(crate) fn expires_at(&self) -> Option<u64> {
         match self {
             Self::Plain(_) => None,

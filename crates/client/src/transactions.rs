@@ -1,4 +1,4 @@
-//! Transactions as an operator sees them: which there are, and what they keep from readers.
+//! Lists, describes and aborts transactions.
 
 use protocol::messages::describe_producers::{DescribeProducersRequest, TopicRequest};
 use protocol::messages::describe_transactions::DescribeTransactionsRequest;
@@ -11,14 +11,14 @@ use protocol::messages::list_transactions::ListTransactionsRequest;
 use crate::admin::{check, empty};
 use crate::{ClientError, Cluster, OffsetSpec, PartitionName};
 
-/// The state of a transactional id with an open transaction.
+/// The state of a transactional ID with an open transaction.
 const ONGOING: &str = "Ongoing";
-/// Offsets of consumers that read only what is committed.
+/// The `read_committed` isolation level.
 const READ_COMMITTED: i8 = 1;
-/// The end of a partition.
+/// The ListOffsets timestamp that selects the latest offset.
 const LATEST: i64 = -1;
 
-/// A transactional id.
+/// The state of a transactional ID.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct TransactionState {
     pub id: String,
@@ -26,24 +26,25 @@ pub struct TransactionState {
     pub producer_id: i64,
     pub producer_epoch: i16,
     pub timeout_ms: i32,
-    /// When its transaction began, in milliseconds of 1970; none where it has none open.
+    /// The start time of the open transaction in Unix milliseconds, or `None` if there is none.
     pub started_ms: Option<i64>,
     pub coordinator: i32,
-    /// The partitions of its open transaction.
+    /// The partitions in the open transaction.
     pub partitions: Vec<PartitionName>,
 }
 
-/// What consumers with `isolation.level=read_committed` see of a partition.
+/// The offsets up to which consumers can read a partition.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+// RENAME StableEnd ReadableOffsets
 pub struct StableEnd {
-    /// Where they stop: the first record of the oldest open transaction.
+    /// The last stable offset, where `read_committed` consumers stop.
     pub stable: i64,
-    /// Where all others stop.
+    /// The high watermark, where other consumers stop.
     pub end: i64,
 }
 
 impl Cluster {
-    /// All transactional ids of all brokers, or only those with an open transaction.
+    /// Lists the transactional IDs of all brokers, optionally only those with an open transaction.
     pub fn transactions(&mut self, only_open: bool) -> Result<Vec<TransactionState>, ClientError> {
         let nodes: Vec<i32> = self.brokers().map(|broker| broker.id).collect();
         let open = ["Ongoing", "PrepareCommit", "PrepareAbort"].map(Into::into);
@@ -54,13 +55,13 @@ impl Cluster {
         let mut all = Vec::new();
         for node in nodes {
             let ids = self.retrying(|cluster| {
-                let answer = cluster.call(node, &request, i16::MAX)?;
+                let response = cluster.call(node, &request, i16::MAX)?;
                 check(
                     format!("transactions of broker {node}"),
-                    answer.error_code,
+                    response.error_code,
                     None,
                 )?;
-                let states = answer.transaction_states.into_iter();
+                let states = response.transaction_states.into_iter();
                 Ok(states
                     .map(|state| state.transactional_id.to_string())
                     .collect::<Vec<_>>())
@@ -71,7 +72,7 @@ impl Cluster {
         Ok(all)
     }
 
-    /// One transactional id. One that nobody knows is an error.
+    /// Describes one transactional ID. Fails if it does not exist.
     pub fn transaction(&mut self, id: &str) -> Result<TransactionState, ClientError> {
         let found = self.retrying(|cluster| {
             let node = cluster.transaction_coordinator(id)?;
@@ -94,8 +95,8 @@ impl Cluster {
         let request = DescribeTransactionsRequest {
             transactional_ids: ids.iter().map(Into::into).collect(),
         };
-        let answer = self.call(node, &request, i16::MAX)?;
-        let states = answer.transaction_states.into_iter().map(|state| {
+        let response = self.call(node, &request, i16::MAX)?;
+        let states = response.transaction_states.into_iter().map(|state| {
             let id = state.transactional_id.to_string();
             check(format!("transactional id {id}"), state.error_code, None)?;
             let topics = state.topics.into_iter();
@@ -124,22 +125,23 @@ impl Cluster {
         states.collect()
     }
 
-    /// Aborts the open transaction of a transactional id, if it has one, and fences its producer.
+    /// Aborts the open transaction of a transactional ID, if any, and fences its producer.
     pub fn abort_transaction(&mut self, id: &str) -> Result<(), ClientError> {
         let request = InitProducerIdRequest {
             transactional_id: Some(id.into()),
-            // Nobody will write with the new epoch.
+            // The timeout is irrelevant, because the new epoch is never used.
             transaction_timeout_ms: 1,
             ..Default::default()
         };
         self.retrying(|cluster| {
             let node = cluster.transaction_coordinator(id)?;
-            let answer = cluster.call(node, &request, i16::MAX)?;
-            check(format!("transactional id {id}"), answer.error_code, None)
+            let response = cluster.call(node, &request, i16::MAX)?;
+            check(format!("transactional id {id}"), response.error_code, None)
         })
     }
 
-    /// Where readers of a partition stop.
+    /// Returns the last stable offset and the high watermark of a partition.
+    // RENAME stable_end readable_offsets
     pub fn stable_end(&mut self, topic: &str, partition: i32) -> Result<StableEnd, ClientError> {
         self.find_topic(topic)?;
         let end = self.offsets(topic, &[partition], OffsetSpec::Latest)?;
@@ -157,18 +159,18 @@ impl Cluster {
             ..Default::default()
         };
         let stable = self.retrying(|cluster| {
-            let answer = cluster.call(cluster.leader(topic, partition), &request, i16::MAX)?;
-            let reported = answer
+            let response = cluster.call(cluster.leader(topic, partition), &request, i16::MAX)?;
+            let result = response
                 .topics
                 .first()
                 .and_then(|topic| topic.partitions.first());
-            let reported = reported.ok_or_else(|| empty("ListOffsets"))?;
+            let result = result.ok_or_else(|| empty("ListOffsets"))?;
             check(
                 format!("offsets of {topic}-{partition}"),
-                reported.error_code,
+                result.error_code,
                 None,
             )?;
-            Ok(reported.offset)
+            Ok(result.offset)
         })?;
         Ok(StableEnd {
             stable,
@@ -176,7 +178,8 @@ impl Cluster {
         })
     }
 
-    /// Where the open transaction of a producer begins in a partition; none where it has written nothing.
+    /// Returns the first offset of a producer's open transaction in a partition, or `None` if the
+    /// transaction has no records there.
     pub fn transaction_start(
         &mut self,
         topic: &str,
@@ -190,19 +193,19 @@ impl Cluster {
             }],
         };
         self.retrying(|cluster| {
-            let answer = cluster.call(cluster.leader(topic, partition), &request, i16::MAX)?;
-            let reported = answer
+            let response = cluster.call(cluster.leader(topic, partition), &request, i16::MAX)?;
+            let result = response
                 .topics
                 .first()
                 .and_then(|topic| topic.partitions.first());
-            let reported = reported.ok_or_else(|| empty("DescribeProducers"))?;
-            let message = reported.error_message.as_deref();
+            let result = result.ok_or_else(|| empty("DescribeProducers"))?;
+            let message = result.error_message.as_deref();
             check(
                 format!("producers of {topic}-{partition}"),
-                reported.error_code,
+                result.error_code,
                 message,
             )?;
-            let mut producers = reported.active_producers.iter();
+            let mut producers = result.active_producers.iter();
             let found = producers.find(|producer| producer.producer_id == producer_id);
             Ok(found
                 .map(|it| it.current_txn_start_offset)

@@ -1,4 +1,4 @@
-//! Users who log in with SCRAM.
+//! Describes and alters SCRAM credentials.
 
 use protocol::messages::alter_user_scram_credentials::{
     AlterUserScramCredentialsRequest, ScramCredentialDeletion, ScramCredentialUpsertion,
@@ -8,15 +8,16 @@ use protocol::messages::describe_user_scram_credentials::DescribeUserScramCreden
 use crate::admin::check;
 use crate::{ClientError, Cluster};
 
-/// One way in which a user logs in.
+/// A user's credential for one SCRAM mechanism.
+// RENAME User UserCredential
 pub struct User {
     pub name: String,
-    /// The number of its mechanism.
+    /// Kafka's numeric code for the mechanism.
     pub mechanism: i8,
     pub iterations: i32,
 }
 
-/// What the cluster keeps of a password.
+/// A salted password and its SCRAM parameters.
 pub struct SaltedPassword {
     pub mechanism: i8,
     pub iterations: u32,
@@ -25,14 +26,15 @@ pub struct SaltedPassword {
 }
 
 impl Cluster {
-    /// All users, once for each mechanism.
+    /// Returns one entry for each user and mechanism.
     pub fn users(&mut self) -> Result<Vec<User>, ClientError> {
         let request = DescribeUserScramCredentialsRequest { users: None };
-        let answer = self.retrying(|cluster| cluster.call_any(&request, i16::MAX))?;
-        let message = answer.error_message.as_deref();
-        check("listing users".to_owned(), answer.error_code, message)?;
+        let response = self.retrying(|cluster| cluster.call_any(&request, i16::MAX))?;
+        let message = response.error_message.as_deref();
+        check("listing users".to_owned(), response.error_code, message)?;
         let mut users = Vec::new();
-        for user in &answer.results {
+        for user in &response.results {
+            // RENAME ways credentials
             let ways = user.credential_infos.iter();
             users.extend(ways.map(|way| User {
                 name: user.user.to_string(),
@@ -43,7 +45,7 @@ impl Cluster {
         Ok(users)
     }
 
-    /// Adds a user, or changes its password.
+    /// Creates or replaces a user's credential.
     pub fn set_password(
         &mut self,
         name: &str,
@@ -62,7 +64,7 @@ impl Cluster {
         })
     }
 
-    /// Removes the ways in which a user logs in.
+    /// Deletes a user's credentials for the given mechanisms.
     pub fn remove_user(&mut self, name: &str, mechanisms: &[i8]) -> Result<(), ClientError> {
         let deletions = mechanisms.iter().map(|&mechanism| ScramCredentialDeletion {
             name: name.into(),
@@ -78,14 +80,10 @@ impl Cluster {
         &mut self,
         request: AlterUserScramCredentialsRequest,
     ) -> Result<(), ClientError> {
-        let answer = self.retrying(|cluster| cluster.call_any(&request, i16::MAX))?;
-        for reported in &answer.results {
-            let message = reported.error_message.as_deref();
-            check(
-                format!("user {}", reported.user),
-                reported.error_code,
-                message,
-            )?;
+        let response = self.retrying(|cluster| cluster.call_any(&request, i16::MAX))?;
+        for result in &response.results {
+            let message = result.error_message.as_deref();
+            check(format!("user {}", result.user), result.error_code, message)?;
         }
         Ok(())
     }
